@@ -123,6 +123,29 @@ pub trait Fault {
     }
 }
 
+/// Declares public faults that share one implementation.
+macro_rules! named_faults {
+    ($shared:ty: $($(#[$doc:meta])* $name:ident,)*) => {$(
+        $(#[$doc])*
+        pub struct $name($shared);
+
+        impl Fault for $name {
+            fn start(&mut self, cx: &mut FaultContext<'_>) -> FaultRecord {
+                self.0.start(cx)
+            }
+
+            fn stop(&mut self, cx: &mut FaultContext<'_>) -> FaultRecord {
+                self.0.stop(cx)
+            }
+
+            fn name(&self) -> String {
+                self.0.name()
+            }
+        }
+    )*};
+}
+use named_faults;
+
 impl Fault for Box<dyn Fault> {
     fn start(&mut self, context: &mut FaultContext<'_>) -> FaultRecord {
         (**self).start(context)

@@ -5,7 +5,7 @@ use std::fmt;
 use rand::RngExt;
 
 use super::partition::some_of;
-use super::{Action, Fault, FaultContext, FaultRecord};
+use super::{Action, Fault, FaultContext, FaultRecord, named_faults};
 use crate::edn::Value;
 use crate::seed::ChaCha8Rng;
 
@@ -76,46 +76,67 @@ pub(crate) fn crash(node: usize, cx: &mut FaultContext<'_>) -> Vec<FaultRecord> 
     records.into()
 }
 
-/// Stops nodes, and lets them go on later: [`Kill`] or [`Pause`].
-pub struct Stop<const KIND: usize> {
+named_faults! { Stop:
+    /// Kills nodes and starts them again, without their memory.
+    Kill,
+    /// Pauses nodes. They keep their memory, and continue as if no time had passed.
+    Pause,
+}
+
+impl Kill {
+    /// Kills these nodes at a time.
+    pub fn of(target: Target) -> Kill {
+        Kill(Stop::new(target, KILL))
+    }
+
+    /// Kills one node at a time.
+    pub fn one() -> Kill {
+        Kill::of(Target::One)
+    }
+}
+
+impl Pause {
+    /// Pauses these nodes at a time.
+    pub fn of(target: Target) -> Pause {
+        Pause(Stop::new(target, PAUSE))
+    }
+
+    /// Pauses one node at a time.
+    pub fn one() -> Pause {
+        Pause::of(Target::One)
+    }
+}
+
+/// Stops nodes, and lets them go on later.
+struct Stop {
     target: Target,
+    deeds: [Deed; 2],
     nodes: Vec<usize>,
 }
 
-/// Kills nodes and starts them again, without their memory.
-pub type Kill = Stop<0>;
-
-/// Pauses nodes. They keep their memory, and continue as if no time had passed.
-pub type Pause = Stop<1>;
-
-impl<const KIND: usize> Stop<KIND> {
-    const DEEDS: [Deed; 2] = [KILL, PAUSE][KIND];
-
-    /// Stops these nodes at a time.
-    pub fn of(target: Target) -> Self {
-        let nodes = Vec::new();
-        Stop { target, nodes }
-    }
-
-    /// Stops one node at a time.
-    pub fn one() -> Self {
-        Stop::of(Target::One)
+impl Stop {
+    fn new(target: Target, deeds: [Deed; 2]) -> Stop {
+        Stop {
+            target,
+            deeds,
+            nodes: Vec::new(),
+        }
     }
 }
 
-impl<const KIND: usize> Fault for Stop<KIND> {
+impl Fault for Stop {
     fn start(&mut self, cx: &mut FaultContext<'_>) -> FaultRecord {
         self.nodes = self.target.draw(cx.nodes.len(), cx.rng);
-        record(cx, &self.nodes, self.target.name(), Self::DEEDS[0])
+        record(cx, &self.nodes, self.target.name(), self.deeds[0])
     }
 
     fn stop(&mut self, cx: &mut FaultContext<'_>) -> FaultRecord {
         let nodes = std::mem::take(&mut self.nodes);
-        record(cx, &nodes, Value::keyword("all"), Self::DEEDS[1])
+        record(cx, &nodes, Value::keyword("all"), self.deeds[1])
     }
 
     fn name(&self) -> String {
-        format!("{} {}", Self::DEEDS[0].0, self.target)
+        format!("{} {}", self.deeds[0].0, self.target)
     }
 }
 

@@ -27,7 +27,7 @@ const PROBES_MAX: usize = 24;
 
 /// What is followed through the messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Facts {
+pub enum Facts {
     /// The elements of a set: a number or a text in any field.
     Elements,
     /// The entries of a store: a key and its value side by side.
@@ -38,13 +38,13 @@ pub(super) enum Facts {
 const BETWEEN: char = '\n';
 
 /// Returns an entry of a store as [`ValueFields`] follows it; `None` if its key or value is no number or text.
-pub(super) fn entry(key: &Value, value: &Value) -> Option<String> {
+pub fn entry(key: &Value, value: &Value) -> Option<String> {
     let [key, value] = [key, value].map(|part| text(&part.to_plain_json()));
     Some(format!("{}{BETWEEN}{}", key?, value?))
 }
 
 /// Returns an element of a set as [`ValueFields`] follows it; `None` if it is no number or text.
-pub(super) fn element(value: &Value) -> Option<String> {
+pub fn element(value: &Value) -> Option<String> {
     text(&value.to_plain_json())
 }
 
@@ -58,7 +58,7 @@ type Givers = BTreeMap<usize, i64>;
 type Occurrences = BTreeMap<String, Vec<(usize, Field)>>;
 
 /// The fields that hold values, and where in the messages between servers some values occur.
-pub(super) struct ValueFields<'a> {
+pub struct ValueFields<'a> {
     facts: Facts,
     table: &'a MessageTable,
     /// Every value that clients sent, as text.

@@ -32,11 +32,12 @@ use std::time::Duration;
 
 use serde_json::{Value as Json, json};
 
+pub use fields::{Facts, ValueFields, element, entry};
 pub use phrases::value_in_words;
 pub use picture::{Cell, Grid, GridRow, Mark, Part, Picture, Shape, Timeline, Tone, Transaction};
+pub use spread::{Receipt, Spread};
 
 use self::case::Case;
-use self::fields::{Facts, ValueFields};
 use crate::check::{Results, Verdict};
 use crate::edn::Value;
 use crate::history::History;

@@ -10,7 +10,7 @@ const STEPS_MAX: usize = 6;
 
 /// How a value first came to a node.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Receipt {
+pub struct Receipt {
     /// The time, in microseconds since the history began.
     pub at_us: i64,
     /// The row of the message from another server; `None` if a client sent the value.
@@ -18,7 +18,7 @@ pub(super) struct Receipt {
 }
 
 /// The nodes that a value reached, and the messages with it that did not arrive.
-pub(super) struct Spread<'a> {
+pub struct Spread<'a> {
     table: &'a MessageTable,
     /// The first receipt of each node and service, by endpoint.
     pub received: BTreeMap<usize, Receipt>,
@@ -28,7 +28,7 @@ pub(super) struct Spread<'a> {
 
 impl<'a> Spread<'a> {
     /// Follows the messages of these rows, which carry the value.
-    pub fn new(
+    pub(super) fn new(
         table: &'a MessageTable,
         givers: &BTreeMap<usize, i64>,
         rows: &[usize],

@@ -1,13 +1,12 @@
 //! What the checkers of jobs, leader election and orders have in common: findings with examples, and figures.
 
 use std::collections::BTreeMap;
-use std::fmt;
 
 use crate::chart::Chart;
-use crate::check::findings::{Example, Findings, has_other_than, place, to_edn};
-use crate::check::{Analysis, Contradiction, Figure, Finding, Verdict};
+use crate::check::findings::{Example, Findings, place, to_edn};
+use crate::check::{Contradiction, Figure, Finding, Verdict};
 use crate::edn::Value;
-use crate::history::{History, Kind, Operation};
+use crate::history::{Kind, Operation};
 
 /// What the names of anomalies mean: a paragraph for each, such as `lost: a job was acknowledged, and …`.
 pub(super) struct Meanings(pub &'static str);
@@ -71,44 +70,31 @@ pub(super) fn number(value: &Value, name: &str) -> i64 {
     value.get(name).and_then(Value::as_int).unwrap_or_default()
 }
 
-/// What the checker of jobs, leader election or orders found out, with what only one of them knows.
-#[derive(Clone, Debug)]
-pub struct Judged<T> {
-    findings: Vec<Finding>,
-    pub(super) contradictions: Vec<Contradiction>,
+/// What the checker of jobs, leader election or orders found out.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Report {
+    pub findings: Vec<Finding>,
+    pub contradictions: Vec<Contradiction>,
     /// Why nothing was tested, if nothing was.
-    untested: Option<String>,
-    /// The anomaly that only the end of a run proves.
-    needs_the_end: &'static str,
-    pub(super) figures: Vec<Figure>,
-    pub(super) charts: Vec<Chart>,
+    pub untested: Option<String>,
+    pub figures: Vec<Figure>,
+    pub charts: Vec<Chart>,
     /// Results beside the figures.
-    pub(super) further: Vec<(Value, Value)>,
-    pub(super) details: T,
+    pub further: Vec<(Value, Value)>,
 }
 
-impl<T> Judged<T> {
-    pub(super) fn new(
-        found: &Findings,
-        untested: Option<String>,
-        needs_the_end: &'static str,
-        details: T,
-    ) -> Judged<T> {
-        Judged {
+impl Report {
+    pub fn new(found: &Findings, untested: Option<String>, charts: Vec<Chart>) -> Report {
+        Report {
             findings: found.all().to_vec(),
             contradictions: found.contradictions().to_vec(),
             untested,
-            needs_the_end,
-            figures: Vec::new(),
-            charts: Vec::new(),
-            further: Vec::new(),
-            details,
+            charts,
+            ..Report::default()
         }
     }
-}
 
-impl<T: fmt::Debug + 'static> Analysis for Judged<T> {
-    fn verdict(&self) -> Verdict {
+    pub fn verdict(&self) -> Verdict {
         match (self.findings.is_empty(), &self.untested) {
             (false, _) => Verdict::Invalid,
             (true, None) => Verdict::Valid,
@@ -116,11 +102,7 @@ impl<T: fmt::Debug + 'static> Analysis for Judged<T> {
         }
     }
 
-    fn proves_anomaly(&self) -> bool {
-        has_other_than(&self.findings, &[self.needs_the_end])
-    }
-
-    fn to_edn(&self) -> Value {
+    pub fn to_edn(&self) -> Value {
         let figures = self.figures.iter().map(|Figure { name, value }| {
             let value = value.map_or(Value::Nil, Value::from);
             (Value::keyword(name), value)
@@ -132,28 +114,46 @@ impl<T: fmt::Debug + 'static> Analysis for Judged<T> {
         let further = self.further.iter().cloned();
         Value::Map(entries.into_iter().chain(figures).chain(further).collect())
     }
-
-    fn findings(&self) -> Vec<Finding> {
-        self.findings.clone()
-    }
-
-    fn contradictions(&self) -> Vec<Contradiction> {
-        self.contradictions.clone()
-    }
-
-    fn explanation(&self) -> Option<String> {
-        let texts: Vec<&str> = self.findings.iter().map(|found| &*found.text).collect();
-        match texts.is_empty() {
-            true => self.untested.clone(),
-            false => Some(texts.join("\n")),
-        }
-    }
-
-    fn figures(&self) -> Vec<Figure> {
-        self.figures.clone()
-    }
-
-    fn charts(&self, _: &History) -> Vec<Chart> {
-        self.charts.clone()
-    }
 }
+
+/// Implements `Analysis` for a struct with the field `report`. The anomaly is one that only the end of a run proves.
+macro_rules! analysis_by_report {
+    ($analysis:ty, needs_the_end: $anomaly:literal) => {
+        impl $crate::check::Analysis for $analysis {
+            fn verdict(&self) -> $crate::check::Verdict {
+                self.report.verdict()
+            }
+
+            fn proves_anomaly(&self) -> bool {
+                $crate::check::findings::has_other_than(&self.report.findings, &[$anomaly])
+            }
+
+            fn to_edn(&self) -> $crate::edn::Value {
+                self.report.to_edn()
+            }
+
+            fn findings(&self) -> Vec<$crate::check::Finding> {
+                self.report.findings.clone()
+            }
+
+            fn contradictions(&self) -> Vec<$crate::check::Contradiction> {
+                self.report.contradictions.clone()
+            }
+
+            fn explanation(&self) -> Option<String> {
+                let texts = self.report.findings.iter().map(|found| found.text.clone());
+                let text = texts.reduce(|all, text| all + "\n" + &text);
+                text.or_else(|| self.report.untested.clone())
+            }
+
+            fn figures(&self) -> Vec<$crate::check::Figure> {
+                self.report.figures.clone()
+            }
+
+            fn charts(&self, _: &$crate::history::History) -> Vec<$crate::chart::Chart> {
+                self.report.charts.clone()
+            }
+        }
+    };
+}
+pub(super) use analysis_by_report;

@@ -26,7 +26,7 @@ use crate::check::findings::Findings;
 use crate::edn::Value;
 use crate::history::{History, quantile};
 use crate::workload::Settings;
-use crate::workload::findings::{Judged, Meanings, optional};
+use crate::workload::findings::{Meanings, Report, analysis_by_report, optional};
 
 /// The width of the intervals over which a worker's use is averaged in the chart.
 const CHART_STEP: Duration = Duration::from_millis(500);
@@ -34,11 +34,9 @@ const CHART_STEP: Duration = Duration::from_millis(500);
 const MEANINGS: Meanings = Meanings(include_str!("findings.md"));
 
 /// What came of the jobs.
-pub type JobsAnalysis = Judged<Slowdowns>;
-
-/// How much longer jobs took than their own service time.
 #[derive(Clone, Debug)]
-pub struct Slowdowns {
+pub struct JobsAnalysis {
+    report: Report,
     /// The slowdown of each job, sorted. A job without an answer counts as if the end of the run had
     /// been its answer.
     slowdowns: Vec<f64>,
@@ -92,8 +90,8 @@ pub(super) fn check(history: &History, settings: &Settings) -> JobsAnalysis {
     });
     let arrivals = pool::arrivals(&record, &capacities);
     let pool = Pool::new(&capacities, &faults);
-    let charts = charts(&runs, &slowdowns);
-    let details = Slowdowns {
+    let mut judged = JobsAnalysis {
+        report: Report::new(&found, untested, charts(&runs, &slowdowns)),
         central: central::slowdown_p99(&arrivals, &pool),
         ideal: ideal::slowdowns(&arrivals, pool),
         used: used(&runs, &capacities),
@@ -101,12 +99,11 @@ pub(super) fn check(history: &History, settings: &Settings) -> JobsAnalysis {
         slowdowns,
         answered_slowdowns,
     };
-    let used = details.used.iter();
+    let used = judged.used.iter();
     let used = used.map(|(node, used)| (Value::from(node.as_str()), Value::from(*used)));
-    let further = vec![(Value::keyword("used"), Value::Map(used.collect()))];
-    let mut judged = Judged::new(&found, untested, "no-final-answer", details);
-    judged.figures = vec![
-        Figure::new("jobs", judged.details.slowdowns.len() as f64),
+    judged.report.further = vec![(Value::keyword("used"), Value::Map(used.collect()))];
+    judged.report.figures = vec![
+        Figure::new("jobs", judged.slowdowns.len() as f64),
         Figure::new("unanswered", judged.unanswered() as f64),
         optional("slowdown-median", judged.slowdown(0.5)),
         optional("slowdown-p95", judged.slowdown(0.95)),
@@ -117,7 +114,6 @@ pub(super) fn check(history: &History, settings: &Settings) -> JobsAnalysis {
         optional("central-slowdown-p99", judged.central_slowdown()),
         optional("ratio-to-central", judged.ratio_to_central()),
     ];
-    (judged.charts, judged.further) = (charts, further);
     judged
 }
 
@@ -206,27 +202,29 @@ fn charts(runs: &[Run<'_>], slowdowns: &[f64]) -> Vec<Chart> {
     ]
 }
 
+analysis_by_report!(JobsAnalysis, needs_the_end: "no-final-answer");
+
 impl JobsAnalysis {
     /// The slowdown that this share of the jobs had at most.
     pub fn slowdown(&self, share: f64) -> Option<f64> {
-        quantile(&self.details.slowdowns, share)
+        quantile(&self.slowdowns, share)
     }
 
     /// The slowdown that this share of the answered jobs had at most. While a job's entry is down, no
     /// policy can answer it; this figure leaves such jobs out, and with them those that a policy lost,
     /// so it says something only beside [`unanswered`](JobsAnalysis::unanswered).
     pub fn answered_slowdown(&self, share: f64) -> Option<f64> {
-        quantile(&self.details.answered_slowdowns, share)
+        quantile(&self.answered_slowdowns, share)
     }
 
     /// The slowdown that this share of the jobs has at most under the ideal scheduler.
     pub fn ideal_slowdown(&self, share: f64) -> Option<f64> {
-        quantile(&self.details.ideal, share)
+        quantile(&self.ideal, share)
     }
 
     /// The 99th percentile of the slowdown under the best central scheduler that interrupts no job.
     pub fn central_slowdown(&self) -> Option<f64> {
-        self.details.central
+        self.central
     }
 
     /// The 99th percentile of the slowdown as a multiple of the ideal scheduler's.
@@ -242,11 +240,11 @@ impl JobsAnalysis {
 
     /// The number of jobs that no worker answered for: without an answer, or refused.
     pub fn unanswered(&self) -> usize {
-        self.details.unanswered
+        self.unanswered
     }
 
     /// Per worker the share of its slots that answered jobs used.
     pub fn used(&self) -> &BTreeMap<String, f64> {
-        &self.details.used
+        &self.used
     }
 }

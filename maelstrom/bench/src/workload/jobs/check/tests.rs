@@ -197,5 +197,5 @@ fn job_without_an_answer_has_waited_until_the_end_of_the_run() {
     let other = job(1, "j2", 2, "n1", 400, 410) + &account("n1", "[\"j2\" 1]");
     let analysis = judge(&(lost.to_owned() + &other));
     assert_eq!(analysis.unanswered(), 1);
-    assert_eq!(analysis.details.slowdowns, [1.0, 41.0]);
+    assert_eq!(analysis.slowdowns, [1.0, 41.0]);
 }

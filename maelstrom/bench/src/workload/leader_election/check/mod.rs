@@ -19,7 +19,7 @@ use crate::check::{Figure, Flaw};
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
 use crate::workload::Settings;
-use crate::workload::findings::{Judged, Meanings, optional};
+use crate::workload::findings::{Meanings, Report, analysis_by_report, optional};
 
 pub use tenures::Tenure;
 
@@ -43,11 +43,9 @@ impl Reply<'_> {
 }
 
 /// What came of an election.
-pub type LeaderElectionAnalysis = Judged<Leadership>;
-
-/// Who led, and for how long no node or two did.
 #[derive(Clone, Debug)]
-pub struct Leadership {
+pub struct LeaderElectionAnalysis {
+    report: Report,
     tenures: Vec<Tenure>,
     split_brain: Duration,
     leaderless: Duration,
@@ -71,20 +69,19 @@ pub(super) fn check(history: &History, settings: &Settings) -> LeaderElectionAna
     // Without a leader there cannot be two.
     let untested = "no node ever answered that it leads, so nothing was tested";
     let untested = tenures.is_empty().then(|| untested.to_owned());
-    let charts = vec![chart(&tenures)];
-    let details = Leadership {
+    let mut judged = LeaderElectionAnalysis {
+        report: Report::new(&found, untested, vec![chart(&tenures)]),
         split_brain,
         leaderless: tenures::time_without_leader(&tenures, history),
         failovers: failover::times(history, &replies, settings),
         tenures,
     };
-    let mut judged = Judged::new(&found, untested, "no-agreement", details);
-    for found in &mut judged.contradictions {
+    for found in &mut judged.report.contradictions {
         if ["two-leaders-in-a-term", "split-brain"].contains(&&*found.anomaly) {
             found.flaw = Flaw::TwoLeaders;
         }
     }
-    judged.figures = vec![
+    judged.report.figures = vec![
         Figure::new("split-brain-ms", ms(split_brain)),
         Figure::new("leaderless-ms", ms(judged.leaderless())),
         Figure::new("tenures", judged.tenures().len() as f64),
@@ -92,7 +89,6 @@ pub(super) fn check(history: &History, settings: &Settings) -> LeaderElectionAna
         optional("failover-median-ms", judged.failover(0.5)),
         optional("failover-max-ms", judged.failover(1.0)),
     ];
-    judged.charts = charts;
     judged
 }
 
@@ -110,27 +106,29 @@ fn reply<'a>(
     })
 }
 
+analysis_by_report!(LeaderElectionAnalysis, needs_the_end: "no-agreement");
+
 impl LeaderElectionAnalysis {
     /// The tenures in the order of their first claims.
     pub fn tenures(&self) -> &[Tenure] {
-        &self.details.tenures
+        &self.tenures
     }
 
     /// The time in which two nodes certainly led.
     pub fn split_brain(&self) -> Duration {
-        self.details.split_brain
+        self.split_brain
     }
 
     /// The time between the first question and the last of the main phase in which no node
     /// certainly led.
     pub fn leaderless(&self) -> Duration {
-        self.details.leaderless
+        self.leaderless
     }
 
     /// For each leader that was killed, paused or cut off from a majority, the time until another
     /// tenure's first claim; sorted.
     pub fn failovers(&self) -> &[Duration] {
-        &self.details.failovers
+        &self.failovers
     }
 
     fn failover(&self, quantile: f64) -> Option<f64> {

@@ -31,12 +31,16 @@ use crate::check::findings::Findings;
 use crate::history::{History, Kind};
 use crate::trace::{fault_intervals, latencies};
 use crate::workload::Settings;
-use crate::workload::findings::{Judged, Meanings, optional};
+use crate::workload::findings::{Meanings, Report, analysis_by_report, optional};
 
 const MEANINGS: Meanings = Meanings(include_str!("findings.md"));
 
 /// What came of a shop.
-pub type OrdersAnalysis = Judged<Option<Oversold>>;
+#[derive(Clone, Debug)]
+pub struct OrdersAnalysis {
+    report: Report,
+    oversold: Option<Oversold>,
+}
 
 /// Judges the history of a shop.
 pub(super) fn check(history: &History, _: &Settings) -> OrdersAnalysis {
@@ -72,8 +76,8 @@ pub(super) fn check(history: &History, _: &Settings) -> OrdersAnalysis {
     });
     let latencies = history.ok_latencies(Some("order"));
     let latency = |name: &str, quantile| optional(name, latencies.quantile_ms(quantile));
-    let mut judged = Judged::new(&found, untested, "no-final-answer", oversold);
-    judged.figures = vec![
+    let mut report = Report::new(&found, untested, charts(history, &ledger));
+    report.figures = vec![
         Figure::new("orders-per-second", orders_per_second(history)),
         Figure::new("accepted", accepted as f64),
         Figure::new("rejected", rejected as f64),
@@ -81,14 +85,15 @@ pub(super) fn check(history: &History, _: &Settings) -> OrdersAnalysis {
         latency("order-p99-ms", 0.99),
         Figure::new("anomaly-kinds", found.all().len() as f64),
     ];
-    judged.charts = charts(history, &ledger);
-    judged
+    OrdersAnalysis { report, oversold }
 }
+
+analysis_by_report!(OrdersAnalysis, needs_the_end: "no-final-answer");
 
 impl OrdersAnalysis {
     /// The first product of which more was sold than there ever was.
     pub fn oversold(&self) -> Option<&Oversold> {
-        self.details.as_ref()
+        self.oversold.as_ref()
     }
 }
 
