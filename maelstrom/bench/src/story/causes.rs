@@ -4,7 +4,7 @@ use serde_json::Value as Json;
 
 use super::case::{Case, interval, time};
 use super::draft::Draft;
-use super::fields::{Facts, ValueFields, entry};
+use super::fields::{self, Facts, ValueFields, entry};
 use super::{Tone, service};
 use crate::edn::Value;
 use crate::history::Operation;
@@ -21,7 +21,16 @@ pub(super) struct Question<'a>(
 type Reason = fn(&mut Draft<'_>, &Question<'_>) -> Option<String>;
 
 /// What may be the reason; the further up, the more it explains.
-const REASONS: [Reason; 7] = [alone, copy, old_answer, lost_update, kill, silence, source];
+const REASONS: [Reason; 8] = [
+    alone,
+    copy,
+    old_answer,
+    lost_update,
+    refusal,
+    kill,
+    silence,
+    source,
+];
 
 /// Tells why the second operation did not know of the first one, with the events that show it. Returns the rank of the
 /// reason, and half a sentence.
@@ -70,7 +79,8 @@ fn copy(draft: &mut Draft<'_>, question: &Question<'_>) -> Option<String> {
             .rows_with(&entry)
             .into_iter()
             .map(|row| &table.rows[row]);
-        rows.filter(|row| table.ends(row)[1] == reader)
+        let is_copy = |[from, to]: [&str; 2]| to == reader && role(from) == EndpointRole::Node;
+        rows.filter(|row| is_copy(table.ends(row)))
             .collect::<Vec<_>>()
     });
     let written = case.whole(first).0.time;
@@ -99,7 +109,14 @@ fn copy(draft: &mut Draft<'_>, question: &Question<'_>) -> Option<String> {
         (Some(_), _) => format!("a message from {from} had brought {value} back"),
         (None, Some(at)) => {
             let late = interval(at.saturating_sub(answered));
-            format!("the message with {new} from {from} arrived {late} after the answer")
+            match old {
+                Some(_) => {
+                    format!("the message with {new} from {from} arrived {late} after the answer")
+                }
+                None => format!(
+                    "{reader} answered its client {late} before the {new} from {from} arrived"
+                ),
+            }
         }
         (None, None) => format!("{from} sent it {new}, and {}", table.fate(copy)),
     })
@@ -112,21 +129,32 @@ fn old_answer(draft: &mut Draft<'_>, question: &Question<'_>) -> Option<String> 
 
 /// The node of one operation wrote over what that of the other had written to a service.
 pub(super) fn lost_update(draft: &mut Draft<'_>, question: &Question<'_>) -> Option<String> {
-    let case = draft.case;
-    service::tell_lost_update(draft, |lost, write| {
-        let mut operations = question.0.iter();
-        operations.all(|op| service::is_of(case, lost, op) || service::is_of(case, write, op))
+    let (case, Question([first, second], change)) = (draft.case, question);
+    service::tell_lost_update(draft, |found| {
+        let are_of =
+            |a, b| service::is_of(case, found.lost, a) && service::is_of(case, found.write, b);
+        let is_dropped = change.is_some_and(|(.., new)| found.drops(case, first, new));
+        is_dropped || are_of(first, second) || are_of(second, first)
     })
 }
 
-/// The node of both operations was killed in between.
+/// A node acknowledged one of the operations, which a service had refused.
+pub(super) fn refusal(draft: &mut Draft<'_>, question: &Question<'_>) -> Option<String> {
+    let mut operations = question.0.iter();
+    operations.find_map(|operation| service::tell_refusal(draft, operation))
+}
+
+/// The node that decided both operations, or was asked for both, was killed in between.
 pub(super) fn kill(draft: &mut Draft<'_>, question: &Question<'_>) -> Option<String> {
     let Question([first, second], _) = *question;
     let case = draft.case;
-    let node = case.known_node(second)?;
-    let is_one = case.node(first) == node;
     let (from, to) = (case.whole(first).0.time, case.answer(second)?.time);
-    is_one.then(|| draft.last_kill(&node, from, to)).flatten()?;
+    let asked = [first, second].map(|operation| case.known_node(operation));
+    let decided = [first, second].map(|operation| Some(Decision::of(case, operation)?.node));
+    let same = [decided, asked].into_iter().filter(|[a, b]| a == b);
+    let node = same
+        .filter_map(|[node, _]| node)
+        .find(|node| draft.last_kill(node, from, to).is_some())?;
     Some(format!("{node} was killed in between"))
 }
 
@@ -236,17 +264,6 @@ fn hands_on(table: &MessageTable, request: usize, next: usize) -> bool {
 
 /// Returns the numbers and texts of a message's data, wherever they are in it.
 pub(super) fn scalars(table: &MessageTable, row: usize) -> Vec<Json> {
-    fn collect(value: Json, found: &mut Vec<Json>) {
-        match value {
-            Json::Object(fields) => fields
-                .into_iter()
-                .for_each(|(_, value)| collect(value, found)),
-            Json::Array(items) => items.into_iter().for_each(|item| collect(item, found)),
-            Json::Null => {}
-            scalar => found.push(scalar),
-        }
-    }
-    let mut found = Vec::new();
-    collect(Json::Object(table.data(&table.rows[row])), &mut found);
-    found
+    let data = Json::Object(table.data(&table.rows[row]));
+    fields::scalars(&data).cloned().collect()
 }

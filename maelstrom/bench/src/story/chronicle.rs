@@ -92,7 +92,8 @@ fn duplicate<'a>(
         None => format!("{} the id {id} twice", who(["handed out", "got"])),
     };
     let question = Question(both, None);
-    let cause = causes::lost_update(draft, &question).or_else(|| causes::kill(draft, &question));
+    let reasons = [causes::lost_update, causes::refusal, causes::kill];
+    let cause = reasons.iter().find_map(|reason| reason(draft, &question));
     let [from, to] = both.map(|op| case.answer(op).map_or(op.time, |done| done.time));
     let after = interval(to.saturating_sub(from));
     let cause = cause.unwrap_or_else(|| match clock_unit(case) {

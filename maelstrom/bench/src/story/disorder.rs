@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use super::case::{Case, Told, clearest};
 use super::causes::{self, Question};
 use super::draft::Draft;
+use super::fields::{Facts, ValueFields, entry};
 use super::phrases::{Use, excerpt};
 use super::register::replaced;
 use super::{Story, Tone};
@@ -76,13 +77,12 @@ fn tell_dispute(case: &Case<'_>, found: &Contradiction) -> Option<Told> {
             draft.operation(append, at, Tone::Plain, [label, text]);
         }
     }
-    let cause = match appends {
-        [Some(first), Some(second)] => {
-            let change = (key, None, parting[0]);
-            causes::tell(&mut draft, &Question([first, second], Some(change)))
-        }
-        _ => None,
-    };
+    let cause = appends[0].zip(appends[1]).and_then(|appends| {
+        let question = Question(appends.into(), Some((key, None, parting[0])));
+        let crossed = (!is_lost).then(|| tell_arrivals(&mut draft, key, [first, second], parting));
+        let crossed = crossed.flatten().map(|cause| (1, cause));
+        crossed.or_else(|| causes::tell(&mut draft, &question))
+    });
     let [x, y] = [(x, parting[0]), (y, parting[1])].map(|(list, at)| excerpt(list, Some(at)));
     let events = [(first, &x, Tone::Holds), (second, &y, Tone::Wrong)].map(|(read, list, tone)| {
         let did = case.deed(read, &format!("read {list} in key {name}"), " on ");
@@ -102,6 +102,41 @@ fn tell_dispute(case: &Case<'_>, found: &Contradiction) -> Option<Told> {
     };
     let (rank, cause) = cause.map_or((usize::MAX, None), |(rank, cause)| (rank, Some(cause)));
     Some((rank, draft.finish(&found.anomaly, &claim, cause)))
+}
+
+/// Tells how two elements came to the nodes of two reads, if each node got that one first which it shows first. Returns it
+/// in half a sentence.
+fn tell_arrivals(
+    draft: &mut Draft<'_>,
+    key: &Value,
+    reads: [&Operation; 2],
+    [x, y]: [&Value; 2],
+) -> Option<String> {
+    let (case, table) = (draft.case, draft.case.table);
+    let entries = [entry(key, x)?, entry(key, y)?];
+    let fields = ValueFields::learn(case.history, table, Facts::Entries, &entries)?;
+    let [of_x, of_y] = [fields.spread(&entries[0])?, fields.spread(&entries[1])?];
+    let receipts = |read| {
+        let node = table.rows[case.request(read)?].dest;
+        Some([
+            (of_x.received.get(&node)?, x),
+            (of_y.received.get(&node)?, y),
+        ])
+    };
+    let (first, second) = (receipts(reads[0])?, receipts(reads[1])?);
+    if first[0] > first[1] || second[0] < second[1] {
+        return None;
+    }
+    for (receipt, element) in first.into_iter().chain(second) {
+        if let Some(row) = receipt.row {
+            let what = format!("{element} for key {key}");
+            draft.delivery(&table.rows[row], Tone::Past, &element.words(), &what);
+        }
+    }
+    let [a, b] = reads.map(|read| case.node(read));
+    Some(format!(
+        "{x} came to {a} first, and {y} to {b}, and each kept that order"
+    ))
 }
 
 /// Returns the transaction that appended an element, or wrote a value.

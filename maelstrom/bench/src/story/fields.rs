@@ -243,29 +243,40 @@ fn fields_of(occurrences: &Occurrences) -> BTreeSet<Field> {
 
 /// Returns each two parts of a value that may be a key and its value, with their field.
 fn entries_in(value: &Json, path: &str) -> Vec<(String, String)> {
-    let parts: Vec<(String, String)> = match value {
-        Json::Object(entries) => {
-            let fields = entries.iter();
-            let fields = fields.filter_map(|(name, value)| Some((name.clone(), text(value)?)));
-            fields.collect()
-        }
+    let parts: Vec<(String, &Json)> = match value {
+        Json::Object(entries) => entries.keys().cloned().zip(entries.values()).collect(),
         Json::Array(items) if items.len() <= TUPLE_MAX => {
-            let items = items.iter().enumerate();
-            let items = items.filter_map(|(at, item)| Some((at.to_string(), text(item)?)));
-            items.collect()
+            (0..).map(|at| at.to_string()).zip(items).collect()
         }
         _ => return Vec::new(),
     };
-    let both = |key: &str, value: &str| format!("{key}{BETWEEN}{value}");
-    let named = parts.iter().filter(|_| value.is_object());
-    let named = named.map(|(name, value)| (format!("{path}{{}}"), both(name, value)));
-    let mut found: Vec<(String, String)> = named.collect();
-    for (key_name, key) in &parts {
-        for (value_name, value) in parts.iter().filter(|(name, _)| name != key_name) {
-            found.push((format!("{path}.{key_name}.{value_name}"), both(key, value)));
+    let mut found = Vec::new();
+    for (name, part) in &parts {
+        let others = parts.iter().filter(|(other, _)| other != name);
+        let beside =
+            others.filter_map(|(other, key)| Some((format!("{path}.{other}.{name}"), text(key)?)));
+        let named = value
+            .is_object()
+            .then(|| (format!("{path}{{}}"), name.clone()));
+        // A list stands for each of its elements.
+        let values = part
+            .as_array()
+            .map_or(std::slice::from_ref(*part), Vec::as_slice);
+        for (field, key) in beside.chain(named) {
+            let values = values.iter().filter_map(text);
+            found.extend(values.map(|value| (field.clone(), format!("{key}{BETWEEN}{value}"))));
         }
     }
     found
+}
+
+/// Returns the numbers and texts in a value, wherever they are in it.
+pub(super) fn scalars(value: &Json) -> Box<dyn Iterator<Item = &Json> + '_> {
+    match value {
+        Json::Object(fields) => Box::new(fields.values().flat_map(scalars)),
+        Json::Array(items) => Box::new(items.iter().flat_map(scalars)),
+        scalar => Box::new((!scalar.is_null()).then_some(scalar).into_iter()),
+    }
 }
 
 /// Returns a number or a text as text: as the name of an entry both look the same.
@@ -286,7 +297,7 @@ fn added(facts: Facts, request: &Operation) -> Vec<String> {
     };
     let one = match (f, value.as_seq()) {
         _ if facts == Facts::Elements => element(value),
-        ("txn", Some(steps)) => return steps.iter().filter_map(entry_of).collect(),
+        ("txn" | "send", Some(steps)) => return steps.iter().filter_map(entry_of).collect(),
         ("write", Some([key, value])) => entry(key, value),
         ("cas", Some([key, change])) => change
             .as_seq()

@@ -1,8 +1,8 @@
 //! Messages of a log that were lost, repeated or out of order, offset by offset.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use super::case::Case;
+use super::case::{Case, clearest};
 use super::causes::{self, Question};
 use super::draft::Draft;
 use super::phrases::{list, told};
@@ -19,8 +19,40 @@ const OFFSETS_MAX: usize = 9;
 /// The greatest number of operations of a story.
 const OPERATIONS_MAX: usize = 6;
 
+/// The number of offsets that were given twice among which the one with the clearest story is looked for.
+const CLASHES_MAX: usize = 8;
+
 pub(super) fn tell(case: &Case<'_>) -> Option<Story> {
-    tell_all(case).next()
+    let found = case.results.contradictions();
+    let mut clashes = found
+        .iter()
+        .filter(|found| found.anomaly == "inconsistent-offsets");
+    let clash = clashes.find_map(|found| tell_same_offset(case, found));
+    clash.or_else(|| tell_all(case).next())
+}
+
+/// Tells two sends that got the same offset, if the records show why. Other anomalies follow from that.
+fn tell_same_offset(case: &Case<'_>, found: &Contradiction) -> Option<Story> {
+    let key = found.key.as_ref()?;
+    let views = View::of_key(case, key);
+    let mut latest = BTreeMap::new();
+    let sends = views.iter().filter(|view| view.is_send);
+    let pairs = sends.filter_map(|send| Some([latest.insert(send.range(), send)?, send]));
+    clearest(pairs.take(CLASHES_MAX).filter_map(|pair| {
+        let (mut draft, sends) = (Draft::new(case), pair.map(|send| send.operation));
+        let (offset, first) = pair[0].messages[0];
+        let why = |change| causes::tell(&mut draft, &Question(sends, change));
+        let (rank, cause) = [Some((key, None, first)), None].into_iter().find_map(why)?;
+        let [a, b] = pair.map(|send| {
+            let label = format!("{} at offset {offset}", send.messages[0].1.words());
+            let words = [label, send.sent(case, &key.words())];
+            draft.operation(send.operation, send.operation.time, Tone::Wrong, words)
+        });
+        draft.clash(a, b);
+        let (gave, key) = (case.who(&sends, ["gave", "got"]), key.words());
+        let claim = format!("{gave} offset {offset} of key {key} twice");
+        Some((rank, draft.finish(&found.anomaly, &claim, Some(cause))))
+    }))
 }
 
 /// Tells each anomaly of a log, the most important first.
@@ -116,6 +148,14 @@ impl<'a> View<'a> {
         (offsets().min().unwrap_or(0), offsets().max().unwrap_or(0))
     }
 
+    /// Tells a send in a sentence.
+    fn sent(&self, case: &Case<'_>, key: &str) -> String {
+        let sent = list(self.messages.iter().map(|(_, message)| message.words()));
+        let offsets = list(self.messages.iter().map(|(offset, _)| offset.to_string()));
+        let did = case.deed(self.operation, &format!("sent {sent} to key {key}"), " on ");
+        format!("{did}, at offset {offsets}.")
+    }
+
     /// Returns whether the offset lies between those of the messages that were polled.
     fn passes(&self, offset: i64) -> bool {
         let (first, last) = self.range();
@@ -205,10 +245,7 @@ impl Subject<'_> {
         let key = self.found.key.as_ref().map(Value::words);
         let key = key.unwrap_or_default();
         let text = if view.is_send {
-            let sent = list(view.messages.iter().map(|(_, message)| message.words()));
-            let offsets = list(view.messages.iter().map(|(offset, _)| offset.to_string()));
-            let did = case.deed(operation, &format!("sent {sent} to key {key}"), " on ");
-            format!("{did}, at offset {offsets}.")
+            view.sent(case, &key)
         } else {
             let did = case.deed(operation, &format!("polled key {key}"), " from ");
             let (first, last) = view.range();
@@ -219,13 +256,6 @@ impl Subject<'_> {
         };
         let record = Record::Operation(operation.index);
         Event::new(operation.time, &case.node(operation), &text, record)
-    }
-
-    /// Says why two messages got the same offset, as far as the records show it.
-    fn why_same_offset(&self, sends: &[&Operation]) -> Option<String> {
-        // The picture has no room for the events that show it.
-        let draft = &mut Draft::new(self.case);
-        causes::tell(draft, &Question(*sends.first_chunk()?, None)).map(|(_, why)| why)
     }
 
     /// Returns what is wrong, and the second half of the sentence.
@@ -241,7 +271,9 @@ impl Subject<'_> {
         let (sends, polls) = (of(true), of(false));
         // Where no operation of a kind is shown, the others stand for its nodes.
         let sent = |did| case.who(if sends.is_empty() { &polls } else { &sends }, did);
-        let polled = |did| case.who(if polls.is_empty() { &sends } else { &polls }, did);
+        // Other polls are shown for comparison, and may be right.
+        let last = case.operations(found.operations.last().copied().as_slice());
+        let polled = |did| case.who(&last, did);
         let message = format!("message {messages} of key {key}");
         match &*found.anomaly {
             "lost-write" => {
@@ -250,9 +282,8 @@ impl Subject<'_> {
                 (format!("{} {message}", sent(["lost"; 2])), cause)
             }
             "unreached" => {
-                let last = case.operations(&found.operations[found.operations.len() - 1..]);
                 let first = found.values.first().map(Value::words).unwrap_or_default();
-                let has_no = case.who(&last, ["has no", "never polled"]);
+                let has_no = polled(["has no", "never polled"]);
                 let cause = "it was acknowledged, and other polls return it".to_owned();
                 (format!("{has_no} message {first} of key {key}"), cause)
             }
@@ -267,15 +298,10 @@ impl Subject<'_> {
             }
             "inconsistent-offsets" => {
                 let gave = sent(["gave", "got"]);
-                let why = self.why_same_offset(&sends);
-                let why = why.map(|why| format!(", since {why}")).unwrap_or_default();
                 let claim = format!("{gave} offset {offsets} of key {key} more than once");
-                (claim, format!("messages {messages}{why}"))
+                (claim, format!("messages {messages}"))
             }
-            "duplicate" => {
-                let claim = format!("{} {message} several times", polled(["has", "polled"]));
-                (claim, format!("at the offsets {offsets}"))
-            }
+            "duplicate" => (format!("{message} has several offsets"), offsets),
             "poll-skip" | "int-poll-skip" => {
                 let left_out = polled(["left out", "missed"]);
                 let claim = format!("{left_out} messages of key {key} in a poll");
@@ -354,7 +380,7 @@ mod tests {
         ];
         assert_eq!(
             tell(&Kafka, history, &log).headline(),
-            "n0 and n1 gave offset 0 of key k more than once: messages 5 and 6, since the nodes sent each other no message."
+            "n0 and n1 gave offset 0 of key k twice: the nodes sent each other no message."
         );
     }
 

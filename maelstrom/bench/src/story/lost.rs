@@ -9,7 +9,7 @@ use super::case::{Case, Told, clearest, interval, time};
 use super::draft::Draft;
 use super::fields::{Facts, ValueFields, element};
 use super::spread::Spread;
-use super::{Record, Shape, Story, Tone};
+use super::{Record, Shape, Story, Tone, service};
 use crate::check::set_full::{LostElement, SetAnalysis};
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
@@ -113,9 +113,17 @@ impl<'a> Loss<'a> {
         };
         loss.draft.subject.member = Some(&lost.element);
         let added = loss.draft.tell(add, Tone::Plain);
-        loss.mark(added, &case.node(add), Tone::Holds);
-        let (rank, did, cause, witness) = match spread.zip(end) {
-            None => {
+        let draft = &mut loss.draft;
+        let stored =
+            service::tell_lost_update(draft, |found| found.drops(case, add, &lost.element))
+                .or_else(|| service::tell_refusal(draft, add))
+                .or_else(|| service::tell_old_answer(draft, missing));
+        if stored.is_none() {
+            loss.mark(added, &case.node(add), Tone::Holds);
+        }
+        let (rank, did, cause, witness) = match (stored, spread.zip(end)) {
+            (Some(cause), _) => (0, "does not show", cause, None),
+            (_, None) => {
                 let by = match (case.answer(add), case.known_node(add)) {
                     (None, _) => "another read had shown it".to_owned(),
                     (_, Some(node)) => format!("{node} had acknowledged it"),
@@ -123,11 +131,13 @@ impl<'a> Loss<'a> {
                 };
                 (60, "does not show", by, None)
             }
-            Some((spread, end)) => match (spread.received.get(&end), &spread.missing_to(end)[..]) {
-                (Some(receipt), _) => loss.arrived(&spread.way_to(end)?, time(receipt.at_us)),
-                (None, []) => loss.not_sent(spread, end),
-                (None, attempts) => loss.not_arrived(spread, end, attempts),
-            },
+            (_, Some((spread, end))) => {
+                match (spread.received.get(&end), &spread.missing_to(end)[..]) {
+                    (Some(receipt), _) => loss.arrived(&spread.way_to(end)?, time(receipt.at_us)),
+                    (None, []) => loss.not_sent(spread, end),
+                    (None, attempts) => loss.not_arrived(spread, end, attempts),
+                }
+            }
         };
         let shown = sightings.iter().filter(|sighting| sighting.has);
         let shown =
@@ -184,7 +194,7 @@ impl<'a> Loss<'a> {
 
     /// No message with the value was sent to the node.
     fn not_sent(&mut self, spread: &Spread<'_>, end: usize) -> Fate {
-        let Some((name, way)) = self.neighbour(spread, end) else {
+        let Some((rank, name, way)) = self.neighbour(spread, end) else {
             return (40, "never got", spread.attempts(end), None);
         };
         self.tell_messages(&way);
@@ -196,7 +206,7 @@ impl<'a> Loss<'a> {
             .note(event, Shape::Note, Tone::Wrong, &label, &name);
         self.mark(event, &node, Tone::Missing);
         let cause = format!("{name} had it, and did not pass it on to {node}");
-        (10 + way.len(), "never got", cause, Some(name))
+        (rank + way.len(), "never got", cause, Some(name))
     }
 
     /// Messages with the value were sent to the node, and did not arrive.
@@ -246,9 +256,9 @@ impl<'a> Loss<'a> {
     }
 
     /// Returns the neighbour that certainly had the value, since a read shows it, and got it over the fewest nodes, with the
-    /// messages that brought it there. Neighbours exchanged messages with the node, or are so in the topology that clients
-    /// gave.
-    fn neighbour(&self, spread: &Spread<'_>, node: usize) -> Option<(String, Vec<usize>)> {
+    /// messages that brought it there and the rank of its story. Neighbours exchanged messages with the node. Those of the
+    /// topology that clients gave rank lower, since nodes may ignore it.
+    fn neighbour(&self, spread: &Spread<'_>, node: usize) -> Option<(usize, String, Vec<usize>)> {
         let table = self.draft.case.table;
         let mut rows = table.rows.iter();
         let given = rows.find(|row| table.kinds[row.kind] == "topology");
@@ -263,10 +273,11 @@ impl<'a> Loss<'a> {
             let ends = [node, neighbour];
             let mut rows = table.rows.iter().map(|row| [row.src, row.dest]);
             let is_given = given.is_some_and(|given| given.contains(&(&**name).into()));
-            let is_near = is_given || rows.any(|row| row.iter().all(|end| ends.contains(end)));
-            Some((name.clone(), spread.way_to(neighbour).filter(|_| is_near)?))
+            let talks = rows.any(|row| row.iter().all(|end| ends.contains(end)));
+            let way = spread.way_to(neighbour).filter(|_| talks || is_given)?;
+            Some((if talks { 10 } else { 15 }, name.clone(), way))
         });
-        ways.min_by_key(|(_, way)| way.len())
+        ways.min_by_key(|(rank, _, way)| (*rank, way.len()))
     }
 
     /// Returns the message after which a node that had shown the value has only the values of that message, and what clients

@@ -202,7 +202,9 @@ impl<'a> Register<'a> {
             let is_before = call.answered().is_some_and(|at| at < asked.index);
             is_after && is_before && call.shows().is_some_and(|shown| shown != value)
         });
-        let newer = newer.max_by_key(|call| call.answered())?;
+        // The write of the newest value shows more than a read of it.
+        let newest = newer.clone().max_by_key(|call| call.answered())?.shows();
+        let newer = newer.max_by_key(|call| (call.used.set == newest, call.answered()))?;
         let after = interval(asked.time.saturating_sub(newer.answer?.time));
         let was = newer.used.set.map_or("read", |_| "written");
         let (still_had, new) = (self.had("still had", "still found"), newer.shows()?.words());

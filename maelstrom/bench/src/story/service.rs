@@ -1,4 +1,4 @@
-//! What nodes read from and wrote to the key-value services: updates that were lost there, and old answers.
+//! What nodes read from and wrote to the key-value services: updates that were lost or refused there, and old answers.
 
 use std::collections::BTreeMap;
 
@@ -7,8 +7,10 @@ use serde_json::Value as Json;
 use super::Tone;
 use super::case::{Case, time};
 use super::draft::Draft;
+use super::fields::scalars;
+use crate::edn::Value;
 use crate::history::Operation;
-use crate::trace::{EndpointRole, MessageTable, role};
+use crate::trace::{EndpointRole, MessageRow, MessageTable, role};
 
 /// Longer values are not spelled out, in characters.
 const VALUE_CHARS_MAX: usize = 16;
@@ -21,7 +23,7 @@ const LONG: &str = "its state";
 
 /// A request to a service that was answered.
 pub(super) struct Access {
-    node: usize,
+    pub node: usize,
     request: usize,
     answer: usize,
     /// The value that was read or written.
@@ -37,17 +39,14 @@ pub(super) fn accesses(table: &MessageTable) -> Vec<Vec<Access>> {
         let Some(answer) = row.answer.filter(|_| is_service) else {
             continue;
         };
-        let body = |row: usize| -> Json {
-            serde_json::from_str(table.body(&table.rows[row])).unwrap_or_default()
-        };
-        let (mut asked, mut answered) = (body(request), body(answer));
-        let (value, is_read) = match answered["type"].as_str() {
-            Some("read_ok") => (answered["value"].take(), true),
-            Some("write_ok") => (asked["value"].take(), false),
-            Some("cas_ok") => (asked["to"].take(), false),
-            Some("error") if asked["type"] == "read" && answered["code"] == NO_KEY => {
-                (Json::Null, true)
-            }
+        let [mut asked, mut answered] =
+            [row, &table.rows[answer]].map(|row| Json::Object(table.data(row)));
+        let is_read = table.kinds[row.kind] == "read";
+        let value = match &*table.kinds[table.rows[answer].kind] {
+            "read_ok" => answered["value"].take(),
+            "write_ok" => asked["value"].take(),
+            "cas_ok" => asked["to"].take(),
+            "error" if is_read && answered["code"] == NO_KEY => Json::Null,
             _ => continue,
         };
         let key = (row.dest, asked["key"].to_string());
@@ -80,31 +79,65 @@ fn read_before<'x>(
     last.filter(|last| last.is_read)
 }
 
-/// Tells the clearest update that was lost in a service, because a node wrote over it what it had made of an older value.
-/// `is_about` chooses among them by the write that was lost and the one over it. Returns it in half a sentence.
+/// A write that replaced another one, of which its node did not know.
+pub(super) struct Overwrite<'a> {
+    /// The read before the write that was lost, if there was one.
+    pub base: Option<&'a Access>,
+    pub lost: &'a Access,
+    /// The read of an older value, and the write that was made of it.
+    pub read: &'a Access,
+    pub write: &'a Access,
+}
+
+impl Overwrite<'_> {
+    /// Returns whether an element vanished that an operation had put into a collection.
+    pub fn drops(&self, case: &Case<'_>, operation: &Operation, element: &Value) -> bool {
+        let element = element.to_plain_json();
+        let count = |access: &Access| scalars(&access.value).filter(|it| **it == element).count();
+        let is_own = is_of(case, self.lost, operation) && self.lost.value != element;
+        is_own && count(self.lost) > count(self.write)
+    }
+}
+
+/// Tells the clearest of the overwrites that `is_about` chooses. Returns it in half a sentence.
 pub(super) fn tell_lost_update(
     draft: &mut Draft<'_>,
-    is_about: impl Fn(&Access, &Access) -> bool,
+    is_about: impl Fn(&Overwrite<'_>) -> bool,
 ) -> Option<String> {
     let table = draft.case.table;
     let overwrites = draft.case.accesses().iter().flat_map(|accesses| {
         (0..accesses.len()).filter_map(|at| {
             let (earlier, write) = (&accesses[..at], &accesses[at]);
             let is_blind = table.kinds[table.rows[write.request].kind] == "write";
-            let lost = earlier.iter().rfind(|access| !access.is_read);
-            let lost = lost.filter(|_| is_blind)?;
-            let read = read_before(table, earlier, write)?;
-            let same = read_before(table, earlier, lost).filter(|same| same.value == read.value);
-            let is_news = lost.value != write.value || same.is_some();
-            let is_lost = lost.node != write.node && lost.value != read.value && is_news;
-            is_lost.then_some((same, lost, read, write))
+            let lost = is_blind.then(|| earlier.iter().rfind(|access| !access.is_read))??;
+            let (read, base) = (
+                read_before(table, earlier, write)?,
+                read_before(table, earlier, lost),
+            );
+            let same = base.filter(|base| base.value == read.value && base.request != read.request);
+            let is_lost = lost.value != read.value && (lost.value != write.value || same.is_some());
+            let found = Overwrite {
+                base,
+                lost,
+                read,
+                write,
+            };
+            (is_lost && is_about(&found)).then_some((same, lost, read, write))
         })
     });
-    let overwrites = overwrites.filter(|(_, lost, _, write)| is_about(lost, write));
-    // It is clearest if both nodes read the same value, one soon after the other.
-    let (same, lost, read, write) = overwrites.min_by_key(|(same, _, read, write)| {
+    // It is clearest if two nodes read the same value, one soon after the other, and wrote different ones.
+    let (same, lost, read, write) = overwrites.min_by_key(|(same, lost, read, write)| {
         let first = same.unwrap_or(read);
-        (same.is_none(), write.request.abs_diff(first.request))
+        let odd = [
+            same.is_none(),
+            lost.node == write.node,
+            lost.value == write.value,
+        ];
+        (
+            odd,
+            read.value.is_null(),
+            write.request.abs_diff(first.request),
+        )
     })?;
     for access in same.into_iter().chain([read]) {
         tell_access(draft, access, Tone::Past);
@@ -113,15 +146,42 @@ pub(super) fn tell_lost_update(
     let [b, service] = tell_access(draft, write, Tone::Wrong);
     let [old, first, second] = [read, lost, write].map(|access| text(&access.value));
     let is_old = table.rows[lost.request].received_us < table.rows[read.request].received_us;
+    let old = if old == LONG { "the same state" } else { &old };
     let begin = match (is_old, same) {
         (true, _) => format!("{service} answered {b} with an old value"),
+        (_, Some(_)) if a == b => format!("{b} read {old} from {service} twice"),
         (_, Some(_)) => format!("{a} and {b} both read {old} from {service}"),
-        _ => format!("{b} had read {old} from {service} before"),
+        _ => format!("{b} had read from {service} too early"),
     };
-    Some(match first == LONG || second == LONG {
-        true => format!("{begin}, and {b} wrote its own state over that of {a}"),
-        false => format!("{begin}, and {b} wrote {second} over the {first} of {a}"),
+    Some(match (first == LONG || second == LONG, a == b) {
+        (_, true) => format!("{begin}, and its second write replaced its first"),
+        (true, _) => format!("{begin}, and {b} wrote its own state over that of {a}"),
+        _ => format!("{begin}, and {b} wrote {second} over the {first} of {a}"),
     })
+}
+
+/// Tells that a node acknowledged an operation, although it had stored nothing since the request, and a service had refused
+/// its compare-and-set. Returns it in half a sentence.
+pub(super) fn tell_refusal(draft: &mut Draft<'_>, operation: &Operation) -> Option<String> {
+    let (case, table) = (draft.case, draft.case.table);
+    let request = case.answer(operation).and(case.request(operation))?;
+    let (node, end) = (table.rows[request].dest, table.rows[request].answer?);
+    let is = |row: &MessageRow, kinds: &[&str]| kinds.contains(&&*table.kinds[row.kind]);
+    let mut refusal = None;
+    for row in &table.rows[request..end] {
+        let is_stored = row.src == node && role(table.ends(row)[1]) == EndpointRole::Service;
+        if is_stored && is(row, &["cas", "write"]) {
+            let answer = &table.rows[row.answer.filter(|answer| *answer < end)?];
+            refusal = Some(is(answer, &["error"]).then_some(answer)?);
+        }
+    }
+    let [service, node] = table.ends(refusal?);
+    let text = format!("{service} refused a compare-and-set of {node}");
+    draft.message(refusal?, Tone::Wrong, "cas refused", format!("{text}."));
+    Some(format!(
+        "{text}, which acknowledged the {} all the same",
+        operation.f
+    ))
 }
 
 /// Returns whether an access belongs to an operation: its node sent it while it handled the operation.

@@ -115,7 +115,9 @@ impl<'a> Spread<'a> {
         let ([from, _], fate) = (table.ends(last), table.fate(last));
         match attempts.len() {
             1 => format!("{from} sent it once, {fate}, and no node sent it again"),
-            count => format!("{count} messages with it did not arrive, at last because {fate}"),
+            count => {
+                format!("{count} messages with it did not arrive, the last one because {fate}")
+            }
         }
     }
 }

@@ -1,8 +1,9 @@
 //! A counter whose final reads do not show the sum.
 
-use super::case::Case;
+use super::case::{Case, time};
 use super::causes::scalars;
 use super::draft::Draft;
+use super::service::{Access, Overwrite};
 use super::{Story, Tone, merge, service};
 use crate::check::counter::CounterAnalysis;
 use crate::history::{Kind, Operation};
@@ -19,7 +20,7 @@ pub(super) fn tell(case: &Case<'_>) -> Option<Story> {
     let adds = case.history.pairs().map(|(operation, _)| operation);
     let adds: Vec<&Operation> = adds.filter(|operation| operation.f == "add").collect();
     let certain = adds.iter().copied();
-    let certain = certain.filter(|add| case.answer(add).is_some());
+    let certain = certain.filter(|add| case.answer(add).is_some() && amount(add) != 0);
     let certain: Vec<&Operation> = certain.collect();
     // A node that counts only its own additions shows most; else any wrong read does.
     let counts_alone = |read: &&Operation| {
@@ -40,10 +41,12 @@ pub(super) fn tell(case: &Case<'_>) -> Option<Story> {
         .filter(|_| lost.next().is_none() && analysis.uncertain_count == 0);
 
     let mut draft = Draft::new(case);
-    let cause = service::tell_lost_update(&mut draft, |_, _| true)
+    let cause = service::tell_lost_update(&mut draft, |found| loses_add(case, found, &certain))
+        .or_else(|| tell_refused_add(&mut draft, &certain))
         .or_else(|| service::tell_old_answer(&mut draft, wrong))
         .or_else(|| tell_merge(&mut draft, &node))
         .or_else(|| tell_dropped_add(&mut draft, &certain, &node))
+        .or_else(|| tell_repeated_add(&mut draft, &certain, wrong))
         .or_else(|| tell_excess(&mut draft, wrong));
     let cause = cause.or_else(|| {
         let mut others = adds.iter();
@@ -89,6 +92,76 @@ pub(super) fn tell(case: &Case<'_>) -> Option<Story> {
 /// Returns what an operation added or read.
 fn amount(operation: &Operation) -> i128 {
     operation.value.as_int().unwrap_or_default().into()
+}
+
+/// Returns whether an overwrite undid an addition. A node may well write over its own sum, so then both writes have to be
+/// what was read and one addition.
+fn loses_add(case: &Case<'_>, found: &Overwrite<'_>, adds: &[&Operation]) -> bool {
+    let sum = |access: &Access| {
+        access
+            .value
+            .as_i64()
+            .or(access.value.is_null().then_some(0))
+    };
+    let change =
+        |read: Option<&Access>, write| Some(i128::from(sum(write)?) - i128::from(sum(read?)?));
+    let is_add = |read, write| {
+        let mut adds = adds.iter();
+        adds.any(|add| change(read, write) == Some(amount(add)) && service::is_of(case, write, add))
+    };
+    match found.lost.node == found.write.node {
+        true => is_add(found.base, found.lost) && is_add(Some(found.read), found.write),
+        false => change(found.base, found.lost) != Some(0),
+    }
+}
+
+/// Tells an addition that was acknowledged although a service had refused it. Returns it in half a sentence.
+fn tell_refused_add(draft: &mut Draft<'_>, adds: &[&Operation]) -> Option<String> {
+    adds.iter().find_map(|add| {
+        service::tell_refusal(draft, add).inspect(|_| _ = draft.tell(add, Tone::Plain))
+    })
+}
+
+/// Tells an addition that another node passed on more than once, if a wrong read is the sum of all amounts that its node
+/// received. Returns it in half a sentence.
+fn tell_repeated_add(
+    draft: &mut Draft<'_>,
+    adds: &[&Operation],
+    wrong: &Operation,
+) -> Option<String> {
+    let (case, table) = (draft.case, draft.case.table);
+    let node = table.rows[case.request(wrong)?].dest;
+    let received = table.rows.iter().enumerate().filter_map(|(number, row)| {
+        let data =
+            (row.dest == node && row.received_us.is_some()).then(|| scalars(table, number))?;
+        Some((row, i128::from(data.first()?.as_i64()?))).filter(|_| data.len() == 1)
+    });
+    let received: Vec<_> = received.collect();
+    if received.iter().map(|(_, amount)| amount).sum::<i128>() != amount(wrong) {
+        return None;
+    }
+    let (add, copies) = received
+        .iter()
+        .enumerate()
+        .find_map(|(at, &(again, value))| {
+            let ([from, _], sent) = (table.ends(again), time(again.sent_us));
+            let adds = adds
+                .iter()
+                .filter(|add| amount(add) == value && add.time <= sent);
+            let adds: Vec<_> = adds.filter(|add| case.node(add) == from).collect();
+            let mut copies = received[..at]
+                .iter()
+                .filter(|(row, other)| row.src == again.src && *other == value);
+            Some((*adds.last()?, [copies.nth(adds.len() - 1)?.0, again]))
+        })?;
+    let (from, value) = (case.node(add), add.value.to_string());
+    draft.tell(add, Tone::Plain);
+    draft.delivery(copies[0], Tone::Holds, &value, &value);
+    let again = format!("{value} again");
+    draft.delivery(copies[1], Tone::Wrong, &again, &again);
+    Some(format!(
+        "{from} sent it additions such as {value} twice, and it counted every copy"
+    ))
 }
 
 /// Tells the message after which a node was wrong for the first time, and the additions before it if they are few.
@@ -144,8 +217,7 @@ fn tell_excess(draft: &mut Draft<'_>, wrong: &Operation) -> Option<String> {
 /// Tells an addition that its node sent to another one in a message that was dropped. Returns it in half a sentence.
 fn tell_dropped_add(draft: &mut Draft<'_>, adds: &[&Operation], node: &str) -> Option<String> {
     let (case, table) = (draft.case, draft.case.table);
-    let mut adds = adds.iter().filter(|add| amount(add) != 0);
-    let (add, message, fault) = adds.find_map(|add| {
+    let (add, message, fault) = adds.iter().find_map(|add| {
         let request = case.request(add)?;
         let answer = &table.rows[table.rows[request].answer?];
         let value = [add.value.to_plain_json()];

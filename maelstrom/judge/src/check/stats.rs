@@ -113,7 +113,7 @@ impl Analysis for StatsAnalysis {
             .barren()
             .map(|(f, Counts { fail, info, .. })| {
                 let error = match self.errors.get(f) {
-                    Some(error) => format!("; the first error: {error}"),
+                    Some(error) => format!("; the first error: {}", error.words()),
                     None => String::new(),
                 };
                 format!("no {f} ended ok (fail: {fail}, info: {info}){error}")

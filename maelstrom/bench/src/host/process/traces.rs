@@ -6,14 +6,14 @@ const CHARS_MAX: usize = 200;
 /// The beginnings of the first lines of stack traces, by language.
 const HEADS: [&str; 9] = [
     "Traceback (most recent call last)", // Python
-    "Exception in thread ",              // Java, Kotlin, Scala, Clojure
-    "Unhandled exception",               // C#, Dart
-    "panic: ",                           // Go
-    "fatal error: ",                     // Go
-    "terminate called after throwing",   // C++
-    "Fatal error: exception ",           // OCaml
-    "** (",                              // Elixir
-    "Uncaught ",                         // JavaScript
+    "Exception in thread \"", // The JVM; Python has no quotation mark, and a traceback follows
+    "Unhandled exception",    // C#, Dart
+    "panic: ",                // Go
+    "fatal error: ",          // Go
+    "terminate called after throwing", // C++
+    "Fatal error: exception ", // OCaml
+    "** (",                   // Elixir
+    "Uncaught ",              // JavaScript
 ];
 
 /// The stack traces among the lines of a log.
@@ -84,7 +84,7 @@ mod tests {
 
     #[test]
     fn trace_of_any_language_is_counted_once_and_shown_with_its_message() {
-        let python = "got read\nTraceback (most recent call last):\n  File \"n.py\", line 3, in f\n    x[1]\n\
+        let python = "Exception in thread Thread-1:\nTraceback (most recent call last):\n  File \"n.py\", line 3, in f\n    x[1]\n\
                       KeyError: 'message'\n";
         let rust =
             "thread 'main' (7) panicked at src/main.rs:3:5:\nalready borrowed\nnote: run with\n";

@@ -86,7 +86,7 @@ impl Analysis for EchoAnalysis {
                 completion,
             } = mismatch;
             let what = match (&completion.kind, &completion.error) {
-                (Kind::Fail, Some(error)) => format!("was refused with {error}"),
+                (Kind::Fail, Some(error)) => format!("was refused with {}", error.words()),
                 (Kind::Fail, None) => "was refused".to_owned(),
                 _ => format!("came back as {received}"),
             };

@@ -165,6 +165,16 @@ impl<'a> KeyHistory<'a> {
         let invocation = operation(call.invoked).expect("a call's moments are indices");
         let (process, begun) = (invocation.process, invocation.time);
         match call.returned.and_then(operation) {
+            // A file may have no times, or small numbers that only give an order.
+            Some(completion)
+                if self
+                    .history
+                    .iter()
+                    .next_back()
+                    .is_some_and(|last| last.time.as_micros() < 10) =>
+            {
+                format!("process {process}, operation {}", completion.index)
+            }
             Some(completion) => format!(
                 "process {process}, {:.3}–{}",
                 begun.as_secs_f64() * 1e3,

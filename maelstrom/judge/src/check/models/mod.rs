@@ -353,6 +353,11 @@ impl NamedModel {
             Err(unknown) => return unknown,
         };
         notes.extend_from_slice(&objects.notes);
+        notes.extend(
+            transcript
+                .lacks_invocations
+                .then(|| WITHOUT_REAL_TIME.to_owned()),
+        );
         if objects.len() == 0 && objects.without_key.is_none() {
             return Box::new(nothing());
         }
@@ -370,6 +375,9 @@ impl NamedModel {
         Box::new(Keyed::new(keys.collect(), unchecked))
     }
 }
+
+const WITHOUT_REAL_TIME: &str =
+    "the history has completions only, so it was judged without real time";
 
 fn nothing() -> Judged {
     Judged::unknown("the history has no operations, so nothing was tested")
@@ -395,10 +403,6 @@ fn whole(
     let analysis = judge(history, &options.into());
     match has_times {
         true => analysis,
-        false => {
-            let note =
-                "the history has completions only, so it was judged without real time".to_owned();
-            Box::new(Noted(vec![note], analysis))
-        }
+        false => Box::new(Noted(vec![WITHOUT_REAL_TIME.to_owned()], analysis)),
     }
 }

@@ -157,6 +157,7 @@ impl Object<'_> {
             let is_answered = call.outcome == Kind::Ok;
             Attempt {
                 f: functions[usize::from(call.function)].name,
+                role: functions[usize::from(call.function)].role,
                 process: Process::Client(begun.client().unwrap_or_default()),
                 argument: transcript.cells.value(call.argument),
                 result: is_answered.then(|| transcript.cells.value(call.result)),

@@ -42,6 +42,7 @@ pub(super) fn find(functions: &[Function], f: &str) -> Option<usize> {
 pub(super) struct Attempt {
     /// The name by which models know its function.
     pub f: &'static str,
+    pub role: Role,
     pub process: Process,
     /// What it was asked to do.
     pub argument: Value,
@@ -62,6 +63,9 @@ impl Attempt {
         let told = self.result.as_ref().filter(|result| !result.is_nil());
         let mut value = match told.unwrap_or(&self.argument) {
             Value::Nil => String::new(),
+            sum if self.role == Role::Count && told.is_some() => {
+                format!(" {} → {sum}", self.argument.as_int().unwrap_or(1))
+            }
             value => format!(" {value}"),
         };
         if let Some((end, _)) = value.char_indices().nth(VALUE_SHOWN) {

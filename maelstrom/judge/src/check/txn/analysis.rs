@@ -28,15 +28,6 @@ struct Findings {
     examples: Vec<Finding>,
 }
 
-impl Findings {
-    /// The example that takes the fewest words.
-    fn smallest(&self) -> Option<&Finding> {
-        self.examples
-            .iter()
-            .min_by_key(|example| example.words.len())
-    }
-}
-
 /// The anomalies of a history.
 #[derive(Clone, Debug, Default)]
 pub struct Found(BTreeMap<Anomaly, Findings>);
@@ -243,7 +234,7 @@ impl TxnAnalysis {
     pub fn cycle(&self, anomaly: &str) -> &[Dependency] {
         let mut found = self.found.0.iter();
         let found = found.find(|(found, _)| found.name() == anomaly);
-        let example = found.and_then(|(_, findings)| findings.smallest());
+        let example = found.and_then(|(_, findings)| self.smallest(findings));
         example.map_or(&[], |example| &example.cycle)
     }
 
@@ -261,6 +252,12 @@ impl TxnAnalysis {
         cycles.collect()
     }
 
+    /// The example that takes the fewest words; one that needs no disputed order, if there is one.
+    fn smallest<'f>(&self, findings: &'f Findings) -> Option<&'f Finding> {
+        let examples = findings.examples.iter();
+        examples.min_by_key(|example| (!self.is_certain(example), example.words.len()))
+    }
+
     fn is_certain(&self, example: &Finding) -> bool {
         let mut keys = example.cycle.iter().filter_map(|link| link.key.as_ref());
         keys.all(|key| !self.disputed.contains(key))
@@ -276,13 +273,14 @@ impl TxnAnalysis {
         if self.failure.is_some() || shown.len() > 1 {
             shown.retain(|anomaly| *anomaly != Anomaly::EmptyTransactionGraph);
         }
-        // Last what only a disputed order shows.
-        let is_doubtful = |anomaly: &Anomaly| {
-            let mut examples = self.found.0[anomaly].examples.iter();
-            !examples.any(|example| self.is_certain(example))
-        };
-        shown.sort_by_key(is_doubtful);
+        shown.sort_by_key(|anomaly| self.is_doubtful(anomaly));
         shown
+    }
+
+    /// Whether only a disputed order shows an anomaly.
+    fn is_doubtful(&self, anomaly: &Anomaly) -> bool {
+        let mut examples = self.found.0[anomaly].examples.iter();
+        !examples.any(|example| self.is_certain(example))
     }
 
     /// The anomalies to hold against the run: none if there is no verdict.
@@ -296,7 +294,7 @@ impl TxnAnalysis {
     /// An anomaly in words, by its smallest example.
     fn describe(&self, anomaly: Anomaly) -> check::Finding {
         let findings = &self.found.0[&anomaly];
-        let smallest = findings.smallest();
+        let smallest = self.smallest(findings);
         let words = smallest.map_or("", |example| &example.words);
         let more = match findings.count {
             1 => String::new(),
@@ -406,10 +404,12 @@ impl Analysis for TxnAnalysis {
         }
         let shown = self.shown();
         let failure = self.failure.iter().map(|failure| failure.message.clone());
-        let examples = shown.iter().take(EXPLAINED_MAX);
+        let certain = shown.partition_point(|anomaly| !self.is_doubtful(anomaly));
+        let explained = certain.clamp(1, EXPLAINED_MAX);
+        let examples = shown.iter().take(explained);
         let examples = examples.map(|anomaly| self.describe(*anomaly).text);
         let mut lines: Vec<String> = failure.chain(examples).collect();
-        if let Some(more @ [_, ..]) = shown.get(EXPLAINED_MAX..) {
+        if let Some(more @ [_, ..]) = shown.get(explained..) {
             lines.push(format!("also found: {}", names(more).join(", ")));
         }
         Some(lines.join("\n"))

@@ -67,7 +67,7 @@ impl Finding {
     ) -> Finding {
         let (operation, key) = (txn.operation, txns.keys[read.key as usize]);
         let words = format!(
-            "operation {} did {}\nit read {key} as {value}, but {what}",
+            "operation {} did {}\nit read key {key} as {value}, but {what}",
             operation.index,
             in_words(&operation.value),
         );

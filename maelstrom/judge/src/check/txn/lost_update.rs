@@ -71,7 +71,7 @@ fn finding(txns: &Transactions<'_>, updates: &[Update<'_>]) -> Finding {
     let operations = updates.iter();
     let operations = operations.map(|update| txns.all[update.node].operation);
     let old = list_in_words(version);
-    let mut words = format!("each of these read {key} as {old} and then wrote it:");
+    let mut words = format!("each of these read key {key} as {old} and then wrote it:");
     for op in operations.clone() {
         words += &format!("\n{} (operation {})", in_words(&op.value), op.index);
     }

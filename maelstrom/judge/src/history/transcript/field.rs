@@ -71,7 +71,7 @@ const USUAL: [(&str, Field); 7] = [
 ];
 
 /// Other names, in lower case and without `_` and the like.
-const OTHERS: [(Field, &str); 12] = [
+const OTHERS: [(Field, &str); 11] = [
     (
         Field::Kind,
         "kind event eventtype phase status state outcome",
@@ -98,20 +98,12 @@ const OTHERS: [(Field, &str); 12] = [
         "k object obj objectid register lock lockname mutex queue stack counter set resource",
     ),
     (
-        Field::Time,
-        "t ts timestamp at when date datetime clock walltime timeofday",
-    ),
-    (
         Field::Start,
-        "call calltime callat calledat start starttime started startedat startts begin \
-         begintime began beganat invoke invoketime invoked invokedat requested requestedat sent \
-         sentat",
+        "call called start started begin began invoke invoked requested sent",
     ),
     (
         Field::End,
-        "return returntime returnat returnedat end endtime ended endedat endts finish \
-         finishtime finished finishedat complete completetime completed completedat received \
-         receivedat stop stopped",
+        "return end ended finish finished complete completed received stop stopped",
     ),
     (Field::Success, "ok success succeeded successful"),
     (Field::Expected, "from expected expect old oldvalue compare"),
@@ -120,6 +112,10 @@ const OTHERS: [(Field, &str); 12] = [
         "to new newvalue replacement update swap desired",
     ),
 ];
+
+/// Words that only say that a field is a time, alone or beside one for the start or the end: `wall_ts`, `t_start`.
+const TIME_WORDS: &str =
+    "timestamp timeofday datetime time ts at t when date clock wall relative monotonic";
 
 /// The units that the name of a time may end in, in nanoseconds.
 const UNITS: [(i64, &str); 4] = [
@@ -142,19 +138,21 @@ fn classify(name: &str) -> (Field, bool, Option<i64>) {
         return (field, false, None);
     }
     // A unit is a word of its own: `end_ms`, `tsMs`, `time (ms)`.
-    let words = words(name);
-    let unit = words.split_last().and_then(|(last, rest)| {
-        let field = match &*rest.concat() {
-            "" | "time" | "relativetime" => Some(Field::Time),
-            time => look_up(&OTHERS, time),
-        };
-        let is_time = |field: &Field| matches!(field, Field::Time | Field::Start | Field::End);
-        field.filter(is_time).zip(look_up(&UNITS, last))
+    let mut words = words(name);
+    let unit = words.last().and_then(|last| look_up(&UNITS, last));
+    words.truncate(words.len() - usize::from(unit.is_some()));
+    words.retain(|word| TIME_WORDS.split(' ').all(|time| time != word));
+    let rest = words.concat();
+    // Some write the words as one: `starttime`.
+    let stems = TIME_WORDS
+        .split(' ')
+        .filter_map(|time| rest.strip_suffix(time));
+    let field = stems.chain([&*rest]).find_map(|stem| match stem {
+        "" | "wall" | "relative" if !name.is_empty() => Some(Field::Time),
+        "returned" => Some(Field::End),
+        _ => look_up(&OTHERS, stem).filter(|field| matches!(field, Field::Start | Field::End)),
     });
-    match unit {
-        Some((field, unit)) => (field, false, Some(unit)),
-        None => (Field::Other, false, None),
-    }
+    (field.unwrap_or(Field::Other), false, field.and(unit))
 }
 
 /// The words of a name in lower case: those of `startTime_ms` are `start`, `time` and `ms`.

@@ -3,29 +3,30 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::pairs::pairs;
-use super::{Entry, NO_INDEX, Transcript};
+use super::{Entry, Field, NO_INDEX, Transcript};
 use crate::history::Kind;
 
 impl Transcript {
     /// Puts the entries into the order of their indices, if these do not ascend in the text, or into that of their
     /// times, if the text lists the entries of some clients after those of others.
     pub(super) fn order(&mut self) {
+        // Indices that repeat count the entries of each client, and say nothing about those of others.
         let indices = self.entries.iter().map(|entry| entry.index);
-        let indices = indices.filter(|index| *index != NO_INDEX);
-        let has_indices = indices.clone().next().is_some();
-        let is_by_index = !self.has_spans && !indices.is_sorted_by(|a, b| a < b);
+        let mut indices: Vec<u32> = indices.filter(|index| *index != NO_INDEX).collect();
+        let ascend = indices.is_sorted_by(|a, b| a < b);
+        indices.sort_unstable();
+        indices.dedup();
+        let is_by_index = !self.has_spans && !ascend && indices.len() == self.entries.len();
+        let has_indices = is_by_index || ascend && !indices.is_empty();
+        let unknown = (!has_indices).then(|| self.unknown_time()).flatten();
+        self.obstacle = self.unknown_spans().or(unknown);
         if !is_by_index && !self.has_spans && (has_indices || !is_out_of_time(&self.entries)) {
-            self.obstacle = self.unknown_time();
             return;
         }
         let mut sorted = self.entries.clone();
         let mut guess = None;
         if is_by_index {
             sorted.sort_by_key(|entry| entry.index);
-            let ascend = sorted.is_sorted_by(|a, b| a.index < b.index);
-            if !ascend || sorted.last().is_some_and(|last| last.index == NO_INDEX) {
-                return;
-            }
         } else {
             sorted.sort_by_key(|entry| entry.moment);
             guess = untie(&mut sorted);
@@ -40,12 +41,46 @@ impl Transcript {
         }
     }
 
+    /// The number in a field whose meaning is not known.
+    fn number_in(&self, entry: &Entry, name: u32) -> Option<f64> {
+        let field = self
+            .further(entry)
+            .find(|it| it.name == name && it.field == Field::Other);
+        self.cells.value(field?.value).as_number()
+    }
+
+    /// Finds out whether entries speak of whole operations, and say in fields of unknown names when these began or ended.
+    /// Without both times all operations would overlap, and nearly every history would be valid.
+    fn unknown_spans(&self) -> Option<String> {
+        let entries = || self.entries.iter();
+        let first = entries()
+            .next()
+            .filter(|_| self.has_spans || self.lacks_invocations)?;
+        let names = self.further(first).map(|field| field.name);
+        let varies = |name: &u32| {
+            let number = self.number_in(first, *name);
+            number.is_some() && entries().any(|entry| self.number_in(entry, *name) != number)
+        };
+        let names = names
+            .filter(varies)
+            .map(|name| format!("{:?}", self.cells.named(name)));
+        let names: Vec<String> = names.collect();
+        let has_time = |begins: bool| {
+            entries().any(|it| (it.kind == Some(Kind::Invoke)) == begins && !it.moment.is_none())
+        };
+        let known = usize::from(has_time(true)) + usize::from(has_time(false));
+        let advice = "each entry is a whole operation, but not both of its times are known: call them \"start\" and \"end\"";
+        (known < 2 && (self.has_spans || known + names.len() >= 2)).then(|| match &names[..] {
+            [] => advice.to_owned(),
+            _ => format!("{advice}. Fields with numbers: {}", names.join(", ")),
+        })
+    }
+
     /// Finds out whether the file lists one client after the other, with a number in each entry that ascends for each
     /// client and that is not known to be the time.
     fn unknown_time(&self) -> Option<String> {
         let entries = &self.entries;
-        let has_order = |entry: &Entry| entry.index != NO_INDEX || !entry.moment.is_none();
-        if entries.iter().any(has_order) {
+        if entries.iter().any(|entry| !entry.moment.is_none()) {
             return None;
         }
         let process = |entry: &Entry| entry.process.bits();
@@ -56,19 +91,15 @@ impl Transcript {
             return None;
         }
         let is_time = |name: &u32| {
-            let number = |entry: &Entry| {
-                let field = self.further(entry).find(|field| field.name == *name);
-                field?.value.as_int()
-            };
+            let number = |entry: &Entry| self.number_in(entry, *name);
             let ascends = |entries: &&[Entry]| {
                 number(&entries[0]).is_some() && entries.is_sorted_by(|a, b| number(a) < number(b))
             };
             // Numbers that begin anew with each client count its own entries.
-            let starts: BTreeSet<_> = of_clients
+            let differ = of_clients
                 .iter()
-                .map(|entries| number(&entries[0]))
-                .collect();
-            of_clients.iter().all(ascends) && starts.len() > 1 && !entries.is_sorted_by_key(number)
+                .any(|own| number(&own[0]) != number(&entries[0]));
+            of_clients.iter().all(ascends) && differ && !entries.is_sorted_by_key(number)
         };
         let mut names = self.further(entries.first()?).map(|field| field.name);
         let name = self.cells.named(names.find(is_time)?);

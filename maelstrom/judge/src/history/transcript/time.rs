@@ -11,6 +11,9 @@ const CALENDAR: [(i64, i64); 3] = [
 
 const SECOND: i64 = 1_000_000_000;
 
+/// More seconds than these, which reach to the year 2096, do not fit into a [`Moment`].
+const SECONDS_MAX: f64 = 4e9;
+
 /// When an entry was written, in nanoseconds. While a file is read, the lowest bit says whether the number had a
 /// fraction: the unit of the others follows from it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -38,8 +41,8 @@ impl Moment {
 pub(super) struct Times {
     /// Whether the name of a field or a calendar tells the unit.
     has_unit: bool,
-    /// Whether some number has a fraction: then all are seconds.
-    has_fraction: bool,
+    /// The unit of all numbers, if one has a fraction: seconds, unless they are too large for that.
+    of_fractions: Option<i64>,
 }
 
 impl Times {
@@ -49,22 +52,23 @@ impl Times {
     }
 
     pub fn float(&mut self, x: f64, unit: Option<i64>) -> Moment {
-        match unit {
-            Some(unit) => {
-                self.has_unit = true;
-                Moment((x * unit as f64) as i64 * 2)
-            }
-            None => {
-                self.has_fraction |= x.fract() != 0.0;
-                Moment((x * SECOND as f64) as i64 * 2 + 1)
-            }
+        if unit.is_none() && x.fract() == 0.0 {
+            return self.whole(x as i64, None);
         }
+        self.has_unit |= unit.is_some();
+        let by_size = if x < SECONDS_MAX {
+            SECOND
+        } else {
+            calendar_unit(x as i64).unwrap_or(1_000)
+        };
+        let unit = unit.unwrap_or_else(|| *self.of_fractions.get_or_insert(by_size));
+        Moment(((x * unit as f64) as i64).saturating_mul(2) | 1)
     }
 
     /// Adds what the numbers of the rest of the file say.
     pub fn add(&mut self, rest: Times) {
         self.has_unit |= rest.has_unit;
-        self.has_fraction |= rest.has_fraction;
+        self.of_fractions = self.of_fractions.or(rest.of_fractions);
     }
 
     /// Turns all moments into nanoseconds since the beginning of the run: since the earliest one, if they are those of a
@@ -73,24 +77,25 @@ impl Times {
         let mut first = i64::MAX;
         for moment in known(entries) {
             let (n, is_float) = (moment.0 >> 1, moment.0 & 1 == 1);
-            moment.0 = match (is_float, self.has_fraction) {
-                (true, false) => n / SECOND,
-                (false, true) if !self.has_unit => n.saturating_mul(SECOND),
-                _ => n,
-            };
+            let unit = self.of_fractions.filter(|_| !is_float && !self.has_unit);
+            moment.0 = n.saturating_mul(unit.unwrap_or(1));
             first = first.min(moment.0);
         }
-        let is_known = self.has_unit || self.has_fraction;
-        let calendar = CALENDAR.iter().find(|(from, _)| first >= *from);
+        let is_known = self.has_unit || self.of_fractions.is_some();
+        let calendar = calendar_unit(first);
         for moment in known(entries) {
             moment.0 = match calendar {
                 Some(_) if is_known => moment.0 - first,
-                Some((_, unit)) => (moment.0 - first).saturating_mul(*unit),
+                Some(unit) => (moment.0 - first).saturating_mul(unit),
                 // Those before the others began are a few nanoseconds early.
                 None => moment.0.max(0),
             };
         }
     }
+}
+
+fn calendar_unit(time: i64) -> Option<i64> {
+    Some(CALENDAR.iter().find(|(from, _)| time >= *from)?.1)
 }
 
 fn known(entries: &mut [Entry]) -> impl Iterator<Item = &mut Moment> {

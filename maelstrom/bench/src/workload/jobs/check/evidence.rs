@@ -204,7 +204,10 @@ pub(super) fn repeated(found: &mut Findings, record: &Record<'_>, faults: &Fault
         let mut workers = by.keys();
         if !workers.any(|worker| faults.hit(worker, job.invocation.time, end)) {
             let runs = by.iter();
-            let runs = runs.map(|(worker, count)| format!("{count} times by {worker}"));
+            let runs = runs.map(|(worker, count)| match count {
+                1 => format!("by {worker}"),
+                _ => format!("{count} times by {worker}"),
+            });
             let runs = runs.collect::<Vec<_>>().join(" and ");
             examples.push(example_at(
                 job.invocation,

@@ -113,7 +113,7 @@ pub(super) fn disagreement(findings: &mut Findings, history: &History, replies: 
         if !answers.contains_key(node) {
             let end = history.completion(op);
             let error = end.and_then(|end| end.error.as_deref());
-            let error = error.map_or("no answer".to_owned(), Value::to_string);
+            let error = error.map_or("no answer".to_owned(), Value::words);
             examples.push(example_at(op, &format!("{node} named no leader: {error}")));
         }
     }

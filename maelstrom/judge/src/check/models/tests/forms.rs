@@ -103,6 +103,11 @@ fn what_was_taken_for_granted_is_said_with_the_option_that_changes_it() {
             "--keys none",
         ),
         (
+            "register",
+            "{:process 0 :type :ok :f :write :value 1} {:process 1 :type :ok :f :read :value 1}",
+            "without real time",
+        ),
+        (
             "list-append",
             "{:type :ok :value [[:append 1 1]]} {:type :ok :value [[:r 1 [1]]]}",
             "without real time",
@@ -136,4 +141,36 @@ fn an_option_decides_where_a_history_is_ambiguous() {
     };
     assert_eq!(under(None), Verdict::Invalid);
     assert_eq!(under(Some(Keys::Value)), Verdict::Valid);
+}
+
+#[test]
+fn explanation_has_what_decides() {
+    for (model, values, expected) in [
+        ("counter", &[":f :incr :result 1"; 2][..], "add 1 → 1"),
+        (
+            "register",
+            &[":f :write :value 1", ":f :read :value 2"],
+            "read 2 (process 0, operation 3)",
+        ),
+        (
+            "rw-register",
+            &[
+                ":value [[:w 3 10]]",
+                ":value [[:w 3 11]]",
+                ":value [[:r 3 10]]",
+            ],
+            "operation 3 had ended with 11 before operation 5 began with 10",
+        ),
+    ] {
+        let entries = (1..).zip(values);
+        let entries =
+            entries.map(|(at, fields)| format!("{{:process 0 :start {at}1 :end {at}2 {fields}}}"));
+        let text = entries.collect::<String>();
+        let transcript = Transcript::read(text.as_bytes()).unwrap();
+        let judged = find(model)
+            .unwrap()
+            .check_transcript(&transcript, &Options::default());
+        let explanation = judged.explanation().unwrap_or_default();
+        assert!(explanation.contains(expected), "{explanation}");
+    }
 }

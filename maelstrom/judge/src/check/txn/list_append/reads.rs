@@ -208,7 +208,7 @@ fn incompatible_orders(txns: &Transactions<'_>, key: Key, list: &ListKey<'_>, fo
             let readers = lists.map(|(_, reader)| reader);
             let [shorter, longer] = lists.map(|(list, _)| Value::vector(list.to_vec()));
             let [a, b] = [&shorter, &longer].map(list_in_words);
-            let words = format!("{key} was read as {a} and as {b}");
+            let words = format!("key {key} was read as {a} and as {b}");
             let lists = vec![shorter, longer];
             let values = Value::vector(lists.clone());
             let edn = Value::map([("key", key.clone()), ("values", values)]);

@@ -8,11 +8,11 @@ use crate::check::txn::order;
 use crate::check::txn::transaction::{Key, Transactions};
 use crate::edn::Value;
 
-/// Yields for each register pairs of versions of which the first precedes the second. Those that follow from others are
-/// left out.
+/// Yields for each register pairs of versions of which the first precedes the second, with the operations that show it.
+/// Those that follow from others are left out.
 pub fn each_successor<'h>(
     txns: &Transactions<'h>,
-    mut yield_pair: impl FnMut(Key, &'h Value, &'h Value),
+    mut yield_pair: impl FnMut(Key, &'h Value, &'h Value, [usize; 2]),
 ) {
     // For each register when transactions accessed it, and the versions that each of them found and left behind.
     type Accesses<'h> = (Vec<(usize, Option<usize>)>, Vec<[&'h Value; 2]>);
@@ -34,7 +34,8 @@ pub fn each_successor<'h>(
         order::each_successor(spans, |earlier, later| {
             let ([_, left], [found, _]) = (versions[earlier], versions[later]);
             if left != found && !left.is_nil() && !found.is_nil() {
-                yield_pair(key, left, found);
+                let operations = [earlier, later].map(|txn| spans[txn].1.unwrap_or_default());
+                yield_pair(key, left, found, operations);
             }
         });
     }

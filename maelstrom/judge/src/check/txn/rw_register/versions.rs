@@ -1,6 +1,6 @@
 //! The versions of registers, as far as transactions show that one follows another.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use super::recency;
 use crate::check::numbers::Numbers;
@@ -41,8 +41,8 @@ fn to<'a, 'h>(accesses: &'a Accesses<'h>, version: &Value) -> &'a [(&'h Value, A
 struct Register<'h> {
     writers: Accesses<'h>,
     readers: Accesses<'h>,
-    /// For each version those that it directly followed.
-    before: BTreeMap<&'h Value, BTreeSet<&'h Value>>,
+    /// For each version those that it directly followed, with the operations that had the one and the other.
+    before: BTreeMap<&'h Value, BTreeMap<&'h Value, [usize; 2]>>,
 }
 
 /// What is known of every key.
@@ -68,14 +68,15 @@ impl<'h> Versions<'h> {
                 let read = key.readers.last().filter(|read| read.1.node() == node);
                 let version = read.map(|read| read.0).filter(|value| !value.is_nil());
                 if let Some(version) = version.filter(|&version| version != write.value) {
-                    key.before.entry(write.value).or_default().insert(version);
+                    let before = key.before.entry(write.value).or_default();
+                    before.insert(version, [txn.operation.index; 2]);
                 }
             }
         }
         if in_real_time {
-            recency::each_successor(txns, |key, before, after| {
-                let key = &mut keys[key as usize];
-                key.before.entry(after).or_default().insert(before);
+            recency::each_successor(txns, |key, before, after, operations| {
+                let known = keys[key as usize].before.entry(after).or_default();
+                known.insert(before, operations);
             });
         }
         let mut cyclic = false;
@@ -85,12 +86,8 @@ impl<'h> Versions<'h> {
             key.readers.sort_by_key(|access| access.0);
             for circle in circles(key) {
                 cyclic = true;
-                found.add(Anomaly::CyclicVersions, || {
-                    let writers = circle.iter().flat_map(|version| to(&key.writers, version));
-                    let operations =
-                        writers.map(|writer| txns.all[writer.1.node()].operation.index);
-                    finding(txns.keys[number], &circle, operations.collect())
-                });
+                let name = txns.keys[number];
+                found.add(Anomaly::CyclicVersions, || finding(name, key, &circle));
             }
         }
         if cyclic {
@@ -113,12 +110,8 @@ impl<'h> Versions<'h> {
 
     /// The versions that this one directly followed. Besides, all follow the initial one.
     pub fn before(&self, key: Key, version: &Value) -> impl Iterator<Item = &'h Value> {
-        self.0[key as usize]
-            .before
-            .get(version)
-            .into_iter()
-            .flatten()
-            .copied()
+        let before = self.0[key as usize].before.get(version);
+        before.into_iter().flat_map(BTreeMap::keys).copied()
     }
 
     /// In words, a version that was read, and that several transactions wrote.
@@ -146,7 +139,7 @@ fn circles<'h>(key: &Register<'h>) -> Vec<Vec<&'h Value>> {
     let mut versions = Numbers::default();
     let mut links = Vec::new();
     for (next, before) in &key.before {
-        let before = before.iter();
+        let before = before.keys();
         links.extend(before.map(|version| (versions.of(version), versions.of(next))));
     }
     let components = Components::of(versions.values.len(), links.into_iter());
@@ -160,13 +153,28 @@ fn circles<'h>(key: &Register<'h>) -> Vec<Vec<&'h Value>> {
     circles.collect()
 }
 
-fn finding(key: &Value, circle: &[&Value], operations: Vec<usize>) -> Finding {
-    let names: Vec<String> = circle.iter().map(|version| version.to_string()).collect();
-    let words = format!(
-        "transactions that read one of these versions of {key} wrote another of them, each \
-         before the other: {}",
-        names.join(", "),
-    );
+fn finding(key: &Value, register: &Register<'_>, circle: &[&Value]) -> Finding {
+    // Going back from any version leads to one that was passed before.
+    let (mut steps, mut new) = (Vec::new(), circle[0]);
+    while steps.iter().all(|(_, passed, _)| *passed != new) {
+        let mut before = register.before[new].iter();
+        let step = before.rfind(|(old, _)| circle.contains(old));
+        let (old, operations) = step.expect("each version of a circle follows another one");
+        steps.push((*old, std::mem::replace(&mut new, old), *operations));
+    }
+    let mut words = format!("the values of key {key} have no order:");
+    let mut operations = Vec::new();
+    for (old, new, [a, b]) in steps.into_iter().skip_while(|step| step.1 != new) {
+        words += &match a == b {
+            true => format!("\noperation {a} read {old} and then wrote {new}"),
+            false => format!(
+                "\noperation {a} had ended with {old} before operation {b} began with {new}"
+            ),
+        };
+        operations.extend([a, b]);
+    }
+    operations.sort_unstable();
+    operations.dedup();
     let sources = ["initial-state", "wfr-keys"].map(Value::keyword);
     let edn = Value::map([
         ("key", key.clone()),

@@ -1,5 +1,7 @@
 //! For each kind of anomaly a small run, its sentence, and what the records allow to say about it.
 
+mod causes;
+
 use super::*;
 use crate::check;
 use crate::workload::{

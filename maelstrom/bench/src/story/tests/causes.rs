@@ -1,0 +1,176 @@
+//! Typical mistakes of nodes, each with the event that decides and with a twin in which it does not.
+
+use super::*;
+use crate::workload::GSet;
+
+/// Tells a run whose messages are lines of `MILLISECONDS FROM TO TYPE FIELDS`, which arrive at once. The history has an
+/// entry every 10 ms, so the time of a client's request names its operation. A message answers the oldest open request in
+/// the other direction, if its type is that of an answer.
+fn told(workload: &dyn Workload, history: &str, messages: &str) -> Story {
+    let (mut log, mut open) = (Vec::new(), Vec::new());
+    for (id, line) in messages.trim().lines().enumerate() {
+        let words: Vec<&str> = line.split_whitespace().collect();
+        let [ms, from, to, kind] = *words.first_chunk().expect(line);
+        let ms: u64 = ms.parse().expect(line);
+        let mut body: Json = format!("{{{}}}", words[4..].concat()).parse().expect(line);
+        body["type"] = kind.into();
+        if kind == "error" || kind.ends_with("_ok") {
+            let request = open.iter().position(|(ends, _)| *ends == [to, from]);
+            body["in_reply_to"] = json!(open.remove(request.expect(line)).1);
+        } else {
+            body["msg_id"] = id.into();
+            open.push(([from, to], id));
+        }
+        let operation = from.starts_with('c').then_some(ms / 10);
+        log.push(json!([ms * 1000, id, from, to, operation, body]).to_string());
+        log.push(json!([ms * 1000, id]).to_string());
+    }
+    let log: Vec<&str> = log.iter().map(String::as_str).collect();
+    tell(workload, history, &log)
+}
+
+/// Two additions at the same time, and a last read on `n2`.
+fn adds([first, second]: [i64; 2], read: &str) -> String {
+    format!(
+        "0 invoke add {first}\n1 invoke add {second}\n0 ok add {first}\n1 ok add {second}\n\
+         2 invoke read nil :final? true\n2 ok read {read} :final? true"
+    )
+}
+
+/// The messages of `n0` and another node, which read the same value from `lin-kv` and then each write one.
+fn race(other: &str, [old, first, second]: [&str; 3]) -> String {
+    format!(
+        r#"0 c0 n0 request
+        1 n0 lin-kv read "key": 0
+        2 lin-kv n0 read_ok "value": {old}
+        10 c1 {other} request
+        11 {other} lin-kv read "key": 0
+        12 n0 lin-kv write "key": 0, "value": {first}
+        13 lin-kv {other} read_ok "value": {old}
+        14 {other} lin-kv write "key": 0, "value": {second}
+        15 lin-kv n0 write_ok
+        16 lin-kv {other} write_ok"#
+    )
+}
+
+#[test]
+fn overwritten_addition_of_zero_is_no_cause() {
+    let story = told(
+        &GCounter,
+        &adds([0, 4], "1"),
+        &race("n1", ["null", "0", "4"]),
+    );
+    assert_eq!(story.cause, None);
+}
+
+#[test]
+fn handlers_of_one_node_lose_an_update_unless_the_second_write_has_both() {
+    let cause = |last| told(&GCounter, &adds([3, 4], "1"), &race("n0", ["0", "3", last])).cause;
+    assert_eq!(
+        cause("4").unwrap(),
+        "n0 read 0 from lin-kv twice, and its second write replaced its first"
+    );
+    assert_eq!(cause("7"), None);
+}
+
+#[test]
+fn lost_element_is_told_by_the_write_without_it() {
+    let cause = |last| {
+        told(
+            &GSet,
+            &adds([3, 4], "[4]"),
+            &race("n1", ["[]", "[3]", last]),
+        )
+        .cause
+    };
+    assert_eq!(
+        cause("[4]").unwrap(),
+        "n0 and n1 both read [] from lin-kv, and n1 wrote [4] over the [3] of n0"
+    );
+    assert!(!cause("[3,4]").unwrap().contains("wrote"));
+}
+
+#[test]
+fn same_offset_shows_the_reads_and_writes_of_the_log() {
+    let history = r#"
+        0 invoke send [[:send "k" 5]]
+        1 invoke send [[:send "k" 6]]
+        0 ok send [[:send "k" [0 5]]]
+        1 ok send [[:send "k" [0 6]]]"#;
+    let story = told(&Kafka, history, &race("n1", ["[]", "[5]", "[6]"]));
+    assert_eq!(story.claim, "n0 and n1 gave offset 0 of key k twice");
+    assert!(story.lines().concat().contains("n1 wrote [6] to lin-kv."));
+}
+
+#[test]
+fn refused_compare_and_set_is_a_cause_unless_it_was_repeated() {
+    let cause = |then: &str| {
+        let refused = "0 c0 n0 add\n1 n0 lin-kv cas\n2 lin-kv n0 error \"code\": 22";
+        let messages = format!("{refused}{then}\n9 n0 c0 add_ok");
+        told(&GCounter, &adds([3, 4], "1"), &messages).cause
+    };
+    assert_eq!(
+        cause("").unwrap(),
+        "lin-kv refused a compare-and-set of n0, which acknowledged the add all the same"
+    );
+    assert_eq!(cause("\n3 n0 lin-kv cas\n4 lin-kv n0 cas_ok"), None);
+}
+
+#[test]
+fn repeated_addition_is_a_cause_if_the_copies_make_the_sum() {
+    let messages = r#"
+        1 n0 n2 plus "by": 3
+        11 n1 n2 plus "by": 4
+        25 n0 n2 plus "by": 3
+        40 c2 n2 read"#;
+    let cause = |read| told(&GCounter, &adds([3, 4], read), messages).cause;
+    assert_eq!(
+        cause("10").unwrap(),
+        "n0 sent it additions such as 3 twice, and it counted every copy"
+    );
+    assert_eq!(cause("9"), None);
+}
+
+#[test]
+fn hub_is_blamed_before_a_neighbour_of_a_topology_that_nodes_ignore() {
+    let history = "
+        1 invoke broadcast 7
+        1 ok broadcast 7
+        0 invoke read nil
+        0 ok read [7]
+        1 invoke read nil
+        1 ok read [7]
+        2 invoke read nil
+        2 ok read []";
+    let messages = r#"
+        0 c1 n1 broadcast "message": 7
+        1 n1 n0 share "value": 7
+        2 n2 n0 hello
+        99 c9 n2 topology "topology": {"n2": ["n1"]}"#;
+    let cause = told(&Broadcast, history, messages).cause;
+    assert_eq!(cause.unwrap(), "n0 had it, and did not pass it on to n2");
+}
+
+#[test]
+fn lists_in_different_orders_are_told_by_the_copies_that_crossed() {
+    let history = "
+        0 invoke txn [[:append 9 1]]
+        1 invoke txn [[:append 9 2]]
+        0 ok txn [[:append 9 1]]
+        1 ok txn [[:append 9 2]]
+        0 invoke txn [[:r 9 nil]]
+        0 ok txn [[:r 9 [1 2]]]
+        1 invoke txn [[:r 9 nil]]
+        1 ok txn [[:r 9 [2 1]]]";
+    let messages = r#"
+        0 c0 n0 txn
+        10 c1 n1 txn
+        31 n0 n1 copy "key": 9, "new": [1]
+        32 n1 n0 copy "key": 9, "new": [2]
+        40 c0 n0 txn
+        60 c1 n1 txn"#;
+    assert_eq!(
+        told(&TxnListAppend, history, messages).cause.unwrap(),
+        "1 came to n0 first, and 2 to n1, and each kept that order"
+    );
+}
