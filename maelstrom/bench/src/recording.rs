@@ -19,7 +19,7 @@ use crate::trace::{
     FaultInterval, MessageRow, MessageTable, NodeState, fault_intervals, floor_char_boundary, role,
 };
 
-use columns::{MessageColumns, fates, row_of};
+use columns::{MessageColumns, fates};
 pub use columns::{OperationColumns, operation_columns};
 pub use pack::base64;
 
@@ -107,7 +107,7 @@ pub struct Columns<'a> {
     kinds: &'a [String],
     fates: Vec<&'static str>,
     #[serde(rename = "m")]
-    messages: MessageColumns,
+    messages: MessageColumns<'a>,
     #[serde(rename = "ops")]
     operations: OperationColumns<'a>,
     #[serde(rename = "fs")]
@@ -144,17 +144,11 @@ impl<'a> Recording<'a> {
         for (to, &from) in order.iter().enumerate() {
             place[from] = to;
         }
-        let mut clients: BTreeMap<usize, usize> = BTreeMap::new();
-        for row in rows {
-            if let Some(operation) = row.operation {
-                clients.entry(operation).or_insert(place[row.src]);
-            }
-        }
-        let client = |invocation: &Operation| match clients.get(&invocation.index) {
-            Some(&client) => client as i64,
-            None => -1,
-        };
-        let (operations, functions) = operation_columns(workload, history, cited, client);
+        // The first message of an operation is that of its client.
+        let sender = |row: &MessageRow| Some((row.operation?, place[row.src] as i64));
+        let clients: foldhash::HashMap<usize, i64> = rows.iter().rev().filter_map(sender).collect();
+        let client = |invocation: &Operation| *clients.get(&invocation.index).unwrap_or(&-1);
+        let (operations, functions) = operation_columns(workload, history, cited, &client);
         let end = history.end();
         let columns = Columns {
             workload,
@@ -165,7 +159,11 @@ impl<'a> Recording<'a> {
                 .collect(),
             kinds: &table.kinds,
             fates: fates(),
-            messages: MessageColumns::new(rows, &place, &row_of(history)),
+            messages: MessageColumns {
+                rows,
+                place,
+                invocations: history.pairs().map(|(op, _)| op.index).collect(),
+            },
             operations,
             functions,
             faults: faults.iter().map(fault_with_cuts).collect(),

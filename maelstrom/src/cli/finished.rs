@@ -119,14 +119,10 @@ impl Judged {
         };
         let missing = thread::scope(|scope| {
             let writing = scope.spawn(|| directory.write_history(history));
-            let mut missing = Vec::new();
-            let messages = messages.or_else(|| {
-                let read = report::read_messages(directory.path(), &summary);
-                read.unwrap_or_else(|error| {
-                    missing.push(format!("the messages cannot be read: {error:#}"));
-                    None
-                })
-            });
+            let (messages, mut missing) = match messages {
+                Some(_) => (messages, Vec::new()),
+                None => report::explain(directory.path(), &summary, None),
+            };
             missing.extend(report::draw(
                 directory.path(),
                 &summary,

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use eddy_bench::trace::FaultInterval;
+use eddy_bench::trace::{FaultInterval, Timing, sort, timings};
 
 use super::plot::{Plot, Scale, Series};
-use crate::history::{History, Kind, Operation, quantile};
+use crate::history::{History, Kind, quantile};
 
 /// The quantiles that are drawn, with their colours.
 const QUANTILES: [(f64, &str); 4] = [
@@ -36,40 +36,25 @@ const OUTCOMES: [(Kind, &str); 3] = [
     (Kind::Fail, "#8B949E"),
 ];
 
-/// An operation that ended: its invocation and its completion.
-pub(super) type Ended<'a> = (&'a Operation, &'a Operation);
-
-fn latency_ms((invocation, completion): &Ended<'_>) -> f64 {
-    completion
-        .time
-        .saturating_sub(invocation.time)
-        .as_secs_f64()
-        * 1000.0
-}
-
 /// The operations that ended, by function.
 pub(super) struct Timings<'a> {
-    by_f: BTreeMap<&'a str, Vec<Ended<'a>>>,
+    by_f: BTreeMap<&'a str, Vec<Timing>>,
     /// The time of the last entry of the history.
     pub end: Duration,
+    /// The axis of the latencies.
+    scale: Scale,
 }
 
 impl<'a> Timings<'a> {
     /// Collects the timings of a history.
     pub fn of(history: &'a History) -> Timings<'a> {
-        let mut by_f: BTreeMap<&str, Vec<Ended<'a>>> = BTreeMap::new();
-        for (invocation, completion) in history.pairs() {
-            if let Some(completion) = completion {
-                let ended = by_f.entry(&invocation.f).or_default();
-                ended.push((invocation, completion));
-            }
-        }
-        let end = history.end();
-        Timings { by_f, end }
+        let (by_f, end) = (timings(history), history.end());
+        let scale = Scale::log(by_f.values().flatten().map(|ended| ended.latency_ms));
+        Timings { by_f, end, scale }
     }
 
     /// Returns the operations of each function that ended in the same way, with a series that has no points yet.
-    pub fn by_outcome(&self) -> impl Iterator<Item = (Series, Vec<Ended<'a>>)> {
+    pub fn by_outcome(&self) -> impl Iterator<Item = (Series, Vec<&Timing>)> {
         let series = OUTCOMES.into_iter().flat_map(|(outcome, colour)| {
             let functions = self.by_f.iter().enumerate();
             functions.map(move |(mark, (f, ended))| {
@@ -79,28 +64,23 @@ impl<'a> Timings<'a> {
                     mark,
                     ..Series::default()
                 };
-                let ended = ended.iter().filter(|(_, end)| end.kind == outcome);
-                (series, ended.copied().collect::<Vec<_>>())
+                let ended = ended.iter().filter(|ended| ended.outcome == outcome);
+                (series, ended.collect::<Vec<_>>())
             })
         });
         series.filter(|(_, ended)| !ended.is_empty())
-    }
-
-    fn scale(&self) -> Scale {
-        Scale::log(self.by_f.values().flatten().map(latency_ms))
     }
 }
 
 /// Draws the latency of every operation at the time of its invocation.
 pub(super) fn raw(timings: &Timings<'_>, faults: &[FaultInterval]) -> String {
-    let (end, scale) = (timings.end, timings.scale());
+    let (end, scale) = (timings.end, timings.scale);
     let title = "Latency of each operation";
     let mut plot = Plot::over_time(title, "latency (ms)", end, scale, faults);
     for (series, ended) in timings.by_outcome() {
-        let point = |ended: &Ended<'_>| (ended.0.time.as_secs_f64(), latency_ms(ended));
         plot.points(&Series {
-            points: ended.iter().map(point).collect(),
-            operations: ended.iter().map(|(begin, _)| begin.index).collect(),
+            points: ended.iter().map(|it| (it.begun, it.latency_ms)).collect(),
+            operations: ended.iter().map(|it| it.index).collect(),
             ..series
         });
     }
@@ -111,7 +91,7 @@ pub(super) fn raw(timings: &Timings<'_>, faults: &[FaultInterval]) -> String {
 pub(super) fn quantiles(timings: &Timings<'_>, faults: &[FaultInterval]) -> String {
     let window = window_seconds(timings, MAX_WINDOW_SECONDS);
     let title = format!("Latency: quantiles over {window} s");
-    let (end, scale) = (timings.end, timings.scale());
+    let (end, scale) = (timings.end, timings.scale);
     let mut plot = Plot::over_time(&title, "latency (ms)", end, scale, faults);
     for (mark, (f, ended)) in timings.by_f.iter().enumerate() {
         let windows = windows(ended, window);
@@ -134,19 +114,14 @@ pub(super) fn quantiles(timings: &Timings<'_>, faults: &[FaultInterval]) -> Stri
 }
 
 /// Returns the middle of each window in which operations began, and their latencies, sorted.
-fn windows(ended: &[Ended<'_>], window: f64) -> Vec<(f64, Vec<f64>)> {
-    let mut windows: BTreeMap<u64, Vec<f64>> = BTreeMap::new();
-    for ended in ended {
-        let number = (ended.0.time.as_secs_f64() / window) as u64;
-        windows.entry(number).or_default().push(latency_ms(ended));
-    }
-    windows
-        .into_iter()
-        .map(|(number, mut latencies)| {
-            latencies.sort_unstable_by(f64::total_cmp);
-            ((number as f64 + 0.5) * window, latencies)
-        })
-        .collect()
+fn windows(ended: &[Timing], window: f64) -> Vec<(f64, Vec<f64>)> {
+    let number = |ended: &Timing| (ended.begun / window) as u64;
+    let windows = ended.chunk_by(|a, b| number(a) == number(b)).map(|all| {
+        let mut latencies: Vec<f64> = all.iter().map(|ended| ended.latency_ms).collect();
+        sort(&mut latencies);
+        ((number(&all[0]) as f64 + 0.5) * window, latencies)
+    });
+    windows.collect()
 }
 
 /// Returns the length of windows in seconds: as upstream's, but shorter where a run would have only

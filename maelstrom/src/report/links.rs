@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use maud::{Markup, html};
 
 use crate::check::references::{Part, parts};
-use crate::history::{History, Process};
+use crate::history::History;
 use crate::report::MessageTable;
 
 /// The time shown before and after a moment that a text names, in seconds.
@@ -23,17 +23,13 @@ pub(super) struct Links<'a> {
 
 impl<'a> Links<'a> {
     pub fn new(history: &'a History, table: Option<&'a MessageTable>) -> Links<'a> {
-        let nodes = table.into_iter().flat_map(MessageTable::node_of_operations);
-        let nodes = nodes.filter_map(|(operation, node)| match history.get(operation)?.process {
-            Process::Client(process) => Some((process, node)),
-            Process::Nemesis => None,
-        });
-        let clients = table.map(|table| table.client_of_processes(history));
+        let ends = table.map(|table| table.ends_of_processes(history));
+        let [client_of_process, node_of_process] = ends.unwrap_or_default();
         Links {
             history,
             table,
-            node_of_process: nodes.collect(),
-            client_of_process: clients.unwrap_or_default(),
+            node_of_process,
+            client_of_process,
         }
     }
 
@@ -103,6 +99,8 @@ mod tests {
         let history = history("3 invoke read nil\n3 ok read 1");
         let log = "[1,0,\"c1\",\"n2\",0,{}]\n";
         let table = MessageTable::read(log.as_bytes()).unwrap();
+        let ends = table.ends_of_processes(&history);
+        assert_eq!(ends.map(|names| names[&3]), ["c1", "n2"]);
         let text = "process 3 on n2 at 1.500 s (operation 1) misses <b>; n2 and n7.";
         assert_eq!(
             Links::new(&history, Some(&table))

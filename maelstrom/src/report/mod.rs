@@ -165,8 +165,7 @@ pub fn draw(
             files.extend(["results.edn", "results.json"].map(str::to_owned));
         }
         let page = index::page(&material, &plots, results.as_deref(), &files);
-        let path = directory.join("index.html");
-        fs::write(&path, page).with_context(|| format!("{}", path.display()))
+        save("index.html", &page)
     });
     note(&mut warnings, page);
     warnings
@@ -180,10 +179,12 @@ pub fn explain(
     results: Option<&mut Results>,
 ) -> (Option<MessageTable>, Vec<String>) {
     let mut warnings = Vec::new();
-    let messages = read_messages(directory, summary).unwrap_or_else(|error| {
-        warnings.push(format!("the messages cannot be read: {error:#}"));
-        None
-    });
+    let path = directory.join(MESSAGES_FILE);
+    let warn = |error| warnings.push(format!("the messages cannot be read: {error:#}"));
+    let messages = match path.is_file() {
+        true => read_table(&path).map_err(warn).ok(),
+        false => summary.journal.map(MessageTable::of_journal),
+    };
     if let Some(results) = results {
         results.tell_story(summary.history, messages.as_ref());
         // Drawing warns if they cannot be read.
@@ -196,19 +197,6 @@ pub fn explain(
         }
     }
     (messages, warnings)
-}
-
-/// Reads the log of messages in the directory of the reports, or else the journal.
-///
-/// # Errors
-///
-/// The log cannot be read.
-pub fn read_messages(directory: &Path, summary: &RunSummary<'_>) -> Result<Option<MessageTable>> {
-    let path = directory.join(MESSAGES_FILE);
-    if path.is_file() {
-        return read_table(&path).map(Some);
-    }
-    Ok(summary.journal.map(MessageTable::of_journal))
 }
 
 /// Reads a log of messages.

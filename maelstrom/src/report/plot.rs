@@ -6,7 +6,6 @@
 
 mod scale;
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use eddy_bench::trace::{self, FaultInterval};
@@ -117,13 +116,12 @@ impl Plot {
     /// Draws points.
     pub fn points(&mut self, series: &Series) {
         let (class, shape) = MARKS[series.mark % MARKS.len()];
-        let mut drawn = BTreeSet::new();
+        let mut drawn = vec![[false; (HEIGHT / GRID) as usize]; (WIDTH / GRID) as usize];
         let mut path = String::new();
         let mut operations = Vec::new();
         for (number, &point) in series.points.iter().enumerate() {
             let (x, y) = self.place(point);
-            let cell = ((x / GRID) as i64, (y / GRID) as i64);
-            if drawn.insert(cell) {
+            if !std::mem::replace(&mut drawn[(x / GRID) as usize][(y / GRID) as usize], true) {
                 append(&mut path, 'M', (x, y));
                 path.push_str(shape);
                 operations.extend(series.operations.get(number).map(usize::to_string));
@@ -302,17 +300,11 @@ impl Plot {
         let mut kinds: Vec<&str> = faults.iter().map(|fault| &*fault.name).collect();
         kinds.dedup();
         let height = (BOTTOM - self.top) / kinds.len() as f64;
-        for FaultInterval {
-            name,
-            place,
-            from,
-            to,
-            ..
-        } in faults
-        {
+        for fault in faults {
+            let (name, place) = (&fault.name, &fault.place);
             let strip = kinds.iter().position(|kind| kind == name);
             let top = self.top + height * strip.unwrap_or_default() as f64;
-            let (from, to) = (from.as_secs_f64(), to.as_secs_f64());
+            let (from, to) = (fault.from.as_secs_f64(), fault.to.as_secs_f64());
             let [left, right] = [from, to].map(|at| self.place((at, 0.0)).0);
             let corner = (right.max(left + 1.0), top + height);
             let rect = self.svg.rect("fault", (left, top), corner);
@@ -321,13 +313,9 @@ impl Plot {
             });
         }
         for kind in kinds {
-            let square = self.svg.element("rect").with("fill", colour(kind));
-            square
-                .with("x", px(LEGEND_X - 5.0))
-                .with("y", px(self.legend_y - 6.0))
-                .with("width", 10)
-                .with("height", 12)
-                .empty();
+            let (x, y) = (LEGEND_X, self.legend_y);
+            let square = self.svg.rect("", (x - 5.0, y - 6.0), (x + 5.0, y + 6.0));
+            square.with("fill", colour(kind)).empty();
             self.legend_text(kind);
         }
     }

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use eddy_bench::trace::FaultInterval;
+use eddy_bench::trace::{FaultInterval, Timing};
 
-use super::latency::{Ended, Timings, window_seconds};
+use super::latency::{Timings, window_seconds};
 use super::plot::{Plot, Scale, Series};
 
 /// The window of rates in upstream's plots, and here in long runs.
@@ -32,10 +32,11 @@ pub(super) fn rate(timings: &Timings<'_>, faults: &[FaultInterval]) -> String {
 
 /// Returns the middle of each window and the completions per second in it, including windows
 /// without any.
-fn rates(ended: &[Ended<'_>], window: f64, end: Duration) -> Vec<(f64, f64)> {
-    let mut counts = vec![0u64; (end.as_secs_f64() / window) as usize + 1];
-    for (_, completion) in ended {
-        counts[(completion.time.as_secs_f64() / window) as usize] += 1;
+fn rates(ended: &[&Timing], window: f64, end: Duration) -> Vec<(f64, f64)> {
+    let last = (end.as_secs_f64() / window) as usize;
+    let mut counts = vec![0u64; last + 1];
+    for ended in ended {
+        counts[last.min(((ended.begun + ended.latency_ms / 1000.0) / window) as usize)] += 1;
     }
     let middle = |number: usize| ((number as f64 + 0.5) * window).min(end.as_secs_f64());
     let counts = counts.into_iter().enumerate();

@@ -30,7 +30,7 @@ pub(super) fn page(
     links: &Links<'_>,
 ) -> String {
     let cited = anomalies.iter().copied().collect();
-    let (operations, functions) = operation_columns(workload, history, cited, |_| -1);
+    let (operations, functions) = operation_columns(workload, history, cited, &|_| -1);
     let data = Timeline {
         operations,
         functions,

@@ -119,8 +119,8 @@ impl Results {
     pub fn tell_story(&mut self, history: &History, messages: Option<&MessageTable>) {
         let story = || Story::of(self, history, messages);
         self.story = self.counts(&*self.workload).then(story).flatten();
-        let clients = messages.map(|messages| messages.client_of_processes(history));
-        let clients = clients.into_iter().flatten();
+        let clients = messages.map(|messages| messages.ends_of_processes(history));
+        let clients = clients.into_iter().flat_map(|[clients, _]| clients);
         let clients = clients.map(|(process, name)| (process, name.to_owned()));
         self.clients = clients.collect();
     }

@@ -1,6 +1,6 @@
 //! Messages and operations as columns, which compress well.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fmt::{self, Display, Formatter};
 use std::time::Duration;
 
@@ -18,73 +18,38 @@ const MAX_VALUE_CHARS: usize = 160;
 /// The same for an operation that proves something wrong, where a reader looks for a single value.
 const MAX_CITED_CHARS: usize = 20_000;
 
-/// The messages as columns of numbers.
-#[derive(Serialize)]
-pub struct MessageColumns {
-    #[serde(rename = "id")]
-    numbers: Vec<i64>,
-    #[serde(rename = "t")]
-    sent: Vec<i64>,
-    /// How long each was in flight; -1 if it was until the end.
-    #[serde(rename = "l")]
-    took: Vec<i64>,
-    #[serde(rename = "s")]
-    senders: Vec<u32>,
-    #[serde(rename = "d")]
-    receivers: Vec<u32>,
-    #[serde(rename = "f")]
-    fates: Vec<u8>,
-    #[serde(rename = "c")]
-    copies: Vec<u8>,
-    #[serde(rename = "k")]
-    kinds: Vec<u32>,
-    /// The row of the operation that caused each; -1 if it is not known.
-    #[serde(rename = "o")]
-    operations: Vec<i32>,
+/// The messages as columns of numbers, which are computed while they are written.
+pub struct MessageColumns<'a> {
+    pub rows: &'a [MessageRow],
+    /// The place of each endpoint on the page.
+    pub place: Vec<usize>,
+    /// The index of the invocation in each row of the operations.
+    pub invocations: Vec<usize>,
 }
 
-impl MessageColumns {
-    pub fn new(
-        rows: &[MessageRow],
-        place: &[usize],
-        row_of: &BTreeMap<usize, i32>,
-    ) -> MessageColumns {
-        let names = fates();
+impl Serialize for MessageColumns<'_> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let (rows, names) = (|| self.rows.iter(), fates());
         let fate = |row: &MessageRow| {
             let name = row.fate.map_or("unknown", Fate::name);
-            names.iter().position(|known| *known == name).unwrap_or(0) as u8
+            names.iter().position(|known| *known == name).unwrap_or(0)
         };
-        let rows = rows.iter();
-        MessageColumns {
-            numbers: differences(rows.clone().map(|row| row.id as i64)).collect(),
-            sent: differences(rows.clone().map(|row| row.sent_us)).collect(),
-            took: rows
-                .clone()
-                .map(|row| row.ended_us.map_or(-1, |at| at - row.sent_us))
-                .collect(),
-            senders: rows.clone().map(|row| place[row.src] as u32).collect(),
-            receivers: rows.clone().map(|row| place[row.dest] as u32).collect(),
-            fates: rows.clone().map(fate).collect(),
-            copies: rows
-                .clone()
-                .map(|row| u8::from(row.is_duplicated))
-                .collect(),
-            kinds: rows.clone().map(|row| row.kind as u32).collect(),
-            operations: rows
-                .map(|row| {
-                    row.operation
-                        .and_then(|index| row_of.get(&index).copied())
-                        .unwrap_or(-1)
-                })
-                .collect(),
-        }
+        // How long each was in flight, and the row of the operation that caused it; -1 if that is not known.
+        let took = rows().map(|row| row.ended_us.map_or(-1, |at| at - row.sent_us));
+        let causes = rows().map(|row| self.invocations.binary_search(&row.operation?).ok());
+        let causes = causes.map(|row| row.map_or(-1, |row| row as i64));
+        let mut columns = serializer.serialize_map(None)?;
+        columns.serialize_entry("id", &Column(differences(rows().map(|row| row.id as i64))))?;
+        columns.serialize_entry("t", &Column(differences(rows().map(|row| row.sent_us))))?;
+        columns.serialize_entry("l", &Column(took))?;
+        columns.serialize_entry("s", &Column(rows().map(|row| self.place[row.src])))?;
+        columns.serialize_entry("d", &Column(rows().map(|row| self.place[row.dest])))?;
+        columns.serialize_entry("f", &Column(rows().map(fate)))?;
+        columns.serialize_entry("c", &Column(rows().map(|row| u8::from(row.is_duplicated))))?;
+        columns.serialize_entry("k", &Column(rows().map(|row| row.kind)))?;
+        columns.serialize_entry("o", &Column(causes))?;
+        columns.end()
     }
-}
-
-/// Returns the row of each operation, by the index of its invocation.
-pub fn row_of(history: &History) -> BTreeMap<usize, i32> {
-    let indices = history.pairs().map(|(invocation, _)| invocation.index);
-    indices.zip(0..).collect()
 }
 
 /// An operation: its invocation, and its completion if there is one.
@@ -106,7 +71,7 @@ pub fn operation_columns<'a>(
     workload: &'a str,
     history: &'a History,
     cited: BTreeSet<usize>,
-    client: impl Fn(&Operation) -> i64,
+    client: &dyn Fn(&Operation) -> i64,
 ) -> (OperationColumns<'a>, Vec<&'a str>) {
     let pairs: Vec<_> = history.pairs().collect();
     let mut functions: Vec<&str> = Vec::new();

@@ -102,7 +102,7 @@ fn copy(draft: &mut Draft<'_>, question: &Question<'_>) -> Option<String> {
         (None, Some(_)) => (new_copy?, Tone::Holds, new),
         (None, None) => (new_copy?, Tone::Wrong, new),
     };
-    let what = format!("{value} for key {key}");
+    let what = format!("{value} for key {}", key.words());
     draft.delivery(copy, tone, &value.words(), &what);
     let [from, _] = table.ends(copy);
     Some(match (had_new, arrived) {

@@ -96,7 +96,7 @@ fn tell_dispute(case: &Case<'_>, found: &Contradiction) -> Option<Told> {
         (false, true) => format!("{a} has the list of key {name} as {x}, and {b} as {y}"),
         (false, false) => format!("{a} read the list of key {name} as {x}, and {b} as {y}"),
         (true, true) => {
-            format!("key {name} lost the {lost}: it was {x} on {a}, and {y} later on {b}")
+            format!("key {name} lost the {lost} ({x} on {a}, later {y} on {b})")
         }
         (true, false) => format!("key {name} lost the {lost}: {a} read {x}, and {b} {y} later"),
     };

@@ -4,7 +4,7 @@ use super::case::{Case, Told, clearest, interval};
 use super::causes::{self, Question};
 use super::draft::Draft;
 use super::phrases::{Use, excerpt};
-use super::{Shape, Story, Tone};
+use super::{Shape, Story, Tone, service};
 use crate::check::{Contradiction, Flaw};
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
@@ -121,19 +121,20 @@ impl<'a> Register<'a> {
         for call in &plot.before {
             draft.tell(call.invocation, Tone::Past);
         }
-        let since = |call: &Call<'a>, change| Question([call.invocation, stuck.invocation], change);
-        let why = match (plot.newer, plot.before.last()) {
-            (Some(newer), _) => {
-                let new = newer.shows().unwrap_or(&Value::Nil);
-                let change = (self.key, stuck.used.found, new);
-                causes::tell(&mut draft, &since(newer, Some(change)))
-            }
-            (None, Some(last)) => {
-                let cause = causes::lost_update(&mut draft, &since(last, None));
-                cause.map(|cause| (plots.len(), cause))
-            }
-            _ => None,
-        };
+        let why = plot.newer.and_then(|newer| {
+            let change = (self.key, stuck.used.found, newer.shows()?);
+            let operations = [newer.invocation, stuck.invocation];
+            causes::tell(&mut draft, &Question(operations, Some(change)))
+        });
+        let why = why.or_else(|| {
+            let calls = self.others.iter().chain([stuck]).rev();
+            let changes = calls.filter(|call| call.answer.and(call.used.set).is_some());
+            changes.take(OPERATIONS_MAX).find_map(|call| {
+                let parts = [self.key, call.used.found?, call.used.set?];
+                let cause = service::tell_unchecked_write(&mut draft, call.invocation, parts)?;
+                Some((plots.len(), cause))
+            })
+        });
         let holds = plot.holds.map(|holds| {
             let event = draft.tell(holds.invocation, Tone::Holds);
             let value = holds.shows().unwrap_or(&Value::Nil).words();
@@ -236,7 +237,7 @@ impl<'a> Register<'a> {
             before: Vec::from_iter(writer),
             holds: Some(other),
             newer: writer,
-            cause: Some("nothing changed it at that time"),
+            cause: Some("no operation at that time explains both"),
         })
     }
 

@@ -128,16 +128,9 @@ pub(super) fn tell_lost_update(
     // It is clearest if two nodes read the same value, one soon after the other, and wrote different ones.
     let (same, lost, read, write) = overwrites.min_by_key(|(same, lost, read, write)| {
         let first = same.unwrap_or(read);
-        let odd = [
-            same.is_none(),
-            lost.node == write.node,
-            lost.value == write.value,
-        ];
-        (
-            odd,
-            read.value.is_null(),
-            write.request.abs_diff(first.request),
-        )
+        let is_dull = read.value.is_null() || [&read.value, &lost.value].contains(&&write.value);
+        let distance = write.request.abs_diff(first.request);
+        (same.is_none(), lost.node == write.node, is_dull, distance)
     })?;
     for access in same.into_iter().chain([read]) {
         tell_access(draft, access, Tone::Past);
@@ -158,6 +151,33 @@ pub(super) fn tell_lost_update(
         (true, _) => format!("{begin}, and {b} wrote its own state over that of {a}"),
         _ => format!("{begin}, and {b} wrote {second} over the {first} of {a}"),
     })
+}
+
+/// Tells that a node made a plain write of a client's compare-and-set, when the service held another value than the one that
+/// was expected. Returns it in half a sentence.
+pub(super) fn tell_unchecked_write(
+    draft: &mut Draft<'_>,
+    cas: &Operation,
+    parts: [&Value; 3],
+) -> Option<String> {
+    let (case, table) = (draft.case, draft.case.table);
+    let [key, from, to] = parts.map(Value::to_plain_json);
+    let key_of = |access: &Access| table.data(&table.rows[access.request]).get("key").map(text);
+    let mut by_key = case.accesses().iter();
+    let accesses = by_key.find(|all| key_of(&all[0]) == Some(text(&key)))?;
+    let writes = accesses.iter().filter(|access| !access.is_read);
+    let pairs = writes.clone().zip(writes.skip(1));
+    let mut own = pairs.filter(|(_, write)| write.value == to && is_of(case, write, cas));
+    let (held, write) = own.next().filter(|(held, _)| held.value != from)?;
+    if own.next().is_some() || table.kinds[table.rows[write.request].kind] != "write" {
+        return None;
+    }
+    let [other, _] = tell_access(draft, held, Tone::Holds);
+    let [node, service] = tell_access(draft, write, Tone::Wrong);
+    let held = text(&held.value);
+    Some(format!(
+        "{node} changed {from} to {to} with a plain write, when {service} already held the {held} of {other}"
+    ))
 }
 
 /// Tells that a node acknowledged an operation, although it had stored nothing since the request, and a service had refused

@@ -1,8 +1,44 @@
-//! Latencies with and without faults.
+//! Latencies of operations, as plots need them. What takes time in a large run is here, since the program that draws the plots
+//! is compiled without optimisation.
+
+use std::collections::BTreeMap;
 
 use super::FaultInterval;
 use crate::chart::{Chart, Group};
 use crate::history::{History, Kind};
+
+/// An operation that ended.
+#[derive(Clone, Copy, Debug)]
+pub struct Timing {
+    /// The index of its invocation.
+    pub index: usize,
+    /// The time of its invocation, in seconds.
+    pub begun: f64,
+    /// How long it took.
+    pub latency_ms: f64,
+    /// How it ended.
+    pub outcome: Kind,
+}
+
+/// Returns the operations that ended, by function and in the order in which they began.
+pub fn timings(history: &History) -> BTreeMap<&str, Vec<Timing>> {
+    let mut by_f: BTreeMap<&str, Vec<Timing>> = BTreeMap::new();
+    for (begun, ended) in history.pairs().filter_map(|(op, end)| Some((op, end?))) {
+        by_f.entry(&begun.f).or_default().push(Timing {
+            index: begun.index,
+            begun: begun.time.as_secs_f64(),
+            latency_ms: ended.time.saturating_sub(begun.time).as_secs_f64() * 1000.0,
+            outcome: ended.kind,
+        });
+    }
+    by_f
+}
+
+/// Sorts samples in ascending order.
+#[inline(never)]
+pub fn sort(samples: &mut [f64]) {
+    samples.sort_unstable_by(f64::total_cmp);
+}
 
 /// Returns a chart of the latencies of the operations that ended ok, separately for those during faults; of one function
 /// only, if one is given.
@@ -28,6 +64,6 @@ pub fn latencies(
     Chart::Distribution {
         title: title.to_owned(),
         unit: "ms".to_owned(),
-        groups: groups.to_vec(),
+        groups: groups.into(),
     }
 }

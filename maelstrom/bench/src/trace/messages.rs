@@ -56,11 +56,7 @@ pub struct MessageRow {
 }
 
 /// The row of the last request with this sender, receiver and `msg_id`.
-#[expect(
-    clippy::disallowed_types,
-    reason = "it is never iterated, and a lookup among a million requests takes a fifth of the time in an ordered map"
-)]
-type Requests = std::collections::HashMap<(usize, usize, u64), usize>;
+type Requests = foldhash::HashMap<(usize, usize, u64), usize>;
 
 /// The messages of a run.
 #[derive(Debug, Default)]
@@ -72,8 +68,8 @@ pub struct MessageTable {
     /// The messages in the order in which they were sent.
     pub rows: Vec<MessageRow>,
     bodies: String,
-    names: BTreeMap<String, usize>,
-    kind_names: BTreeMap<String, usize>,
+    names: foldhash::HashMap<String, usize>,
+    kind_names: foldhash::HashMap<String, usize>,
     requests: Requests,
     /// The number of the first message. Numbers ascend in the order of sending, so they give the
     /// rows.
@@ -112,7 +108,7 @@ impl MessageTable {
             line.clear();
         }
         // No answer will come.
-        table.requests = Requests::new();
+        table.requests = Requests::default();
         Ok(table)
     }
 
@@ -278,29 +274,17 @@ impl MessageTable {
         row.src != row.dest && roles.all(|role| role != EndpointRole::Client)
     }
 
-    /// Returns the node that each operation's first request was sent to, by name.
-    pub fn node_of_operations(&self) -> BTreeMap<usize, &str> {
-        let mut nodes = BTreeMap::new();
-        for row in &self.rows {
-            if let Some(operation) = row.operation {
-                nodes.entry(operation).or_insert(self.ends(row)[1]);
+    /// Returns for each process the name of its client, and that of the node that it asked last.
+    pub fn ends_of_processes(&self, history: &History) -> [BTreeMap<u64, &str>; 2] {
+        let roles: Vec<EndpointRole> = self.endpoints.iter().map(|name| role(name)).collect();
+        let (mut requests, rows) = (BTreeMap::new(), self.rows.iter());
+        for row in rows.filter(|row| roles[row.src] == EndpointRole::Client) {
+            let operation = row.operation.and_then(|index| history.get(index));
+            if let Some(Process::Client(process)) = operation.map(|op| op.process) {
+                requests.insert(process, self.ends(row));
             }
         }
-        nodes
-    }
-
-    /// Returns the name of the client of each process.
-    pub fn client_of_processes(&self, history: &History) -> BTreeMap<u64, &str> {
-        let clients = self.rows.iter().filter_map(|row| {
-            let sender = self.endpoints[row.src].as_str();
-            match history.get(row.operation?)?.process {
-                Process::Client(process) if role(sender) == EndpointRole::Client => {
-                    Some((process, sender))
-                }
-                _ => None,
-            }
-        });
-        clients.collect()
+        [0, 1].map(|end| requests.iter().map(|(at, ends)| (*at, ends[end])).collect())
     }
 
     /// Returns the display order of endpoints: nodes, services, clients, each by letters and then
@@ -342,7 +326,11 @@ fn micros(time: Duration) -> i64 {
     i64::try_from(time.as_micros()).unwrap_or(i64::MAX)
 }
 
-fn intern(name: &str, list: &mut Vec<String>, known: &mut BTreeMap<String, usize>) -> usize {
+fn intern(
+    name: &str,
+    list: &mut Vec<String>,
+    known: &mut foldhash::HashMap<String, usize>,
+) -> usize {
     match known.get(name) {
         Some(&index) => index,
         None => {
@@ -405,7 +393,6 @@ mod tests {
             ]
         );
         assert_eq!(table.body(&table.rows[3]), r#"{"type":7}"#);
-        assert_eq!(table.node_of_operations(), BTreeMap::from([(12, "n1")]));
         let order = table.order().into_iter();
         let order: Vec<_> = order.map(|i| table.endpoints[i].as_str()).collect();
         assert_eq!(order, ["n1", "n10", "lin-kv", "c0", "c3"]);

@@ -11,7 +11,7 @@ mod text;
 
 pub use events::MessageEvent;
 pub use faults::{COLOURS, FaultInterval, Faults, fault_intervals};
-pub use latencies::latencies;
+pub use latencies::{Timing, latencies, sort, timings};
 pub use messages::{EndpointRole, MessageRow, MessageTable, role};
 pub use states::NodeState;
 pub use text::{counted, cut_off, floor_char_boundary, rounded, shortened};

@@ -4,13 +4,9 @@
 //! these. A [`Cell`] holds a number in itself, a text by its number among all texts, and a list by its place in one
 //! long list of cells. So a value costs no allocation, and two names are compared as numbers.
 
-#![allow(
-    clippy::disallowed_types,
-    reason = "texts and values are only looked up, and numbered in the order in which they come"
-)]
-
-use std::collections::HashMap;
 use std::sync::Arc;
+
+use foldhash::HashMap;
 
 use super::{Float, Value};
 

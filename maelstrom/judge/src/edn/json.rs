@@ -6,6 +6,7 @@
 //! integer again when it is written here.
 
 use std::borrow::Cow;
+use std::fmt::Write;
 
 use serde_json::{Map, Value as Json};
 
@@ -178,6 +179,7 @@ impl Value {
             Value::Str(word) | Value::Keyword(word) | Value::Symbol(word) if is_word(word) => {
                 out.push_str(word);
             }
+            Value::Int(n) => _ = write!(out, "{n}"),
             atom => *out += &atom.to_plain_json().to_string(),
         }
     }

@@ -138,6 +138,13 @@ impl<'t> Reader<'t> {
         self.text.as_bytes().get(self.place.at).copied()
     }
 
+    /// Skips a text without line breaks, if it follows.
+    pub fn skip(&mut self, text: &[u8]) -> bool {
+        let follows = self.text.as_bytes()[self.place.at..].starts_with(text);
+        self.place.at += if follows { text.len() } else { 0 };
+        follows
+    }
+
     fn bump(&mut self) -> Option<char> {
         let c = self.rest().chars().next()?;
         self.place.at += c.len_utf8();
@@ -194,14 +201,19 @@ impl<'t> Reader<'t> {
     }
 
     /// Reads a value.
+    #[inline(always)]
     pub fn value(&mut self, cells: &mut Cells) -> Result<Cell, ParseError> {
         let Some(byte) = self.next_token()? else {
             return Err(self.error("expected a value, found the end"));
         };
-        if let Some((cell, length)) = integer(self.rest().as_bytes()) {
-            self.place.at += length;
-            return Ok(cell);
-        }
+        let Some((cell, length)) = integer(&self.text.as_bytes()[self.place.at..]) else {
+            return self.other_value(byte, cells);
+        };
+        self.place.at += length;
+        Ok(cell)
+    }
+
+    fn other_value(&mut self, byte: u8, cells: &mut Cells) -> Result<Cell, ParseError> {
         self.depth += 1;
         if self.depth > MAX_DEPTH {
             return Err(self.error(format!("values nested more than {MAX_DEPTH} deep")));
@@ -406,7 +418,8 @@ impl<'t> Reader<'t> {
             ':' => self.notation == Notation::Json,
             c => c.is_whitespace(),
         };
-        let end = rest.find(is_end).unwrap_or(rest.len());
+        let letters = rest.bytes().take_while(u8::is_ascii_lowercase).count();
+        let end = letters + rest[letters..].find(is_end).unwrap_or(rest.len() - letters);
         self.place.at += end;
         &rest[..end]
     }
@@ -441,6 +454,7 @@ impl<'t> Reader<'t> {
 }
 
 /// The integer that a text begins with, and its length, if it is a plain and short one.
+#[inline]
 fn integer(bytes: &[u8]) -> Option<(Cell, usize)> {
     let sign = usize::from(bytes[0] == b'-');
     let mut n = 0_i64;
@@ -452,7 +466,8 @@ fn integer(bytes: &[u8]) -> Option<(Cell, usize)> {
             return None;
         }
     }
-    let is_end = |byte: &u8| byte.is_ascii_whitespace() || b",}])".contains(byte);
+    let is_end =
+        |byte: &u8| byte.is_ascii_whitespace() || matches!(byte, b',' | b'}' | b']' | b')');
     // Of numbers such as 007 and 1.5, the reader knows what to make.
     let is_plain = at > sign && (bytes[sign] != b'0' || at == sign + 1);
     if !is_plain || !bytes.get(at).is_none_or(is_end) {

@@ -1,7 +1,9 @@
 //! Sharing of equal values among the operations of a history.
 
-use std::hash::{Hash, Hasher};
+use std::hash::BuildHasher;
 use std::mem::discriminant;
+
+use foldhash::fast::FixedState;
 
 use crate::edn::Value;
 
@@ -35,9 +37,7 @@ impl Recent {
         if self.places.is_empty() {
             self.places = vec![Value::Nil; PLACES];
         }
-        let mut mixer = Mixer(0xcbf2_9ce4_8422_2325);
-        value.hash(&mut mixer);
-        let place = mixer.finish() as usize % PLACES;
+        let place = FixedState::default().hash_one(&*value) as usize % PLACES;
         // A list equals a vector, and prints in another way.
         let is_alike = discriminant(&self.places[place]) == discriminant(value);
         if is_alike && self.places[place] == *value {
@@ -56,27 +56,5 @@ fn is_shareable(value: &Value) -> bool {
         Value::List(items) | Value::Vector(items) => !items.is_empty(),
         Value::Map(entries) => !entries.is_empty(),
         _ => false,
-    }
-}
-
-/// FNV-1a (Fowler, Noll and Vo) of eight bytes at a time, whose lower bits do not depend on the higher ones, and so a shift.
-struct Mixer(u64);
-
-impl Hasher for Mixer {
-    fn finish(&self) -> u64 {
-        self.0
-    }
-
-    fn write(&mut self, bytes: &[u8]) {
-        for chunk in bytes.chunks(8) {
-            let mut part = [0; 8];
-            part[..chunk.len()].copy_from_slice(chunk);
-            self.write_u64(u64::from_le_bytes(part));
-        }
-    }
-
-    fn write_u64(&mut self, part: u64) {
-        let hash = (self.0 ^ part).wrapping_mul(0x0100_0000_01b3);
-        self.0 = hash ^ hash >> 32;
     }
 }

@@ -46,7 +46,7 @@ impl Operation {
 
     /// Returns the operation as one line of `history.edn`.
     pub fn edn_line(&self) -> String {
-        let mut line = String::new();
+        let mut line = String::with_capacity(256);
         self.write_edn(&mut line);
         line
     }

@@ -174,3 +174,23 @@ fn lists_in_different_orders_are_told_by_the_copies_that_crossed() {
         "1 came to n0 first, and 2 to n1, and each kept that order"
     );
 }
+
+#[test]
+fn compare_and_set_in_two_steps_is_told_by_the_value_that_it_did_not_expect() {
+    let history = "
+        0 invoke write [0 1]
+        0 ok write [0 1]
+        0 invoke cas [0 [1 2]]
+        1 invoke cas [0 [1 3]]
+        0 ok cas [0 [1 2]]
+        1 ok cas [0 [1 3]]";
+    let messages = r#"
+        31 n0 lin-kv write "key": 0, "value": 2
+        32 lin-kv n0 write_ok
+        33 n1 lin-kv write "key": 0, "value": 3
+        34 lin-kv n1 write_ok"#;
+    assert_eq!(
+        told(&LinKv, history, messages).cause.unwrap(),
+        "n1 changed 1 to 3 with a plain write, when lin-kv already held the 2 of n0"
+    );
+}

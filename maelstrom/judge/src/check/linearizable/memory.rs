@@ -17,12 +17,8 @@ type Place = (u32, Symbol, Box<[u32]>);
 
 /// Configurations known.
 #[derive(Default)]
-#[allow(
-    clippy::disallowed_types,
-    reason = "only membership is asked, order is not"
-)]
 pub(super) struct Memory {
-    known: std::collections::HashMap<Place, Vec<Known>>,
+    known: foldhash::HashMap<Place, Vec<Known>>,
     comparisons: usize,
 }
 

@@ -1,12 +1,7 @@
 //! The objects of a file: a lock, a queue or a register of many, each with its operations.
 
-#![allow(
-    clippy::disallowed_types,
-    reason = "keys are only looked up, and numbered as they come"
-)]
-
 use std::borrow::Cow;
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
 
 use super::canonical::{Call, Reader, expectation};
 use super::judged::Judged;
@@ -88,7 +83,7 @@ impl<'t> Objects<'t> {
             survey: &survey,
         };
         let (mut calls, mut without_key) = (Vec::new(), None);
-        let (mut numbers, mut lists) = (HashMap::new(), BTreeMap::new());
+        let (mut numbers, mut lists) = (foldhash::HashMap::default(), BTreeMap::new());
         for pair in pairs {
             if function(pair.ended) != pair.function {
                 return Err(not_well_formed(&transcript));

@@ -1,6 +1,6 @@
 //! The invocation of each completion, and histories in which operations are more than that apart.
 
-use std::collections::BTreeMap;
+use foldhash::HashMap;
 
 use super::{Entry, NO_INDEX, Transcript};
 use crate::edn::Cell;
@@ -12,7 +12,7 @@ use crate::history::Kind;
 /// Until clients have numbers, it is not known who injects faults: then an `info` needs no invocation.
 pub(super) fn pairs(entries: &[Entry], are_numbered: bool) -> (Vec<u32>, bool) {
     let mut counterparts: Vec<u32> = (0..entries.len() as u32).collect();
-    let mut open: BTreeMap<u64, u32> = BTreeMap::new();
+    let mut open: HashMap<u64, u32> = HashMap::default();
     let mut is_well_formed = true;
     for (entry, place) in entries.iter().zip(0..) {
         if are_numbered && entry.client().is_none() {

@@ -3,17 +3,20 @@
 //! The entries of a file look alike: the same fields in the same order. So the name of a field is mostly the one that
 //! stood at the same place in the entry before.
 
+use foldhash::HashMap;
+
 use super::draft::Draft;
 use super::field::{Field, Named};
-use crate::edn::{Cells, Notation, ParseError, Place, Reader};
+use crate::edn::{Cell, Cells, Notation, ParseError, Place, Reader};
 
 /// The names of fields, and their order in the latest entry.
 #[derive(Debug, Default)]
 pub(super) struct FieldNames {
-    /// Each as it is written, with its quotation marks or colon, and with the byte after it.
-    known: Vec<(Box<[u8]>, Named)>,
-    /// For each place in an entry the field that was there last.
-    order: Vec<usize>,
+    known: HashMap<Cell, Named>,
+    /// For each place in an entry the field that was there last, with all text between the value before it and its own.
+    order: Vec<(Vec<u8>, Named)>,
+    /// The same for the field `edn`, which holds an entry of its own.
+    of_edn: Option<Box<FieldNames>>,
 }
 
 /// Where a scanner is, and whether the entries there are in a list that belongs to a map: `{"events": [{…}, …], …}`.
@@ -95,17 +98,18 @@ impl<'t> Scanner<'t> {
             });
         }
         self.reader.place.at += 1;
-        let mut number = 0;
-        while self.reader.next_token()? != Some(b'}') {
-            if self.reader.peek().is_none() {
-                let message = "expected '}', found the end".to_owned();
-                return Err(ParseError {
-                    offset: start.at,
-                    message,
-                });
-            }
-            let named = self.name(cells, names, number)?;
-            number += 1;
+        for number in 0.. {
+            let named = match names.order.get(number) {
+                Some((text, named)) if self.reader.skip(text) => *named,
+                _ => match self.name(cells, names, number)? {
+                    Some(named) => named,
+                    None if self.reader.skip(b"}") => break,
+                    None => {
+                        self.reader.place = start;
+                        return Err(self.reader.error("expected '}', found the end"));
+                    }
+                },
+            };
             if named.field == Field::Other && draft.is_blank() && self.enters_list()? {
                 self.is_in_document = true;
                 return self.entry(cells, names, draft);
@@ -120,12 +124,11 @@ impl<'t> Scanner<'t> {
             })?;
             draft.set(named, value);
         }
-        self.reader.place.at += 1;
         // Eddy writes the entry also as EDN into its JSON, and that counts.
         if let Some(edn) = cells.as_name(draft.at(Field::Edn)).map(str::to_owned) {
             let place = Place { at: 0, ..start };
             let mut scanner = Scanner::new(&edn, Notation::Edn, (place, false));
-            let entry = scanner.entry(cells, names, draft);
+            let entry = scanner.entry(cells, names.of_edn.get_or_insert_default(), draft);
             entry.map_err(|error| ParseError {
                 offset: start.at,
                 message: format!("the field \"edn\": {}", error.message),
@@ -153,59 +156,48 @@ impl<'t> Scanner<'t> {
     /// Passes over what follows a list of entries in the map that it belongs to, up to the next such list.
     fn rest_of_document(&mut self) -> Result<(), ParseError> {
         let (mut cells, mut names) = (Cells::default(), FieldNames::default());
-        while let Some(byte) = self.reader.next_token()? {
-            if byte == b'}' {
-                self.reader.place.at += 1;
-                self.is_in_document = false;
-                break;
-            }
-            self.name(&mut cells, &mut names, 0)?;
+        while self.name(&mut cells, &mut names, 0)?.is_some() {
             if self.enters_list()? {
-                break;
+                return Ok(());
             }
             self.reader.value(&mut cells)?;
         }
+        self.is_in_document = !self.reader.skip(b"}");
         Ok(())
     }
 
-    /// Reads the name of a field, and the colon after it.
+    /// Reads the name of a field, and the colon after it; `None` at the end of a map or of the text.
     fn name(
         &mut self,
         cells: &mut Cells,
         names: &mut FieldNames,
         number: usize,
-    ) -> Result<Named, ParseError> {
-        let rest = self.reader.rest();
-        if let Some((written, named)) = names.order.get(number).map(|&known| &names.known[known])
-            && rest.as_bytes().starts_with(written)
-        {
-            self.reader.place.at += written.len() - 1;
-            self.reader.colon()?;
-            return Ok(*named);
+    ) -> Result<Option<Named>, ParseError> {
+        let (rest, line) = (self.reader.rest(), self.reader.place.line);
+        if matches!(self.reader.next_token()?, None | Some(b'}')) {
+            return Ok(None);
         }
         let value = self.reader.value(cells)?;
-        let Some(name) = cells.as_name(value).map(str::to_owned) else {
+        if cells.as_name(value).is_none() {
             return Err(self.reader.error(match self.reader.notation {
                 Notation::Edn => format!("expected a keyword, found {}", cells.value(value)),
                 Notation::Json => "this is not JSON: a field needs a name".to_owned(),
             }));
-        };
-        let length = rest.len() - self.reader.rest().len();
-        let Some(written) = rest.as_bytes().get(..=length) else {
-            return Err(self.reader.error("expected a value, found the end"));
-        };
-        let known = names
-            .known
-            .iter()
-            .position(|(known, _)| **known == *written);
-        let known = known.unwrap_or_else(|| {
-            let name = name.trim().trim_start_matches(':');
-            names.known.push((written.into(), Named::of(name, cells)));
-            names.known.len() - 1
+        }
+        let named = *names.known.entry(value).or_insert_with(|| {
+            let name = cells.value(value).words();
+            Named::of(name.trim().trim_start_matches(':'), cells)
         });
-        names.order.resize(names.order.len().max(number + 1), known);
-        names.order[number] = known;
         self.reader.colon()?;
-        Ok(names.known[known].1)
+        // The text may be skipped next time if it has no line to count, and cannot be the beginning of a longer name.
+        let text = &rest[..rest.len() - self.reader.rest().len()];
+        let is_whole = text.ends_with(' ') || text.ends_with("\":");
+        if is_whole && self.reader.peek().is_some() && self.reader.place.line == line {
+            match names.order.get_mut(number) {
+                Some(last) => *last = (text.into(), named),
+                None => names.order.push((text.into(), named)),
+            }
+        }
+        Ok(Some(named))
     }
 }
