@@ -121,18 +121,8 @@ impl Element<'_> {
 }
 
 /// Rounds a length in pixels to a tenth.
-pub fn px(length: f64) -> Pixels {
-    Pixels((length * 10.0).round() / 10.0 + 0.0)
-}
-
-/// A length in pixels; see [`px`].
-#[derive(Clone, Copy)]
-pub struct Pixels(f64);
-
-impl Display for Pixels {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.fmt(f)
-    }
+pub fn px(length: f64) -> f64 {
+    (length * 10.0).round() / 10.0 + 0.0
 }
 
 /// A writer that escapes the characters of markup, and replaces those that XML does not allow.

@@ -310,8 +310,7 @@ fn text(file: &Path, model: &NamedModel, judged: &Judged) -> String {
     }
     let explanation = judged.explanation.as_deref().unwrap_or_default();
     for line in explanation.trim_end().lines() {
-        text += "\n  ";
-        text += line;
+        text += &format!("\n  {line}");
     }
     for remark in &judged.remarks {
         text += &format!("\n  note: {remark}");

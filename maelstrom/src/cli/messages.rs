@@ -6,7 +6,6 @@ use std::path::{Path, PathBuf};
 use anyhow::Result;
 use clap::Args;
 use serde_json::json;
-use serde_json::value::RawValue;
 
 use eddy_bench::trace::NodeState;
 
@@ -83,7 +82,7 @@ pub(super) fn run(options: &MessagesOptions) -> Result<u8> {
             let _ = writeln!(out, "{}", state_line(&state, options.json));
         }
         let line = match options.json {
-            true => json_line(&table, row)?,
+            true => json_line(&table, row),
             false => text_line(&table, row),
         };
         // A reader that has seen enough closes the pipe.
@@ -180,8 +179,8 @@ fn state_line(state: &NodeState, is_json: bool) -> String {
     }
 }
 
-fn json_line(table: &MessageTable, row: &MessageRow) -> Result<String> {
-    let body = RawValue::from_string(table.body(row).to_owned());
+fn json_line(table: &MessageTable, row: &MessageRow) -> String {
+    let body = table.body(row);
     let line = json!({
         "id": row.id,
         "src": table.endpoints[row.src],
@@ -193,12 +192,9 @@ fn json_line(table: &MessageTable, row: &MessageRow) -> Result<String> {
         "duplicated": row.is_duplicated,
         "operation": row.operation,
         // A body that was shortened is no longer JSON.
-        "body": match body {
-            Ok(body) => serde_json::to_value(body)?,
-            Err(_) => table.body(row).into(),
-        },
+    "body": serde_json::from_str(body).unwrap_or_else(|_| json!(body)),
     });
-    Ok(line.to_string())
+    line.to_string()
 }
 
 #[cfg(test)]
@@ -249,7 +245,7 @@ mod tests {
         );
         let line = text_line(&table, &table.rows[1]);
         assert!(line.contains(" partitioned  n1 → n10  "), "{line}");
-        let json = json_line(&table, &table.rows[1]).unwrap();
+        let json = json_line(&table, &table.rows[1]);
         assert!(
             json.contains("\"body\":{\"type\":\"gossip\",\"value\":7}"),
             "{json}"

@@ -42,11 +42,9 @@ pub(super) fn parse_interval(text: &str) -> Result<Duration, String> {
     let number = |text: &str| text.parse::<f64>().ok();
     let (numerator, denominator) = text.split_once('/').unwrap_or((text, "1"));
     let seconds = number(numerator).zip(number(denominator));
-    let seconds = seconds
-        .map(|(n, d)| n / d)
-        .filter(|seconds| seconds.is_finite() && *seconds > 0.0);
-    let seconds = seconds.ok_or("must be a positive number of seconds, such as 5, 0.5 or 1/2")?;
-    Ok(Duration::from_secs_f64(seconds))
+    let interval = seconds.and_then(|(n, d)| Duration::try_from_secs_f64(n / d).ok());
+    let interval = interval.filter(|interval| !interval.is_zero());
+    Ok(interval.ok_or("must be a positive number of seconds, such as 5, 0.5 or 1/2")?)
 }
 
 pub(super) fn parse_concurrency(text: &str) -> Result<Concurrency, String> {

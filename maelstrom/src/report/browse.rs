@@ -173,17 +173,12 @@ fn file(place: &Path) -> Result<Response> {
 
 /// Undoes percent-encoding; `None` if the result is not text.
 pub(crate) fn decoded(target: &str) -> Option<String> {
-    let mut bytes = Vec::new();
-    let mut rest = target.bytes();
-    while let Some(byte) = rest.next() {
-        bytes.push(match byte {
-            b'%' => {
-                let digits = [rest.next()?, rest.next()?];
-                let digits = std::str::from_utf8(&digits).ok()?;
-                u8::from_str_radix(digits, 16).ok()?
-            }
-            byte => byte,
-        });
+    let mut parts = target.split('%');
+    let mut bytes = Vec::from(parts.next()?);
+    for part in parts {
+        let (digits, rest) = part.split_at_checked(2)?;
+        bytes.push(u8::from_str_radix(digits, 16).ok()?);
+        bytes.extend(rest.bytes());
     }
     let text = String::from_utf8(bytes).ok()?;
     (!text.contains('\0')).then_some(text)

@@ -74,12 +74,10 @@ impl Run {
     fn read(directory: &RunDirectory) -> Result<Run> {
         let history = directory.history()?;
         let entry = RunEntry::read(directory);
+        let json = directory.results_json().unwrap_or_default();
         let explanation = match &entry.state {
             RunState::BrokeOff(reason) => Some(reason.clone()),
-            _ => directory.results_json().and_then(|json| {
-                let text = json["explanation"]["text"].as_str()?;
-                Some(text.to_owned())
-            }),
+            _ => json["explanation"]["text"].as_str().map(str::to_owned),
         };
         // A run that broke off or died has no results.
         let results = entry.results.as_ref();

@@ -114,12 +114,16 @@ pub fn draw(
         fs::write(&path, text).with_context(|| format!("{}", path.display()))
     };
     let (history, faults, links) = (summary.history, &material.faults, &material.links);
-    // The timeline and the messages of a large run take seconds each.
+    // The timeline, the plots and the messages of a large run take seconds each.
     let (timeline, player, plots) = thread::scope(|scope| {
         let (workload, anomalies) = (summary.workload, &material.anomalies);
         let timeline = scope.spawn(|| {
             let page = timeline::page(workload, history, faults, anomalies, links);
             save("timeline.html", &page)
+        });
+        let plots = scope.spawn(|| {
+            let timings = Timings::of(history);
+            [latency::raw, latency::quantiles, rate::rate].map(|plot| plot(&timings, faults))
         });
         let player = messages.map(|table| {
             let shown = recording::Material {
@@ -132,13 +136,8 @@ pub fn draw(
             };
             save("messages.html", &messages::page(&shown, &states))
         });
-        let timings = Timings::of(history);
-        let plots = [
-            latency::raw(&timings, faults),
-            latency::quantiles(&timings, faults),
-            rate::rate(&timings, faults),
-        ];
         let timeline = timeline.join().expect("drawing does not panic");
+        let plots = plots.join().expect("drawing does not panic");
         (timeline, player.unwrap_or(Ok(())), plots)
     });
     let mut saved = |written| note(&mut warnings, written);

@@ -134,9 +134,6 @@ impl MessageLog {
 
     /// Writes that a message was sent, by the operation of this index in the history, if it was one.
     pub(super) fn sent(&mut self, at: Duration, message: &Message, operation: Option<usize>) {
-        if self.failure.is_some() {
-            return;
-        }
         self.begin(at, message.id);
         for end in [message.src, message.dest] {
             self.text(",");
@@ -156,9 +153,6 @@ impl MessageLog {
 
     /// Writes what became of a message.
     pub(super) fn ended(&mut self, at: Duration, id: u64, fate: Fate) {
-        if self.failure.is_some() {
-            return;
-        }
         self.begin(at, id);
         if fate != Fate::Received {
             self.text(",\"");
@@ -184,20 +178,10 @@ impl MessageLog {
         self.number(u64::try_from(time.as_micros()).unwrap_or(u64::MAX));
     }
 
-    /// Writes a number digit by digit. With `write!` the log costs half as much again: 0.3 µs a message
+    /// Writes a number. With `write!` the log costs half as much again: 0.3 µs a message
     /// instead of 0.2 µs.
-    fn number(&mut self, mut number: u64) {
-        let mut digits = [0; 20];
-        let mut first = digits.len();
-        loop {
-            first -= 1;
-            digits[first] = b'0' + (number % 10) as u8;
-            number /= 10;
-            if number == 0 {
-                break;
-            }
-        }
-        self.buffer.extend_from_slice(&digits[first..]);
+    fn number(&mut self, number: u64) {
+        self.text(itoa::Buffer::new().format(number));
     }
 
     fn flush_if_due(&mut self, now: Duration) {

@@ -99,12 +99,7 @@ impl Serialize for OperationColumns<'_> {
             Column(ends.map(move |(start, end)| end.map_or(-1, |end| measure(start, end))))
         };
         let took = |start: &Operation, end: &Operation| micros(end.time.saturating_sub(start.time));
-        let function = |op: &Operation| {
-            self.functions
-                .iter()
-                .position(|name| *name == op.f)
-                .unwrap_or(0)
-        };
+        let function = |op: &Operation| self.functions.iter().position(|name| *name == op.f);
         let is_cited = |op: &Operation| self.cited.contains(&op.index);
         let answered = pairs.clone().map(|&(invocation, completion)| {
             Shown(Answered {
@@ -186,10 +181,7 @@ impl Display for Answered<'_> {
             false => MAX_VALUE_CHARS,
         };
         let text = value_in_words(self.workload, &self.invocation.f, value, usize::MAX);
-        match text.len() <= chars_max {
-            true => f.write_str(&text)?,
-            false => f.write_str(&shortened(&text, chars_max))?,
-        }
+        f.write_str(&shortened(&text, chars_max))?;
         let error = self
             .completion
             .and_then(|completion| completion.error.as_deref());

@@ -10,7 +10,7 @@ use serde::Serialize;
 
 /// Compresses what is written and encodes it as base64, which a page can hold.
 fn packed(write: impl FnOnce(&mut BufWriter<GzEncoder<Vec<u8>>>) -> io::Result<()>) -> String {
-    let mut packer = BufWriter::new(GzEncoder::new(Vec::new(), Compression::new(2)));
+    let mut packer = BufWriter::new(GzEncoder::new(Vec::new(), Compression::fast()));
     let written = write(&mut packer);
     let packed = written.and_then(|()| packer.into_inner()?.finish());
     base64(&packed.expect("writing to memory cannot fail"))

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::Warning;
 use crate::decisions::DecisionCounts;
-use crate::history::{History, Kind};
+use crate::history::History;
 use crate::net::{FaultCounts, Journal};
 use crate::trace::NodeState;
 
@@ -36,25 +36,12 @@ pub struct Outcome {
 impl Outcome {
     /// Returns how many operations the clients began: what messages per operation are divided by.
     pub fn operations(&self) -> usize {
-        self.history
-            .clients()
-            .filter(|op| op.kind == Kind::Invoke)
-            .count()
+        self.history.pairs().count()
     }
 
     /// Returns how many times a node did what the protocol forbids.
     pub fn protocol_violations(&self) -> usize {
-        self.count(|warning| warning.kind.is_violation())
-    }
-
-    /// Returns how many times a node did what upstream does not forgive: it ignores everything that
-    /// the node writes afterwards.
-    pub fn fatal_upstream(&self) -> usize {
-        self.count(|warning| warning.kind.is_fatal_upstream())
-    }
-
-    fn count(&self, matches: impl Fn(&&Warning) -> bool) -> usize {
-        let counts = self.warnings.iter().filter(matches);
-        counts.map(|warning| warning.count as usize).sum()
+        let violations = self.warnings.iter().filter(|it| it.kind.is_violation());
+        violations.map(|warning| warning.count as usize).sum()
     }
 }

@@ -270,7 +270,15 @@ fn only_the_first_message_of_a_line_counts() {
         [WarningKind::MalformedLine, WarningKind::TextAfterMessage]
     );
     assert_eq!(
-        (outcome.protocol_violations(), outcome.fatal_upstream()),
+        (
+            outcome.protocol_violations(),
+            outcome
+                .warnings
+                .iter()
+                .filter(|it| it.kind.is_fatal_upstream())
+                .map(|it| it.count)
+                .sum::<u64>()
+        ),
         (3, 1)
     );
 }

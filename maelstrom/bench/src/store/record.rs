@@ -15,7 +15,7 @@ use crate::workload::{Settings, Workload};
 /// runs.
 ///
 /// It is the content of `test.json`.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct RunRecord {
     /// The name of the workload.
@@ -28,10 +28,8 @@ pub struct RunRecord {
     #[serde(default)]
     pub description: String,
     /// Who or what the run is, as `--label` says.
-    #[serde(default)]
     pub label: Option<String>,
     /// The command that repeats the run.
-    #[serde(default)]
     pub command: Option<String>,
     /// The node program and its arguments; empty for simulated nodes.
     #[serde(default)]
@@ -50,16 +48,13 @@ pub struct RunRecord {
     /// The mean latency between servers, in milliseconds.
     pub latency_ms: f64,
     /// The shape of the latency, such as `exponential`.
-    #[serde(default)]
     pub latency_dist: Option<String>,
     /// The names of the faults.
     #[serde(default)]
     pub faults: Vec<String>,
     /// The mean time between faults, in seconds.
-    #[serde(default)]
     pub fault_interval_s: Option<f64>,
     /// The required availability: `total`, or a number from 0 to 1.
-    #[serde(default)]
     pub availability: Option<String>,
     /// The workload's own options, by name.
     #[serde(default)]
@@ -75,19 +70,12 @@ impl RunRecord {
             workload: workload.to_owned(),
             started: Zoned::now().strftime("%Y-%m-%dT%H:%M:%S%:z").to_string(),
             eddy: env!("CARGO_PKG_VERSION").to_owned(),
-            description: String::new(),
-            label: None,
-            command: None,
-            program: Vec::new(),
             seed: seed.0,
             nodes: settings.nodes.clone(),
             concurrency: settings.concurrency,
             rate: settings.rate,
             time_limit_s: settings.time_limit.as_secs_f64(),
             latency_ms: settings.latency.as_secs_f64() * 1000.0,
-            latency_dist: None,
-            faults: Vec::new(),
-            fault_interval_s: None,
             availability: settings.availability.map(|required| match required {
                 Availability::Total => "total".to_owned(),
                 Availability::Fraction(fraction) => fraction.to_string(),
@@ -95,6 +83,7 @@ impl RunRecord {
             options: options
                 .map(|(name, value)| (name.to_owned(), value.to_owned()))
                 .collect(),
+            ..RunRecord::default()
         }
     }
 
@@ -154,9 +143,7 @@ impl RunRecord {
             ),
         ];
         let common = common.map(|(name, value)| (name.to_owned(), value));
-        let own = self.options.iter();
-        let own = own.map(|(name, value)| (name.clone(), value.clone()));
-        common.into_iter().chain(own).collect()
+        common.into_iter().chain(self.options.clone()).collect()
     }
 
     pub(super) fn to_json(&self) -> Json {

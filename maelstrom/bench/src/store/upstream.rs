@@ -30,10 +30,7 @@ pub(super) fn record(log: &Path) -> Option<RunRecord> {
     let (_, test) = text.split_once("Running test:\n")?;
     let test = Options::read(test);
     let workload = test.text("workload").or_else(|| test.text("name"))?;
-    let words = |name| {
-        test.seq(name)
-            .map(|values| values.iter().map(word).collect())
-    };
+    let words = |name: &str| Some(test.0.get(name)?.as_seq()?.iter().map(word).collect());
     let arguments: Vec<String> = words("args").unwrap_or_default();
     let nodes: Vec<String> = words("nodes").unwrap_or_default();
     let latency = test.0.get("latency");
@@ -48,12 +45,8 @@ pub(super) fn record(log: &Path) -> Option<RunRecord> {
     let models = models.map(|models| ("consistency-models".to_owned(), models.join(" , ")));
     let mut record = RunRecord {
         started: test.text("start-time").unwrap_or_default(),
-        eddy: String::new(),
-        description: String::new(),
-        label: None,
         command: command(&text),
         program: test.text("bin").into_iter().chain(arguments).collect(),
-        seed: 0,
         concurrency: test.number("concurrency").unwrap_or(nodes.len() as f64) as usize,
         nodes,
         rate: test.number("rate").unwrap_or_default(),
@@ -65,6 +58,7 @@ pub(super) fn record(log: &Path) -> Option<RunRecord> {
         availability: test.text("availability"),
         options: own.chain(models).collect(),
         workload,
+        ..RunRecord::default()
     };
     record.description = describe(&record);
     Some(record)
@@ -118,10 +112,6 @@ impl Options {
 
     fn number(&self, name: &str) -> Option<f64> {
         self.0.get(name)?.as_number()
-    }
-
-    fn seq(&self, name: &str) -> Option<&[Value]> {
-        self.0.get(name)?.as_seq()
     }
 
     /// Returns an entry as a word; that of an object, such as a time, is the last of its parts.

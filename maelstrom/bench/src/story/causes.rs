@@ -152,9 +152,8 @@ pub(super) fn kill(draft: &mut Draft<'_>, question: &Question<'_>) -> Option<Str
     let asked = [first, second].map(|operation| case.known_node(operation));
     let decided = [first, second].map(|operation| Some(Decision::of(case, operation)?.node));
     let same = [decided, asked].into_iter().filter(|[a, b]| a == b);
-    let node = same
-        .filter_map(|[node, _]| node)
-        .find(|node| draft.last_kill(node, from, to).is_some())?;
+    let mut nodes = same.filter_map(|[node, _]| node);
+    let node = nodes.find(|node| draft.last_kill(node, from, to).is_some())?;
     Some(format!("{node} was killed in between"))
 }
 
@@ -170,10 +169,12 @@ fn silence(draft: &mut Draft<'_>, question: &Question<'_>) -> Option<String> {
 
 /// The node of the second operation took the old value from itself, or from another one.
 fn source(draft: &mut Draft<'_>, question: &Question<'_>) -> Option<String> {
-    let Question([_, second], change) = *question;
+    let Question([first, second], change) = *question;
     let (case, table) = (draft.case, draft.case.table);
     let old = change.map(|(_, old, _)| old.map(Value::words));
     let node = case.known_node(second);
+    // A node need not ask about what it did itself.
+    let node = node.filter(|node| change.is_some() || *node != case.node(first));
     let node = node.filter(|_| !table.rows.is_empty() && old != Some(None))?;
     let decision = Decision::of(case, second)?;
     let Some(&request) = decision.hops.last() else {

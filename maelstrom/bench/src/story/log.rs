@@ -1,7 +1,10 @@
 //! Messages of a log that were lost, repeated or out of order, offset by offset.
 
+mod view;
+
 use std::collections::{BTreeMap, BTreeSet};
 
+use self::view::{View, last_is_never_polled};
 use super::case::{Case, clearest};
 use super::causes::{self, Question};
 use super::draft::Draft;
@@ -23,11 +26,9 @@ const OPERATIONS_MAX: usize = 6;
 const CLASHES_MAX: usize = 8;
 
 pub(super) fn tell(case: &Case<'_>) -> Option<Story> {
-    let found = case.results.contradictions();
-    let mut clashes = found
-        .iter()
-        .filter(|found| found.anomaly == "inconsistent-offsets");
-    let clash = clashes.find_map(|found| tell_same_offset(case, found));
+    let mut found = case.results.contradictions().into_iter();
+    let clash = found.find(|found| found.anomaly == "inconsistent-offsets");
+    let clash = clash.and_then(|found| tell_same_offset(case, &found));
     clash.or_else(|| tell_all(case).next())
 }
 
@@ -106,61 +107,6 @@ fn tell_one(case: &Case<'_>, found: &Contradiction) -> Option<Story> {
     let (claim, cause) = subject.claim(&chosen);
     let anomaly = &found.anomaly;
     Some(Story::new(anomaly, &claim, Some(cause), events, picture))
-}
-
-/// What an operation saw of a log: its messages by offset.
-struct View<'a> {
-    operation: &'a Operation,
-    is_send: bool,
-    messages: Vec<(i64, &'a Value)>,
-}
-
-impl<'a> View<'a> {
-    /// Returns what each acknowledged operation saw of a key, in the order of completion.
-    fn of_key(case: &Case<'a>, key: &Value) -> Vec<View<'a>> {
-        let mut views = Vec::new();
-        for operation in case.history.clients().filter(|op| op.kind == Kind::Ok) {
-            let (mut sent, mut polled) = (Vec::new(), Vec::new());
-            for part in operation.value.as_seq().unwrap_or_default() {
-                match part.as_seq() {
-                    Some([_, of, record]) if of == key => sent.extend(entry(record)),
-                    Some([_, logs]) => {
-                        let log = logs.as_map().and_then(|logs| logs.get(key)?.as_seq());
-                        polled.extend(log.into_iter().flatten().filter_map(entry));
-                    }
-                    _ => {}
-                }
-            }
-            let both = [(true, sent), (false, polled)].into_iter();
-            let both = both.filter(|(_, messages)| !messages.is_empty());
-            views.extend(both.map(|(is_send, messages)| View {
-                operation,
-                is_send,
-                messages,
-            }));
-        }
-        views
-    }
-
-    /// Returns the offsets of the first and the last message.
-    fn range(&self) -> (i64, i64) {
-        let offsets = || self.messages.iter().map(|(offset, _)| *offset);
-        (offsets().min().unwrap_or(0), offsets().max().unwrap_or(0))
-    }
-
-    /// Tells a send in a sentence.
-    fn sent(&self, case: &Case<'_>, key: &str) -> String {
-        let sent = list(self.messages.iter().map(|(_, message)| message.words()));
-        let offsets = list(self.messages.iter().map(|(offset, _)| offset.to_string()));
-        let did = case.deed(self.operation, &format!("sent {sent} to key {key}"), " on ");
-        format!("{did}, at offset {offsets}.")
-    }
-
-    /// Returns whether the offset lies between those of the messages that were polled.
-    fn passes(&self, offset: i64) -> bool {
-        let (first, last) = self.range();
-        !self.is_send && first < offset && offset < last
-    }
 }
 
 /// The messages that the story is about.
@@ -324,35 +270,6 @@ impl Subject<'_> {
                 )
             }
         }
-    }
-}
-
-/// Returns whether there are several keys, and no poll ever returned the last message of any.
-fn last_is_never_polled(case: &Case<'_>) -> bool {
-    let answers = case.history.clients().filter(|op| op.kind == Kind::Ok);
-    let parts = answers.flat_map(|op| op.value.as_seq().unwrap_or_default());
-    let keys = parts.filter_map(|part| match part.as_seq()? {
-        [_, key, _] => Some(key),
-        _ => None,
-    });
-    let keys: BTreeSet<&Value> = keys.collect();
-    let is_unpolled = |key: &&Value| {
-        // The last offsets that were polled, and that were given to sends.
-        let mut last = [None; 2];
-        for view in View::of_key(case, key) {
-            let last = &mut last[usize::from(view.is_send)];
-            *last = (*last).max(Some(view.range().1));
-        }
-        last[0] < last[1]
-    };
-    keys.len() > 1 && keys.iter().all(is_unpolled)
-}
-
-/// Returns the offset and the message of `[offset message]`.
-fn entry(record: &Value) -> Option<(i64, &Value)> {
-    match record.as_seq()? {
-        [offset, message] => Some((offset.as_int()?, message)),
-        _ => None,
     }
 }
 

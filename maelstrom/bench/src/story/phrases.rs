@@ -87,15 +87,10 @@ pub(super) fn excerpt(value: &Value, element: Option<&Value>) -> String {
     let at = list.iter().position(|other| Some(other) == element);
     let at = at.unwrap_or(list.len() - 1);
     let (from, to) = (at.saturating_sub(AROUND), list.len().min(at + AROUND + 1));
-    let shown = list[from..to].iter().map(Value::words);
-    let before = (from > 0).then(|| "…".to_owned());
-    let after = (to < list.len()).then(|| "…".to_owned());
-    before
-        .into_iter()
-        .chain(shown)
-        .chain(after)
-        .collect::<Vec<_>>()
-        .join(" ")
+    let shown: Vec<String> = list[from..to].iter().map(Value::words).collect();
+    let before = if from > 0 { "… " } else { "" };
+    let after = if to < list.len() { " …" } else { "" };
+    format!("{before}{}{after}", shown.join(" "))
 }
 
 /// Tells an operation in a few words for a picture, and in a sentence. The time is that of the answer if it is about what a
@@ -232,10 +227,7 @@ pub fn value_in_words(workload: &str, f: &str, value: &Value, elements_max: usiz
 
 /// Returns the steps of a transaction, or of an operation on logs, in a sentence; `None` for any other value.
 fn steps(value: &Value) -> Option<String> {
-    Some(shortened(
-        &all_steps(value, ELEMENTS_SHOWN)?,
-        VALUE_CHARS_MAX,
-    ))
+    all_steps(value, ELEMENTS_SHOWN).map(|steps| shortened(&steps, VALUE_CHARS_MAX))
 }
 
 fn all_steps(value: &Value, elements_max: usize) -> Option<String> {
@@ -263,14 +255,9 @@ fn request(invocation: &Operation) -> String {
         "restock" => format!("add {} to stock of {}", field("quantity"), field("product")),
         "order" => {
             let lines = value.get("lines").and_then(Value::as_seq);
+            let lines = lines.unwrap_or_default().iter().filter_map(Value::as_seq);
             let lines =
-                lines
-                    .unwrap_or_default()
-                    .iter()
-                    .filter_map(|line| match line.as_seq()? {
-                        [product, quantity] => Some(format!("{quantity} of {}", product.as_str()?)),
-                        _ => None,
-                    });
+                lines.filter_map(|line| Some(format!("{} of {}", line.get(1)?, line[0].as_str()?)));
             let lines: Vec<String> = lines.collect();
             format!("order {}, {}", field("order"), lines.join(", "))
         }

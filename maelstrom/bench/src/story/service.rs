@@ -110,10 +110,8 @@ pub(super) fn tell_lost_update(
             let (earlier, write) = (&accesses[..at], &accesses[at]);
             let is_blind = table.kinds[table.rows[write.request].kind] == "write";
             let lost = is_blind.then(|| earlier.iter().rfind(|access| !access.is_read))??;
-            let (read, base) = (
-                read_before(table, earlier, write)?,
-                read_before(table, earlier, lost),
-            );
+            let read = read_before(table, earlier, write)?;
+            let base = read_before(table, earlier, lost);
             let same = base.filter(|base| base.value == read.value && base.request != read.request);
             let is_lost = lost.value != read.value && (lost.value != write.value || same.is_some());
             let found = Overwrite {
@@ -218,16 +216,11 @@ pub(super) fn is_of(case: &Case<'_>, access: &Access, operation: &Operation) -> 
 fn tell_access<'a>(draft: &mut Draft<'a>, access: &Access, tone: Tone) -> [&'a str; 2] {
     let table = draft.case.table;
     let ([node, service], value) = (table.ends(&table.rows[access.request]), text(&access.value));
-    let (row, text) = match access.is_read {
-        true => (
-            access.answer,
-            format!("{service} answered {node} with {value}."),
-        ),
-        false => (
-            access.request,
-            format!("{node} wrote {value} to {service}."),
-        ),
+    let text = match access.is_read {
+        true => format!("{service} answered {node} with {value}."),
+        false => format!("{node} wrote {value} to {service}."),
     };
+    let row = [access.request, access.answer][usize::from(access.is_read)];
     draft.message(&table.rows[row], tone, &value, text);
     [node, service]
 }
@@ -236,12 +229,19 @@ fn tell_access<'a>(draft: &mut Draft<'a>, access: &Access, tone: Tone) -> [&'a s
 /// it in half a sentence.
 pub(super) fn tell_old_answer(draft: &mut Draft<'_>, operation: &Operation) -> Option<String> {
     let case = draft.case;
+    let member = draft.subject.member.map(Value::to_plain_json);
+    let matters = |newer: &&Access| {
+        member
+            .iter()
+            .all(|it| scalars(&newer.value).any(|x| x == it))
+    };
     let (read, newer) = case.accesses().iter().find_map(|accesses| {
         let own = accesses.iter().enumerate();
         let mut own = own.filter(|(_, access)| access.is_read && is_of(case, access, operation));
         own.find_map(|(at, read)| {
             let newer = accesses[..at].iter().rfind(|access| !access.is_read);
-            Some((read, newer.filter(|newer| newer.value != read.value)?))
+            let newer = newer.filter(|newer| newer.value != read.value);
+            Some((read, newer.filter(matters)?))
         })
     })?;
     let [writer, _] = tell_access(draft, newer, Tone::Holds);

@@ -97,12 +97,8 @@ fn amount(operation: &Operation) -> i128 {
 /// Returns whether an overwrite undid an addition. A node may well write over its own sum, so then both writes have to be
 /// what was read and one addition.
 fn loses_add(case: &Case<'_>, found: &Overwrite<'_>, adds: &[&Operation]) -> bool {
-    let sum = |access: &Access| {
-        access
-            .value
-            .as_i64()
-            .or(access.value.is_null().then_some(0))
-    };
+    // A key that does not exist yet counts as 0.
+    let sum = |Access { value, .. }: &Access| value.as_i64().or(value.is_null().then_some(0));
     let change =
         |read: Option<&Access>, write| Some(i128::from(sum(write)?) - i128::from(sum(read?)?));
     let is_add = |read, write| {
@@ -140,20 +136,16 @@ fn tell_repeated_add(
     if received.iter().map(|(_, amount)| amount).sum::<i128>() != amount(wrong) {
         return None;
     }
-    let (add, copies) = received
-        .iter()
-        .enumerate()
-        .find_map(|(at, &(again, value))| {
-            let ([from, _], sent) = (table.ends(again), time(again.sent_us));
-            let adds = adds
-                .iter()
-                .filter(|add| amount(add) == value && add.time <= sent);
-            let adds: Vec<_> = adds.filter(|add| case.node(add) == from).collect();
-            let mut copies = received[..at]
-                .iter()
-                .filter(|(row, other)| row.src == again.src && *other == value);
-            Some((*adds.last()?, [copies.nth(adds.len() - 1)?.0, again]))
-        })?;
+    // The first message with an amount that its sender has sent more often than clients added it there.
+    let (add, copies) = (0..received.len()).find_map(|at| {
+        let (again, value) = received[at];
+        let ([from, _], sent) = (table.ends(again), time(again.sent_us));
+        let mut adds = adds.to_vec();
+        adds.retain(|add| amount(add) == value && add.time <= sent && case.node(add) == from);
+        let earlier = received[..at].iter();
+        let mut copies = earlier.filter(|(row, other)| row.src == again.src && *other == value);
+        Some((*adds.last()?, [copies.nth(adds.len() - 1)?.0, again]))
+    })?;
     let (from, value) = (case.node(add), add.value.to_string());
     draft.tell(add, Tone::Plain);
     draft.delivery(copies[0], Tone::Holds, &value, &value);

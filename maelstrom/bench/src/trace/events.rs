@@ -77,12 +77,8 @@ impl<'a> MessageEvent<'a> {
                 operation,
                 body: body.get(),
             }),
-            (None, ..) => Some(MessageEvent::Ended {
-                at,
-                id,
-                fate: Fate::Received,
-            }),
-            (Some(name), ..) => {
+            (name, ..) => {
+                let name = name.as_deref().unwrap_or(Fate::Received.name());
                 let fate = Fate::ALL.into_iter().find(|fate| fate.name() == name);
                 fate.map(|fate| MessageEvent::Ended { at, id, fate })
             }

@@ -92,7 +92,8 @@ impl Findings {
 }
 
 /// The first lines of a list, indented below the text before it, and how many more there are.
-pub(crate) fn indented(
+#[doc(hidden)]
+pub fn indented(
     lines: impl ExactSizeIterator<Item = impl std::fmt::Display>,
     shown_max: usize,
 ) -> String {

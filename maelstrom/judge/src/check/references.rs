@@ -57,27 +57,20 @@ impl<'t> Part<'t> {
 
 /// Splits a sentence into its parts.
 pub fn parts(text: &str) -> Vec<Part<'_>> {
-    let mut parts = Vec::new();
-    let mut scan = Scan { text, at: 0 };
-    while !scan.rest().is_empty() {
-        let word = scan.take(|c| c.is_alphanumeric() || matches!(c, '_' | '-' | '.'));
+    let (mut parts, mut rest) = (Vec::new(), text);
+    while let Some(next) = rest.chars().next() {
+        let word = take_while(&mut rest, |c| c.is_alphanumeric() || "_-.".contains(c));
         match word {
-            "" => parts.push(Part::Text(scan.take_one())),
+            "" => parts.push(Part::Text(take(&mut rest, next.len_utf8()))),
             "operation" | "operations" | "op" | "ops" => {
                 parts.push(Part::Text(word));
-                scan.numbers(&mut parts, Part::Operation);
+                parts.extend(numbers(&mut rest, Part::Operation));
             }
-            "process" | "processes" => {
-                let noun = parts.len();
-                parts.push(Part::Text(word));
-                scan.numbers(&mut parts, Part::Process);
-                if parts.len() > noun + 1 {
-                    parts[noun] = Part::ProcessNoun(word);
-                }
-            }
-            word if word.contains('.') && is_number(word) && scan.is_unit_s() => {
-                parts.push(Part::Time(word));
-            }
+            "process" | "processes" => match &numbers(&mut rest, Part::Process)[..] {
+                [] => parts.push(Part::Text(word)),
+                numbers => parts.extend([Part::ProcessNoun(word)].iter().chain(numbers)),
+            },
+            word if is_time(word, rest) => parts.push(Part::Time(word)),
             // A full stop ends the sentence, not the name.
             word => {
                 let name = word.trim_end_matches('.');
@@ -89,9 +82,11 @@ pub fn parts(text: &str) -> Vec<Part<'_>> {
     parts
 }
 
-fn is_number(word: &str) -> bool {
-    word.bytes()
-        .all(|byte| byte.is_ascii_digit() || byte == b'.')
+/// Returns whether a word is a number with a fraction, and the unit `s` follows.
+fn is_time(word: &str, rest: &str) -> bool {
+    let is_number = word.contains('.') && word.chars().all(|c| c.is_ascii_digit() || c == '.');
+    let unit = rest.strip_prefix(" s");
+    is_number && unit.is_some_and(|after| !after.starts_with(char::is_alphanumeric))
 }
 
 /// Returns whether a text begins with an integer, and not with a time such as `1.500 s` or `1.500–2.000 ms`.
@@ -103,53 +98,27 @@ fn begins_with_integer(text: &str) -> bool {
     after.len() < text.len() && !is_fraction && !after.starts_with('–')
 }
 
-/// A position in a text.
-struct Scan<'t> {
-    text: &'t str,
-    at: usize,
+/// Takes so many bytes from the beginning of a text.
+fn take<'t>(rest: &mut &'t str, length: usize) -> &'t str {
+    let (taken, after) = rest.split_at(length);
+    *rest = after;
+    taken
 }
 
-impl<'t> Scan<'t> {
-    fn rest(&self) -> &'t str {
-        &self.text[self.at..]
-    }
+fn take_while<'t>(rest: &mut &'t str, belongs: impl Fn(char) -> bool) -> &'t str {
+    take(rest, rest.find(|c| !belongs(c)).unwrap_or(rest.len()))
+}
 
-    fn take(&mut self, belongs: impl Fn(char) -> bool) -> &'t str {
-        let rest = self.rest();
-        let end = rest.find(|c| !belongs(c)).unwrap_or(rest.len());
-        self.at += end;
-        &rest[..end]
+/// Takes the numbers of a list such as ` 12, 14 and 15`.
+fn numbers<'t>(rest: &mut &'t str, part: fn(&'t str) -> Part<'t>) -> Vec<Part<'t>> {
+    let (mut parts, mut separators) = (Vec::new(), &[" "][..]);
+    let follows = |rest: &str, text: &str| rest.strip_prefix(text).is_some_and(begins_with_integer);
+    while let Some(separator) = separators.iter().find(|text| follows(rest, text)) {
+        parts.push(Part::Text(take(rest, separator.len())));
+        parts.push(part(take_while(rest, |c| c.is_ascii_digit())));
+        separators = &[", ", " and ", " or "];
     }
-
-    fn take_one(&mut self) -> &'t str {
-        let rest = self.rest();
-        let end = rest.chars().next().map_or(0, char::len_utf8);
-        self.at += end;
-        &rest[..end]
-    }
-
-    fn is_unit_s(&self) -> bool {
-        let unit = self.rest().strip_prefix(" s");
-        unit.is_some_and(|after| !after.starts_with(char::is_alphanumeric))
-    }
-
-    /// Takes the numbers of a list such as ` 12, 14 and 15`.
-    fn numbers(&mut self, parts: &mut Vec<Part<'t>>, part: fn(&'t str) -> Part<'t>) {
-        let mut separators: &[&str] = &[" "];
-        loop {
-            let follows = |separator: &&&str| {
-                let after = self.rest().strip_prefix(**separator);
-                after.is_some_and(begins_with_integer)
-            };
-            let Some(separator) = separators.iter().find(follows) else {
-                return;
-            };
-            parts.push(Part::Text(&self.rest()[..separator.len()]));
-            self.at += separator.len();
-            parts.push(part(self.take(|c| c.is_ascii_digit())));
-            separators = &[", ", " and ", " or "];
-        }
-    }
+    parts
 }
 
 #[cfg(test)]

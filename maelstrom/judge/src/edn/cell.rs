@@ -167,20 +167,14 @@ impl Cells {
             VECTOR => Value::Vector(items().collect()),
             LIST => Value::List(items().collect()),
             OTHER => self.others[cell.content()].clone(),
-            _ => match cell {
-                Cell::TRUE => Value::Bool(true),
-                Cell::FALSE => Value::Bool(false),
-                _ => Value::Nil,
-            },
+            _ if cell.is_nothing() => Value::Nil,
+            _ => Value::Bool(cell == Cell::TRUE),
         }
     }
 
     fn items(&self, cell: Cell) -> &[Cell] {
-        let (start, length) = (
-            cell.content() >> LENGTH_BITS,
-            cell.content() & ((1 << LENGTH_BITS) - 1),
-        );
-        &self.elements[start..start + length]
+        let start = cell.content() >> LENGTH_BITS;
+        &self.elements[start..][..cell.content() - (start << LENGTH_BITS)]
     }
 
     /// The elements of a list or vector.
@@ -201,13 +195,8 @@ impl Cells {
 
     /// The whole number that a value is or that a text shows.
     pub fn whole(&self, cell: Cell) -> Option<i64> {
-        let text = || {
-            self.as_name(cell)?
-                .trim()
-                .trim_start_matches(':')
-                .parse()
-                .ok()
-        };
+        let text = self.as_name(cell).map(str::trim);
+        let text = || text?.trim_start_matches(':').parse().ok();
         match self.as_other(cell) {
             Some(Value::Float(Float(x))) if x.fract() == 0.0 => Some(*x as i64),
             _ => cell.as_int().or_else(text),

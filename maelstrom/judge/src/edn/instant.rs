@@ -13,10 +13,7 @@ impl Instant {
     /// `T`, and without an offset it is UTC. `None` if the text is no such moment.
     pub(crate) fn parse(text: &str) -> Option<Instant> {
         let text = text.trim();
-        let (date, rest) = match text.find(['T', 't', ' ']) {
-            Some(end) => (&text[..end], &text[end + 1..]),
-            None => (text, ""),
-        };
+        let (date, rest) = text.split_once(['T', 't', ' ']).unwrap_or((text, ""));
         let mut parts = date.split('-');
         let year = parts.next().filter(|year| year.len() == 4);
         let year: i64 = year?.parse().ok()?;
@@ -25,10 +22,7 @@ impl Instant {
         if parts.next().is_some() || !(1..=12).contains(&month) || !(1..=31).contains(&day) {
             return None;
         }
-        let (clock, offset) = match rest.find(['Z', 'z', '+', '-']) {
-            Some(end) => (&rest[..end], &rest[end..]),
-            None => (rest, ""),
-        };
+        let (clock, offset) = rest.split_at(rest.find(['Z', 'z', '+', '-']).unwrap_or(rest.len()));
         let days = i128::from(days_since_1970(year, month, day));
         let seconds = days * 86_400 - i128::from(offset_seconds(offset)?);
         Some(Instant(
@@ -52,11 +46,7 @@ pub(crate) fn nanoseconds_of_day(clock: &str) -> Option<i128> {
         return None;
     }
     let is_fraction = fraction.len() <= 18 && fraction.bytes().all(|byte| byte.is_ascii_digit());
-    let digits: String = fraction
-        .chars()
-        .chain("000000000".chars())
-        .take(9)
-        .collect();
+    let digits = format!("{fraction:0<9.9}");
     let nanos: i128 = digits.parse().ok().filter(|_| is_fraction)?;
     let seconds = i128::from(hours * 3600 + minutes * 60 + seconds);
     Some(seconds * NANOS_PER_SECOND + nanos)

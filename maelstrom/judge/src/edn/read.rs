@@ -153,7 +153,7 @@ impl<'t> Reader<'t> {
 
     /// Skips white space, commas, comments and discarded values (`#_ …`), and returns the next byte. Mostly there is no
     /// more than a comma and a space.
-    #[inline]
+    #[inline(always)]
     pub fn next_token(&mut self) -> Result<Option<u8>, ParseError> {
         for _ in 0..3 {
             match self.peek() {

@@ -49,7 +49,7 @@ impl History {
                 Some(ok.time.saturating_sub(invocation.time))
             })
             .collect();
-        latencies.sort_unstable();
+        latencies.sort_unstable_by_key(|latency| latency.as_nanos() as u64);
         Latencies(latencies)
     }
 }

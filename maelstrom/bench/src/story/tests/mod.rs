@@ -160,7 +160,7 @@ fn node_that_is_not_known_is_left_out() {
     assert_eq!(
         tell(&Kafka, log),
         [
-            "Client 1 polled message 5 of key k several times: at the offsets 0 and 1.",
+            "Message 5 of key k has several offsets: 0 and 1.",
             "Client 0 sent 5 to key k, at offset 0. Client 1 polled key k: offsets 0 to 1, with 5 at offset 0 and 5 at offset 1."
         ]
     );

@@ -143,7 +143,7 @@ mod tests {
             refused
                 .explanation()
                 .unwrap()
-                .contains("refused with [:abort")
+                .contains("refused with abort")
         );
 
         let silent = history("0 invoke echo \"a\"\n0 info echo \"a\" :error :net-timeout");

@@ -6,6 +6,7 @@
 
 use std::cmp::{Ordering, Reverse};
 
+use crate::check::findings::indented;
 use crate::check::{Analysis, Contradiction, Finding, Flaw, Verdict, cite};
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
@@ -47,22 +48,17 @@ pub fn check(history: &History) -> UniqueIdsAnalysis {
     let mut repeated: Vec<&[&Operation]> = by_id().filter(|ops| ops.len() > 1).collect();
     repeated.sort_by_key(|ops| Reverse((ops.len(), &ops[0].value)));
 
-    let mut analysis = UniqueIdsAnalysis {
+    let range = range(by_id().map(|ops| &ops[0].value));
+    let duplicated = repeated.iter().map(|ops| (ops[0].value.clone(), ops.len()));
+    let indices = |ops: &&[&Operation]| ops.iter().map(|op| op.index).collect();
+    UniqueIdsAnalysis {
         attempted_count: history.pairs().count(),
         acknowledged_count: answers.len(),
-        duplicated: repeated
-            .iter()
-            .map(|ops| (ops[0].value.clone(), ops.len()))
-            .collect(),
-        range: range(by_id().map(|ops| &ops[0].value)),
-        explanation: None,
-        receivers: repeated
-            .iter()
-            .map(|ops| ops.iter().map(|op| op.index).collect())
-            .collect(),
-    };
-    analysis.explanation = explain(&analysis, &repeated);
-    analysis
+        duplicated: duplicated.collect(),
+        explanation: explain(range.as_ref().err(), &repeated),
+        range,
+        receivers: repeated.iter().map(indices).collect(),
+    }
 }
 
 /// The least and the greatest of some ids.
@@ -74,14 +70,8 @@ fn range<'a>(ids: impl Iterator<Item = &'a Value>) -> Result<Option<(Value, Valu
         let unordered = |other: &Value| Unordered(other.clone(), id.clone());
         let below = order(id, least).ok_or_else(|| unordered(least))?;
         let above = order(id, greatest).ok_or_else(|| unordered(greatest))?;
-        range = Some((
-            if below == Ordering::Less { id } else { least },
-            if above == Ordering::Greater {
-                id
-            } else {
-                greatest
-            },
-        ));
+        let least = if below.is_lt() { id } else { least };
+        range = Some((least, if above.is_gt() { id } else { greatest }));
     }
     Ok(range.map(|(least, greatest)| (least.clone(), greatest.clone())))
 }
@@ -90,13 +80,10 @@ fn range<'a>(ids: impl Iterator<Item = &'a Value>) -> Result<Option<(Value, Valu
 /// content, `nil` before everything, and nothing else across types.
 fn order(a: &Value, b: &Value) -> Option<Ordering> {
     match (a, b) {
-        (Value::Nil, Value::Nil) => Some(Ordering::Equal),
-        (Value::Nil, _) => Some(Ordering::Less),
-        (_, Value::Nil) => Some(Ordering::Greater),
+        (Value::Nil, _) | (_, Value::Nil) => Some(b.is_nil().cmp(&a.is_nil())),
         (Value::Int(a), Value::Float(b)) => (a.get() as f64).partial_cmp(&b.0),
-        (Value::Float(a), Value::Int(b)) => a.0.partial_cmp(&(b.get() as f64)),
         (Value::BigInt(a), Value::Float(b)) => a.to_f64().partial_cmp(&b.0),
-        (Value::Float(a), Value::BigInt(b)) => a.0.partial_cmp(&b.to_f64()),
+        (Value::Float(_), Value::Int(_) | Value::BigInt(_)) => order(b, a).map(Ordering::reverse),
         (Value::Int(_) | Value::BigInt(_), Value::Int(_) | Value::BigInt(_))
         | (Value::Float(_), Value::Float(_))
         | (Value::Bool(_), Value::Bool(_))
@@ -105,41 +92,30 @@ fn order(a: &Value, b: &Value) -> Option<Ordering> {
         | (Value::Symbol(_), Value::Symbol(_)) => Some(a.cmp(b)),
         (Value::Vector(a), Value::Vector(b)) if a.len() != b.len() => Some(a.len().cmp(&b.len())),
         (Value::Vector(a), Value::Vector(b)) => {
-            for (a, b) in a.iter().zip(b.iter()) {
-                match order(a, b)? {
-                    Ordering::Equal => {}
-                    unequal => return Some(unequal),
-                }
-            }
-            Some(Ordering::Equal)
+            let orders = a.iter().zip(b.iter()).map(|(a, b)| order(a, b));
+            let mut unequal = orders.filter(|order| *order != Some(Ordering::Equal));
+            unequal.next().unwrap_or(Some(Ordering::Equal))
         }
         _ => None,
     }
 }
 
-fn explain(analysis: &UniqueIdsAnalysis, repeated: &[&[&Operation]]) -> Option<String> {
+fn explain(unordered: Option<&Unordered>, repeated: &[&[&Operation]]) -> Option<String> {
     let mut lines = Vec::new();
-    if let Err(Unordered(a, b)) = &analysis.range {
+    if let Some(Unordered(a, b)) = unordered {
         lines.push(format!(
             "the ids {a} and {b} have no order, so there is no range of ids: use integers or strings"
         ));
     }
-    if !repeated.is_empty() {
-        let count = repeated.len();
-        lines.push(format!("ids handed out more than once: {count}"));
-    }
-    for ops in repeated.iter().take(EXPLAINED) {
-        let id = &ops[0].value;
+    let examples = repeated.iter().map(|ops| {
+        let (id, times) = (&ops[0].value, ops.len());
         let cited: Vec<_> = ops.iter().take(3).map(|op| cite(op)).collect();
-        let more = if ops.len() > 3 { ", …" } else { "" };
-        let times = ops.len();
-        lines.push(format!(
-            "  {id}, {times} times: to {}{more}",
-            cited.join(", ")
-        ));
-    }
-    if repeated.len() > EXPLAINED {
-        lines.push(format!("  … and {} more", repeated.len() - EXPLAINED));
+        let more = if times > 3 { ", …" } else { "" };
+        format!("{id}, {times} times: to {}{more}", cited.join(", "))
+    });
+    if let count @ 1.. = repeated.len() {
+        let examples = indented(examples, EXPLAINED);
+        lines.push(format!("ids handed out more than once: {count}{examples}"));
     }
     (!lines.is_empty()).then(|| lines.join("\n"))
 }
@@ -178,16 +154,8 @@ impl Analysis for UniqueIdsAnalysis {
     }
 
     fn findings(&self) -> Vec<Finding> {
-        let text = self
-            .explanation
-            .iter()
-            .filter(|_| !self.duplicated.is_empty());
-        let finding = text.map(|text| Finding {
-            anomaly: "duplicate-id".to_owned(),
-            text: text.clone(),
-            operations: self.receivers.concat(),
-        });
-        finding.collect()
+        let text = self.explanation().filter(|_| !self.duplicated.is_empty());
+        Vec::from_iter(text.map(|text| Finding::new("duplicate-id", text, self.receivers.concat())))
     }
 
     fn contradictions(&self) -> Vec<Contradiction> {

@@ -376,8 +376,7 @@ impl NamedModel {
     }
 }
 
-const WITHOUT_REAL_TIME: &str =
-    "the history has completions only, so it was judged without real time";
+const WITHOUT_REAL_TIME: &str = "the history has completions only, so it was judged without real time; whole operations have their times in \"start\" and \"end\"";
 
 fn nothing() -> Judged {
     Judged::unknown("the history has no operations, so nothing was tested")

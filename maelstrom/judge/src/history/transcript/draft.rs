@@ -215,16 +215,12 @@ impl Draft {
         self.take(Field::Kind);
         let mut found = to.kind(cell);
         if found.is_none() && !cell.is_nothing() {
-            for (named, other) in &mut self.fields {
-                if named.field == Field::Kind && found.is_none() {
-                    found = to.kind(*other);
-                    *other = if found.is_some() {
-                        Cell::ABSENT
-                    } else {
-                        *other
-                    };
-                }
-            }
+            let mut others = self
+                .fields
+                .iter_mut()
+                .filter(|it| it.0.field == Field::Kind);
+            found =
+                others.find_map(|(_, other)| to.kind(*other).inspect(|_| *other = Cell::ABSENT));
             if found.is_none() && !function.is_absent() {
                 found = to.kind(function);
                 self.take(Field::Function);
@@ -246,14 +242,9 @@ impl Draft {
             (None, Cell::TRUE) => Some(Kind::Ok),
             // A second field may tell how an operation ended that has returned.
             (Some(Kind::Ok), _) => {
-                let others = self
-                    .fields
-                    .iter()
-                    .filter(|(named, _)| named.field == Field::Kind);
-                others
-                    .filter_map(|(_, cell)| to.kind(*cell))
-                    .max()
-                    .or(found)
+                let others = self.fields.iter().filter(|it| it.0.field == Field::Kind);
+                let others = others.map(|(_, cell)| to.kind(*cell));
+                others.max().flatten().or(found)
             }
             _ => found,
         })

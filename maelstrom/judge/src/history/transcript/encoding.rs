@@ -62,15 +62,10 @@ pub(super) fn stream<'a>(mut from: impl Read + 'a) -> Result<Box<dyn Read + 'a>>
         // Every history begins with an ASCII character.
         [1..=127, 0, ..] => (0, u16::from_le_bytes),
         [0, 1..=127, ..] => (0, u16::from_be_bytes),
-        _ => {
-            let skipped = if start.starts_with(&[0xef, 0xbb, 0xbf]) {
-                3
-            } else {
-                0
-            };
-            start.drain(..skipped);
-            return Ok(Box::new(Cursor::new(start).chain(from)));
+        [0xef, 0xbb, 0xbf, text @ ..] => {
+            return Ok(Box::new(Cursor::new(text.to_vec()).chain(from)));
         }
+        _ => return Ok(Box::new(Cursor::new(start).chain(from))),
     };
     from.read_to_end(&mut start)?;
     let bytes = &start[skipped..];

@@ -43,37 +43,32 @@ impl Transcript {
 
     /// The number in a field whose meaning is not known.
     fn number_in(&self, entry: &Entry, name: u32) -> Option<f64> {
-        let field = self
-            .further(entry)
-            .find(|it| it.name == name && it.field == Field::Other);
+        let mut fields = self.further(entry);
+        let field = fields.find(|it| it.name == name && it.field == Field::Other);
         self.cells.value(field?.value).as_number()
     }
 
     /// Finds out whether entries speak of whole operations, and say in fields of unknown names when these began or ended.
     /// Without both times all operations would overlap, and nearly every history would be valid.
     fn unknown_spans(&self) -> Option<String> {
-        let entries = || self.entries.iter();
-        let first = entries()
-            .next()
-            .filter(|_| self.has_spans || self.lacks_invocations)?;
-        let names = self.further(first).map(|field| field.name);
-        let varies = |name: &u32| {
-            let number = self.number_in(first, *name);
-            number.is_some() && entries().any(|entry| self.number_in(entry, *name) != number)
+        let (first, entries) = (self.entries.first()?, || self.entries.iter());
+        let names = || self.further(first).map(|field| field.name);
+        let times = |a, b| entries().map(move |entry| [a, b].map(|it| self.number_in(entry, it)));
+        // Each operation begins before it ends, and one begins after the first has ended.
+        let are_ends = |&[a, b]: &[u32; 2]| {
+            times(a, b).all(|[a, b]| a.is_some() && a <= b)
+                && times(a, b).any(|[a, b]| a < b)
+                && times(a, b).any(|[a, _]| a > self.number_in(first, b))
         };
-        let names = names
-            .filter(varies)
-            .map(|name| format!("{:?}", self.cells.named(name)));
-        let names: Vec<String> = names.collect();
-        let has_time = |begins: bool| {
-            entries().any(|it| (it.kind == Some(Kind::Invoke)) == begins && !it.moment.is_none())
-        };
-        let known = usize::from(has_time(true)) + usize::from(has_time(false));
-        let advice = "each entry is a whole operation, but not both of its times are known: call them \"start\" and \"end\"";
-        (known < 2 && (self.has_spans || known + names.len() >= 2)).then(|| match &names[..] {
-            [] => advice.to_owned(),
-            _ => format!("{advice}. Fields with numbers: {}", names.join(", ")),
-        })
+        let advice = r#"entries for whole operations need both times, as "start" and "end""#;
+        if self.lacks_invocations {
+            let mut pairs = names().flat_map(|a| names().map(move |b| [a, b]));
+            let [a, b] = pairs.find(are_ends)?.map(|name| self.cells.named(name));
+            return Some(format!("{advice}; here they may be {a:?} and {b:?}"));
+        }
+        let timed = || entries().filter(|entry| !entry.moment.is_none());
+        let lacks = |begins| timed().all(|entry| (entry.kind == Some(Kind::Invoke)) != begins);
+        (self.has_spans && (lacks(true) || lacks(false))).then(|| advice.to_owned())
     }
 
     /// Finds out whether the file lists one client after the other, with a number in each entry that ascends for each

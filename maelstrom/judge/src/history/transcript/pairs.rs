@@ -44,11 +44,7 @@ impl Transcript {
     /// The operations of a file that has completions only: each may have begun before all others ended, unless one
     /// client did everything.
     pub(crate) fn with_invocations(&self) -> Transcript {
-        let first = self.entries.first().map(|entry| entry.process);
-        let is_sequential = self
-            .entries
-            .iter()
-            .all(|entry| Some(entry.process) == first);
+        let is_sequential = self.entries.is_sorted_by(|a, b| a.process == b.process);
         let mut transcript = self.clone();
         transcript.entries.clear();
         for (place, entry) in self.entries.iter().enumerate() {
@@ -79,16 +75,13 @@ impl Transcript {
         let mut transcript = self.clone();
         let (counterparts, _) = self.pairs();
         for (place, entry) in transcript.entries.iter_mut().enumerate() {
+            entry.index = NO_INDEX;
             if entry.client().is_some() {
                 entry.process = own_client(place.min(counterparts[place] as usize));
             }
         }
         let tied = transcript.entries.chunk_by_mut(|a, b| a.moment == b.moment);
         tied.for_each(|tied| tied.sort_by_key(|entry| entry.kind != Some(Kind::Invoke)));
-        transcript
-            .entries
-            .iter_mut()
-            .for_each(|entry| entry.index = NO_INDEX);
         transcript.number();
         transcript
     }

@@ -56,11 +56,8 @@ impl Times {
             return self.whole(x as i64, None);
         }
         self.has_unit |= unit.is_some();
-        let by_size = if x < SECONDS_MAX {
-            SECOND
-        } else {
-            calendar_unit(x as i64).unwrap_or(1_000)
-        };
+        let by_size = calendar_unit(x as i64).unwrap_or(1_000);
+        let by_size = if x < SECONDS_MAX { SECOND } else { by_size };
         let unit = unit.unwrap_or_else(|| *self.of_fractions.get_or_insert(by_size));
         Moment(((x * unit as f64) as i64).saturating_mul(2) | 1)
     }

@@ -241,7 +241,7 @@ fn a_cycle_is_explained_link_by_link() {
         .expect("an explanation");
     expect![[r#"
         lost-update: several transactions replaced one and the same version
-          each of these read x as nothing and then wrote it:
+          each of these read key x as nothing and then wrote it:
           read key x: nothing, append 1 to key x (operation 3)
           read key x: nothing, append 2 to key x (operation 4)
         G-single-item: a cycle with one anti-dependency
