@@ -51,13 +51,9 @@ pub(super) fn judge(
 
 fn summary(results: &Results, until: Duration) -> Json {
     let is_wrong = results.verdict() == Verdict::Invalid;
-    // That the run is not over is said elsewhere.
-    let explanation = results.explanation().filter(|_| is_wrong).map(|text| {
-        let lines = text
-            .lines()
-            .filter(|line| !line.starts_with("interrupted after"));
-        lines.collect::<Vec<_>>().join("\n")
-    });
+    let headline = results.story().map(|story| story.headline() + "\n");
+    let explanation = results.reasons_so_far().filter(|_| is_wrong);
+    let explanation = explanation.map(|reasons| headline.unwrap_or_default() + &reasons);
     // A checker that gave up will not judge what follows either, such as when an element was appended twice to a list.
     let analysis = results.workload().to_edn();
     let gave_up = analysis.get("error").and_then(Value::as_str);

@@ -185,7 +185,7 @@ mod tests {
         assert!(found.starts_with("LEADER ELECTION"), "{found}");
         assert!(!found.contains("G1a"));
         assert!(text(None).contains("G1a") && text(Some("nothing")).is_empty());
-        assert!(text(Some("write-skew")).contains("\nG2-item, G2, write-skew\n"));
+        assert!(text(Some("phantom")).contains("\nG2-item, G2, write-skew, phantom\n"));
         assert_eq!(nearest("lostwrite")[0], "lost-write");
         assert_eq!(nearest("g1A")[0], "G1a");
         assert!(nearest("nothing").is_empty(), "{:?}", nearest("nothing"));

@@ -271,6 +271,13 @@ impl Results {
                 ),
             }
         });
+        let parts = self.reasons_so_far().into_iter().chain(interruption);
+        parts.reduce(|all, part| all + "\n" + &part)
+    }
+
+    /// The same without a word about an interruption, for a run that goes on.
+    #[doc(hidden)]
+    pub fn reasons_so_far(&self) -> Option<String> {
         let sections = self.sections().into_iter();
         let sections = sections.filter(|(_, analysis)| self.counts(*analysis));
         let parts = sections
@@ -283,8 +290,7 @@ impl Results {
         let fine = is_run_alone
             .then(|| "workload: valid; what counts against the run is this:".to_owned());
         let parts = fine.into_iter().chain(parts);
-        let parts = parts.chain(self.further.iter().cloned());
-        let parts: Vec<_> = parts.chain(interruption).collect();
+        let parts: Vec<_> = parts.chain(self.further.iter().cloned()).collect();
         (!parts.is_empty()).then(|| name_nodes(&parts.join("\n"), &self.settings, &self.clients))
     }
 

@@ -71,6 +71,10 @@ fn copy(draft: &mut Draft<'_>, question: &Question<'_>) -> Option<String> {
     let Question([first, second], change) = *question;
     let (case, table) = (draft.case, draft.case.table);
     let (key, old, new) = change?;
+    // What a node knows does not matter for a write that it hands on.
+    if old.is_none() && !Decision::of(case, second)?.hops.is_empty() {
+        return None;
+    }
     let (writer, reader) = (case.node(first), case.node(second));
     let entries = [entry(key, old.unwrap_or(new))?, entry(key, new)?];
     let fields = ValueFields::learn(case.history, table, Facts::Entries, &entries)?;
@@ -109,14 +113,8 @@ fn copy(draft: &mut Draft<'_>, question: &Question<'_>) -> Option<String> {
         (Some(_), _) => format!("a message from {from} had brought {value} back"),
         (None, Some(at)) => {
             let late = interval(at.saturating_sub(answered));
-            match old {
-                Some(_) => {
-                    format!("the message with {new} from {from} arrived {late} after the answer")
-                }
-                None => format!(
-                    "{reader} answered its client {late} before the {new} from {from} arrived"
-                ),
-            }
+            let answer = old.map_or(format!("{reader} had answered"), |_| "the answer".into());
+            format!("the message with {new} from {from} arrived {late} after {answer}")
         }
         (None, None) => format!("{from} sent it {new}, and {}", table.fate(copy)),
     })

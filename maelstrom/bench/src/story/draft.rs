@@ -39,7 +39,7 @@ impl<'a> Draft<'a> {
     }
 
     /// Returns the lane of a node; a new one below the others if it has none. What hits all nodes has the first one.
-    fn lane(&mut self, node: &str) -> usize {
+    pub fn lane(&mut self, node: &str) -> usize {
         let lanes = &mut self.timeline.lanes;
         if node.is_empty() {
             return 0;

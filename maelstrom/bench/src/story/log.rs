@@ -4,8 +4,8 @@ mod view;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use self::view::{View, last_is_never_polled};
-use super::case::{Case, clearest};
+use self::view::{View, keys, last_is_never_polled};
+use super::case::{Case, Told, clearest};
 use super::causes::{self, Question};
 use super::draft::Draft;
 use super::phrases::{list, told};
@@ -22,38 +22,41 @@ const OFFSETS_MAX: usize = 9;
 /// The greatest number of operations of a story.
 const OPERATIONS_MAX: usize = 6;
 
+/// The anomaly of an offset with several messages.
+const CLASH: &str = "inconsistent-offsets";
+
 /// The number of offsets that were given twice among which the one with the clearest story is looked for.
 const CLASHES_MAX: usize = 8;
 
 pub(super) fn tell(case: &Case<'_>) -> Option<Story> {
     let mut found = case.results.contradictions().into_iter();
-    let clash = found.find(|found| found.anomaly == "inconsistent-offsets");
-    let clash = clash.and_then(|found| tell_same_offset(case, &found));
-    clash.or_else(|| tell_all(case).next())
+    let clash = found.find(|found| found.anomaly == CLASH);
+    let keys = clash.iter().flat_map(|_| keys(case));
+    let clashes = keys.flat_map(|key| {
+        let mut latest = BTreeMap::new();
+        let sends = View::of_key(case, key).into_iter().filter(|it| it.is_send);
+        sends.filter_map(move |it| Some((key, [latest.insert(it.range(), it.clone())?, it])))
+    });
+    let clashes = clashes.take(CLASHES_MAX);
+    let told = clashes.filter_map(|(key, pair)| tell_same_offset(case, key, pair.each_ref()));
+    clearest(told).or_else(|| tell_all(case).next())
 }
 
 /// Tells two sends that got the same offset, if the records show why. Other anomalies follow from that.
-fn tell_same_offset(case: &Case<'_>, found: &Contradiction) -> Option<Story> {
-    let key = found.key.as_ref()?;
-    let views = View::of_key(case, key);
-    let mut latest = BTreeMap::new();
-    let sends = views.iter().filter(|view| view.is_send);
-    let pairs = sends.filter_map(|send| Some([latest.insert(send.range(), send)?, send]));
-    clearest(pairs.take(CLASHES_MAX).filter_map(|pair| {
-        let (mut draft, sends) = (Draft::new(case), pair.map(|send| send.operation));
-        let (offset, first) = pair[0].messages[0];
-        let why = |change| causes::tell(&mut draft, &Question(sends, change));
-        let (rank, cause) = [Some((key, None, first)), None].into_iter().find_map(why)?;
-        let [a, b] = pair.map(|send| {
-            let label = format!("{} at offset {offset}", send.messages[0].1.words());
-            let words = [label, send.sent(case, &key.words())];
-            draft.operation(send.operation, send.operation.time, Tone::Wrong, words)
-        });
-        draft.clash(a, b);
-        let (gave, key) = (case.who(&sends, ["gave", "got"]), key.words());
-        let claim = format!("{gave} offset {offset} of key {key} twice");
-        Some((rank, draft.finish(&found.anomaly, &claim, Some(cause))))
-    }))
+fn tell_same_offset(case: &Case<'_>, key: &Value, pair: [&View<'_>; 2]) -> Option<Told> {
+    let (mut draft, sends) = (Draft::new(case), pair.map(|send| send.operation));
+    let (offset, first) = pair[0].messages[0];
+    let why = |change| causes::tell(&mut draft, &Question(sends, change));
+    let (rank, cause) = [Some((key, None, first)), None].into_iter().find_map(why)?;
+    let [a, b] = pair.map(|send| {
+        let label = format!("{} at offset {offset}", send.messages[0].1.words());
+        let words = [label, send.sent(case, &key.words())];
+        draft.operation(send.operation, send.operation.time, Tone::Wrong, words)
+    });
+    draft.clash(a, b);
+    let (gave, key) = (case.who(&sends, ["gave", "got"]), key.words());
+    let claim = format!("{gave} offset {offset} of key {key} twice");
+    Some((rank, draft.finish(CLASH, &claim, Some(cause))))
 }
 
 /// Tells each anomaly of a log, the most important first.
@@ -242,7 +245,7 @@ impl Subject<'_> {
                 let cause = format!("{had} at offset {offsets}{all}");
                 (format!("no poll returned {message}"), cause)
             }
-            "inconsistent-offsets" => {
+            CLASH => {
                 let gave = sent(["gave", "got"]);
                 let claim = format!("{gave} offset {offsets} of key {key} more than once");
                 (claim, format!("messages {messages}"))

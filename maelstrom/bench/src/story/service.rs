@@ -221,7 +221,11 @@ fn tell_access<'a>(draft: &mut Draft<'a>, access: &Access, tone: Tone) -> [&'a s
         false => format!("{node} wrote {value} to {service}."),
     };
     let row = [access.request, access.answer][usize::from(access.is_read)];
-    draft.message(&table.rows[row], tone, &value, text);
+    let kind = &table.kinds[table.rows[access.request].kind];
+    let label = if value == LONG { kind } else { &value };
+    // The first node gets its lane before the service, so that the arrows of two nodes do not cross.
+    draft.lane(node);
+    draft.message(&table.rows[row], tone, label, text);
     [node, service]
 }
 

@@ -8,6 +8,7 @@ use crate::story::case::Case;
 use crate::story::phrases::list;
 
 /// What an operation saw of a log: its messages by offset.
+#[derive(Clone)]
 pub(super) struct View<'a> {
     pub operation: &'a Operation,
     pub is_send: bool,
@@ -62,15 +63,20 @@ impl<'a> View<'a> {
     }
 }
 
-/// Returns whether there are several keys, and no poll ever returned the last message of any.
-pub(super) fn last_is_never_polled(case: &Case<'_>) -> bool {
+/// Returns the keys to which messages were sent.
+pub(super) fn keys<'a>(case: &Case<'a>) -> BTreeSet<&'a Value> {
     let answers = case.history.clients().filter(|op| op.kind == Kind::Ok);
     let parts = answers.flat_map(|op| op.value.as_seq().unwrap_or_default());
     let keys = parts.filter_map(|part| match part.as_seq()? {
         [_, key, _] => Some(key),
         _ => None,
     });
-    let keys: BTreeSet<&Value> = keys.collect();
+    keys.collect()
+}
+
+/// Returns whether there are several keys, and no poll ever returned the last message of any.
+pub(super) fn last_is_never_polled(case: &Case<'_>) -> bool {
+    let keys = keys(case);
     let is_unpolled = |key: &&Value| {
         // The last offsets that were polled, and that were given to sends.
         let mut last = [None; 2];

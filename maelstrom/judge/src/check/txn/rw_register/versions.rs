@@ -162,7 +162,7 @@ fn finding(key: &Value, register: &Register<'_>, circle: &[&Value]) -> Finding {
         let (old, operations) = step.expect("each version of a circle follows another one");
         steps.push((*old, std::mem::replace(&mut new, old), *operations));
     }
-    let mut words = format!("the values of key {key} have no order:");
+    let mut words = format!("the values of key {key} follow each other in a circle");
     let mut operations = Vec::new();
     for (old, new, [a, b]) in steps.into_iter().skip_while(|step| step.1 != new) {
         words += &match a == b {
