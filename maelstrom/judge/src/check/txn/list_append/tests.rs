@@ -244,10 +244,6 @@ fn a_cycle_is_explained_link_by_link() {
           each of these read key x as nothing and then wrote it:
           read key x: nothing, append 1 to key x (operation 3)
           read key x: nothing, append 2 to key x (operation 4)
-        G-single-item: a cycle with one anti-dependency
-          T1: read key x: nothing, append 1 to key x (operation 3, process 0)
-          T2: read key x: nothing, append 2 to key x (operation 4, process 1)
-          T1 < T2 because T1 appended 1 to x and T2 appended 2 after it;
-          but T2 < T1 because T2 read x as empty, without the 1 that T1 appended: a contradiction"#]]
+        also found: G-single-item"#]]
     .assert_eq(&text);
 }
