@@ -203,8 +203,8 @@ impl CheckOptions {
             // Nobody listens once the time is over.
             let report = |report| drop(reports.send((number, report)));
             let on_key = |key: &Value, verdict| report(Report::Key(key.to_string(), verdict));
-            report(Report::Done(match read(file) {
-                Ok(transcript) => self.judge(&transcript, &on_key),
+            report(Report::Done(match &read(file) {
+                Ok(transcript) => self.judge(transcript, &on_key),
                 Err(error) => Judged::without_results(None, format!("{error:#}")),
             }));
         }

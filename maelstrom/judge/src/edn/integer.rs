@@ -3,22 +3,28 @@
 use std::cmp::Ordering;
 use std::fmt;
 
-/// An integer that fits into 128 bits. It is aligned like its halves, so that a [`Value`](super::Value) takes 24 bytes and
-/// not 32.
+/// An integer that fits into 128 bits, as its two halves: an `i128` is aligned to 16 bytes, so that a
+/// [`Value`](super::Value) would take 32 bytes and not 24.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-#[repr(Rust, packed(8))]
-pub struct Int(i128);
+pub struct Int {
+    // The derived order needs the signed, higher half first.
+    high: i64,
+    low: u64,
+}
 
 impl Int {
     /// Returns the integer.
     pub fn get(self) -> i128 {
-        self.0
+        i128::from(self.high) << 64 | i128::from(self.low)
     }
 }
 
 impl From<i128> for Int {
     fn from(n: i128) -> Int {
-        Int(n)
+        Int {
+            high: (n >> 64) as i64,
+            low: n as u64,
+        }
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{History, Kind};
+use super::History;
 
 /// Returns the value at the floor of the rank, as upstream does; `None` without values. `sorted` is
 /// in ascending order, and `quantile` is from 0 to 1.
@@ -14,12 +14,12 @@ pub fn quantile<T: Copy>(sorted: &[T], quantile: f64) -> Option<T> {
 
 /// The latencies of operations, in ascending order.
 #[derive(Clone, Debug)]
-pub struct Latencies(Vec<Duration>);
+pub struct Latencies(Vec<u64>);
 
 impl Latencies {
     /// Returns a [`quantile`] of the latencies; `None` without operations.
     pub fn quantile(&self, share: f64) -> Option<Duration> {
-        quantile(&self.0, share)
+        quantile(&self.0, share).map(Duration::from_nanos)
     }
 
     /// Returns a [`quantile`] of the latencies in milliseconds; `None` without operations.
@@ -41,15 +41,10 @@ impl Latencies {
 impl History {
     /// Returns the latencies of the operations that ended ok: of those called `f`, or of all.
     pub fn ok_latencies(&self, f: Option<&str>) -> Latencies {
-        let pairs = self.pairs();
-        let pairs = pairs.filter(|(invocation, _)| f.is_none_or(|f| invocation.f == f));
-        let mut latencies: Vec<Duration> = pairs
-            .filter_map(|(invocation, completion)| {
-                let ok = completion.filter(|completion| completion.kind == Kind::Ok)?;
-                Some(ok.time.saturating_sub(invocation.time))
-            })
-            .collect();
-        latencies.sort_unstable_by_key(|latency| latency.as_nanos() as u64);
+        let by_f = self.latencies.iter();
+        let by_f = by_f.filter(|(name, _)| f.is_none_or(|f| *name == f));
+        let mut latencies: Vec<u64> = by_f.flat_map(|(_, took)| took).copied().collect();
+        latencies.sort_unstable();
         Latencies(latencies)
     }
 }

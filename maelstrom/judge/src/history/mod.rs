@@ -138,6 +138,10 @@ pub struct History {
     fault: Option<NotWellFormed>,
     /// Values of the latest operations, which further ones share.
     recent: Recent,
+    /// The time of the latest entry.
+    end: Duration,
+    /// The nanoseconds that the operations took which ended ok, by function. Every report asks for them.
+    latencies: BTreeMap<Cow<'static, str>, Vec<u64>>,
 }
 
 impl History {
@@ -196,7 +200,13 @@ impl History {
         };
         if let Some(invocation) = invocation {
             self.counterparts[invocation] = Some(position as u32);
+            if operation.kind == Kind::Ok {
+                let Operation { time, f, .. } = &self.operations[invocation];
+                let took = operation.time.saturating_sub(*time).as_nanos() as u64;
+                self.latencies.entry(f.clone()).or_default().push(took);
+            }
         }
+        self.end = self.end.max(operation.time);
         self.counterparts.push(invocation.map(|at| at as u32));
         self.operations.push(operation);
         &self.operations[position]
@@ -253,8 +263,7 @@ impl History {
 
     /// Returns the time of the latest entry; zero without entries.
     pub fn end(&self) -> Duration {
-        let times = self.operations.iter().map(|op| op.time);
-        times.max().unwrap_or_default()
+        self.end
     }
 
     /// Returns the number of entries.

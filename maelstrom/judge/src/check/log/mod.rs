@@ -124,7 +124,7 @@ impl Analysis for LogAnalysis {
     }
 }
 
-/// Why there is no verdict. Jepsen's analysis ends in an exception in these cases.
+/// Why there is no verdict. Jepsen's analysis ends in an exception in most of these cases.
 struct Undecided {
     /// What stands under `:error` in the results.
     error: Value,
@@ -149,7 +149,8 @@ impl Undecided {
 /// Checks a history of `send`, `poll`, `assign` and `crash`.
 ///
 /// The verdict is unknown, as upstream's is, if a poll returned a message that was never sent, or if a poll
-/// listed without messages a key that is never read with any.
+/// listed without messages a key that is never read with any. It is also unknown if clients sent the same message twice, and
+/// that looks like a fault of the log.
 pub fn check(history: &History) -> LogAnalysis {
     judge(history).unwrap_or_else(|Undecided { error, text }| LogAnalysis {
         verdict: Verdict::Unknown,
@@ -179,6 +180,17 @@ fn judge(history: &History) -> Result<LogAnalysis, Undecided> {
 
     let worst_lag = lag::measure(transcript).worst;
     let errors = findings.counts();
+    // Messages are told apart by their values alone.
+    if let Some((key, message)) = transcript.repeated
+        && (errors.contains_key(&ErrorType::Duplicate) || errors.contains_key(&ErrorType::G1a))
+    {
+        let (message, key) = (transcript.message(key, message), transcript.key(key));
+        let text = format!(
+            "{message} was sent to key {key} more than once: only logs of unique messages can be judged"
+        );
+        let error = text.as_str().into();
+        return Err(Undecided { error, text });
+    }
     let invalid = errors.keys().any(|error| error.invalidates());
     let verdict = Verdict::from_valid(!invalid);
     let report = Report { transcript, orders };

@@ -24,6 +24,8 @@ pub(super) struct Transcript<'h> {
     pub(super) keys: Vec<KeyFacts<'h>>,
     /// Whether clients did anything at all, be it of other functions than these.
     pub(super) has_operations: bool,
+    /// The first message that clients sent more than once.
+    pub(super) repeated: Option<(Key, Message)>,
 }
 
 /// One client operation that concerns logs, from invocation to completion.
@@ -86,7 +88,9 @@ impl<'h> Transcript<'h> {
             for (key, records) in &step.sends {
                 for record in records {
                     let facts = &mut self.keys[*key].messages[record.message];
-                    facts.writer = Some(id);
+                    if facts.writer.replace(id).is_some() {
+                        self.repeated.get_or_insert((*key, record.message));
+                    }
                     facts.failed |= step.kind == Kind::Fail;
                     if step.kind == Kind::Ok {
                         facts.acknowledged.get_or_insert(id);

@@ -99,7 +99,7 @@ impl<A: Analysis + ?Sized> Analysis for Noted<A> {
 }
 
 /// The number of operations that an explanation lists.
-const LISTED: usize = 12;
+pub(super) const LISTED: usize = 12;
 
 /// Operations on lines of their own, after the text that they explain.
 pub(super) fn list(lines: impl ExactSizeIterator<Item = String>) -> String {

@@ -217,7 +217,7 @@ pub static MODELS: [NamedModel; 13] = [
         aliases: &["kafka"],
         summary: "logs with offsets, to which messages are sent and from which they are polled",
         functions: &[],
-        judge: Judge::Whole(|history, _| Box::new(log::check(history))),
+        judge: Judge::Whole(logs),
     },
     NamedModel {
         name: "queue",
@@ -377,6 +377,17 @@ impl NamedModel {
 }
 
 const WITHOUT_REAL_TIME: &str = "the history has completions only, so it was judged without real time; whole operations have their times in \"start\" and \"end\"";
+
+/// Judges logs. A message that no poll returned counts as lost, which takes for granted that the last polls read everything.
+fn logs(history: &History, _: &Settings) -> Box<dyn Analysis> {
+    let analysis = Box::new(log::check(history));
+    let errors = analysis.errors().keys().filter(|error| error.invalidates());
+    let note = "the history was taken to end with polls that read each log to its end, as in Jepsen; nothing else is wrong";
+    match errors.eq([&log::ErrorType::Unseen]) {
+        true => Box::new(Noted(vec![note.to_owned()], analysis)),
+        false => analysis,
+    }
+}
 
 fn nothing() -> Judged {
     Judged::unknown("the history has no operations, so nothing was tested")

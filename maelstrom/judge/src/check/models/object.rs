@@ -2,7 +2,7 @@
 
 use std::fmt::Debug;
 
-use super::judged::{Judged, list};
+use super::judged::{Judged, LISTED, list};
 use super::objects::Object;
 use super::operations::Attempt;
 use crate::check::Analysis;
@@ -82,7 +82,12 @@ pub(super) fn judge_steps<M: Sequential>(
             }
             if needed.len() > 1 {
                 text += "\nThese operations contradict each other, whatever others did:";
-                text += &list(needed.iter().map(|&call| cited(call)));
+                // Of many, those next to the one without a place tell the most.
+                let earlier = needed.len().saturating_sub(LISTED);
+                if earlier > 0 {
+                    text += &format!("\n  … {earlier} that began earlier");
+                }
+                text += &list(needed[earlier..].iter().map(|&call| cited(call)));
             }
             let operations = needed.iter().map(|&call| calls[call].invoked);
             Judged::invalid("not-linearizable", text, operations.collect())

@@ -3,6 +3,8 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
+use foldhash::HashMap;
+
 use super::canonical::{Call, Reader, expectation};
 use super::judged::Judged;
 use super::operations::{Attempt, Function, Role, find};
@@ -57,11 +59,7 @@ impl<'t> Objects<'t> {
             false => Cow::Borrowed(transcript),
         };
         let entries = &transcript.entries;
-        let function = |entry: &Entry| {
-            let mut known = known.iter();
-            let known = known.find(|(name, _)| *name == entry.function);
-            known.expect("all functions are known").1
-        };
+        let function = |entry: &Entry| known[&entry.function];
         let (counterparts, is_well_formed) = transcript.pairs();
         if !is_well_formed {
             return Err(not_well_formed(&transcript));
@@ -83,7 +81,7 @@ impl<'t> Objects<'t> {
             survey: &survey,
         };
         let (mut calls, mut without_key) = (Vec::new(), None);
-        let (mut numbers, mut lists) = (foldhash::HashMap::default(), BTreeMap::new());
+        let (mut numbers, mut lists) = (HashMap::default(), BTreeMap::new());
         for pair in pairs {
             if function(pair.ended) != pair.function {
                 return Err(not_well_formed(&transcript));
@@ -205,10 +203,10 @@ impl Object<'_> {
 fn functions_of(
     transcript: &Transcript,
     model: &NamedModel,
-) -> Result<Vec<(u32, usize)>, Box<dyn Analysis>> {
-    let mut known: Vec<(u32, usize)> = Vec::new();
+) -> Result<HashMap<u32, usize>, Box<dyn Analysis>> {
+    let mut known = HashMap::default();
     for entry in transcript.entries.iter() {
-        if entry.client().is_none() || known.iter().any(|(name, _)| *name == entry.function) {
+        if entry.client().is_none() || known.contains_key(&entry.function) {
             continue;
         }
         let name = transcript.cells.named(entry.function);
@@ -221,7 +219,7 @@ fn functions_of(
                 names.join(", ")
             ))));
         };
-        known.push((entry.function, function));
+        known.insert(entry.function, function);
     }
     Ok(known)
 }

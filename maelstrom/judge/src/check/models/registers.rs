@@ -1,6 +1,6 @@
 //! Registers, with the help that people need who have not said what they hold at first.
 
-use std::collections::BTreeMap;
+use foldhash::{HashMap, HashSet};
 
 use super::Settings;
 use super::judged::{Judged, Noted};
@@ -47,14 +47,14 @@ fn judge_from(history: &History, settings: &Settings, initial: Value) -> LinKvAn
 
 /// The first value that the register held although nothing had begun to set it.
 fn first_unwritten(history: &History) -> Option<Value> {
-    let mut set: Vec<&Value> = Vec::new();
+    let mut set = HashSet::default();
     for operation in history.iter() {
         let [_, value] = operation.value.as_seq()? else {
             return None;
         };
         match (&*operation.f, operation.kind, value.as_seq()) {
-            ("write", Kind::Invoke, _) => set.push(value),
-            ("cas", Kind::Invoke, Some([_, to])) => set.push(to),
+            ("write", Kind::Invoke, _) => _ = set.insert(value),
+            ("cas", Kind::Invoke, Some([_, to])) => _ = set.insert(to),
             ("read", Kind::Ok, _) if !value.is_nil() && !set.contains(&value) => {
                 return Some(value.clone());
             }
@@ -71,11 +71,11 @@ fn first_unwritten(history: &History) -> Option<Value> {
 /// their histories nor their values.
 fn is_right(object: &Object<'_>, settings: &Settings) -> bool {
     let cells = &object.objects.transcript.cells;
-    let mut symbols = BTreeMap::from([(Cell::NIL.bits(), NIL)]);
+    let mut symbols = HashMap::from_iter([(Cell::NIL, NIL)]);
     let mut symbol = |value: Cell| {
         let next = symbols.len() as Symbol;
         let is_plain = cells.as_seq(value).is_none();
-        is_plain.then(|| *symbols.entry(value.or(Cell::NIL).bits()).or_insert(next))
+        is_plain.then(|| *symbols.entry(value.or(Cell::NIL)).or_insert(next))
     };
     let mut calls = Vec::with_capacity(object.calls.len());
     for call in object.calls {

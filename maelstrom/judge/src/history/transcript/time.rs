@@ -75,18 +75,14 @@ impl Times {
         for moment in known(entries) {
             let (n, is_float) = (moment.0 >> 1, moment.0 & 1 == 1);
             let unit = self.of_fractions.filter(|_| !is_float && !self.has_unit);
-            moment.0 = n.saturating_mul(unit.unwrap_or(1));
+            // Those before the others began are a few nanoseconds early.
+            moment.0 = n.saturating_mul(unit.unwrap_or(1)).max(0);
             first = first.min(moment.0);
         }
         let is_known = self.has_unit || self.of_fractions.is_some();
-        let calendar = calendar_unit(first);
-        for moment in known(entries) {
-            moment.0 = match calendar {
-                Some(_) if is_known => moment.0 - first,
-                Some(unit) => (moment.0 - first).saturating_mul(unit),
-                // Those before the others began are a few nanoseconds early.
-                None => moment.0.max(0),
-            };
+        if let Some(unit) = calendar_unit(first) {
+            let unit = if is_known { 1 } else { unit };
+            known(entries).for_each(|moment| moment.0 = (moment.0 - first).saturating_mul(unit));
         }
     }
 }

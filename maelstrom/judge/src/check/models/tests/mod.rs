@@ -288,3 +288,41 @@ fn explanation_names_the_operations_that_contradict_each_other() {
         "{text}"
     );
 }
+
+#[test]
+fn long_contradiction_is_shown_by_its_last_operations() {
+    let history = "add 1;".repeat(400) + "read nil -> 399";
+    let text = judge("counter", &history, &Options::default()).explanation();
+    let lines: Vec<&str> = text.as_ref().unwrap().lines().collect();
+    assert_eq!(lines[2], "  … 389 that began earlier");
+    assert_eq!(
+        lines[14],
+        "  process 400: read 399 (from operation 800 to 801)"
+    );
+}
+
+#[test]
+fn log_says_when_its_verdict_rests_on_the_last_polls() {
+    let remarks = |polled: &str| {
+        let history = format!(
+            "send [[:send 1 5]] -> [[:send 1 [0 5]]]; send [[:send 1 6]] -> [[:send 1 [1 6]]]; \
+             poll [[:poll]] -> [[:poll {{1 [{polled}]}}]]"
+        );
+        let judged = judge("log", &history, &Options::default());
+        assert_eq!(judged.verdict(), Verdict::Invalid);
+        judged.remarks().concat()
+    };
+    assert!(remarks("[0 5]").contains("taken to end with polls"));
+    assert_eq!(remarks("[1 6]"), "");
+}
+
+#[test]
+fn message_that_was_sent_twice_is_no_fault_of_the_log() {
+    let send = |offset| format!("send [[:send 1 5]] -> [[:send 1 [{offset} 5]]];");
+    let poll = "poll [[:poll]] -> [[:poll {1 [[0 5] [1 5]]}]]";
+    assert_eq!(verdict("log", &(send(0) + poll)), Verdict::Invalid);
+    assert_eq!(
+        verdict("log", &(send(0) + &send(1) + poll)),
+        Verdict::Unknown
+    );
+}

@@ -230,7 +230,7 @@ fn what_is_no_transaction_of_lists_gives_no_verdict() {
 }
 
 #[test]
-fn a_cycle_is_explained_link_by_link() {
+fn the_cycle_of_a_lost_update_is_only_named() {
     let history = concurrent(&[
         "[[:r x nil] [:append x 1]]",
         "[[:r x nil] [:append x 2]]",
