@@ -280,19 +280,26 @@ impl<'a> Loss<'a> {
         ways.min_by_key(|(rank, _, way)| (*rank, way.len()))
     }
 
-    /// Returns the message after which a node that had shown the value has only the values of that message, and what clients
-    /// added since. A node that united the sets would have more.
+    /// Returns the message after which a node that had shown or sent the value has only the values of that message, and what
+    /// clients added since. A node that united the sets would have more.
     fn replacement(&self) -> Option<&'a MessageRow> {
         let case = self.draft.case;
         let own = self.sightings.iter();
-        let own = own.filter(|sighting| sighting.node == self.node);
-        let own: Vec<&Sighting<'_>> = own.collect();
-        let last = own.iter().position(|sighting| sighting.has)?;
-        let (before, after) = (own[last], own.get(last.checked_sub(1)?)?);
+        let mut own = own.filter(|sighting| sighting.node == self.node);
         let text = |value: &Value| value.to_plain_json().to_string();
+        let value = text(self.draft.subject.member?);
+        let sent = || {
+            let rows = case.table.rows.iter().rev();
+            let mut sent = rows.filter(|row| case.table.ends(row)[0] == self.node);
+            let last = sent.find(|row| sets(case.table, row).iter().any(|it| it.contains(&value)));
+            last.map(|row| time(row.sent_us))
+        };
+        let seen = own.clone().find(|sighting| sighting.has);
+        let had = seen.map(|seen| seen.read.time).or_else(sent)?;
+        let after = own.rfind(|sighting| sighting.read.time > had)?;
         let shown = after.read.value.as_seq().unwrap_or_default().iter();
         let shown: BTreeSet<String> = shown.map(text).collect();
-        let span = before.read.time..=after.read.time;
+        let span = had..=after.read.time;
         let mut messages = case.table.rows.iter().rev().filter(|row| {
             let [from, to] = case.table.ends(row);
             let is_then = row.received_us.is_some_and(|at| span.contains(&time(at)));
@@ -319,37 +326,4 @@ fn sets(table: &MessageTable, row: &MessageRow) -> Vec<BTreeSet<String>> {
     let arrays = data.values().filter_map(Json::as_array);
     let sets = arrays.map(|items| items.iter().map(Json::to_string).collect());
     sets.collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use crate::story::tests::tell;
-    use crate::workload::GSet;
-
-    #[test]
-    fn lost_value_is_told_by_the_set_that_replaced_its_own() {
-        let history = "
-            0 invoke add 7
-            0 ok add 7
-            1 invoke add 8
-            1 ok add 8
-            0 invoke read nil
-            0 ok read [7]
-            0 invoke read nil :final? true
-            0 ok read [8] :final? true
-            1 invoke read nil :final? true
-            1 ok read [8] :final? true";
-        let log = [
-            r#"[100,1,"c0","n0",0,{"type":"add","element":7,"msg_id":1}]"#,
-            "[100,1]",
-            r#"[20100,2,"c1","n1",2,{"type":"add","element":8,"msg_id":1}]"#,
-            "[20100,2]",
-            r#"[54000,3,"n1","n0",null,{"type":"state","set":[8]}]"#,
-            "[55000,3]",
-        ];
-        assert_eq!(
-            tell(&GSet, history, &log).headline(),
-            "n0 lost the value 7: it received a set without 7 from n1, and had only the values of that set left."
-        );
-    }
 }

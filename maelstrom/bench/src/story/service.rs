@@ -142,7 +142,7 @@ pub(super) fn tell_lost_update(
         (true, _) => format!("{service} answered {b} with an old value"),
         (_, Some(_)) if a == b => format!("{b} read {old} from {service} twice"),
         (_, Some(_)) => format!("{a} and {b} both read {old} from {service}"),
-        _ => format!("{b} had read from {service} too early"),
+        _ => format!("{b} had read an older value from {service}"),
     };
     Some(match (first == LONG || second == LONG, a == b) {
         (_, true) => format!("{begin}, and its second write replaced its first"),

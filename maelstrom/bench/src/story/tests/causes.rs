@@ -194,3 +194,25 @@ fn compare_and_set_in_two_steps_is_told_by_the_value_that_it_did_not_expect() {
         "n1 changed 1 to 3 with a plain write, when lin-kv already held the 2 of n0"
     );
 }
+
+#[test]
+fn lost_value_is_told_by_the_set_that_replaced_its_own() {
+    let story = |first_read: &str, sent: &str| {
+        let history = format!(
+            "0 invoke add 7\n0 ok add 7\n1 invoke add 8\n1 ok add 8\n0 invoke read nil\n0 {first_read}\n\
+             0 invoke read nil :final? true\n0 ok read [8] :final? true"
+        );
+        let messages = format!(
+            r#"0 c0 n0 add "element": 7
+            20 c1 n1 add "element": 8
+            30 n0 n1 state "set": {sent}
+            55 n1 n0 state "set": [8]"#
+        );
+        told(&GSet, &history, &messages).headline()
+    };
+    let replaced = "n0 lost the value 7: it received a set without 7 from n1, and had only the values of that set left.";
+    assert_eq!(story("ok read [7]", "[]"), replaced);
+    assert_eq!(story("fail read nil", "[7]"), replaced);
+    // Nothing shows that the node ever kept the value.
+    assert!(!story("fail read nil", "[]").contains("a set without"));
+}
