@@ -17,7 +17,7 @@ jobs:
       - run: scripts/book
       - name: The clusters are those of the native program, and the pages work in a browser
         run: BOOK_MODULE=$PWD/target/wasm32-wasip1/book/glomers-book.wasm cargo test --locked -p glomers-book -p book-site
-      - uses: actions/upload-pages-artifact@v3
+      - uses: actions/upload-pages-artifact@v5
         with: { path: target/book }
       - id: deploy
-        uses: actions/deploy-pages@v4
+        uses: actions/deploy-pages@v5
