@@ -9,8 +9,8 @@ use clap::Args;
 use super::console::Verbosity;
 use super::node_names::node_names;
 use super::values::{
-    Concurrency, parse_concurrency, parse_interval, parse_label, parse_milliseconds, parse_rate,
-    parse_seed, positive, refuse_dashes,
+    Concurrency, count, parse_concurrency, parse_interval, parse_label, parse_milliseconds,
+    parse_rate, parse_seed, positive, refuse_dashes,
 };
 use crate::Workbench;
 use crate::check::Availability;
@@ -58,7 +58,7 @@ pub struct TestOptions {
     pub log_stderr: bool,
 
     /// Number of nodes, named n0, n1, …; replaces their names
-    #[arg(long, value_name = "N", allow_negative_numbers = true, value_parser = positive)]
+    #[arg(long, value_name = "N", allow_negative_numbers = true, value_parser = count)]
     pub node_count: Option<u64>,
 
     /// Faults, separated by commas
@@ -379,6 +379,8 @@ mod tests {
             ("--seed abc", "whole number"),
             ("--time-limit -1", "positive"),
             ("--node-count -3", "positive"),
+            ("--node-count 99999999999", "up to a million"),
+            ("--concurrency 99999999999n", "up to a million"),
             ("--nodes ../x", "cannot be called"),
             ("--nodes 5", "did you mean --node-count 5?"),
             ("--nodes-file /dev/null", "names no nodes"),

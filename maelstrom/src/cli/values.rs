@@ -24,6 +24,12 @@ pub(super) fn positive(text: &str) -> Result<u64, String> {
     parse(text, |&n| n > 0, "a positive integer")
 }
 
+/// Parses a number of nodes or clients, each of which takes memory from the beginning.
+pub(super) fn count(text: &str) -> Result<u64, String> {
+    let accepts = |n: &u64| (1..=1_000_000).contains(n);
+    parse(text, accepts, "a positive integer up to a million")
+}
+
 pub(super) fn parse_rate(text: &str) -> Result<f64, String> {
     let accepts = |rate: &f64| rate.is_finite() && *rate >= 0.0;
     parse(text, accepts, "a number of operations a second, 0 or more")
@@ -44,7 +50,9 @@ pub(super) fn parse_interval(text: &str) -> Result<Duration, String> {
     let seconds = number(numerator).zip(number(denominator));
     let interval = seconds.and_then(|(n, d)| Duration::try_from_secs_f64(n / d).ok());
     let interval = interval.filter(|interval| !interval.is_zero());
-    Ok(interval.ok_or("must be a positive number of seconds, such as 5, 0.5 or 1/2")?)
+    let interval = interval.ok_or("must be a positive number of seconds, such as 5, 0.5 or 1/2")?;
+    // No run lasts for a century, and sums of longer times overflow.
+    Ok(interval.min(Duration::from_secs(u32::MAX.into())))
 }
 
 pub(super) fn parse_concurrency(text: &str) -> Result<Concurrency, String> {
@@ -52,8 +60,8 @@ pub(super) fn parse_concurrency(text: &str) -> Result<Concurrency, String> {
         Some(digits) => (digits, true),
         None => (text, false),
     };
-    let expected = "a positive integer, optionally followed by n: 10, or 2n";
-    let count = parse(digits, |&count| count > 0, expected)?;
+    let explain = |expected| format!("{expected}, optionally followed by n: 10, or 2n");
+    let count = count(digits).map_err(explain)? as usize;
     Ok(Concurrency { count, per_node })
 }
 

@@ -40,7 +40,7 @@ impl Site for Arc<Live> {
     }
 
     fn answer(&self, path: &str, request: &Request<()>, body: &[u8]) -> Response {
-        let path = decoded(path).unwrap_or_default();
+        let path = decoded(path).unwrap_or_else(|| path.to_owned());
         let parts: Vec<&str> = path.split('/').skip(1).collect();
         let is_post = request.method() == Method::POST;
         let is_read = [Method::GET, Method::HEAD].contains(request.method());

@@ -197,3 +197,11 @@ fn nodes_of_the_demonstration_run_from_eddy_itself() {
     let output = node.wait_with_output().expect("the node ends");
     Finished::from(output).expect(0, &["init_ok"]);
 }
+
+#[test]
+fn run_has_a_verdict_however_often_faults_are_due() {
+    let test = "test -w echo --bin NODE --node-count 2 --time-limit 1 --nemesis partition";
+    let run = |interval| Eddy::new().run(&format!("{test} --nemesis-interval {interval}"));
+    run("1e19").expect(0, &["looks good"]);
+    run("1e-9").expect(2, &["0 operations"]);
+}

@@ -116,6 +116,22 @@ fn cluster_is_asked_broken_and_ended_over_http() {
     );
 }
 
+#[test]
+fn cluster_goes_on_without_traffic_and_names_what_it_does_not_count() {
+    let eddy = Eddy::new();
+    let cluster = Cluster::start(&eddy, "-w echo --bin NODE --node-count 1 --rate 20");
+    let trickle = json!({ "do": "traffic", "rate": 1e-9 });
+    assert_eq!(cluster.post("commands", &trickle).0, 200);
+    let echo = json!({ "type": "echo", "echo": 1, "note": 2 });
+    for _ in 0..3 {
+        assert_eq!(cluster.post("nodes/n0", &echo).0, 200);
+    }
+    assert_eq!(ask_raw(&cluster.base, "GET", "%ff", "", "").0, 404);
+    cluster.interrupt();
+    let text = cluster.end();
+    assert!(text.contains("the checkers do not count it"), "{text}");
+}
+
 /// A browser keeps six connections to a server.
 #[test]
 fn ninth_tab_of_a_browser_shows_the_cluster_and_its_buttons_work() {

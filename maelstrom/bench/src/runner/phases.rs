@@ -57,10 +57,11 @@ impl Run<'_> {
                 Asked::Done => Some(cutoff),
             };
             let next = earliest(earliest(next_fault, next_command), next_operation);
-            // As upstream: the phase ends as soon as nothing more can begin in it.
+            // As upstream: the phase ends as soon as nothing more can begin in it. A person may still begin something.
             if next_operation.is_some_and(|at| at >= cutoff)
                 && next.is_some_and(|at| at >= cutoff)
                 && self.generator.is_some()
+                && !self.is_interactive()
             {
                 break;
             }
@@ -160,7 +161,9 @@ impl Run<'_> {
     fn let_nemesis_act(&mut self, end: Duration) -> Result<Option<Duration>> {
         loop {
             let now = self.now();
-            match self.plan.nemesis.next_at().filter(|&at| at < end) {
+            // Faults may be due faster than they can be made. That must not keep the run from ending.
+            let is_in_time = |at: &Duration| *at < end && now < end + Duration::from_secs(1);
+            match self.plan.nemesis.next_at().filter(is_in_time) {
                 Some(at) if at > now => return Ok(Some(at)),
                 Some(_) => {
                     self.with_faults(|nemesis, cx| nemesis.act(now, cx).into_iter().collect())?;

@@ -249,7 +249,11 @@ impl Run<'_> {
     }
 
     /// Sends a node a request. It is an operation if the workload has one that sends the same.
-    fn ask(&mut self, node: usize, body: Json, asker: Option<Sender<Response>>) -> Result<()> {
+    fn ask(&mut self, node: usize, mut body: Json, asker: Option<Sender<Response>>) -> Result<()> {
+        // Clients number their requests themselves.
+        if let Some(fields) = body.as_object_mut() {
+            fields.remove("msg_id");
+        }
         if let Some(invocation) = self.operation(node, &body) {
             let worker = self.free_hand(node);
             self.workers[worker].asker = asker;
@@ -260,12 +264,19 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Returns the operation that a client performs with this request.
-    fn operation(&self, node: usize, body: &Json) -> Option<Invocation> {
+    /// Returns the operation that a client performs with this request. Warns if it only resembles one.
+    fn operation(&mut self, node: usize, body: &Json) -> Option<Invocation> {
         let (workload, settings) = (&self.plan.workload, &self.plan.settings);
         let invocation = workload.operation(&settings.nodes[node], body)?;
         let sent = workload.client(settings).invoke(&invocation);
-        matches!(sent, Step::Call(sent) if sent == *body).then_some(invocation)
+        let is_same = matches!(sent, Step::Call(sent) if sent == *body);
+        if !is_same {
+            self.observer.warning(&format!(
+                "{body} has other fields than the workload's requests, so the checkers do not count it: \
+                 whatever it changes will look like a fault of the node"
+            ));
+        }
+        is_same.then_some(invocation)
     }
 
     /// Returns a worker for requests by hand to a node, which is not busy.

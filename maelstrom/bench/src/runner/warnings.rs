@@ -8,7 +8,8 @@ use std::fmt;
 #[non_exhaustive]
 pub enum WarningKind {
     /// An error reply that does not belong to the normal course of the workload.
-    ErrorReply,
+    // The first three kinds are shown first, and are newer than the others, which count from 0.
+    ErrorReply = -3,
     /// A stack trace on standard error.
     StackTrace,
     /// A node that stopped answering its clients.

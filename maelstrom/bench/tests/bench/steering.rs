@@ -256,3 +256,27 @@ fn command_changes_the_future_and_not_the_past() {
     assert!(same > 80, "only {same} operations are the same");
     assert!(same < left.len(), "the kill changed nothing");
 }
+
+#[test]
+fn request_with_a_number_of_its_own_is_an_operation() {
+    let run = run(
+        r#"{"at":1,"do":"request","node":"n0","body":{"type":"broadcast","message":7,"msg_id":9}}"#,
+    );
+    assert_eq!(completions(&run), ["1s broadcast 7"]);
+}
+
+#[test]
+fn last_polls_read_the_logs_that_were_named_by_hand() {
+    let sends = ["k1", "007", ""].map(|key| {
+        let body = json!({ "type": "send", "key": key, "msg": 123 });
+        json!({ "at": 1, "do": "request", "node": "n0", "body": body }).to_string()
+    });
+    let schedule = Schedule::parse(&sends.join("\n"), &["n0".to_owned()]).unwrap();
+    let run = Simulation::new(3)
+        .nodes(1, |cx: &Context| kafka::Strategy::Leader.node(cx))
+        .commands(schedule)
+        .run(Load::of(workload::Kafka).rate(50.0).time_limit(secs(3)));
+    run.assert_valid();
+    let mut polls = run.history().clients().filter(|op| op.f == "poll");
+    assert!(polls.any(|poll| poll.value.to_string().contains("\"k1\" [[0 123]]")));
+}

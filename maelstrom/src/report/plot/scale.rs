@@ -67,7 +67,7 @@ impl Scale {
     /// Creates a scale of the powers of ten around these values, at least two decades. Values that
     /// are not positive are drawn at its lower end.
     pub fn log(values: impl Iterator<Item = f64>) -> Scale {
-        let positive = values.filter(|value| *value > 0.0);
+        let positive = values.filter(|value| *value > 0.0 && value.is_finite());
         let (least, greatest) = positive.fold((f64::INFINITY, 0.0f64), |(least, greatest), v| {
             (least.min(v), greatest.max(v))
         });
@@ -140,6 +140,12 @@ mod tests {
 
     fn labels(scale: Scale) -> Vec<String> {
         scale.ticks().into_iter().filter_map(|t| t.label).collect()
+    }
+
+    #[test]
+    fn axis_does_not_reach_to_infinity() {
+        let values = [1.0, 500.0, f64::INFINITY];
+        assert_eq!(Scale::log(values.into_iter()), Scale::Log(0, 3));
     }
 
     #[test]

@@ -55,7 +55,7 @@ impl Capacity {
 
     /// The time that a job of so many units takes.
     pub fn service_time(self, units: u64) -> Duration {
-        Duration::from_millis(units * self.ms_per_unit)
+        Duration::from_millis(units.saturating_mul(self.ms_per_unit))
     }
 }
 

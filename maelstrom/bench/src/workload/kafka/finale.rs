@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use rand::RngExt;
 
-use super::offsets::{Offsets, reached};
+use super::offsets::{Key, Offsets, reached};
 use super::{assign, crash, poll};
 use crate::generator::{Generator, Invocation, Next, Turn};
 use crate::history::{Operation, Process};
@@ -32,7 +32,7 @@ struct Reader {
     /// The next operation is not due before.
     due: Duration,
     /// The keys that it has not read to the end, which is this offset.
-    missing: BTreeMap<u64, i64>,
+    missing: BTreeMap<Key, i64>,
 }
 
 #[derive(Clone, Copy)]
@@ -71,8 +71,7 @@ impl Finale {
             Stage::Assign => {
                 reader.stage = Stage::Poll;
                 let offsets = self.offsets.borrow();
-                let keys = offsets.highest.keys().copied();
-                assign(keys).with("seek-to-beginning?", true)
+                assign(offsets.highest.keys()).with("seek-to-beginning?", true)
             }
             Stage::Poll => {
                 reader.due = turn.now + POLL_GAP_MAX.mul_f64(turn.rng.random::<f64>());

@@ -22,7 +22,7 @@ use crate::generator::{Invocation, Stagger};
 use crate::history::History;
 use client::KafkaClient;
 use finale::Finale;
-use offsets::Offsets;
+use offsets::{Key, Offsets};
 use traffic::Traffic;
 
 /// The final phase is cut off after this time, whether or not every client has read everything.
@@ -107,7 +107,7 @@ fn crash() -> Invocation {
     Invocation::new("crash", Value::Nil)
 }
 
-fn assign(keys: impl IntoIterator<Item = u64>) -> Invocation {
-    let keys = keys.into_iter().map(|key| key.to_string());
-    Invocation::new("assign", Value::vector(keys))
+fn assign<'a>(keys: impl IntoIterator<Item = &'a Key>) -> Invocation {
+    let name = |key: &Key| key.as_str().map_or_else(|| key.to_string(), str::to_owned);
+    Invocation::new("assign", Value::vector(keys.into_iter().map(name)))
 }

@@ -5,13 +5,16 @@ use std::collections::BTreeMap;
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
 
+/// The key of a log: a number, as the workload makes them, or the text that a request by hand has named.
+pub(super) type Key = Value;
+
 /// The offsets that sends were acknowledged with and that polls returned.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Offsets {
     /// The highest offset of each key that anybody sent or polled.
-    pub highest: BTreeMap<u64, i64>,
+    pub highest: BTreeMap<Key, i64>,
     /// The keys with an acknowledged message that no poll has reached yet.
-    pub unseen: BTreeMap<u64, Unseen>,
+    pub unseen: BTreeMap<Key, Unseen>,
 }
 
 /// How far a key was written and read since it was last read to its end.
@@ -36,10 +39,10 @@ impl Offsets {
 
     /// A key that was read to where it is known to be written is forgotten altogether, so that a
     /// send which is acknowledged only after it was polled counts as unseen, as upstream.
-    fn note(&mut self, key: u64, new: Unseen) {
-        let highest = self.highest.entry(key).or_insert(-1);
+    fn note(&mut self, key: Key, new: Unseen) {
+        let highest = self.highest.entry(key.clone()).or_insert(-1);
         *highest = (*highest).max(new.sent).max(new.polled);
-        let unseen = self.unseen.entry(key).or_insert(Unseen {
+        let unseen = self.unseen.entry(key.clone()).or_insert(Unseen {
             sent: -1,
             polled: -1,
         });
@@ -51,9 +54,8 @@ impl Offsets {
     }
 }
 
-/// The highest offset of each key in the steps `f` of an operation that succeeded. Keys that are no
-/// integers are not ours, and left out.
-pub(super) fn reached(operation: &Operation, f: &str) -> Vec<(u64, i64)> {
+/// The highest offset of each key in the steps `f` of an operation that succeeded.
+pub(super) fn reached(operation: &Operation, f: &str) -> Vec<(Key, i64)> {
     if operation.kind != Kind::Ok || operation.f != f {
         return Vec::new();
     }
@@ -63,20 +65,25 @@ pub(super) fn reached(operation: &Operation, f: &str) -> Vec<(u64, i64)> {
 }
 
 /// Of `[:send "7" [5 9]]` and of `[:poll {"7" [[5 9]]}]`: key 7, offset 5.
-fn reached_in_step(step: &[Value]) -> Vec<(u64, i64)> {
-    let number = |key: &Value| key.as_str()?.parse::<u64>().ok();
+fn reached_in_step(step: &[Value]) -> Vec<(Key, i64)> {
     let offset = |pair: &Value| pair.as_seq()?.first()?.as_int();
     match step {
-        [_, key, pair] => number(key).zip(offset(pair)).into_iter().collect(),
+        [_, key, pair] => key_of(key).zip(offset(pair)).into_iter().collect(),
         [_, Value::Map(logs)] => {
             let log = |(key, log): (&Value, &Value)| {
                 let highest = log.as_seq()?.iter().filter_map(offset).max();
-                number(key).zip(highest)
+                key_of(key).zip(highest)
             };
             logs.iter().filter_map(log).collect()
         }
         _ => Vec::new(),
     }
+}
+
+fn key_of(name: &Value) -> Option<Key> {
+    let text = name.as_str()?;
+    let number = text.parse::<u64>().ok().filter(|n| n.to_string() == text);
+    Some(number.map_or_else(|| name.clone(), Value::from))
 }
 
 #[cfg(test)]
@@ -113,17 +120,17 @@ mod tests {
                 let extra =
                     |name| extra(operation, name).filter(|_| operation.kind == Kind::Invoke);
                 if let Some(unseen) = extra("unseen") {
-                    let expected = offsets.unseen.iter().map(|(&key, unseen)| {
+                    let expected = offsets.unseen.iter().map(|(key, unseen)| {
                         let sent = ("sent", unseen.sent.into());
                         let polled = ("polled", unseen.polled.into());
-                        (Value::from(key), Value::map([sent, polled]))
+                        (key.clone(), Value::map([sent, polled]))
                     });
                     let expected = Value::Map(expected.collect());
                     assert_eq!(*unseen, expected, "{name}, {operation:?}");
                     unseen_assigns += 1;
                 }
                 if extra("seek-to-beginning?").is_some() {
-                    let expected = offsets.highest.keys().map(u64::to_string);
+                    let expected = offsets.highest.keys().map(Key::to_string);
                     assert_eq!(operation.value, Value::vector(expected), "{name}");
                     final_assigns += 1;
                 }

@@ -1,7 +1,6 @@
 //! The main phase: sends, polls, and now and then an assign or a crash.
 
 use std::cell::RefCell;
-use std::collections::BTreeSet;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -81,20 +80,20 @@ impl Traffic {
     /// polled. Otherwise old keys would hardly ever be read again.
     fn draw_assign(&self, key: u64, rng: &mut ChaCha8Rng) -> Invocation {
         let offsets = self.offsets.borrow();
-        let unseen = &offsets.unseen;
+        let (key, unseen) = (&Value::from(key), &offsets.unseen);
         if unseen.is_empty() || !rng.random_ratio(1, ASSIGNS_PER_CATCH_UP) {
             return assign([key]);
         }
-        let others: BTreeSet<u64> = unseen.keys().copied().collect();
-        let own = (!others.contains(&key)).then_some(key);
-        let unseen = unseen.iter().map(|(&key, unseen)| {
+        let own = (!unseen.contains_key(key)).then_some(key);
+        let all = assign(unseen.keys().chain(own));
+        let unseen = unseen.iter().map(|(key, unseen)| {
             let reached = [
                 ("polled", unseen.polled.into()),
                 ("sent", unseen.sent.into()),
             ];
-            (Value::from(key), Value::map(reached))
+            (key.clone(), Value::map(reached))
         });
-        assign(others.into_iter().chain(own)).with("unseen", Value::Map(unseen.collect()))
+        all.with("unseen", Value::Map(unseen.collect()))
     }
 }
 

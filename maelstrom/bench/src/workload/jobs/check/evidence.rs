@@ -55,7 +55,8 @@ impl<'a> Record<'a> {
                         invocation,
                         completion,
                     };
-                    record.jobs.insert(job.id, job);
+                    // A job that is sent again is answered from memory.
+                    record.jobs.entry(job.id).or_insert(job);
                 }
                 "executed" => {
                     if let Some(answer) = completion.filter(|done| done.kind == Kind::Ok) {

@@ -53,7 +53,7 @@ fn simulate(jobs: &[Job], mut pool: Pool) -> Vec<f64> {
         now = event;
         pool.pass(now);
         active.retain(|run| {
-            let has_ended = run.left <= NO_WORK;
+            let has_ended = run.left <= NO_WORK.max(now * f64::EPSILON);
             if has_ended {
                 let Job { arrival, work, .. } = jobs[run.job];
                 let slowness = began_at_slowness[run.job].unwrap_or(1.0);

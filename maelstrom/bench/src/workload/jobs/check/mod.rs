@@ -144,7 +144,7 @@ fn slowdown(
         None => (capacities.values().next()?.service_time(job.units), end),
     };
     let latency = answer.saturating_sub(arrival);
-    Some((latency.as_secs_f64() / service.as_secs_f64()).max(1.0))
+    (!service.is_zero()).then(|| (latency.as_secs_f64() / service.as_secs_f64()).max(1.0))
 }
 
 /// Per worker the work of its answered jobs, as a share of what its slots can do in the time.

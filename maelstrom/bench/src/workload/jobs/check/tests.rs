@@ -199,3 +199,20 @@ fn job_without_an_answer_has_waited_until_the_end_of_the_run() {
     assert_eq!(analysis.unanswered(), 1);
     assert_eq!(analysis.slowdowns, [1.0, 41.0]);
 }
+
+#[test]
+fn job_that_is_sent_again_may_be_answered_at_once() {
+    let twice = job(0, "j1", 2, "n1", 0, 12) + &job(0, "j1", 2, "n1", 20, 21);
+    assert_fine(&(twice + &account("n1", "[\"j1\" 1]")));
+}
+
+#[test]
+fn job_without_work_has_no_slowdown() {
+    let jobs = job(0, "j1", 2, "n1", 0, 12) + &job(0, "j2", 0, "n1", 20, 21);
+    let analysis = judge(&(jobs + &account("n1", "[\"j1\" 1 \"j2\" 1]")));
+    let results = analysis.to_edn().to_string();
+    assert!(
+        results.contains("1.2") && !results.contains("Inf"),
+        "{results}"
+    );
+}
