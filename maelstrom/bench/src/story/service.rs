@@ -39,8 +39,8 @@ pub(super) fn accesses(table: &MessageTable) -> Vec<Vec<Access>> {
         let Some(answer) = row.answer.filter(|_| is_service) else {
             continue;
         };
-        let [mut asked, mut answered] =
-            [row, &table.rows[answer]].map(|row| Json::Object(table.data(row)));
+        let body = |row| Json::Object(table.body(row).parse().unwrap_or_default());
+        let (mut asked, mut answered) = (body(row), body(&table.rows[answer]));
         let is_read = table.kinds[row.kind] == "read";
         let value = match &*table.kinds[table.rows[answer].kind] {
             "read_ok" => answered["value"].take(),
@@ -251,8 +251,13 @@ pub(super) fn tell_old_answer(draft: &mut Draft<'_>, operation: &Operation) -> O
     let [writer, _] = tell_access(draft, newer, Tone::Holds);
     let [reader, service] = tell_access(draft, read, Tone::Wrong);
     let [old, new] = [read, newer].map(|access| text(&access.value));
+    let old = match &*old {
+        LONG => "an old state".to_owned(),
+        _ if read.value.is_null() => old,
+        _ => format!("the old {old}"),
+    };
     Some(format!(
-        "{service} answered {reader} with the old {old}, although {writer} had written {new}"
+        "{service} answered {reader} with {old}, although {writer} had written {new}"
     ))
 }
 

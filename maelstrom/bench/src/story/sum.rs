@@ -39,11 +39,13 @@ pub(super) fn tell(case: &Case<'_>) -> Option<Story> {
     let lost = lost
         .next()
         .filter(|_| lost.next().is_none() && analysis.uncertain_count == 0);
+    // A counter that only grows was never greater than in the end.
+    let may_be_old = missing > 0 || adds.iter().any(|add| amount(add) < 0);
 
     let mut draft = Draft::new(case);
     let cause = service::tell_lost_update(&mut draft, |found| loses_add(case, found, &certain))
         .or_else(|| tell_refused_add(&mut draft, &certain))
-        .or_else(|| service::tell_old_answer(&mut draft, wrong))
+        .or_else(|| may_be_old.then(|| service::tell_old_answer(&mut draft, wrong))?)
         .or_else(|| tell_merge(&mut draft, &node))
         .or_else(|| tell_dropped_add(&mut draft, &certain, &node))
         .or_else(|| tell_repeated_add(&mut draft, &certain, wrong))

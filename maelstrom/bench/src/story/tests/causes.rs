@@ -216,3 +216,36 @@ fn lost_value_is_told_by_the_set_that_replaced_its_own() {
     // Nothing shows that the node ever kept the value.
     assert!(!story("fail read nil", "[]").contains("a set without"));
 }
+
+#[test]
+fn first_update_is_lost_by_a_node_that_found_no_key() {
+    let messages = race("n1", ["null", "3", "4"]);
+    let messages = messages.replace(r#"read_ok "value": null"#, r#"error "code": 20"#);
+    assert_eq!(
+        told(&GCounter, &adds([3, 4], "4"), &messages)
+            .cause
+            .unwrap(),
+        "n0 and n1 both read nothing from lin-kv, and n1 wrote 4 over the 3 of n0"
+    );
+}
+
+#[test]
+fn old_answer_explains_too_little_and_not_too_much() {
+    let messages = r#"
+        11 n1 seq-kv write "key": 0, "value": 7
+        12 seq-kv n1 write_ok
+        40 c2 n2 read
+        41 n2 seq-kv read "key": 0
+        42 seq-kv n2 error "code": 20"#;
+    let cause = |read| {
+        told(&GCounter, &adds([3, 4], read), messages)
+            .cause
+            .unwrap_or_default()
+    };
+    assert!(
+        cause("0").ends_with("with nothing, although n1 had written 7"),
+        "{}",
+        cause("0")
+    );
+    assert!(!cause("9").contains("seq-kv"), "{}", cause("9"));
+}
