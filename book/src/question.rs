@@ -113,6 +113,7 @@ impl Question {
         };
         let names: Vec<String> = (0..setting.nodes).map(|node| format!("n{node}")).collect();
         let commands = Schedule::parse(&self.commands, &names);
+        let commands = commands.and_then(|commands| commands.with_rates_up_to(MAX_RATE));
         let known = Faults::default();
         for fault in &self.faults {
             known.find(fault)?;

@@ -94,6 +94,13 @@ fn question_about_something_unknown_says_what_there_is() {
         ),
         (
             Question {
+                commands: r#"{"at":1,"do":"traffic","rate":1e300}"#.to_owned(),
+                ..broadcast.clone()
+            },
+            "rate must be from 0 to 1000, not 1e300",
+        ),
+        (
+            Question {
                 commands: "\n{\"at\":1,\"do\":\"kill\",\"node\":\"n7\"}".to_owned(),
                 ..broadcast
             },

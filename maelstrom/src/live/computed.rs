@@ -29,6 +29,12 @@ const MODULES: [Module; 2] = files! { "assets": "computed.js" "ask.js"; };
 /// The length of a run at first, in seconds. The page asks for a longer one when it comes to the end.
 const SECONDS: u64 = 20;
 
+/// The longest run, in seconds. No other question is answered while a run is computed.
+const MAX_SECONDS: u64 = 3600;
+
+/// The most operations a second that a command may ask for, unless the test has more.
+const MAX_RATE: f64 = 1000.0;
+
 /// What the page of a cluster knows before it asks.
 #[derive(Serialize)]
 pub(crate) struct Setting {
@@ -163,11 +169,13 @@ pub fn play(test: impl Fn() -> Test) -> Result<()> {
     let (workload, settings) = test().setting();
     let perform = |question: &Question| -> Result<Run> {
         let commands = Schedule::parse(&question.commands, &settings.nodes);
+        let commands = commands.and_then(|all| all.with_rates_up_to(MAX_RATE.max(settings.rate)));
         let mut test = test().commands(commands.map_err(anyhow::Error::msg)?);
         if let Some(seed) = question.seed {
             test = test.seed(seed);
         }
         let seconds = question.seconds.unwrap_or(SECONDS);
+        anyhow::ensure!(seconds <= MAX_SECONDS, "a run lasts up to {MAX_SECONDS} s");
         test.time_limit(secs(seconds)).watched()
     };
     // Whatever cannot run is found before anybody opens the page.

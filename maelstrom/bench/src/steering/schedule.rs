@@ -84,9 +84,23 @@ impl Schedule {
         });
         Ok(Schedule::new(commands.collect::<Result<Vec<_>, _>>()?))
     }
-}
 
-impl Schedule {
+    /// Returns the schedule if it asks for no more traffic than this. Simulated time passes only as fast as the
+    /// operations in it are computed.
+    ///
+    /// # Errors
+    ///
+    /// Names the rate that is too high.
+    pub fn with_rates_up_to(self, max: f64) -> Result<Schedule, String> {
+        let excess = self.0.iter().find_map(|due| match due.command {
+            Command::Traffic { rate } if rate > max => Some(rate),
+            _ => None,
+        });
+        excess.map_or(Ok(self), |rate| {
+            Err(format!("rate must be from 0 to {max}, not {rate:?}"))
+        })
+    }
+
     /// Returns the number of commands that are still to be given.
     pub fn len(&self) -> usize {
         self.0.len()

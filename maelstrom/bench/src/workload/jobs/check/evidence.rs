@@ -55,8 +55,11 @@ impl<'a> Record<'a> {
                         invocation,
                         completion,
                     };
-                    // A job that is sent again is answered from memory.
-                    record.jobs.entry(job.id).or_insert(job);
+                    // A job that is sent again is answered from memory, unless it was refused.
+                    let first = record.jobs.entry(job.id).or_insert(job);
+                    if first.completion.is_some_and(|end| end.kind == Kind::Fail) {
+                        *first = job;
+                    }
                 }
                 "executed" => {
                     if let Some(answer) = completion.filter(|done| done.kind == Kind::Ok) {

@@ -207,6 +207,12 @@ fn job_that_is_sent_again_may_be_answered_at_once() {
 }
 
 #[test]
+fn job_that_was_refused_may_run_when_it_is_sent_again() {
+    let refused = job(0, "j1", 2, "n1", 0, 1).replace(" ok ", " fail ");
+    assert_fine(&(refused + &job(0, "j1", 2, "n1", 20, 32) + &account("n1", "[\"j1\" 1]")));
+}
+
+#[test]
 fn job_without_work_has_no_slowdown() {
     let jobs = job(0, "j1", 2, "n1", 0, 12) + &job(0, "j2", 0, "n1", 20, 21);
     let analysis = judge(&(jobs + &account("n1", "[\"j1\" 1 \"j2\" 1]")));
