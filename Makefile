@@ -98,7 +98,7 @@ build: ## Builds eddy and every challenge
 # everything. Only the programs that take part are compiled.
 test-%: ## Runs one challenge, such as test-broadcast or test-broadcast-3d; test-all runs all
 	@scripts/check-bench $(BENCH)
-	@echo '== compiling $*: up to two minutes the first time'
+	@echo '== compiling $*: up to three minutes the first time'
 	$(CARGO) build --release --locked $$(scripts/suite-packages $*)
 	$(SUITE) $* $(if $(ARGS),-- $(ARGS))
 
