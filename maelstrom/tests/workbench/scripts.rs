@@ -82,3 +82,26 @@ fn upstream_is_checked_where_only_shasum_is_installed() {
         ended.stderr
     );
 }
+
+#[test]
+fn book_finds_its_directory_free_of_what_cargo_builds() {
+    // Builds where Cargo does, and runs if the site can be written.
+    let cargo = r#"#!/bin/sh
+        to=${CARGO_TARGET_DIR:-target}
+        case $1 in
+        build) mkdir -p $to/book/deps $to/wasm32-wasip1/book && touch $to/wasm32-wasip1/book/glomers-book.wasm ;;
+        run) test -f "$9" && rmdir target/book ;;
+        esac"#;
+    let directory = tempfile::tempdir().unwrap();
+    let path = |name: &str| directory.path().join(name);
+    for name in ["scripts", "target/book/deps"] {
+        std::fs::create_dir_all(path(name)).unwrap();
+    }
+    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("../scripts/book");
+    symlink(script, path("scripts/book")).unwrap();
+    std::fs::write(path("cargo"), cargo).unwrap();
+    std::fs::set_permissions(path("cargo"), Permissions::from_mode(0o755)).unwrap();
+    let command = "CARGO=./cargo WASM_CARGO=./cargo CARGO_TARGET_DIR= BOOK_MODULE= scripts/book";
+    check(directory.path(), Path::new("sh"), &["-c", command]);
+    assert!(path("target/wasm/book/deps").is_dir(), "the build is kept");
+}
