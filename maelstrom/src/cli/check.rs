@@ -17,7 +17,7 @@ use eddy_bench::trace::counted;
 use eddy_judge::check::models::{self, Keys, MODELS, NamedModel, Options};
 use eddy_judge::check::{Verdict, findings, txn};
 use eddy_judge::edn::{self, Value};
-use eddy_judge::history::Transcript;
+use eddy_judge::history::{Dialect, Transcript};
 use serde_json::{Value as Json, json};
 
 use super::{EXIT_USAGE, console};
@@ -60,6 +60,16 @@ pub(super) struct CheckOptions {
     #[arg(long, value_name = "WHERE", value_enum)]
     keys: Option<WhereKeys>,
 
+    /// What a field means whose name is not a usual one, such as key=topic: type, process, f, value, answer, key, from,
+    /// to, status, success, error, time, start, end, duration, or ignore. May be repeated
+    #[arg(long, value_name = "MEANING=NAME", value_parser = parse_field)]
+    field: Vec<Meaning>,
+
+    /// What an answer means, such as fail=nope: ok, fail, info (unknown), empty (nothing was found), or value. May be
+    /// repeated
+    #[arg(long, value_name = "MEANING=ANSWER", value_parser = parse_answer)]
+    answer: Vec<Meaning>,
+
     /// What increments of a counter return [default: as the history tells]
     #[arg(long, value_name = "WHAT", value_enum)]
     increments_return: Option<Increments>,
@@ -95,6 +105,27 @@ enum Increments {
     Sum,
     /// What was added
     Argument,
+}
+
+/// A meaning, and the name or the answer that has it.
+type Meaning = (String, String);
+
+/// Gives a name or an answer a meaning in a dialect.
+type Setter = fn(&mut Dialect, &str, &str) -> Result<()>;
+
+fn parse_field(text: &str) -> Result<Meaning> {
+    parse_meaning(text, Dialect::set_field, "key=topic")
+}
+
+fn parse_answer(text: &str) -> Result<Meaning> {
+    parse_meaning(text, Dialect::set_answer, "fail=busy")
+}
+
+fn parse_meaning(text: &str, set: Setter, example: &str) -> Result<Meaning> {
+    let parts = text.split_once('=');
+    let (meaning, word) = parts.with_context(|| format!("expected a form such as {example}"))?;
+    set(&mut Dialect::default(), meaning, word)?;
+    Ok((meaning.to_owned(), word.to_owned()))
 }
 
 /// A value in EDN or JSON; any other word is a string.
@@ -143,6 +174,7 @@ pub(super) fn help() -> String {
     text += "\nExamples:
   eddy check --model register history.edn
   eddy check --model list-append --consistency snapshot-isolation history.jsonl
+  eddy check --model mutex --field key=room --answer fail=occupied locks.jsonl
   zstd -dc run.edn.zst | eddy check --model queue --timeout 10 -
 
 Exit codes: 0 valid, 1 invalid, 2 unknown, 254 bad arguments or no history.";
@@ -203,10 +235,26 @@ impl CheckOptions {
             // Nobody listens once the time is over.
             let report = |report| drop(reports.send((number, report)));
             let on_key = |key: &Value, verdict| report(Report::Key(key.to_string(), verdict));
-            report(Report::Done(match &read(file) {
+            report(Report::Done(match &self.read(file) {
                 Ok(transcript) => self.judge(transcript, &on_key),
                 Err(error) => Judged::without_results(None, format!("{error:#}")),
             }));
+        }
+    }
+
+    fn read(&self, file: &Path) -> Result<Transcript> {
+        let mut dialect = Dialect::default();
+        for (meaning, name) in &self.field {
+            dialect.set_field(meaning, name).context("--field")?;
+        }
+        for (meaning, answer) in &self.answer {
+            dialect.set_answer(meaning, answer).context("--answer")?;
+        }
+        match file == Path::new("-") {
+            true => {
+                Transcript::read_in(&dialect, std::io::stdin().lock()).context("standard input")
+            }
+            false => Transcript::read_file_in(&dialect, file),
         }
     }
 
@@ -242,13 +290,6 @@ impl CheckOptions {
                 false => Json::Null,
             },
         }
-    }
-}
-
-fn read(file: &Path) -> Result<Transcript> {
-    match file == Path::new("-") {
-        true => Transcript::read(std::io::stdin().lock()).context("standard input"),
-        false => Transcript::read_file(file),
     }
 }
 

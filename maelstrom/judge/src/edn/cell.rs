@@ -105,6 +105,11 @@ impl Cells {
         number
     }
 
+    /// Whether a text has a number.
+    pub fn has_text(&self, text: &str) -> bool {
+        self.text_numbers.contains_key(text)
+    }
+
     pub fn str(&mut self, text: &str) -> Cell {
         Cell::new(STR, self.text(text).into())
     }
@@ -152,6 +157,20 @@ impl Cells {
                 Some(cell) => cell,
                 None => self.other(value.clone()),
             },
+        }
+    }
+
+    /// The cell of a value that is no list, if there is one already.
+    pub fn find(&self, value: &Value) -> Option<Cell> {
+        let text = |tag, text: &str| Some(Cell::new(tag, (*self.text_numbers.get(text)?).into()));
+        match value {
+            Value::Bool(flag) => Some(if *flag { Cell::TRUE } else { Cell::FALSE }),
+            Value::Str(name) => text(STR, name),
+            Value::Keyword(name) => text(KEYWORD, name),
+            _ => value
+                .as_int()
+                .and_then(Cell::int)
+                .or_else(|| Some(Cell::new(OTHER, (*self.other_numbers.get(value)?).into()))),
         }
     }
 

@@ -24,8 +24,8 @@ use sharing::Recent;
 
 pub use latencies::{Latencies, quantile};
 pub use read::{read_bytes, read_edn, read_file, read_jsonl};
-pub(crate) use transcript::Entry;
-pub use transcript::{Transcript, read_text};
+pub(crate) use transcript::{Answers, Besides, Entry, Field, Said, option};
+pub use transcript::{Dialect, Transcript, read_text};
 pub use well_formed::NotWellFormed;
 
 /// The process that performed an operation.

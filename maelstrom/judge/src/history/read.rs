@@ -4,7 +4,7 @@ use std::path::Path;
 
 use anyhow::Result;
 
-use super::{History, Transcript};
+use super::{Dialect, History, Transcript};
 use crate::edn::Notation;
 
 /// Reads a history from a file; see [`read_bytes`].
@@ -35,7 +35,7 @@ pub fn read_bytes(bytes: Vec<u8>) -> Result<History> {
 ///
 /// The error names the line that cannot be read, and says what was expected there.
 pub fn read_edn(text: &str) -> Result<History> {
-    Ok(Transcript::read_as(Some(Notation::Edn), &mut text.as_bytes())?.to_history())
+    read_as(Notation::Edn, text)
 }
 
 /// Reads operations from JSON: objects one after the other, such as one a line, or in one array.
@@ -47,5 +47,10 @@ pub fn read_edn(text: &str) -> Result<History> {
 ///
 /// The error names the line that cannot be read, and says what was expected there.
 pub fn read_jsonl(text: &str) -> Result<History> {
-    Ok(Transcript::read_as(Some(Notation::Json), &mut text.as_bytes())?.to_history())
+    read_as(Notation::Json, text)
+}
+
+fn read_as(notation: Notation, text: &str) -> Result<History> {
+    let transcript = Transcript::read_as(&Dialect::default(), Some(notation), &mut text.as_bytes());
+    Ok(transcript?.to_history())
 }

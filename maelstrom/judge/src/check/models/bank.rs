@@ -22,6 +22,8 @@ struct Balances<'h> {
     accounts: BTreeSet<Value>,
     /// In parts.
     total: i128,
+    /// The most parts by which rounding may have changed the total.
+    rounding: i128,
     /// The first account with less than nothing.
     overdrawn: Option<Value>,
 }
@@ -52,7 +54,7 @@ pub(super) fn judge(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysi
     };
     let total = settings.total.map_or(first.total, |total| total * PARTS);
     for read in &reads {
-        let (anomaly, what) = if read.total != total {
+        let (anomaly, what) = if (read.total - total).abs() > read.rounding + first.rounding {
             let [found, wanted] = [read.total, total].map(money);
             let what = format!("the balances add up to {found} instead of {wanted}");
             ("wrong-total", what)
@@ -77,6 +79,8 @@ pub(super) fn judge(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysi
 
 /// The balances of a map from accounts, of a list in the order of the accounts, or of a list of accounts.
 fn balances<'h>(read: &'h Attempt, shown: &Value) -> Option<Balances<'h>> {
+    let inner = shown.fields("balances accounts").next();
+    let shown = inner.filter(|it| it.as_number().is_none()).unwrap_or(shown);
     let accounts: Vec<(Value, &Value)> = match (shown.as_map(), shown.as_seq()) {
         (Some(accounts), _) => accounts
             .iter()
@@ -94,9 +98,11 @@ fn balances<'h>(read: &'h Attempt, shown: &Value) -> Option<Balances<'h>> {
         read,
         accounts: BTreeSet::new(),
         total: 0,
+        rounding: 0,
         overdrawn: None,
     };
     for (account, balance) in accounts {
+        balances.rounding += i128::from(matches!(balance, Value::Float(_)));
         let balance = parts(balance)?;
         balances.total += balance;
         if balance < 0 {
@@ -122,11 +128,11 @@ fn account_of(number: usize, account: &Value) -> Option<(Value, &Value)> {
     ))
 }
 
-/// An amount of money in parts: a whole number, a float as it is printed, or an exact decimal.
+/// An amount of money in parts: a whole number, a float to nine places, or an exact decimal.
 fn parts(amount: &Value) -> Option<i128> {
     let text = match amount {
         Value::Int(amount) => return amount.get().checked_mul(PARTS),
-        Value::Float(Float(x)) if x.is_finite() => format!("{x}"),
+        Value::Float(Float(x)) if x.is_finite() => format!("{x:.9}"),
         Value::Symbol(text) | Value::Str(text) => text.trim_end_matches('M').trim().to_owned(),
         _ => return None,
     };

@@ -1,6 +1,7 @@
 //! The operations on one object, in the form in which models read them.
 //!
-//! This is the only place that knows how files differ. A [`Call`] has these values, whatever the file has:
+//! No model knows how files differ. [`wrapping`](super::wrapping) unwraps arguments, [`survey`](super::survey) finds the keys,
+//! [`replies`](super::replies) what answers mean, and here each operation becomes a [`Call`] with these values:
 //!
 //! | operation | argument | result |
 //! |---|---|---|
@@ -12,12 +13,12 @@
 //! What was refused has failed, and what cannot be known is `info`.
 
 use super::Keys;
-use super::answer::said;
 use super::objects::Pair;
-use super::operations::{Function, Role};
+use super::operations::Role;
+use super::replies::Replies;
 use super::survey::{Sum, Survey};
 use crate::edn::{Cell, Value};
-use crate::history::{Entry, Kind, Transcript};
+use crate::history::{Kind, Transcript};
 
 /// An operation on an object.
 #[derive(Clone, Copy, Debug)]
@@ -36,55 +37,93 @@ pub(super) struct Call {
 /// Calls are many: every byte counts a million times in a history of a million operations.
 const _: () = assert!(size_of::<Call>() <= 32);
 
-/// Reads the operations of a file.
-pub(super) struct Reader<'a> {
+/// Takes the operations of a file apart: into key, argument and answer.
+pub(super) struct Parts<'a> {
     pub transcript: &'a Transcript,
-    pub functions: &'a [Function],
     pub survey: &'a Survey,
 }
 
-impl Reader<'_> {
+impl Parts<'_> {
     /// The key of the object that an operation concerns; nothing if there is only one object. Some clients name it
     /// only when they complete the operation.
     pub fn key(&self, pair: &Pair<'_>) -> Option<Cell> {
-        let told = match pair.begun.value.is_nothing() {
-            true => pair.ended.value,
-            false => pair.begun.value,
-        };
         let key = match self.survey.keys {
             Keys::None => return Some(Cell::ABSENT),
-            Keys::Field => {
-                let [begun, ended] =
-                    [pair.begun, pair.ended].map(|entry| self.transcript.key(entry));
-                begun.or(ended)
+            Keys::Field => pair.field(self.survey.key_field, self.transcript),
+            Keys::Value => {
+                let told = match pair.begun.value.is_nothing() {
+                    true => pair.ended.value,
+                    false => pair.begun.value,
+                };
+                match self.transcript.cells.as_seq(told) {
+                    Some(parts) => *parts.first()?,
+                    None => told,
+                }
             }
-            Keys::Value => match self.transcript.cells.as_seq(told) {
-                Some(parts) => *parts.first()?,
-                None => told,
-            },
         };
         Some(key).filter(|key| !key.is_nothing())
     }
 
-    /// Reads an operation on the object with this key.
-    pub fn call(&self, pair: &Pair<'_>, key: Cell) -> Call {
-        let role = self.functions[pair.function].role;
-        let answer = self.answer(pair.ended, key);
-        let argument = match (role, self.survey.keys) {
-            (Role::Ask | Role::Hold, _) => Cell::NIL,
-            (_, Keys::Value) => self.after_key(pair.begun.value),
-            _ => pair.begun.value,
-        };
-        // Some clients say what they ask for only once it is done.
-        let is_told_late = matches!(role, Role::Change | Role::Swap)
-            && argument.is_nothing()
+    /// The argument without the key. Some clients say what they ask for only once it is done.
+    pub fn argument(&self, pair: &Pair<'_>) -> Cell {
+        let is_told_late = matches!(pair.role, Role::Change | Role::Swap)
+            && pair.begun.value.is_nothing()
             && self.survey.seen[pair.function].is_told_late();
-        let argument = if is_told_late { answer } else { argument };
-        let (outcome, result) = match (pair.ended.kind, role) {
+        let told = if is_told_late { pair.ended } else { pair.begun };
+        match (pair.role, self.survey.keys) {
+            (Role::Ask | Role::Hold, _) => Cell::NIL,
+            (_, Keys::Value) => self.after_key(told.value),
+            _ => told.value,
+        }
+    }
+
+    /// The answer without the key, which many clients return with it.
+    pub fn answer(&self, pair: &Pair<'_>, key: Cell) -> Cell {
+        let (cells, answer) = (&self.transcript.cells, pair.ended.value);
+        match cells.as_seq(answer) {
+            _ if pair.ended.found_nothing && pair.role == Role::Ask => Cell::NIL,
+            Some([first, ..])
+                if self.survey.keys == Keys::Value && cells.are_equal(*first, key) =>
+            {
+                self.after_key(answer)
+            }
+            _ => answer,
+        }
+    }
+
+    /// Whether the answer to a change only repeats what was asked for.
+    pub fn is_echo(&self, pair: &Pair<'_>, answer: Cell) -> bool {
+        let asked = match pair.role {
+            Role::Hold if pair.is_answer(self.transcript) => return false,
+            Role::Hold => pair.begun.value,
+            _ => self.argument(pair),
+        };
+        !asked.is_nothing() && self.transcript.cells.are_equal(answer, asked)
+    }
+
+    /// Reads an operation on the object with this key.
+    pub fn call(&self, pair: &Pair<'_>, key: Cell, replies: &Replies) -> Call {
+        let (argument, answer) = (self.argument(pair), self.answer(pair, key));
+        let outcome = || match self.is_echo(pair, answer) {
+            true => Some(Kind::Ok),
+            false => replies.answers[pair.function].outcome(answer),
+        };
+        let (outcome, result) = match (pair.ended.kind, pair.role) {
             (None | Some(Kind::Invoke), _) => (Kind::Info, argument),
-            (Some(Kind::Ok), Role::Ask) => (Kind::Ok, answer),
-            (Some(Kind::Ok), Role::Count) => self.sum(answer, argument),
-            (Some(Kind::Ok), _) => (self.outcome(pair, argument, answer), argument),
+            (Some(Kind::Ok), Role::Ask) => match replies.result(answer) {
+                Some(result) => (Kind::Ok, result),
+                None => (Kind::Info, argument),
+            },
+            (Some(Kind::Ok), Role::Count) => match self.sum(answer, argument) {
+                Some(sum) => (Kind::Ok, sum),
+                None => (outcome().unwrap_or(Kind::Ok), Cell::NIL),
+            },
+            (Some(Kind::Ok), Role::Swap) => {
+                let value = |cell| expectation(self.transcript.cells.value(cell));
+                let found = || found(value(answer), value(argument));
+                (outcome().unwrap_or_else(found), argument)
+            }
+            (Some(Kind::Ok), _) => (outcome().unwrap_or(Kind::Ok), argument),
             (Some(kind), _) => (kind, argument),
         };
         Call {
@@ -96,55 +135,13 @@ impl Reader<'_> {
         }
     }
 
-    /// Whether a change was made that was answered.
-    fn outcome(&self, pair: &Pair<'_>, argument: Cell, answer: Cell) -> Kind {
-        let (cells, seen) = (&self.transcript.cells, &self.survey.seen[pair.function]);
-        let role = self.functions[pair.function].role;
-        let is_flag = matches!(role, Role::Swap | Role::Hold);
-        let is_echo = !argument.is_nothing() && cells.are_equal(answer, argument);
-        match answer.as_int() {
-            _ if pair.ended.is_whole || is_echo => Kind::Ok,
-            // Others were told that it was done.
-            _ if answer.is_nothing() && is_flag && seen.yes > 0 => Kind::Info,
-            _ if answer.is_nothing() => Kind::Ok,
-            Some(0) if is_flag && seen.is_bit() => Kind::Fail,
-            Some(_) if is_flag && seen.is_bit() => Kind::Ok,
-            _ => {
-                let answer = cells.value(answer);
-                said(&answer).unwrap_or_else(|| match role {
-                    Role::Swap => found(expectation(answer), expectation(cells.value(argument))),
-                    _ => Kind::Ok,
-                })
-            }
-        }
-    }
-
-    /// What an increment returned: the sum after it, if the file has sums.
-    fn sum(&self, answer: Cell, argument: Cell) -> (Kind, Cell) {
-        let delta = argument.as_int().unwrap_or(1);
-        match (self.survey.returns_sums, answer.as_int()) {
-            (Some(Sum::After), Some(_)) => (Kind::Ok, answer),
-            (Some(Sum::Before), Some(sum)) => {
-                (Kind::Ok, Cell::int(sum + delta).unwrap_or(Cell::NIL))
-            }
-            _ => {
-                let outcome = said(&self.transcript.cells.value(answer));
-                (outcome.unwrap_or(Kind::Ok), Cell::NIL)
-            }
-        }
-    }
-
-    /// The answer without the key, which many clients return with it.
-    fn answer(&self, ended: &Entry, key: Cell) -> Cell {
-        let (cells, answer) = (&self.transcript.cells, self.transcript.answer(ended));
-        match cells.as_seq(answer) {
-            Some([first, ..])
-                if self.survey.keys == Keys::Value && cells.are_equal(*first, key) =>
-            {
-                self.after_key(answer)
-            }
-            _ => answer,
-        }
+    /// The sum after an increment, if the file has sums.
+    fn sum(&self, answer: Cell, argument: Cell) -> Option<Cell> {
+        let sum = self.transcript.cells.whole(answer)?;
+        Cell::int(match self.survey.returns_sums? {
+            Sum::After => sum,
+            Sum::Before => sum.saturating_add(argument.as_int().unwrap_or(1)),
+        })
     }
 
     /// What follows the key in a value.

@@ -14,11 +14,11 @@
 //! # Ok::<(), anyhow::Error>(())
 //! ```
 
-mod answer;
 mod bank;
 mod canonical;
 mod collection;
 mod counter;
+mod doubts;
 mod elements;
 mod judged;
 mod keyed;
@@ -27,11 +27,14 @@ mod objects;
 mod operations;
 mod queue;
 mod registers;
+mod replies;
 mod sequential;
 mod set;
 mod stack;
+mod steps;
 mod survey;
 mod transactions;
+mod wrapping;
 
 #[cfg(test)]
 mod tests;
@@ -60,12 +63,16 @@ pub struct NamedModel {
 
 type JudgeObject = fn(&Object<'_>, &Settings) -> Box<dyn Analysis + Send>;
 
+type JudgeWhole = fn(&History, &Settings) -> Box<dyn Analysis>;
+
 /// How a model judges.
 enum Judge {
     /// Each object on its own.
     Objects(JudgeObject),
     /// All operations together.
-    Whole(fn(&History, &Settings) -> Box<dyn Analysis>),
+    Whole(JudgeWhole),
+    /// The same for transactions, whose step that writes has this name.
+    Transactions(&'static str, JudgeWhole),
 }
 
 /// Where a history says which object an operation concerns.
@@ -182,14 +189,14 @@ pub static MODELS: [NamedModel; 13] = [
         aliases: &["txn-list-append", "elle-list-append", "append"],
         summary: "transactions that read lists and append to them",
         functions: &[],
-        judge: Judge::Whole(transactions::list_append),
+        judge: Judge::Transactions("append", transactions::list_append),
     },
     NamedModel {
         name: "rw-register",
         aliases: &["txn-rw-register", "elle-rw-register", "wr"],
         summary: "transactions that read and write registers, each value once",
         functions: &[],
-        judge: Judge::Whole(transactions::rw_register),
+        judge: Judge::Transactions("w", transactions::rw_register),
     },
     NamedModel {
         name: "set",
@@ -206,7 +213,11 @@ pub static MODELS: [NamedModel; 13] = [
         aliases: &["g-counter", "pn-counter"],
         summary: "a number that is added to",
         functions: &[
-            function("add", Role::Count, "inc incr increment incrby"),
+            function(
+                "add",
+                Role::Count,
+                "inc incr increment incrby fetchadd getandadd addandget incrementandget getandincrement",
+            ),
             function("subtract", Role::Count, "dec decr decrement sub decrby"),
             READ,
         ],
@@ -248,7 +259,11 @@ pub static MODELS: [NamedModel; 13] = [
         aliases: &["lock"],
         summary: "a lock that one client holds at a time",
         functions: &[
-            function("acquire", Role::Hold, "lock acquirelock obtain"),
+            function(
+                "acquire",
+                Role::Hold,
+                "lock trylock acquirelock tryacquire obtain",
+            ),
             function("release", Role::Hold, "unlock releaselock free"),
         ],
         judge: Judge::Objects(|object, _| object::judge(&sequential::Mutex, object)),
@@ -292,6 +307,11 @@ impl NamedModel {
     pub fn check(&self, history: &History, options: &Options<'_>) -> Box<dyn Analysis> {
         match self.judge {
             Judge::Whole(judge) => whole(history, judge, options),
+            Judge::Transactions(write, judge) => {
+                steps::judge(history, write, &Transcript::default(), |history| {
+                    whole(history, judge, options)
+                })
+            }
             Judge::Objects(_) => self.check_transcript(&Transcript::from(history), options),
         }
     }
@@ -303,6 +323,12 @@ impl NamedModel {
         transcript: &Transcript,
         options: &Options<'_>,
     ) -> Box<dyn Analysis> {
+        let analysis = self.judge_with_ties(transcript, options);
+        doubts::doubted(analysis, self, transcript, options)
+    }
+
+    /// Judges a transcript in which operations may have ended and begun at the same time.
+    fn judge_with_ties(&self, transcript: &Transcript, options: &Options<'_>) -> Box<dyn Analysis> {
         let Some(line) = transcript.guess else {
             return self.judge_transcript(transcript, options);
         };
@@ -333,6 +359,12 @@ impl NamedModel {
         let analysis = match (&transcript.obstacle, &self.judge) {
             (Some(obstacle), _) => Box::new(Judged::unknown(obstacle.clone())),
             (None, Judge::Whole(judge)) => whole(&transcript.to_history(), *judge, options),
+            (None, Judge::Transactions(write, judge)) => {
+                let history = transcript.to_history();
+                steps::judge(&history, write, transcript, |history| {
+                    whole(history, *judge, options)
+                })
+            }
             (None, Judge::Objects(judge)) => self.objects(transcript, *judge, options, &mut notes),
         };
         match notes.is_empty() {
@@ -376,7 +408,7 @@ impl NamedModel {
     }
 }
 
-const WITHOUT_REAL_TIME: &str = "the history has completions only, so it was judged without real time; whole operations have their times in \"start\" and \"end\"";
+const WITHOUT_REAL_TIME: &str = "the history has completions only, so it was judged without real time; if its entries say when operations began and ended, name these fields with --field start=NAME and --field end=NAME or duration=NAME";
 
 /// Judges logs. A message that no poll returned counts as lost, which takes for granted that the last polls read everything.
 fn logs(history: &History, _: &Settings) -> Box<dyn Analysis> {
@@ -394,11 +426,7 @@ fn nothing() -> Judged {
 }
 
 /// Judges all operations together.
-fn whole(
-    history: &History,
-    judge: fn(&History, &Settings) -> Box<dyn Analysis>,
-    options: &Options<'_>,
-) -> Box<dyn Analysis> {
+fn whole(history: &History, judge: JudgeWhole, options: &Options<'_>) -> Box<dyn Analysis> {
     let mut clients = history.clients().peekable();
     if clients.peek().is_none() {
         return Box::new(nothing());

@@ -5,14 +5,15 @@ use std::collections::BTreeMap;
 
 use foldhash::HashMap;
 
-use super::canonical::{Call, Reader, expectation};
+use super::canonical::{Call, Parts, expectation};
 use super::judged::Judged;
 use super::operations::{Attempt, Function, Role, find};
+use super::replies::Replies;
 use super::survey::Survey;
-use super::{NamedModel, Options};
+use super::{NamedModel, Options, wrapping};
 use crate::check::Analysis;
 use crate::edn::{Cell, Value};
-use crate::history::{Entry, History, Kind, Operation, Process, Transcript};
+use crate::history::{Entry, Field, History, Kind, Operation, Process, Transcript};
 
 /// The objects of a file.
 pub(super) struct Objects<'t> {
@@ -24,6 +25,15 @@ pub(super) struct Objects<'t> {
     pub notes: Vec<String>,
     /// The first operation that names no object although others do.
     pub without_key: Option<usize>,
+    /// Whether a read that found nothing says so.
+    pub tell_nothing: bool,
+}
+
+/// The operations of a file: which entries belong together, and which function of a model they call.
+pub(super) struct Pairing {
+    pub functions: &'static [Function],
+    /// The places of the entries of each operation, with the number of its function.
+    operations: Vec<([u32; 2], u8)>,
 }
 
 /// The invocation of an operation with its completion, as the file has them.
@@ -31,10 +41,73 @@ pub(super) struct Objects<'t> {
 pub(super) struct Pair<'t> {
     /// The number of its function among those of the model.
     pub function: usize,
+    pub role: Role,
     /// The places of its entries: the same one if it was not completed.
     pub places: [u32; 2],
     pub begun: &'t Entry,
     pub ended: &'t Entry,
+}
+
+impl Pair<'_> {
+    /// A further field of the invocation, or else of the completion.
+    pub fn field(&self, field: Field, transcript: &Transcript) -> Cell {
+        let begun = transcript.field(self.begun, field);
+        begun.or(transcript.field(self.ended, field))
+    }
+
+    /// Whether the file has one value for the whole operation, and that is the answer.
+    pub fn is_answer(&self, transcript: &Transcript) -> bool {
+        let is_flag = || {
+            let value = transcript.cells.value(self.begun.value);
+            value.as_name().is_none_or(|name| name.len() > 1) && transcript.said(&value).is_some()
+        };
+        self.begun.is_whole && (self.role == Role::Ask || self.role == Role::Hold && is_flag())
+    }
+}
+
+impl Pairing {
+    fn of(transcript: &Transcript, model: &NamedModel) -> Result<Pairing, Box<dyn Analysis>> {
+        let (counterparts, is_well_formed) = transcript.pairs();
+        // The functions of the file, by the numbers of their names.
+        let mut known: Vec<(u32, u8)> = Vec::new();
+        let mut function = |entry: &Entry| match known.iter().find(|it| it.0 == entry.function) {
+            Some((_, function)) => Ok(*function),
+            None => function_of(entry, transcript, model)
+                .inspect(|it| known.push((entry.function, *it))),
+        };
+        let (mut operations, mut fit) = (Vec::with_capacity(counterparts.len() / 2), true);
+        for ((begun, place), ended) in transcript.entries.iter().zip(0..).zip(counterparts) {
+            if begun.kind == Some(Kind::Invoke) && begun.client().is_some() {
+                let called = function(begun)?;
+                fit &= called == function(&transcript.entries[ended as usize])?;
+                operations.push(([place, ended], called));
+            }
+        }
+        if !is_well_formed || !fit {
+            let well_formed = transcript.to_history().well_formed();
+            return Err(Box::new(
+                well_formed.expect_err("some completion does not fit its invocation"),
+            ));
+        }
+        Ok(Pairing {
+            functions: model.functions,
+            operations,
+        })
+    }
+
+    /// The operations in the order of their invocations.
+    pub fn pairs<'t>(
+        &'t self,
+        transcript: &'t Transcript,
+    ) -> impl Iterator<Item = Pair<'t>> + Clone {
+        self.operations.iter().map(|&(places, function)| Pair {
+            function: function.into(),
+            role: self.functions[usize::from(function)].role,
+            places,
+            begun: &transcript.entries[places[0] as usize],
+            ended: &transcript.entries[places[1] as usize],
+        })
+    }
 }
 
 /// One of the objects.
@@ -52,41 +125,29 @@ impl<'t> Objects<'t> {
         model: &NamedModel,
         options: &Options<'_>,
     ) -> Result<Objects<'t>, Box<dyn Analysis>> {
-        let functions = model.functions;
-        let known = functions_of(transcript, model)?;
-        let transcript = match transcript.lacks_invocations {
+        let mut transcript = match transcript.lacks_invocations {
             true => Cow::Owned(transcript.with_invocations()),
             false => Cow::Borrowed(transcript),
         };
-        let entries = &transcript.entries;
-        let function = |entry: &Entry| known[&entry.function];
-        let (counterparts, is_well_formed) = transcript.pairs();
-        if !is_well_formed {
-            return Err(not_well_formed(&transcript));
-        }
-        let pairs = entries.iter().zip(0..).filter_map(|(begun, place)| {
-            let ended = counterparts[place as usize];
-            let is_begun = begun.kind == Some(Kind::Invoke) && begun.client().is_some();
-            is_begun.then(|| Pair {
-                function: function(begun),
-                places: [place, ended],
-                begun,
-                ended: &entries[ended as usize],
-            })
-        });
-        let survey = Survey::of(&transcript, functions, pairs.clone(), options);
-        let reader = Reader {
+        let pairing = Pairing::of(&transcript, model)?;
+        let mut notes = Vec::new();
+        let keys = wrapping::unwrap(&mut transcript, &pairing, options, &mut notes);
+        let survey = Survey::of(
+            &transcript,
+            &pairing,
+            keys.or(options.keys),
+            options,
+            &mut notes,
+        );
+        let replies = Replies::of(&mut transcript, &pairing, &survey, options, &mut notes);
+        let parts = Parts {
             transcript: &transcript,
-            functions,
             survey: &survey,
         };
         let (mut calls, mut without_key) = (Vec::new(), None);
         let (mut numbers, mut lists) = (HashMap::default(), BTreeMap::new());
-        for pair in pairs {
-            if function(pair.ended) != pair.function {
-                return Err(not_well_formed(&transcript));
-            }
-            let Some(key) = reader.key(&pair) else {
+        for pair in pairing.pairs(&transcript) {
+            let Some(key) = parts.key(&pair) else {
                 without_key.get_or_insert(pair.begun.index as usize);
                 continue;
             };
@@ -99,14 +160,15 @@ impl<'t> Objects<'t> {
             if *number == next {
                 calls.push((key, Vec::new()));
             }
-            calls[*number].1.push(reader.call(&pair, key));
+            calls[*number].1.push(parts.call(&pair, key, &replies));
         }
         Ok(Objects {
             transcript,
-            functions,
+            functions: model.functions,
             calls,
-            notes: survey.notes,
+            notes,
             without_key,
+            tell_nothing: replies.tell_nothing,
         })
     }
 
@@ -199,32 +261,21 @@ impl Object<'_> {
     }
 }
 
-/// The functions of a file, by the numbers of their names, as those of a model.
-fn functions_of(
+/// The number of the function of a model that an entry calls.
+fn function_of(
+    entry: &Entry,
     transcript: &Transcript,
     model: &NamedModel,
-) -> Result<HashMap<u32, usize>, Box<dyn Analysis>> {
-    let mut known = HashMap::default();
-    for entry in transcript.entries.iter() {
-        if entry.client().is_none() || known.contains_key(&entry.function) {
-            continue;
-        }
-        let name = transcript.cells.named(entry.function);
-        let Some(function) = find(model.functions, name) else {
-            let names: Vec<&str> = model.functions.iter().map(|known| known.name).collect();
-            return Err(Box::new(Judged::unknown(format!(
-                "operation {} is called {name:?}, and the operations of {} are {}: is the history one of another model?",
-                entry.index,
-                model.name,
-                names.join(", ")
-            ))));
-        };
-        known.insert(entry.function, function);
-    }
-    Ok(known)
-}
-
-fn not_well_formed(transcript: &Transcript) -> Box<dyn Analysis> {
-    let well_formed = transcript.to_history().well_formed();
-    Box::new(well_formed.expect_err("some completion does not fit its invocation"))
+) -> Result<u8, Box<dyn Analysis>> {
+    let name = transcript.cells.named(entry.function);
+    let Some(function) = find(model.functions, name) else {
+        let names: Vec<&str> = model.functions.iter().map(|known| known.name).collect();
+        return Err(Box::new(Judged::unknown(format!(
+            "operation {} is called {name:?}, and the operations of {} are {}: is the history one of another model?",
+            entry.index,
+            model.name,
+            names.join(", ")
+        ))));
+    };
+    Ok(function as u8)
 }

@@ -14,6 +14,13 @@ pub struct Function {
     pub spellings: &'static str,
 }
 
+impl Function {
+    /// Whether it takes an element out of a collection, which may be empty.
+    pub fn takes(&self) -> bool {
+        matches!(self.name, "dequeue" | "pop")
+    }
+}
+
 /// What the argument and the answer of an operation mean.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Role {

@@ -3,9 +3,10 @@
 use foldhash::{HashMap, HashSet};
 
 use super::Settings;
+use super::canonical::expectation;
 use super::judged::{Judged, Noted};
 use super::objects::Object;
-use super::operations::Role;
+use super::operations::{Attempt, Role};
 use crate::check::linearizable::{self, Call, LinKvAnalysis, NIL, RegisterOp, Symbol};
 use crate::check::{Analysis, Verdict};
 use crate::edn::{Cell, Value};
@@ -13,19 +14,36 @@ use crate::history::{History, Kind};
 
 /// Judges the history of one register.
 pub(super) fn judge(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysis + Send> {
-    if settings.verdicts_only && settings.initial.is_nil() && is_right(object, settings) {
+    let strict_nil = settings.strict_nil || object.objects.tell_nothing;
+    if settings.verdicts_only && settings.initial.is_nil() && is_right(object, strict_nil) {
         return Box::new(Judged::default());
+    }
+    let is_whole = |swap: &Attempt| {
+        expectation(swap.argument.clone())
+            .as_seq()
+            .is_some_and(|parts| parts.len() == 2)
+    };
+    let mut swaps = object
+        .attempts()
+        .into_iter()
+        .filter(|it| it.role == Role::Swap);
+    if let Some(swap) = swaps.find(|swap| !is_whole(swap)) {
+        return Box::new(Judged::unknown(format!(
+            "a cas needs the value that it expects and the one that it sets, as [from to] or in fields that --field \
+             from=NAME and --field to=NAME name: {}",
+            swap.line()
+        )));
     }
     // As in a store that holds the register under its key.
     let key = object.key().unwrap_or_else(|| Value::keyword("register"));
     let history = object.history_with(|value| Value::vector([key.clone(), value]));
-    let analysis = judge_from(&history, settings, settings.initial.clone());
+    let analysis = judge_from(&history, strict_nil, settings.initial.clone());
     let unwritten = match analysis.verdict() {
         Verdict::Invalid if settings.initial.is_nil() => first_unwritten(&history),
         _ => None,
     };
     let explains = |initial: &Value| {
-        judge_from(&history, settings, initial.clone()).verdict() == Verdict::Valid
+        judge_from(&history, strict_nil, initial.clone()).verdict() == Verdict::Valid
     };
     let Some(initial) = unwritten.filter(explains) else {
         return Box::new(analysis);
@@ -36,9 +54,9 @@ pub(super) fn judge(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysi
     Box::new(Noted(vec![note], Box::new(analysis)))
 }
 
-fn judge_from(history: &History, settings: &Settings, initial: Value) -> LinKvAnalysis {
+fn judge_from(history: &History, strict_nil: bool, initial: Value) -> LinKvAnalysis {
     let options = linearizable::Options {
-        nil_is_a_value: settings.strict_nil,
+        nil_is_a_value: strict_nil,
         initial,
         on_key: None,
     };
@@ -69,7 +87,7 @@ fn first_unwritten(history: &History) -> Option<Value> {
 
 /// Whether a register is certainly right. Most registers of a long history are, and to find that out takes neither
 /// their histories nor their values.
-fn is_right(object: &Object<'_>, settings: &Settings) -> bool {
+fn is_right(object: &Object<'_>, strict_nil: bool) -> bool {
     let cells = &object.objects.transcript.cells;
     let mut symbols = HashMap::from_iter([(Cell::NIL, NIL)]);
     let mut symbol = |value: Cell| {
@@ -80,7 +98,7 @@ fn is_right(object: &Object<'_>, settings: &Settings) -> bool {
     let mut calls = Vec::with_capacity(object.calls.len());
     for call in object.calls {
         let is_answered = call.outcome == Kind::Ok;
-        let says_nothing = !is_answered || (call.result.is_nothing() && !settings.strict_nil);
+        let says_nothing = !is_answered || (call.result.is_nothing() && !strict_nil);
         let op = match (object.role(call), cells.as_seq(call.argument)) {
             _ if call.outcome == Kind::Fail => continue,
             (Role::Ask, _) if says_nothing => continue,

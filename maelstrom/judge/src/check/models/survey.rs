@@ -3,22 +3,24 @@
 //! One operation often leaves that open: `[1 2]` is a key with a value, or a value. All of them together rarely do: if
 //! reads ask for `nil`, there is one object, and if they ask for `[1 nil]`, there are several.
 
-use super::objects::Pair;
+use super::objects::Pairing;
 use super::operations::{Function, Role};
 use super::{Keys, Options};
 use crate::edn::{Cell, Cells};
-use crate::history::{Kind, Transcript};
+use crate::history::{Field, Kind, Transcript, option};
 
 /// What holds for all operations of a file.
 #[derive(Debug)]
 pub(super) struct Survey {
     pub keys: Keys,
+    /// The field that holds the keys, if one does.
+    pub key_field: Field,
     /// Whether increments return the sum, and not their argument.
     pub returns_sums: Option<Sum>,
     /// The operations of each function.
     pub seen: Vec<Seen>,
-    /// What was taken for granted, and how to say otherwise.
-    pub notes: Vec<String>,
+    /// Whether the file is as Jepsen writes it: reads return numbers or `nil`, and changes their argument.
+    pub is_plain: bool,
 }
 
 /// The sum that an increment returns.
@@ -72,10 +74,6 @@ impl Form {
 pub(super) struct Seen {
     arguments: Forms,
     answers: Forms,
-    /// The answers that say something.
-    pub yes: usize,
-    bits: usize,
-    other_numbers: usize,
     /// The operations whose entry has a single value for the argument and the answer.
     whole: usize,
 }
@@ -87,28 +85,25 @@ impl Seen {
         let [_, answers @ ..] = self.answers;
         arguments.iter().sum::<usize>() == 0 && answers.iter().sum::<usize>() > 0
     }
-
-    /// Whether the answers are 0 for no and 1 for yes.
-    pub fn is_bit(&self) -> bool {
-        self.bits > 0 && self.other_numbers == 0
-    }
 }
 
 impl Survey {
-    /// Looks at all operations of a file.
-    pub fn of<'t>(
+    /// Looks at all operations of a file, of which it may be known where the keys are. Adds to the notes what was taken for
+    /// granted.
+    pub fn of(
         transcript: &Transcript,
-        functions: &[Function],
-        pairs: impl Iterator<Item = Pair<'t>> + Clone,
+        pairing: &Pairing,
+        keys: Option<Keys>,
         options: &Options<'_>,
+        notes: &mut Vec<String>,
     ) -> Survey {
-        let cells = &transcript.cells;
+        let (cells, functions) = (&transcript.cells, pairing.functions);
         let mut seen = vec![Seen::default(); functions.len()];
-        let mut has_field = false;
-        for pair in pairs.clone() {
-            let (seen, role) = (&mut seen[pair.function], functions[pair.function].role);
-            has_field |= !transcript.key(pair.begun).is_absent();
-            let is_answer = pair.begun.is_whole && role == Role::Ask;
+        let mut is_plain = !functions.iter().any(Function::takes);
+        let is_number = |cell: &Cell| cell.is_nothing() || cell.as_int().is_some();
+        for pair in pairing.pairs(transcript) {
+            let seen = &mut seen[pair.function];
+            let is_answer = pair.is_answer(transcript);
             seen.whole += usize::from(is_answer);
             let asked = if is_answer {
                 Cell::NIL
@@ -119,30 +114,55 @@ impl Survey {
             if pair.ended.kind != Some(Kind::Ok) {
                 continue;
             }
-            let answer = transcript.answer(pair.ended);
+            let answer = pair.ended.value;
             seen.answers[Form::of(answer, cells) as usize] += 1;
-            if !answer.is_nothing() && !cells.are_equal(answer, pair.begun.value) {
-                seen.yes += 1;
-                match answer.as_int() {
-                    Some(0 | 1) => seen.bits += 1,
-                    Some(_) => seen.other_numbers += 1,
-                    None => {}
-                }
-            }
+            is_plain &= match (pair.role, cells.as_seq(answer)) {
+                (Role::Ask, Some(parts)) => parts.last().is_none_or(is_number),
+                (Role::Ask, None) => is_number(&answer),
+                _ => cells.are_equal(answer, asked),
+            };
         }
-        let mut notes = Vec::new();
-        let keys = options.keys.unwrap_or_else(|| match has_field {
-            true => Keys::Field,
-            false => keys_in_values(functions, &seen, &mut notes),
-        });
-        let returns_sums = returned_sum(transcript, functions, pairs, options, &mut notes);
+        let has = |field| {
+            let mut pairs = pairing.pairs(transcript);
+            transcript.has(&[field]) && pairs.any(|pair| !pair.field(field, transcript).is_absent())
+        };
+        let (keys, key_field) = match keys {
+            _ if has(Field::Key) => (keys.unwrap_or(Keys::Field), Field::Key),
+            Some(keys) => (keys, Field::Label),
+            None => match keys_in_values(functions, &seen, notes) {
+                Keys::None if are_labels_keys(transcript, pairing, notes) => {
+                    (Keys::Field, Field::Label)
+                }
+                keys => (keys, Field::Label),
+            },
+        };
         Survey {
             keys,
-            returns_sums,
+            key_field,
+            returns_sums: returned_sum(transcript, pairing, options, notes),
             seen,
-            notes,
+            is_plain,
         }
     }
+}
+
+/// Whether all operations have a field such as `name` or `topic`, and not all the same one.
+fn are_labels_keys(transcript: &Transcript, pairing: &Pairing, notes: &mut Vec<String>) -> bool {
+    let pairs = || pairing.pairs(transcript);
+    let labels = || pairs().map(|pair| pair.field(Field::Label, transcript));
+    let name = pairs()
+        .next()
+        .and_then(|first| transcript.name_of(first.begun, Field::Label));
+    let Some(name) =
+        name.filter(|_| !labels().any(Cell::is_nothing) && !labels().is_sorted_by(|a, b| a == b))
+    else {
+        return false;
+    };
+    let ignore = option("field", "ignore", name);
+    notes.push(format!(
+        "the field {name:?} was taken to tell objects apart; if there is one object, say {ignore}"
+    ));
+    true
 }
 
 /// Whether the values of operations begin with a key.
@@ -170,8 +190,11 @@ fn keys_in_values(functions: &[Function], seen: &[Seen], notes: &mut Vec<String>
     }
     if asked_nothing > 0 {
         let answers = |forms: &[Form]| count(&[Role::Ask], |seen| &seen.answers, forms);
-        let has_others = answers(&[Form::OnlyKey, Form::Triple, Form::Other]) > 0;
-        if !changes_have_keys || has_others || answers(&[Form::Pair, Form::Nested]) == 0 {
+        let has_others = answers(&[Form::Triple, Form::Other]) > 0;
+        if !changes_have_keys
+            || has_others
+            || answers(&[Form::OnlyKey, Form::Pair, Form::Nested]) == 0
+        {
             return Keys::None;
         }
         // An entry for a whole operation has no question that would tell.
@@ -205,13 +228,13 @@ fn keys_in_values(functions: &[Function], seen: &[Seen], notes: &mut Vec<String>
 }
 
 /// Finds out whether increments return the sum.
-fn returned_sum<'t>(
+fn returned_sum(
     transcript: &Transcript,
-    functions: &[Function],
-    pairs: impl Iterator<Item = Pair<'t>>,
+    pairing: &Pairing,
     options: &Options<'_>,
     notes: &mut Vec<String>,
 ) -> Option<Sum> {
+    let (functions, pairs) = (pairing.functions, pairing.pairs(transcript));
     if !functions
         .iter()
         .any(|function| function.role == Role::Count)
@@ -219,8 +242,8 @@ fn returned_sum<'t>(
         return None;
     }
     let number = |value: Cell| match transcript.cells.as_seq(value) {
-        Some([_, last]) => last.as_int(),
-        _ => value.as_int(),
+        Some([_, last]) => transcript.cells.whole(*last),
+        _ => transcript.cells.whole(value),
     };
     // The increments that were answered with a number.
     let mut answered = 0;
@@ -230,9 +253,10 @@ fn returned_sum<'t>(
     let mut has_subtractions = false;
     // Whether the function is one of those that usually return the sum.
     let mut is_increment = false;
-    let (mut largest_answer, mut largest_read) = (0, 0);
+    let (mut least_answer, mut largest_answer, mut largest_read) = (i64::MAX, 0, 0);
+    let initial = options.initial.as_int().unwrap_or(0);
     for pair in pairs.filter(|pair| pair.ended.kind == Some(Kind::Ok)) {
-        let (answer, function) = (transcript.answer(pair.ended), &functions[pair.function]);
+        let (answer, function) = (pair.ended.value, &functions[pair.function]);
         let Some(sum) = number(answer) else {
             continue;
         };
@@ -248,10 +272,10 @@ fn returned_sum<'t>(
         let spelling = transcript.cells.named(pair.begun.function);
         answered += 1;
         has_answers |= argument != Some(sum) || !transcript.answer_beside(pair.ended).is_absent();
-        has_less |= delta > 0 && sum < delta;
+        has_less |= delta > 0 && sum < initial.saturating_add(delta);
         has_subtractions |= delta < 0;
         is_increment |= !spelling.eq_ignore_ascii_case(function.name);
-        largest_answer = largest_answer.max(sum);
+        (least_answer, largest_answer) = (least_answer.min(sum), largest_answer.max(sum));
     }
     let sum = match has_less && !has_subtractions {
         true => Sum::Before,
@@ -259,6 +283,19 @@ fn returned_sum<'t>(
     };
     let is_sum = match options.increments_return_sums {
         Some(is_sum) => is_sum,
+        // Always the same answer is an acknowledgement, if reads show that the counter counts.
+        None if has_answers
+            && answered > 2
+            && least_answer == largest_answer
+            && largest_read > 1
+            && largest_read != largest_answer =>
+        {
+            notes.push(format!(
+                "all increments were answered with {least_answer}, which was taken for an acknowledgement; if it is the \
+                 sum, say --increments-return sum"
+            ));
+            false
+        }
         None if has_answers => true,
         // Jepsen's clients repeat the argument, and a read then shows more than any answer.
         None => {

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use anyhow::Result;
+use anyhow::{Result, bail};
 
 use super::format::no_history;
 use super::source::at_line;
-use super::{Entry, NO_INDEX, Transcript};
+use super::{Entry, Field, NO_INDEX, Transcript};
 use crate::edn::Cell;
 use crate::history::Kind;
 
@@ -17,13 +17,16 @@ impl Transcript {
     ///
     /// Names the first entry that lacks something that no other entry tells, with its line.
     pub(super) fn arrange(&mut self) -> Result<()> {
+        self.given_fields()?;
         self.other_maps()?;
         self.times.settle(&mut self.entries);
         self.kinds_of_entries()?;
-        self.order();
+        let has_indices = self.order_by_index();
         self.processes()?;
-        self.fill_in()?;
+        self.order_by_time(has_indices);
         self.letter_case();
+        self.fill_in()?;
+        self.outcomes();
         self.number();
         Ok(())
     }
@@ -40,13 +43,27 @@ impl Transcript {
         }
     }
 
+    /// A field that the dialect names and no entry has was probably mistyped.
+    fn given_fields(&self) -> Result<()> {
+        match self.dialect.names().find(|name| !self.cells.has_text(name)) {
+            Some(name) => bail!("--field names {name:?}, and no entry has such a field"),
+            None => Ok(()),
+        }
+    }
+
     /// Maps that are no operations may stand before or after them, and are passed over.
     fn other_maps(&mut self) -> Result<()> {
         let Some(line) = self.foreign.first() else {
             return Ok(());
         };
         if self.entries.is_empty() {
-            return Err(no_history("its first map has no :type"));
+            return Err(no_history(&match &self.nested {
+                Some(path) => format!(
+                    "its operations seem to be in {path}, and are read only from a field of the outermost map; \
+                     `jq -c '{path}' FILE` takes them out"
+                ),
+                None => "its first map has no :type".to_owned(),
+            }));
         }
         let others = match self.foreign.len() {
             1 => format!("line {line} is no operation, and was passed over"),
@@ -63,7 +80,10 @@ impl Transcript {
         let missing = self.entries.iter().find(|entry| entry.kind.is_none());
         if let Some(missing) = missing {
             if self.entries.iter().any(|entry| entry.kind.is_some()) {
-                return Err(at_line(missing.line, "an operation needs a :type"));
+                return Err(at_line(
+                    missing.line,
+                    "an operation needs a :type, as others here have one",
+                ));
             }
             for entry in &mut self.entries {
                 entry.kind = Some(Kind::Ok);
@@ -78,17 +98,17 @@ impl Transcript {
     /// Completions have what they leave out from their invocations.
     fn fill_in(&mut self) -> Result<()> {
         let lacks_something = |entry: &Entry| entry.function == 0 || entry.value.is_absent();
-        if !self.entries.iter().any(lacks_something) {
+        if !self.has(&[Field::Answer]) && !self.entries.iter().any(lacks_something) {
             return Ok(());
         }
         let transaction = self.cells.text("txn");
         let (counterparts, _) = self.pairs();
-        for (place, other) in counterparts.into_iter().enumerate() {
+        for (place, other) in counterparts.iter().enumerate() {
             let entry = self.entries[place];
             if entry.client().is_none() {
                 continue;
             }
-            let begun = &self.entries[place.min(other as usize)];
+            let begun = &self.entries[place.min(*other as usize)];
             let value = entry.value.or(begun.value).or(Cell::NIL);
             let function = match (entry.function, begun.function) {
                 (0, 0) if self.is_transaction(value) => {
@@ -96,7 +116,8 @@ impl Transcript {
                     transaction
                 }
                 (0, 0) => {
-                    let why = "an operation needs an :f, such as :read: only transactions are recognised without it";
+                    let why = "an operation needs an :f, such as :read: only transactions are recognised without it. If \
+                               it has another name, say --field f=NAME";
                     return Err(at_line(entry.line, why));
                 }
                 (0, begun) => begun,
@@ -108,12 +129,17 @@ impl Transcript {
                 ..entry
             };
         }
+        self.answers(&counterparts);
         Ok(())
     }
 
     /// Whether a value is a list of reads and writes: `[[:r 1 nil] [:append 2 3]]`.
     fn is_transaction(&self, value: Cell) -> bool {
         let is_step = |step: &Cell| match self.cells.as_seq(*step) {
+            None => self
+                .cells
+                .as_other(*step)
+                .is_some_and(|step| step.as_map().is_some()),
             Some([function, _, _]) => {
                 let name = self.cells.as_name(*function).map(str::to_lowercase);
                 matches!(
@@ -121,7 +147,7 @@ impl Transcript {
                     Some("r" | "w" | "append" | "read" | "write")
                 )
             }
-            _ => false,
+            Some(_) => false,
         };
         self.cells
             .as_seq(value)

@@ -1,8 +1,11 @@
 //! One entry of a file, from its fields to what it says.
 
-use super::field::{FIELDS, Field, Named};
+use super::answer::Said;
+use super::field::{FIELDS, Field, Named, Rank};
+use super::format::path_to_entries;
+use super::time::Stamp;
 use super::{Entry, Moment, NO_INDEX, Transcript};
-use crate::edn::{Cell, Cells, Instant, Value, look_up, nanoseconds_of_day};
+use crate::edn::{Cell, Cells, Value, look_up};
 use crate::history::Kind;
 
 /// The names of what an entry may say of an operation.
@@ -40,7 +43,7 @@ impl Default for Draft {
     fn default() -> Draft {
         let absent = Named {
             field: Field::Other,
-            is_usual: false,
+            rank: Rank::Possible,
             unit: None,
             name: 0,
         };
@@ -59,38 +62,38 @@ impl Draft {
         self.places = [0; FIELDS];
     }
 
-    /// Whether nothing is known of the entry yet.
-    pub fn is_blank(&self) -> bool {
-        self.fields
-            .iter()
-            .all(|(named, _)| named.field == Field::Other)
+    /// Whether the entry says who does something, or what.
+    pub fn is_operation(&self) -> bool {
+        !self.at(Field::Process).is_absent() || !self.at(Field::Function).is_absent()
     }
 
-    /// Adds a field. If two say the same, the one with the usual name counts, else the first.
+    /// Adds a field. If two say the same, the one with the more certain name counts, else the first.
     pub fn set(&mut self, named: Named, value: Cell) {
         let place = &mut self.places[named.field as usize];
         let (before, told) = &self.fields[*place];
-        if told.is_absent() || (named.is_usual && !before.is_usual) {
+        if told.is_absent() || named.rank > before.rank {
             *place = self.fields.len();
         }
         self.fields.push((named, value));
+    }
+
+    fn named(&self, field: Field) -> Named {
+        self.fields[self.places[field as usize]].0
+    }
+
+    /// Gives a field another meaning.
+    fn rename(&mut self, from: Field, field: Field) {
+        let (named, value) = (self.named(from), self.take(from));
+        self.set(Named { field, ..named }, value);
     }
 
     pub fn at(&self, field: Field) -> Cell {
         self.fields[self.places[field as usize]].1
     }
 
-    /// Gives a field another value, if there is such a field.
-    fn replace(&mut self, field: Field, value: Cell) {
-        if let place @ 1.. = self.places[field as usize] {
-            self.fields[place].1 = value;
-        }
-    }
-
     fn take(&mut self, field: Field) -> Cell {
-        let value = self.at(field);
-        self.replace(field, Cell::ABSENT);
-        value
+        let place = self.places[field as usize];
+        std::mem::replace(&mut self.fields[place].1, Cell::ABSENT)
     }
 
     /// Puts the entry into a transcript. One that speaks of a whole operation becomes two.
@@ -103,41 +106,31 @@ impl Draft {
             self.unfold(to);
         }
         let kind = self.kind(to)?;
-        let (process, function) = (self.take(Field::Process), self.take(Field::Function));
-        let (start, end) = match self.is_whole_operation(kind) {
-            true => (self.at(Field::Start), self.at(Field::End)),
-            false => (Cell::ABSENT, Cell::ABSENT),
-        };
-        if kind.is_none() && process.is_absent() && function.is_absent() && start.is_absent() {
+        let is_whole = self.is_whole_operation(kind, to);
+        if !is_whole {
+            self.single_time(kind, to);
+        }
+        let is_header = kind.is_none() && (!is_whole || self.at(Field::Value).is_absent());
+        if is_header && !self.is_operation() {
             to.foreign.push(self.line);
+            if to.entries.is_empty() && to.nested.is_none() {
+                let mut fields = self.fields.iter();
+                to.nested = fields.find_map(|(named, cell)| {
+                    let path = path_to_entries(&to.cells.value(*cell))?;
+                    Some(format!(".{}{path}", to.cells.named(named.name)))
+                });
+            }
             return Ok(());
         }
+        let (process, function) = (self.take(Field::Process), self.take(Field::Function));
+        to.has_arguments |= self.named(Field::Value).rank == Rank::Argument;
         let value = self.value(&mut to.cells);
-        let answer = untagged(self.at(Field::Answer), &mut to.cells);
-        // Of an answer beside an argument, a completion has both.
-        let is_beside = !value.is_nothing() || kind == Some(Kind::Invoke);
-        self.replace(Field::Answer, if is_beside { answer } else { Cell::ABSENT });
-        let is_span = !start.is_absent() || !end.is_absent();
-        let began = self.time(if is_span { Field::Start } else { Field::Time }, to)?;
-        let ended = match is_span {
-            true => self.time(Field::End, to)?,
-            false => Moment::NONE,
+        let (began, ended) = match is_whole {
+            true => self.span(to)?,
+            false => (self.moment(to)?, None),
         };
-        if is_span {
-            self.take(Field::Time);
-        }
         self.take(Field::Edn);
         let index = to.cells.whole(self.take(Field::Index));
-        let fields = self.fields.iter().enumerate();
-        let further = fields.filter(|(_, (_, value))| !value.is_absent());
-        // Of several fields that say the same, one counts.
-        let further = further.map(|(place, (named, value))| {
-            let field = match self.places[named.field as usize] == place {
-                true => named.field,
-                false => Field::Other,
-            };
-            (Named { field, ..*named }, *value)
-        });
         let entry = Entry {
             process,
             value,
@@ -146,38 +139,89 @@ impl Draft {
             // Some count from -1, which stands for none.
             index: index.map_or(NO_INDEX, |index| u32::try_from(index).unwrap_or(NO_INDEX)),
             line: self.line,
-            further: to.add_further(further),
+            further: to.add_further(self.further()),
             number: to.entries.len() as u32,
             kind,
-            is_whole: is_span && answer.is_absent(),
+            is_whole,
+            found_nothing: false,
         };
-        to.has_spans |= is_span;
-        if !is_span {
-            let value = if is_beside { value } else { answer.or(value) };
-            to.entries.push(Entry { value, ..entry });
+        if !is_whole {
+            to.entries.push(entry);
             return Ok(());
         }
+        to.has_spans = true;
+        to.has_ends |= ended.is_some();
         to.entries.push(Entry {
             kind: Some(Kind::Invoke),
             ..entry
         });
-        if !ended.is_none() {
-            to.entries.push(Entry {
-                value: answer.or(value),
-                moment: ended,
-                kind: kind.filter(|kind| *kind != Kind::Invoke).or(Some(Kind::Ok)),
-                ..entry
-            });
-        }
+        // The client of an operation without an end may go on at once.
+        let kind = match (kind, ended) {
+            (None | Some(Kind::Ok), None) => Kind::Info,
+            (kind, _) => kind.unwrap_or(Kind::Ok),
+        };
+        to.entries.push(Entry {
+            moment: ended.unwrap_or(began),
+            kind: Some(kind),
+            ..entry
+        });
         Ok(())
+    }
+
+    /// The fields that were not taken. Of several that say the same, one counts, unless all of them can.
+    fn further(&self) -> impl Iterator<Item = (Named, Cell)> {
+        let fields = self.fields.iter().enumerate();
+        let fields = fields.filter(|(_, (_, value))| !value.is_absent());
+        fields.map(|(place, (named, value))| {
+            use Field::*;
+            let field = match named.field {
+                Status | Success | Condition | Failure | Open | Error | Ignored => named.field,
+                field if self.places[field as usize] == place => field,
+                Kind | Process | Function | Time => Ignored,
+                _ => Other,
+            };
+            (Named { field, ..*named }, *value)
+        })
     }
 
     /// Whether an entry speaks of a whole operation, with the times at which it began and ended. Those of Jepsen may have
     /// such fields for other purposes.
-    fn is_whole_operation(&self, kind: Option<Kind>) -> bool {
-        let (named, _) = self.fields[self.places[Field::Kind as usize]];
-        let is_completion = kind.is_some() && named.is_usual && !self.at(Field::Time).is_absent();
-        kind != Some(Kind::Invoke) && !is_completion
+    fn is_whole_operation(&self, kind: Option<Kind>, to: &Transcript) -> bool {
+        let has = |field| !self.at(field).is_absent();
+        if !has(Field::Start) && !has(Field::End) || kind == Some(Kind::Invoke) {
+            return false;
+        }
+        match has(Field::Start) {
+            true if !has(Field::Time) => true,
+            _ if to.has_invocations => false,
+            true if has(Field::End) => true,
+            _ if kind.is_some() && self.named(Field::Kind).rank == Rank::Usual => false,
+            has_start => has_start || has(Field::Time) || has(Field::Duration),
+        }
+    }
+
+    /// Of two entries for an operation, the first may call its time `start` and the second `end`. Elsewhere, `return` is
+    /// what the second one returns.
+    fn single_time(&mut self, kind: Option<Kind>, to: &mut Transcript) {
+        let is_invocation = kind == Some(Kind::Invoke);
+        to.has_invocations |= is_invocation;
+        if self.at(Field::Start).is_absent() && self.at(Field::End).is_absent() {
+            return;
+        }
+        let lacks_time = self.at(Field::Time).is_absent();
+        if is_invocation && lacks_time {
+            to.has_starts_as_times = true;
+            self.rename(Field::Start, Field::Time);
+        } else if to.has_starts_as_times && lacks_time {
+            self.rename(Field::End, Field::Time);
+        } else if to.has_invocations
+            && to
+                .cells
+                .named(self.named(Field::End).name)
+                .eq_ignore_ascii_case("return")
+        {
+            self.rename(Field::End, Field::Answer);
+        }
     }
 
     /// Takes the fields of a request that is a map, such as `{"input": {"op": "put", "key": "x"}}`.
@@ -188,6 +232,7 @@ impl Draft {
             return;
         }
         self.take(Field::Value);
+        to.has_arguments = true;
         for (named, value) in request {
             // What it is now stands outside.
             let field = match named.field {
@@ -196,112 +241,144 @@ impl Draft {
             };
             self.set(Named { field, ..named }, value);
         }
-        let answer = to.fields_of(self.at(Field::Answer));
-        let part = |fields: &[Field]| {
-            let mut parts = answer.iter();
-            parts.find(|(named, _)| fields.contains(&named.field))
-        };
-        if !answer.is_empty() {
-            let part = part(&[Field::Value, Field::Answer]).or(part(&[Field::Success]));
-            self.replace(Field::Answer, part.map_or(Cell::NIL, |(_, value)| *value));
-        }
     }
 
     /// Whether the operation begins, or how it ended. Some tools call the function `type`, and what it is now
-    /// `event` or `status`.
+    /// `event` or `status`. What else a status says, [`outcome`](super::outcome) finds out.
     fn kind(&mut self, to: &mut Transcript) -> Result<Option<Kind>, String> {
-        let (named, cell) = self.fields[self.places[Field::Kind as usize]];
-        let (function, success) = (self.at(Field::Function), self.at(Field::Success));
-        self.take(Field::Kind);
+        let (named, cell) = (self.named(Field::Kind), self.take(Field::Kind));
         let mut found = to.kind(cell);
+        if found != Some(Kind::Invoke) {
+            // A second field may tell how an operation ended that has returned.
+            let others = self.fields.iter().filter(|it| it.0.field == Field::Kind);
+            let others = others.filter(|(_, other)| !other.is_absent());
+            let other = others.map(|(_, other)| to.kind(*other)).max().flatten();
+            found = found.filter(|kind| *kind != Kind::Ok).or(found.max(other));
+        }
+        if found.is_some() && to.kind(cell).is_some() {
+            return Ok(found);
+        }
+        let status = self.at(Field::Status);
+        let is_span = !self.at(Field::Start).is_absent();
+        if found.is_none() && !status.is_nothing() {
+            let is_word = to.cells.as_name(status).is_some() || !is_span;
+            found = to
+                .kind(status)
+                .filter(|kind| *kind == Kind::Invoke && is_word);
+            found = found.or(Some(Kind::Ok));
+        }
         if found.is_none() && !cell.is_nothing() {
-            let mut others = self
-                .fields
-                .iter_mut()
-                .filter(|it| it.0.field == Field::Kind);
-            found =
-                others.find_map(|(_, other)| to.kind(*other).inspect(|_| *other = Cell::ABSENT));
-            if found.is_none() && !function.is_absent() {
-                found = to.kind(function);
-                self.take(Field::Function);
-            }
-            let is_span = !self.at(Field::Start).is_absent() || !success.is_absent();
-            if found.is_none() && (!function.is_absent() || !is_span) {
-                let value = to.cells.value(cell);
-                return Err(format!(
-                    ":type must be one of :invoke :ok :fail :info, not {value}"
-                ));
-            }
-            if self.at(Field::Function).is_absent() {
+            found = to.kind(self.at(Field::Function));
+            found.inspect(|_| _ = self.take(Field::Function));
+        }
+        if found.is_none() && !self.at(Field::Success).is_absent() {
+            found = Some(Kind::Ok);
+        }
+        let lacks_function = self.at(Field::Function).is_absent();
+        match cell.is_nothing() {
+            true => Ok(found),
+            false if lacks_function && (found.is_some() || is_span) => {
                 let field = Field::Function;
                 self.set(Named { field, ..named }, cell);
+                Ok(found)
             }
+            false if found.is_some() || !self.is_operation() => Ok(found),
+            false => Err(format!(
+                ":{} must be one of :invoke :ok :fail :info, not {}",
+                to.cells.named(named.name),
+                to.cells.value(cell)
+            )),
         }
-        Ok(match (found, success) {
-            (None | Some(Kind::Ok), Cell::FALSE) => Some(Kind::Fail),
-            (None, Cell::TRUE) => Some(Kind::Ok),
-            // A second field may tell how an operation ended that has returned.
-            (Some(Kind::Ok), _) => {
-                let others = self.fields.iter().filter(|it| it.0.field == Field::Kind);
-                let others = others.map(|(_, cell)| to.kind(*cell));
-                others.max().flatten().or(found)
-            }
-            _ => found,
-        })
     }
 
     /// The argument or the answer. The parts of a compare-and-set may be fields of their own.
     fn value(&mut self, cells: &mut Cells) -> Cell {
-        let parts = [self.at(Field::Expected), self.at(Field::Replacement)];
-        if !self.at(Field::Value).is_absent() || parts.iter().any(|part| part.is_absent()) {
-            return untagged(self.take(Field::Value), cells);
+        let (value, from) = (self.take(Field::Value), self.at(Field::Expected));
+        let to = match self.at(Field::Replacement) {
+            _ if from.is_nothing() => Cell::ABSENT,
+            Cell::ABSENT if !value.is_nothing() && self.is_expectation(cells) => value,
+            to if value.is_nothing() => to,
+            _ => Cell::ABSENT,
+        };
+        if to.is_absent() {
+            return untagged(value, cells);
         }
         self.take(Field::Expected);
         self.take(Field::Replacement);
-        cells.sequence(&parts, true)
+        cells.sequence(&[from, to], true)
     }
 
-    fn time(&mut self, field: Field, to: &mut Transcript) -> Result<Moment, String> {
-        let (Named { unit, name, .. }, _) = self.fields[self.places[field as usize]];
-        let cell = self.take(field);
-        if cell.is_nothing() {
-            return Ok(Moment::NONE);
-        }
-        if let Some(n) = cell.as_int() {
-            return Ok(to.times.whole(n, unit));
-        }
-        let value = to.cells.value(cell);
-        let text = match &value {
-            Value::Tagged(tagged) => tagged.1.as_str(),
-            value => value.as_name(),
+    /// Whether the field for what a compare-and-set expects can be nothing else, such as a sender or what a write replaced.
+    fn is_expectation(&self, cells: &Cells) -> bool {
+        let named = self.named(Field::Expected);
+        named.rank == Rank::Given || cells.named(named.name).to_lowercase().starts_with("expect")
+    }
+
+    fn moment(&mut self, to: &mut Transcript) -> Result<Moment, String> {
+        to.time_name = to
+            .time_name
+            .or(Some(self.named(Field::Time).name).filter(|name| *name > 0));
+        let stamp = self.stamp(Field::Time, to)?;
+        Ok(stamp.map_or(Moment::NONE, |stamp| to.times.moment(stamp)))
+    }
+
+    /// When a whole operation began, and when it ended if it did.
+    fn span(&mut self, to: &mut Transcript) -> Result<(Moment, Option<Moment>), String> {
+        let has = |field| !self.at(field).is_absent();
+        let (start, end) = match (has(Field::Start), has(Field::End), has(Field::Duration)) {
+            (false, _, false) => (Field::Time, Field::End),
+            (true, false, false) => (Field::Start, Field::Time),
+            _ => (Field::Start, Field::End),
         };
-        let text = text.unwrap_or_default().trim();
-        if let Some(n) = value.as_int().or(text.parse().ok()) {
-            return Ok(to.times.whole(n, unit));
+        let (mut start, mut end) = (self.stamp(start, to)?, self.stamp(end, to)?);
+        if start.is_none() || end.is_none() {
+            let name = self.named(Field::Duration).name;
+            if let Some(duration) = self.stamp(Field::Duration, to)? {
+                let moved = |stamp: Stamp, sign| {
+                    stamp.moved(duration, sign).ok_or_else(|| {
+                        let name = to.cells.named(name);
+                        format!(
+                            "the time and :{name} may have different units: name both with theirs, such as start_ms and \
+                             duration_ms"
+                        )
+                    })
+                };
+                (start, end) = match (start, end) {
+                    (Some(start), _) => (Some(start), Some(moved(start, 1)?)),
+                    (_, end) => (end.map(|end| moved(end, -1)).transpose()?, end),
+                };
+            }
         }
-        let number = value.as_number().or(text.parse().ok());
-        if let Some(x) = number.filter(|x| x.is_finite()) {
-            return Ok(to.times.float(x, unit));
+        let start =
+            start.ok_or("an entry for a whole operation needs the time at which it began")?;
+        let end = end.filter(|end| !end.is_never_after(start));
+        let (began, ended) = (to.times.moment(start), end.map(|end| to.times.moment(end)));
+        Ok((began, ended))
+    }
+
+    fn stamp(&mut self, field: Field, to: &Transcript) -> Result<Option<Stamp>, String> {
+        let (Named { unit, name, .. }, cell) = (self.named(field), self.take(field));
+        if cell.is_nothing() {
+            return Ok(None);
         }
-        let of_day = || nanoseconds_of_day(text).filter(|_| text.contains(':'));
-        let nanos = Instant::parse(text).map(|moment| moment.0).or_else(of_day);
-        match nanos.and_then(|nanos| i64::try_from(nanos).ok()) {
-            Some(nanos) => Ok(to.times.whole(nanos, Some(1))),
-            None => Err(format!(
-                ":{} needs an integer, in nanoseconds, not {value}",
-                to.cells.named(name)
-            )),
-        }
+        Stamp::of(cell, unit, &to.cells).map(Some).ok_or_else(|| {
+            format!(
+                ":{} needs a number or a date such as 2026-12-23T10:00:00.5Z, not {}",
+                to.cells.named(name),
+                to.cells.value(cell)
+            )
+        })
     }
 }
 
 impl Transcript {
     /// The fields of a map.
-    fn fields_of(&mut self, cell: Cell) -> Vec<(Named, Cell)> {
+    pub(super) fn fields_of(&mut self, cell: Cell) -> Vec<(Named, Cell)> {
         let map = self.cells.as_other(cell).and_then(Value::as_map).cloned();
         let fields = map.iter().flatten().filter_map(|(key, value)| {
             let key = key.as_name()?;
-            Some((Named::of(key, &mut self.cells), self.cells.cell(value)))
+            let named = Named::of(key, &self.dialect, &mut self.cells);
+            Some((named, self.cells.cell(value)))
         });
         fields.collect()
     }
@@ -330,12 +407,15 @@ impl Transcript {
         }
         let name = self.cells.as_name(cell).unwrap_or_default();
         let name = name.trim_matches(|c: char| !c.is_alphabetic());
-        let kind = look_up(&KINDS, name).or(match (cell.as_int(), cell) {
-            // Porcupine numbers them, or says whether it is a return.
-            (Some(0), _) | (_, Cell::FALSE) => Some(Kind::Invoke),
-            (Some(1), _) | (_, Cell::TRUE) => Some(Kind::Ok),
-            _ => None,
-        });
+        let given = self.dialect.answer(&name.into()).map(Said::outcome);
+        let kind = given
+            .or(look_up(&KINDS, name))
+            .or(match (cell.as_int(), cell) {
+                // Porcupine numbers them, or says whether it is a return.
+                (Some(0), _) | (_, Cell::FALSE) => Some(Kind::Invoke),
+                (Some(1), _) | (_, Cell::TRUE) => Some(Kind::Ok),
+                _ => None,
+            });
         if self.kinds.len() < 16 {
             self.kinds.push((cell, kind));
         }

@@ -2,8 +2,9 @@
 
 use anyhow::{Error, Result, anyhow};
 
+use super::field::{Field, classify};
 use super::scan::{START, Scanner};
-use crate::edn::Notation;
+use crate::edn::{Notation, Value};
 
 /// The longest part of a text that an error shows, in characters.
 const SHOWN: usize = 40;
@@ -25,7 +26,13 @@ pub(super) fn recognise(text: &str) -> Result<(Notation, usize)> {
         match scanner.between() {
             Ok(None) if start == 0 => return Ok((Notation::Edn, 0)),
             Ok(Some(b'{')) if start == 0 || rest.starts_with(['{', '[', '(', '#']) => {
-                return Ok((notation(scanner.reader.rest()), start));
+                let map = scanner.reader.rest();
+                if map[1..].trim_start().starts_with('\'') {
+                    return Err(no_history(
+                        "it has single quotes, as Python prints a dict; json.dumps writes JSON",
+                    ));
+                }
+                return Ok((notation(map), start));
             }
             _ => {}
         }
@@ -47,6 +54,20 @@ fn notation(map: &str) -> Notation {
         }
         _ => Notation::Edn,
     }
+}
+
+/// The way from a value to the entries somewhere in it, as `jq` takes it: `.history[]`.
+pub(super) fn path_to_entries(value: &Value) -> Option<String> {
+    if let Some(items) = value.as_seq() {
+        return Some(format!("[]{}", path_to_entries(items.first()?)?));
+    }
+    let fields = value.as_map()?.iter();
+    let mut fields = fields.filter_map(|(name, value)| Some((name.as_name()?, value)));
+    let is_function = |name| classify(name).0 == Field::Function;
+    if fields.clone().any(|(name, _)| is_function(name)) {
+        return Some(String::new());
+    }
+    fields.find_map(|(name, value)| Some(format!(".{name}{}", path_to_entries(value)?)))
 }
 
 /// An error that says what Eddy reads.

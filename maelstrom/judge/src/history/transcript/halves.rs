@@ -10,7 +10,7 @@ use anyhow::Result;
 use super::format;
 use super::scan::Position;
 use super::source::Pieces;
-use super::{Entry, Further, Transcript};
+use super::{Dialect, Entry, Field, Further, Transcript};
 use crate::edn::Notation;
 
 /// The size of a file in bytes from which on two threads read it.
@@ -25,7 +25,7 @@ const STACK_BYTES: usize = 64 << 20;
 /// Reads a file of at least `long` bytes. Returns nothing if it has to be read from the beginning to the end: because it is compressed or in
 /// another encoding, because no line in the middle begins with an entry, or because something in it is wrong, which
 /// then has to be said.
-pub(super) fn read(path: &Path, long: u64) -> Result<Option<Transcript>> {
+pub(super) fn read(dialect: &Dialect, path: &Path, long: u64) -> Result<Option<Transcript>> {
     let file = File::open(path)?;
     let metadata = file.metadata()?;
     if !metadata.is_file() || metadata.len() < long {
@@ -42,14 +42,20 @@ pub(super) fn read(path: &Path, long: u64) -> Result<Option<Transcript>> {
     let (first, second) = thread::scope(|scope| {
         let second = thread::Builder::new()
             .stack_size(STACK_BYTES)
-            .spawn_scoped(scope, || half(path, middle, notation));
-        let first = first.read(&mut before, notation, 0);
+            .spawn_scoped(scope, || half(dialect, path, middle, notation));
+        let first = first.read(&mut before, dialect, notation, 0);
         (first, second.map(|second| second.join()))
     });
     // Without an error, and not in a list that belongs to a map.
     let (Ok((mut transcript, (end, false))), Ok(Ok(Ok((rest, _))))) = (first, second) else {
         return Ok(None);
     };
+    // What such fields mean in a completion depends on the invocations before it.
+    if transcript.has_invocations
+        && (rest.has_spans || rest.has(&[Field::End]) || rest.has_starts_as_times)
+    {
+        return Ok(None);
+    }
     transcript.append(rest, end.line - 1);
     Ok(transcript.arrange().is_ok().then_some(transcript))
 }
@@ -64,10 +70,15 @@ fn entry_after(path: &Path, offset: u64) -> Result<Option<u64>> {
     Ok(line.map(|line| offset + line as u64 + 1))
 }
 
-fn half(path: &Path, start: u64, notation: Notation) -> Result<(Transcript, Position)> {
+fn half(
+    dialect: &Dialect,
+    path: &Path,
+    start: u64,
+    notation: Notation,
+) -> Result<(Transcript, Position)> {
     let mut file = File::open(path)?;
     file.seek(SeekFrom::Start(start))?;
-    Pieces::first(&mut file)?.read(&mut file, notation, 0)
+    Pieces::first(&mut file)?.read(&mut file, dialect, notation, 0)
 }
 
 impl Transcript {
@@ -98,6 +109,10 @@ impl Transcript {
             .extend(functions.map(|(cell, name)| (renamed.cell(*cell), renamed.text(*name))));
         self.times.add(rest.times);
         self.has_spans |= rest.has_spans;
+        self.has_ends |= rest.has_ends;
+        self.has_arguments |= rest.has_arguments;
+        let meanings = self.meanings.iter_mut().zip(rest.meanings);
+        meanings.for_each(|(own, other)| *own |= other);
         let foreign = rest.foreign.iter().map(|line| line + lines);
         self.foreign.extend(foreign);
     }

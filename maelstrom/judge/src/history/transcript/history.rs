@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::time::Duration;
 
 use super::field::{Field, Named};
-use super::{Entry, Moment, Transcript};
+use super::{Dialect, Entry, Moment, Transcript};
 use crate::edn::{Cell, Value};
 use crate::history::{History, Operation, Process};
 
@@ -40,7 +40,8 @@ impl Transcript {
                 value = with_keywords(&f, value, has_numbers_as_keys);
             }
             let mut operation = self.operation(entry, f, value);
-            for field in self.further(entry) {
+            // An answer has become the value.
+            for field in self.further(entry).filter(|it| it.field != Field::Answer) {
                 let value = self.cells.value(field.value);
                 match &**self.cells.named(field.name) {
                     "error" => operation.error = Some(Box::new(value)),
@@ -80,9 +81,9 @@ impl Transcript {
                 field: if name == "key" {
                     Field::Key
                 } else {
-                    Field::Other
+                    Field::Ignored
                 },
-                ..Named::of(name, cells)
+                ..Named::of(name, &Dialect::default(), cells)
             };
             (named, cells.cell(value))
         });
@@ -98,6 +99,7 @@ impl Transcript {
             number: 0,
             kind: Some(operation.kind),
             is_whole: false,
+            found_nothing: false,
         };
         self.entries.push(entry);
     }

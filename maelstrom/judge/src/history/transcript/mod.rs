@@ -2,11 +2,13 @@
 //!
 //! Jepsen writes two entries for each operation: its invocation, and how it ended. Others write one with both times, only
 //! the second one, other names of fields, other units, or one client after the other. [`scan`] takes the text apart,
-//! [`field`] knows the names, [`draft`] says what one entry means, and [`arrange`] what all of them mean together. The
-//! result has the form of Jepsen's histories, in a quarter of the memory that a [`History`] takes:
+//! [`field`] knows the names, [`draft`] says what one entry means, [`arrange`] what all of them mean together, and [`outcome`]
+//! how each operation ended. What none of them knows, a [`Dialect`] can say. The result has the form of Jepsen's histories, in a quarter of the memory that a [`History`] takes:
 //! models are judged from it, object by object.
 
+mod answer;
 mod arrange;
+mod dialect;
 mod draft;
 mod encoding;
 mod field;
@@ -14,21 +16,29 @@ mod format;
 mod halves;
 mod history;
 mod order;
+mod outcome;
 mod pairs;
 mod process;
 mod scan;
 mod source;
 mod time;
+mod unknown;
 
 #[cfg(test)]
 mod tests;
 
 use super::{History, Kind};
 use crate::edn::{Cell, Cells};
-use field::{Field, Named};
+use field::Named;
 
+pub use dialect::Dialect;
 pub use encoding::read_text;
-pub(crate) use time::Moment;
+pub(crate) use {
+    answer::{Answers, Besides, Said},
+    dialect::option,
+    field::Field,
+    time::Moment,
+};
 
 /// The index of an entry that has none.
 const NO_INDEX: u32 = u32::MAX;
@@ -44,18 +54,34 @@ pub struct Transcript {
     notes: Vec<String>,
     /// What stands in the way of a verdict.
     pub(crate) obstacle: Option<String>,
+    /// What was taken for granted with so little reason that it cannot make the history invalid.
+    pub(crate) doubt: Option<String>,
     /// The line of the first operation that began when others ended, so that the file does not tell what came first.
     pub(crate) guess: Option<u32>,
     /// Whether the file has completions only: then nothing is known about the times.
     pub(crate) lacks_invocations: bool,
     /// Whether entries speak of whole operations.
     has_spans: bool,
-    is_json: bool,
+    /// Whether one of these says when it ended.
+    has_ends: bool,
+    /// Whether an entry was read that only begins an operation, and whether it called its time `start`.
+    has_invocations: bool,
+    has_starts_as_times: bool,
+    /// Whether values stand under a name for arguments, so that they are no answers.
+    has_arguments: bool,
+    /// The number of the name of the time among the texts.
+    time_name: Option<u32>,
+    /// For each meaning, whether a further field has it.
+    meanings: [bool; field::FIELDS],
+    pub(crate) dialect: Dialect,
+    pub(crate) is_json: bool,
     /// Whether steps of transactions may have other names than in Jepsen's histories.
     has_odd_steps: bool,
     times: time::Times,
     /// The lines of the maps that are no operations.
     foreign: Vec<u32>,
+    /// Where a list of operations stands deep inside the first such map, as `jq` names it.
+    nested: Option<String>,
     /// What is known by now of values in the fields for kinds and functions.
     kinds: Vec<(Cell, Option<Kind>)>,
     functions: Vec<(Cell, u32)>,
@@ -79,6 +105,8 @@ pub(crate) struct Entry {
     pub kind: Option<Kind>,
     /// Whether the file has one value for the whole operation, which may be the argument or the answer.
     pub is_whole: bool,
+    /// Whether a field says that there was no value, whatever the value is.
+    pub found_nothing: bool,
 }
 
 /// Entries are many: every byte counts two million times in a history of a million operations.
@@ -126,24 +154,33 @@ impl Transcript {
         self.entries.is_empty()
     }
 
-    /// The object that an entry names in a field of its own.
-    pub(crate) fn key(&self, entry: &Entry) -> Cell {
-        self.field(entry, Field::Key)
-    }
-
-    /// The answer of a completion that also repeats the argument.
+    /// The answer of a completion that has it in a field of its own. It is the value, too.
     pub(crate) fn answer_beside(&self, entry: &Entry) -> Cell {
         self.field(entry, Field::Answer)
     }
 
-    /// What a completion says besides repeating the argument.
-    pub(crate) fn answer(&self, entry: &Entry) -> Cell {
-        self.answer_beside(entry).or(entry.value)
+    /// Whether any entry has a further field with one of these meanings.
+    pub(crate) fn has(&self, meanings: &[Field]) -> bool {
+        meanings.iter().any(|field| self.meanings[*field as usize])
     }
 
-    fn field(&self, entry: &Entry, field: Field) -> Cell {
-        let found = self.further(entry).find(|further| further.field == field);
-        found.map_or(Cell::ABSENT, |further| further.value)
+    /// The value of a further field.
+    pub(crate) fn field(&self, entry: &Entry, field: Field) -> Cell {
+        let place = self.place_of(entry, field);
+        place.map_or(Cell::ABSENT, |place| self.further[place].value)
+    }
+
+    /// The name of a further field.
+    pub(crate) fn name_of(&self, entry: &Entry, field: Field) -> Option<&str> {
+        Some(
+            self.cells
+                .named(self.further[self.place_of(entry, field)?].name),
+        )
+    }
+
+    fn place_of(&self, entry: &Entry, field: Field) -> Option<usize> {
+        let found = self.further(entry).position(|it| it.field == field);
+        Some(found? + entry.further as usize)
     }
 
     /// The further fields of an entry.
@@ -156,12 +193,15 @@ impl Transcript {
     /// Adds the fields that only some entries have, and returns where they begin.
     fn add_further(&mut self, fields: impl Iterator<Item = (Named, Cell)>) -> u32 {
         let first = self.further.len() as u32;
-        self.further.extend(fields.map(|(named, value)| Further {
-            first,
-            field: named.field,
-            name: named.name,
-            value,
-        }));
+        for (Named { field, name, .. }, value) in fields {
+            self.meanings[field as usize] = true;
+            self.further.push(Further {
+                first,
+                field,
+                name,
+                value,
+            });
+        }
         match self.further.len() > first as usize {
             true => first,
             false => u32::MAX,

@@ -2,123 +2,130 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::pairs::pairs;
-use super::{Entry, Field, NO_INDEX, Transcript};
+use super::dialect::option;
+use super::pairs::{own_client, pairs};
+use super::{Entry, Moment, NO_INDEX, Transcript};
 use crate::history::Kind;
 
 impl Transcript {
-    /// Puts the entries into the order of their indices, if these do not ascend in the text, or into that of their
-    /// times, if the text lists the entries of some clients after those of others.
-    pub(super) fn order(&mut self) {
-        // Indices that repeat count the entries of each client, and say nothing about those of others.
+    /// Puts the entries into the order of their indices. Returns whether they have any that tell an order: those that repeat
+    /// count the entries of each client, and those of whole operations do not say what overlaps.
+    pub(super) fn order_by_index(&mut self) -> bool {
+        if self.has_spans {
+            return false;
+        }
         let indices = self.entries.iter().map(|entry| entry.index);
-        let mut indices: Vec<u32> = indices.filter(|index| *index != NO_INDEX).collect();
-        let ascend = indices.is_sorted_by(|a, b| a < b);
-        indices.sort_unstable();
-        indices.dedup();
-        let is_by_index = !self.has_spans && !ascend && indices.len() == self.entries.len();
-        let has_indices = is_by_index || ascend && !indices.is_empty();
-        let unknown = (!has_indices).then(|| self.unknown_time()).flatten();
-        self.obstacle = self.unknown_spans().or(unknown);
-        if !is_by_index && !self.has_spans && (has_indices || !is_out_of_time(&self.entries)) {
-            return;
+        let mut indices = indices.filter(|index| *index != NO_INDEX).peekable();
+        if indices.peek().is_none() || indices.is_sorted_by(|a, b| a < b) {
+            return self.entries.iter().any(|entry| entry.index != NO_INDEX);
         }
         let mut sorted = self.entries.clone();
-        let mut guess = None;
-        if is_by_index {
-            sorted.sort_by_key(|entry| entry.index);
-        } else {
-            sorted.sort_by_key(|entry| entry.moment);
-            guess = untie(&mut sorted);
+        sorted.sort_by_key(|entry| entry.index);
+        let differ = sorted.is_sorted_by(|a, b| a.index < b.index && b.index != NO_INDEX);
+        if differ && self.may_become(&sorted) {
+            self.entries = sorted;
         }
-        // An order in which operations end before they begin is not the one in which they happened.
-        if self.has_spans || !is_well_formed(&self.entries) || is_well_formed(&sorted) {
-            (self.entries, self.guess) = (sorted, guess);
+        differ
+    }
+
+    /// Puts the entries into the order of their times, unless indices tell the order.
+    pub(super) fn order_by_time(&mut self, has_indices: bool) {
+        let unknown = (!has_indices).then(|| self.unknown_time()).flatten();
+        self.obstacle = self.unknown_spans().or(unknown);
+        if self.is_in_time() {
+            return;
         }
-        if !is_by_index {
-            let entries = self.entries.iter_mut();
-            entries.for_each(|entry| entry.index = NO_INDEX);
+        let are_apart = !self.has_spans && are_apart(&self.entries);
+        if has_indices {
+            let note = "the entries were taken in the order of their indices; if their times tell the order, say --field \
+                        ignore=index";
+            self.notes.extend(are_apart.then(|| note.to_owned()));
+            return;
+        }
+        // Faults may come without a time.
+        let mut sorted = self.entries.clone();
+        let mut latest = Moment::NONE;
+        for entry in &mut sorted {
+            latest = Some(entry.moment)
+                .filter(|it| !it.is_none())
+                .unwrap_or(latest);
+            (entry.moment, entry.index) = (latest, NO_INDEX);
+        }
+        sorted.sort_by_key(|entry| entry.moment);
+        let guess = untie(&mut sorted);
+        if !self.has_spans && !self.may_become(&sorted) {
+            return;
+        }
+        (self.entries, self.guess) = (sorted, guess);
+        if self.has_spans {
+            self.separate_clients();
+        } else if !are_apart {
+            let name = self.cells.named(self.time_name.unwrap_or_default());
+            self.notes.push(format!(
+                "the entries were put into the order of their times; if the clocks of clients differ and the file has \
+                 the true order, say {}",
+                option("field", "ignore", name)
+            ));
         }
     }
 
-    /// The number in a field whose meaning is not known.
-    fn number_in(&self, entry: &Entry, name: u32) -> Option<f64> {
-        let mut fields = self.further(entry);
-        let field = fields.find(|it| it.name == name && it.field == Field::Other);
-        self.cells.value(field?.value).as_number()
+    /// Whether times tell no other order than the text does.
+    fn is_in_time(&self) -> bool {
+        let clients = || self.entries.iter().filter(|entry| entry.client().is_some());
+        !self.has_spans
+            && (clients().is_sorted_by_key(|entry| entry.moment)
+                || clients().any(|entry| entry.moment.is_none()))
     }
 
-    /// Finds out whether entries speak of whole operations, and say in fields of unknown names when these began or ended.
-    /// Without both times all operations would overlap, and nearly every history would be valid.
-    fn unknown_spans(&self) -> Option<String> {
-        let (first, entries) = (self.entries.first()?, || self.entries.iter());
-        let names = || self.further(first).map(|field| field.name);
-        let times = |a, b| entries().map(move |entry| [a, b].map(|it| self.number_in(entry, it)));
-        // Each operation begins before it ends, and one begins after the first has ended.
-        let are_ends = |&[a, b]: &[u32; 2]| {
-            times(a, b).all(|[a, b]| a.is_some() && a <= b)
-                && times(a, b).any(|[a, b]| a < b)
-                && times(a, b).any(|[a, _]| a > self.number_in(first, b))
-        };
-        let advice = r#"entries for whole operations need both times, as "start" and "end""#;
-        if self.lacks_invocations {
-            let mut pairs = names().flat_map(|a| names().map(move |b| [a, b]));
-            let [a, b] = pairs.find(are_ends)?.map(|name| self.cells.named(name));
-            return Some(format!("{advice}; here they may be {a:?} and {b:?}"));
-        }
-        let timed = || entries().filter(|entry| !entry.moment.is_none());
-        let lacks = |begins| timed().all(|entry| (entry.kind == Some(Kind::Invoke)) != begins);
-        (self.has_spans && (lacks(true) || lacks(false))).then(|| advice.to_owned())
+    /// An order in which operations end before they begin is not the one in which they happened.
+    fn may_become(&self, sorted: &[Entry]) -> bool {
+        !is_well_formed(&self.entries) || is_well_formed(sorted)
     }
 
-    /// Finds out whether the file lists one client after the other, with a number in each entry that ascends for each
-    /// client and that is not known to be the time.
-    fn unknown_time(&self) -> Option<String> {
-        let entries = &self.entries;
-        if entries.iter().any(|entry| !entry.moment.is_none()) {
-            return None;
+    /// Gives each whole operation a client of its own, if some of one client overlap: its times say all about it.
+    fn separate_clients(&mut self) {
+        let backwards = self.ends_before_it_begins();
+        if let Some(line) = backwards {
+            self.obstacle = Some(format!(
+                "the operation in line {line} ends before it begins"
+            ));
         }
-        let process = |entry: &Entry| entry.process.bits();
-        let of_clients: Vec<&[Entry]> = entries.chunk_by(|a, b| process(a) == process(b)).collect();
-        let clients: BTreeSet<u64> = entries.iter().map(process).collect();
-        if clients.len() < 2 || clients.len() != of_clients.len() || clients.len() == entries.len()
-        {
-            return None;
+        if backwards.is_some() || self.has_invocations || self.pairs().1 {
+            return;
         }
-        let is_time = |name: &u32| {
-            let number = |entry: &Entry| self.number_in(entry, *name);
-            let ascends = |entries: &&[Entry]| {
-                number(&entries[0]).is_some() && entries.is_sorted_by(|a, b| number(a) < number(b))
-            };
-            // Numbers that begin anew with each client count its own entries.
-            let differ = of_clients
-                .iter()
-                .any(|own| number(&own[0]) != number(&entries[0]));
-            of_clients.iter().all(ascends) && differ && !entries.is_sorted_by_key(number)
-        };
-        let mut names = self.further(entries.first()?).map(|field| field.name);
-        let name = self.cells.named(names.find(is_time)?);
-        Some(format!(
-            "the file lists one client after the other, so their operations have to be merged by time. If {name:?} is the \
-             time, call it \"time\""
-        ))
+        let clients = self.entries.iter_mut().filter(|it| it.client().is_some());
+        clients.for_each(|entry| entry.process = own_client(entry.number as usize / 2));
+        let note =
+            "operations of one client overlap, so each was taken for that of a client of its own";
+        self.notes.push(note.to_owned());
     }
-}
 
-/// Whether times tell another order than the text. Clocks that were read a moment before the entry was written do not
-/// count.
-fn is_out_of_time(entries: &[Entry]) -> bool {
-    !entries.is_sorted_by_key(|entry| entry.moment)
-        && !entries.iter().any(|entry| entry.moment.is_none())
-        && (are_apart(entries) || !is_well_formed(entries))
+    /// The line of the first whole operation whose completion comes before its invocation.
+    fn ends_before_it_begins(&self) -> Option<u32> {
+        let mut has_begun = vec![false; self.entries.len()];
+        let mut whole = self.entries.iter().filter(|entry| entry.is_whole);
+        let backwards = whole.find(|entry| {
+            let has_begun = &mut has_begun[entry.number as usize];
+            *has_begun |= entry.kind == Some(Kind::Invoke);
+            !*has_begun
+        });
+        backwards.map(|entry| entry.line)
+    }
 }
 
 /// Whether each stretch of ascending times has clients of its own, as if one log had been written after the other.
 fn are_apart(entries: &[Entry]) -> bool {
     let mut ended: BTreeSet<u64> = BTreeSet::new();
-    let stretches = entries.chunk_by(|a, b| a.moment <= b.moment);
-    for stretch in stretches {
-        let clients: BTreeSet<u64> = stretch.iter().map(|entry| entry.process.bits()).collect();
+    let mut timed = entries
+        .iter()
+        .filter(|entry| entry.client().is_some())
+        .peekable();
+    while let Some(mut last) = timed.next() {
+        let mut clients = BTreeSet::from([last.process.bits()]);
+        while let Some(next) = timed.next_if(|next| last.moment <= next.moment) {
+            clients.insert(next.process.bits());
+            last = next;
+        }
         if !ended.is_disjoint(&clients) {
             return false;
         }

@@ -31,7 +31,7 @@ pub(super) fn pairs(entries: &[Entry], are_numbered: bool) -> (Vec<u32>, bool) {
 }
 
 /// The client of an operation that overlaps with others of the same client.
-fn own_client(place: usize) -> Cell {
+pub(super) fn own_client(place: usize) -> Cell {
     Cell::int(place as i64).expect("files are shorter")
 }
 

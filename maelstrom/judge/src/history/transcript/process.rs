@@ -50,6 +50,8 @@ impl Transcript {
                     Some(*numbers.entry(name).or_insert(next))
                 }
                 Who::Nemesis => None,
+                // A fault, or the end of an operation that then stays open.
+                Who::Nobody if entry.kind == Some(Kind::Info) => None,
                 Who::Nobody => {
                     let why = "an operation needs a :process, as others here have one";
                     return Err(at_line(entry.line, why));
@@ -69,6 +71,9 @@ impl Transcript {
             return Ok(Who::Nobody);
         }
         if let Some(number) = self.cells.whole(cell) {
+            if number < 0 && entry.kind == Some(Kind::Info) {
+                return Ok(Who::Nemesis);
+            }
             let why = || {
                 let why = format!(
                     ":process must be an integer from 0 on, a name or :nemesis, not {number}"
@@ -109,7 +114,7 @@ impl Transcript {
                     (Some(_), Some(_)) => Err("this may complete any of several that are open"),
                 };
                 why.map_err(|why| {
-                    let why = format!("an operation needs a :process: without it, {why}");
+                    let why = format!("an operation needs a :process: without it, {why}. If it has another name, say --field process=NAME");
                     at_line(entry.line, why)
                 })?
             };
@@ -126,16 +131,16 @@ impl Transcript {
         let [completed, invoked] =
             [completion, begun].map(|entry| self.cells.named(entry.function));
         (completion.function == 0 || completed.eq_ignore_ascii_case(invoked))
-            && self.answers(completion.value, begun.value)
+            && self.can_answer(completion.value, begun.value)
     }
 
     /// Whether a completion with this value can belong to an invocation with that one.
-    fn answers(&self, answer: Cell, asked: Cell) -> bool {
+    fn can_answer(&self, answer: Cell, asked: Cell) -> bool {
         match (self.cells.as_seq(answer), self.cells.as_seq(asked)) {
             _ if asked.is_nothing() || answer.is_nothing() => true,
             (Some(answer), Some(asked)) if answer.len() == asked.len() => {
                 let mut parts = answer.iter().zip(asked);
-                parts.all(|(answer, asked)| self.answers(*answer, *asked))
+                parts.all(|(answer, asked)| self.can_answer(*answer, *asked))
             }
             _ => self.cells.are_equal(answer, asked),
         }

@@ -5,18 +5,29 @@
 
 use foldhash::HashMap;
 
+use super::Dialect;
 use super::draft::Draft;
-use super::field::{Field, Named};
+use super::field::{Field, Named, Rank, classify};
 use crate::edn::{Cell, Cells, Notation, ParseError, Place, Reader};
 
 /// The names of fields, and their order in the latest entry.
 #[derive(Debug, Default)]
 pub(super) struct FieldNames {
+    dialect: Dialect,
     known: HashMap<Cell, Named>,
     /// For each place in an entry the field that was there last, with all text between the value before it and its own.
     order: Vec<(Vec<u8>, Named)>,
     /// The same for the field `edn`, which holds an entry of its own.
     of_edn: Option<Box<FieldNames>>,
+}
+
+impl FieldNames {
+    pub fn new(dialect: &Dialect) -> FieldNames {
+        FieldNames {
+            dialect: dialect.clone(),
+            ..FieldNames::default()
+        }
+    }
 }
 
 /// Where a scanner is, and whether the entries there are in a list that belongs to a map: `{"events": [{…}, …], …}`.
@@ -110,7 +121,7 @@ impl<'t> Scanner<'t> {
                     }
                 },
             };
-            if named.field == Field::Other && draft.is_blank() && self.enters_list()? {
+            if !draft.is_operation() && named.rank < Rank::Usual && self.enters_list(named.field)? {
                 self.is_in_document = true;
                 return self.entry(cells, names, draft);
             }
@@ -137,15 +148,15 @@ impl<'t> Scanner<'t> {
         Ok(true)
     }
 
-    /// Whether a list of maps follows, which is then entered.
-    fn enters_list(&mut self) -> Result<bool, ParseError> {
+    /// Whether a list of entries follows in a field, which is then entered.
+    fn enters_list(&mut self, field: Field) -> Result<bool, ParseError> {
         let before = self.reader.place;
         if matches!(self.reader.next_token()?, Some(b'[' | b'(')) {
             self.reader.place.at += 1;
             while self.reader.next_token()? == Some(b'#') {
                 self.reader.token();
             }
-            if self.reader.peek() == Some(b'{') {
+            if self.reader.peek() == Some(b'{') && self.is_entry(field == Field::Other)? {
                 return Ok(true);
             }
         }
@@ -153,11 +164,27 @@ impl<'t> Scanner<'t> {
         Ok(false)
     }
 
+    /// Whether the map that follows is an entry, and not a step of a transaction or an account. In a field that says
+    /// nothing else, a function is enough.
+    fn is_entry(&mut self, is_function_enough: bool) -> Result<bool, ParseError> {
+        let (before, mut cells) = (self.reader.place, Cells::default());
+        let map = self.reader.value(&mut cells)?;
+        self.reader.place = before;
+        let map = cells.value(map);
+        let names = map.as_map().into_iter().flatten();
+        let mut fields = names.filter_map(|(name, _)| Some(classify(name.as_name()?).0));
+        Ok(fields.any(|field| match field {
+            Field::Process | Field::Start | Field::Time | Field::Index => true,
+            Field::Function | Field::Kind | Field::Value => is_function_enough,
+            _ => false,
+        }))
+    }
+
     /// Passes over what follows a list of entries in the map that it belongs to, up to the next such list.
     fn rest_of_document(&mut self) -> Result<(), ParseError> {
         let (mut cells, mut names) = (Cells::default(), FieldNames::default());
         while self.name(&mut cells, &mut names, 0)?.is_some() {
-            if self.enters_list()? {
+            if self.enters_list(Field::Other)? {
                 return Ok(());
             }
             self.reader.value(&mut cells)?;
@@ -186,7 +213,7 @@ impl<'t> Scanner<'t> {
         }
         let named = *names.known.entry(value).or_insert_with(|| {
             let name = cells.value(value).words();
-            Named::of(name.trim().trim_start_matches(':'), cells)
+            Named::of(name.trim().trim_start_matches(':'), &names.dialect, cells)
         });
         self.reader.colon()?;
         // The text may be skipped next time if it has no line to count, and cannot be the beginning of a longer name.

@@ -6,11 +6,10 @@ use std::path::Path;
 
 use anyhow::{Context, Result, anyhow};
 
-use super::Transcript;
 use super::draft::Draft;
 use super::halves::{self, LONG};
 use super::scan::{FieldNames, Position, START, Scanner};
-use super::{encoding, format};
+use super::{Dialect, Transcript, encoding, format};
 use crate::edn::Notation;
 
 /// The number of bytes that are read at a time: they fit into the processor's cache.
@@ -23,9 +22,18 @@ impl Transcript {
     ///
     /// The error names the file and the line that cannot be read, and says what was expected there.
     pub fn read_file(path: &Path) -> Result<Transcript> {
-        let read = || match halves::read(path, LONG)? {
+        Transcript::read_file_in(&Dialect::default(), path)
+    }
+
+    /// Reads a file whose fields and answers have the meanings of a dialect.
+    ///
+    /// # Errors
+    ///
+    /// As for [`Transcript::read_file`]; or the dialect names a field that no entry has.
+    pub fn read_file_in(dialect: &Dialect, path: &Path) -> Result<Transcript> {
+        let read = || match halves::read(dialect, path, LONG)? {
             Some(transcript) => Ok(transcript),
-            None => Transcript::read(File::open(path)?),
+            None => Transcript::read_in(dialect, File::open(path)?),
         };
         read().with_context(|| format!("history {}", path.display()))
     }
@@ -38,11 +46,21 @@ impl Transcript {
     /// The error names the line that cannot be read and says what was expected there, or says that this is no
     /// history.
     pub fn read(from: impl Read) -> Result<Transcript> {
-        Transcript::read_as(None, &mut *encoding::stream(from)?)
+        Transcript::read_in(&Dialect::default(), from)
+    }
+
+    /// Reads operations whose fields and answers have the meanings of a dialect.
+    ///
+    /// # Errors
+    ///
+    /// As for [`Transcript::read`]; or the dialect names a field that no entry has.
+    pub fn read_in(dialect: &Dialect, from: impl Read) -> Result<Transcript> {
+        Transcript::read_as(dialect, None, &mut *encoding::stream(from)?)
     }
 
     /// Reads operations from text, in a notation that may be known.
     pub(in crate::history) fn read_as(
+        dialect: &Dialect,
         notation: Option<Notation>,
         source: &mut dyn Read,
     ) -> Result<Transcript> {
@@ -52,7 +70,7 @@ impl Transcript {
             None => format::recognise(pieces.text(0)?)?,
         };
         let title = encoding::lines(&pieces.bytes[..start]);
-        let (mut transcript, _) = pieces.read(source, notation, start)?;
+        let (mut transcript, _) = pieces.read(source, dialect, notation, start)?;
         transcript.arrange()?;
         if title > 0 {
             let note = format!(
@@ -106,14 +124,16 @@ impl Pieces {
     pub fn read(
         mut self,
         source: &mut dyn Read,
+        dialect: &Dialect,
         notation: Notation,
         start: usize,
     ) -> Result<(Transcript, Position)> {
         let mut transcript = Transcript {
             is_json: notation == Notation::Json,
+            dialect: dialect.clone(),
             ..Transcript::default()
         };
-        let (mut names, mut draft) = (FieldNames::default(), Draft::default());
+        let (mut names, mut draft) = (FieldNames::new(dialect), Draft::default());
         let mut position = START;
         position.0.at = start;
         position.0.line += encoding::lines(&self.bytes[..start]);

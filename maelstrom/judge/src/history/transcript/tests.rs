@@ -2,7 +2,7 @@ use std::io::Write;
 
 use anyhow::Result;
 
-use super::halves;
+use super::{Dialect, halves};
 use crate::edn::Value;
 use crate::history::{History, Operation, read_bytes};
 
@@ -123,6 +123,33 @@ fn what_is_no_history_is_refused_with_what_eddy_reads() {
     }
     assert!(read("").unwrap().is_empty());
     assert!(read("[]\n").unwrap().is_empty());
+}
+
+#[test]
+fn what_cannot_be_read_is_refused_with_the_way_out() {
+    for (text, advice) in [
+        (
+            r#"{"run": {"history": [{"f": "read"}]}}"#,
+            "jq -c '.run.history[]'",
+        ),
+        ("{'type': 'invoke', 'f': 'read'}", "json.dumps"),
+        (
+            r#"{"f": "read", "start": 1, "latency_ms": 2}"#,
+            "start_ms and duration_ms",
+        ),
+    ] {
+        let error = complaint(text);
+        assert!(error.contains(advice), "{error}");
+    }
+    let mut dialect = Dialect::default();
+    dialect.set_field("key", "topik").unwrap();
+    let error = super::Transcript::read_in(&dialect, EDN.as_bytes()).unwrap_err();
+    assert!(
+        error.to_string().contains("\"topik\", and no entry has"),
+        "{error}"
+    );
+    assert!(dialect.set_field("time", "topik").is_err());
+    assert!(dialect.set_answer("perhaps", "x").is_err());
 }
 
 #[test]
@@ -317,7 +344,9 @@ fn two_halves_of_a_file_are_read_as_the_whole() {
     let path = directory.path().join("history.jsonl");
     let text = long_history();
     std::fs::write(&path, &text).unwrap();
-    let halves = halves::read(&path, 0).unwrap().expect("it has two halves");
+    let halves = halves::read(&Dialect::default(), &path, 0)
+        .unwrap()
+        .expect("it has two halves");
     assert!(halves.to_history() == read(&text).unwrap());
     assert_eq!(halves.entries[150].line, 151);
 
@@ -328,7 +357,11 @@ fn two_halves_of_a_file_are_read_as_the_whole() {
         text.replace("\"k3\"", "k3"),
     ] {
         std::fs::write(&path, &other).unwrap();
-        assert!(halves::read(&path, 0).unwrap().is_none());
+        assert!(
+            halves::read(&Dialect::default(), &path, 0)
+                .unwrap()
+                .is_none()
+        );
     }
 }
 

@@ -1,6 +1,8 @@
 //! Times, in whatever unit a file has them.
 
 use super::Entry;
+use super::field::UNITS;
+use crate::edn::{Cell, Cells, Instant, Value, look_up, nanoseconds_of_day};
 
 /// From this number on, times without a unit are those of a calendar, in nanoseconds, microseconds or milliseconds.
 const CALENDAR: [(i64, i64); 3] = [
@@ -14,6 +16,9 @@ const SECOND: i64 = 1_000_000_000;
 /// More seconds than these, which reach to the year 2096, do not fit into a [`Moment`].
 const SECONDS_MAX: f64 = 4e9;
 
+/// From this number on, a time stands for none: nanoseconds reach it in the year 2115.
+const NEVER: f64 = 4.6e18;
+
 /// When an entry was written, in nanoseconds. While a file is read, the lowest bit says whether the number had a
 /// fraction: the unit of the others follows from it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -26,13 +31,107 @@ impl Moment {
         self == Moment::NONE
     }
 
-    /// The nanoseconds since the beginning of the run; 0 if they are not known.
+    /// The nanoseconds since the beginning of the run; 0 before it, and if they are not known.
     pub fn nanoseconds(self) -> u64 {
         self.0.max(0) as u64
     }
 
     pub fn of(nanoseconds: u64) -> Moment {
         Moment(i64::try_from(nanoseconds).unwrap_or(i64::MAX))
+    }
+}
+
+/// A time or a duration as a file has it.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Stamp {
+    number: Number,
+    /// Its unit in nanoseconds, if the field or the value tells it.
+    unit: Option<i64>,
+}
+
+#[derive(Clone, Copy, Debug)]
+enum Number {
+    Whole(i64),
+    Fraction(f64),
+}
+
+impl Stamp {
+    /// Reads a number, a number with its unit, a date, a time of day, or seconds with nanoseconds as Rust writes them.
+    pub fn of(cell: Cell, unit: Option<i64>, cells: &Cells) -> Option<Stamp> {
+        let Some(n) = cell.as_int() else {
+            return Stamp::of_value(&cells.value(cell), unit);
+        };
+        let number = Number::Whole(n);
+        Some(Stamp { number, unit })
+    }
+
+    fn of_value(value: &Value, unit: Option<i64>) -> Option<Stamp> {
+        let text = match value {
+            Value::Tagged(tagged) => tagged.1.as_str(),
+            value => value.as_name(),
+        };
+        let text = text.unwrap_or_default().trim();
+        let number = |text: &str| {
+            let whole = value.as_int().or(text.parse().ok()).map(Number::Whole);
+            let fraction = value.as_number().or(text.parse().ok());
+            whole.or(fraction.filter(|x| !x.is_nan()).map(Number::Fraction))
+        };
+        if let Some(number) = number(text) {
+            return Some(Stamp { number, unit });
+        }
+        let (digits, unit) = text.split_at(text.trim_end_matches(char::is_alphabetic).len());
+        if let (Some(number), unit @ Some(_)) = (number(digits.trim()), look_up(&UNITS, unit)) {
+            return Some(Stamp { number, unit });
+        }
+        let part = |names| Some(i128::from(value.fields(names).next()?.as_int()?));
+        let in_parts = || {
+            let seconds = part("secs seconds secs_since_epoch")?;
+            Some(seconds * i128::from(SECOND) + part("nanos nanos_since_epoch").unwrap_or(0))
+        };
+        let of_day = || nanoseconds_of_day(text).filter(|_| text.contains(':'));
+        // Go's logs have slashes, and its times the name of the zone after the offset.
+        let date = text.trim_end_matches(" UTC").replace('/', "-");
+        let date = Instant::parse(&date).map(|moment| moment.0);
+        let nanos = date.or_else(of_day).or_else(in_parts)?;
+        Some(Stamp {
+            number: Number::Whole(nanos.clamp(i64::MIN.into(), i64::MAX.into()) as i64),
+            unit: Some(1),
+        })
+    }
+
+    pub fn as_float(self) -> f64 {
+        match self.number {
+            Number::Whole(n) => n as f64,
+            Number::Fraction(x) => x,
+        }
+    }
+
+    /// Whether this is what programs write as the end of an operation that began then and has none: 0, -1, or the
+    /// greatest number.
+    pub fn is_never_after(self, start: Stamp) -> bool {
+        let end = self.as_float();
+        end >= NEVER || (end <= 0.0 && end < start.as_float())
+    }
+
+    /// The time that lies a duration later (1) or earlier (-1); `None` if only one of the two units is known.
+    pub fn moved(self, by: Stamp, sign: i64) -> Option<Stamp> {
+        let of_calendar = match self.as_float() {
+            1e9..SECONDS_MAX => Some(SECOND),
+            time => calendar_unit(time as i64),
+        };
+        let (unit, other) = match (self.unit, by.unit) {
+            (None, None) => (1, 1),
+            (unit, other) => (unit.or(of_calendar)?, other?),
+        };
+        // A duration is rounded up: what lasts longer proves less.
+        let steps = by.as_float() * other as f64 / unit as f64;
+        let number = match self.number {
+            Number::Whole(n) if by.unit.is_some() || steps.fract() == 0.0 => {
+                Number::Whole(n.saturating_add(sign * steps.ceil() as i64))
+            }
+            _ => Number::Fraction(self.as_float() + sign as f64 * steps),
+        };
+        Some(Stamp { number, ..self })
     }
 }
 
@@ -46,12 +145,19 @@ pub(super) struct Times {
 }
 
 impl Times {
-    pub fn whole(&mut self, n: i64, unit: Option<i64>) -> Moment {
+    pub fn moment(&mut self, stamp: Stamp) -> Moment {
+        match stamp.number {
+            Number::Whole(n) => self.whole(n, stamp.unit),
+            Number::Fraction(x) => self.float(x, stamp.unit),
+        }
+    }
+
+    fn whole(&mut self, n: i64, unit: Option<i64>) -> Moment {
         self.has_unit |= unit.is_some();
         Moment(n.saturating_mul(unit.unwrap_or(1)).saturating_mul(2))
     }
 
-    pub fn float(&mut self, x: f64, unit: Option<i64>) -> Moment {
+    fn float(&mut self, x: f64, unit: Option<i64>) -> Moment {
         if unit.is_none() && x.fract() == 0.0 {
             return self.whole(x as i64, None);
         }
@@ -75,8 +181,7 @@ impl Times {
         for moment in known(entries) {
             let (n, is_float) = (moment.0 >> 1, moment.0 & 1 == 1);
             let unit = self.of_fractions.filter(|_| !is_float && !self.has_unit);
-            // Those before the others began are a few nanoseconds early.
-            moment.0 = n.saturating_mul(unit.unwrap_or(1)).max(0);
+            moment.0 = n.saturating_mul(unit.unwrap_or(1));
             first = first.min(moment.0);
         }
         let is_known = self.has_unit || self.of_fractions.is_some();

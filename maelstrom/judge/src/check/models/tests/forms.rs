@@ -1,20 +1,32 @@
-//! The forms in which other tools and people write histories; `forms.txt` has them.
+//! The forms in which other tools and people write histories; the text files beside this one have them.
 
 use super::*;
 use crate::edn;
+use crate::history::Dialect;
 
 /// One case of the file.
 struct Case {
     name: String,
     model: &'static NamedModel,
     options: Options<'static>,
+    dialect: Dialect,
     verdict: String,
+    /// What the explanation or a note has to say.
+    says: String,
     text: String,
 }
 
 fn cases() -> Vec<Case> {
     let mut cases: Vec<Case> = Vec::new();
-    for line in include_str!("forms.txt").lines() {
+    let files = [
+        include_str!("forms.txt"),
+        include_str!("outcomes.txt"),
+        include_str!("names.txt"),
+    ];
+    for line in files
+        .iter()
+        .flat_map(|file| file.lines().skip_while(|line| !line.starts_with("| ")))
+    {
         let Some(head) = line.strip_prefix("| ") else {
             if let Some(case) = cases.last_mut() {
                 case.text += line;
@@ -22,21 +34,29 @@ fn cases() -> Vec<Case> {
             }
             continue;
         };
-        let [name, model, given, verdict] = head.split('|').map(str::trim).collect::<Vec<_>>()[..]
-        else {
+        let columns: Vec<&str> = head.split('|').map(str::trim).collect();
+        let [name, model, given, verdict, ref says @ ..] = columns[..] else {
             panic!("a case has a name, a model, options and a verdict, not {line:?}");
         };
-        let mut options = Options::default();
-        match given.split_once(' ') {
-            Some(("initial", value)) => options.initial = initial(value),
-            Some(("consistency", model)) => options.consistency = vec![model.to_owned()],
-            _ => options.overdrafts = given == "overdrafts",
+        let (mut options, mut dialect) = (Options::default(), Dialect::default());
+        for option in given.split_terminator(", ") {
+            let (option, value) = option.split_once(' ').unwrap_or((option, ""));
+            match (option, value.split_once('=')) {
+                ("initial", _) => options.initial = initial(value),
+                ("consistency", _) => options.consistency = vec![value.to_owned()],
+                ("overdrafts", _) => options.overdrafts = true,
+                ("field", Some((meaning, name))) => dialect.set_field(meaning, name).unwrap(),
+                ("answer", Some((meaning, word))) => dialect.set_answer(meaning, word).unwrap(),
+                _ => panic!("{line:?} has an option that is not known"),
+            }
         }
         cases.push(Case {
             name: name.to_owned(),
             model: find(model).expect(model),
             options,
+            dialect,
             verdict: verdict.to_owned(),
+            says: says.concat(),
             text: String::new(),
         });
     }
@@ -55,14 +75,16 @@ fn histories_of_other_tools_get_the_right_verdict() {
     let wrong: Vec<String> = cases()
         .into_iter()
         .filter_map(|mut case| {
-            let transcript = Transcript::read(case.text.as_bytes()).expect(&case.name);
+            let transcript =
+                Transcript::read_in(&case.dialect, case.text.as_bytes()).expect(&case.name);
             let judged = case.model.check_transcript(&transcript, &case.options);
             let verdict = judged.verdict().name();
             case.options.verdicts_only = true;
             let quick = case.model.check_transcript(&transcript, &case.options);
             assert_eq!(quick.verdict().name(), verdict, "{}", case.name);
-            let text = judged.explanation().unwrap_or_default();
-            (verdict != case.verdict).then(|| format!("{}: {verdict}. {text}", case.name))
+            let text = judged.explanation().unwrap_or_default() + &judged.remarks().join("\n");
+            let is_right = verdict == case.verdict && text.contains(&case.says);
+            (!is_right).then(|| format!("{}: {verdict}. {text}", case.name))
         })
         .collect();
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));

@@ -1,0 +1,225 @@
+//! What the replies in a file mean that are no plain values.
+//!
+//! A read may return `{"value": 5}`, `"5"`, `"not found"` or `"timeout"`, and a change `"OK"` or `"busy"`. Each of these may
+//! also be a value. It is one if a client wrote it.
+
+use std::borrow::Cow;
+
+use foldhash::{HashMap, HashSet};
+
+use super::Options;
+use super::canonical::Parts;
+use super::objects::Pairing;
+use super::operations::Role;
+use super::survey::Survey;
+use super::wrapping::field;
+use crate::edn::{Cell, Value};
+use crate::history::{Answers, Besides, Field, Kind, Said, Transcript, option};
+
+/// What the replies of a file mean.
+#[derive(Debug)]
+pub(super) struct Replies {
+    /// The answers to each function that changes something.
+    pub answers: Vec<Answers>,
+    /// The replies to questions that stand for something else: for a value, or for none if it is not known.
+    results: HashMap<Cell, Option<Cell>>,
+    /// Whether a read that found nothing says so. Elsewhere, `nil` may mean that the client did not look.
+    pub tell_nothing: bool,
+}
+
+/// What clients wrote, as far as it may be taken for a message.
+#[derive(Debug, Default)]
+struct Written {
+    /// All but positive numbers.
+    values: HashSet<Cell>,
+    has_texts: bool,
+    has_lists: bool,
+    has_maps: bool,
+}
+
+/// A reply to a question.
+enum Reply {
+    /// A value, in another form than it was written in.
+    Value(Value),
+    /// There is no value.
+    Nothing,
+    /// Something went wrong.
+    Error,
+}
+
+impl Replies {
+    /// Looks at all replies of a file.
+    pub fn of(
+        transcript: &mut Cow<'_, Transcript>,
+        pairing: &Pairing,
+        survey: &Survey,
+        options: &Options<'_>,
+        notes: &mut Vec<String>,
+    ) -> Replies {
+        let besides = pairing
+            .functions
+            .iter()
+            .map(|function| match function.role {
+                Role::Hold => Besides::Token,
+                Role::Swap => Besides::Found,
+                _ => Besides::Anything,
+            });
+        let mut replies = Replies {
+            answers: besides.map(Answers::new).collect(),
+            results: HashMap::default(),
+            tell_nothing: false,
+        };
+        if survey.is_plain && !transcript.dialect.has_answers() {
+            return replies;
+        }
+        let parts = Parts { transcript, survey };
+        let written = Written::of(&parts, pairing, &options.initial);
+        // Each different reply to a question, with whether it takes an element out.
+        let (mut questions, mut seen) = (Vec::new(), HashSet::default());
+        for pair in pairing
+            .pairs(transcript)
+            .filter(|pair| pair.ended.kind == Some(Kind::Ok))
+        {
+            let answer = parts.answer(&pair, parts.key(&pair).unwrap_or(Cell::ABSENT));
+            let answers = &mut replies.answers[pair.function];
+            let is_number = answer.as_int().is_some();
+            match pair.role {
+                _ if answer.is_nothing() => {}
+                Role::Ask => {
+                    let is_odd =
+                        answer.as_int().is_none_or(|n| n <= 0) || transcript.dialect.has_answers();
+                    if is_odd && !written.values.contains(&answer) && seen.insert(answer) {
+                        questions.push((answer, pairing.functions[pair.function].takes()));
+                    }
+                }
+                _ if parts.is_echo(&pair, answer) => answers.add_echo(),
+                Role::Count if is_number => {}
+                _ if is_number || !written.values.contains(&answer) => {
+                    answers.add(answer, transcript)
+                }
+                _ => {}
+            }
+        }
+        for (function, answers) in pairing.functions.iter().zip(&replies.answers) {
+            notes.extend(answers.note(&format!("as the answer to {},", function.name), transcript));
+        }
+        replies.read(transcript, &questions, &written, notes);
+        replies
+    }
+
+    /// Finds out what the replies to questions stand for.
+    fn read(
+        &mut self,
+        transcript: &mut Cow<'_, Transcript>,
+        questions: &[(Cell, bool)],
+        written: &Written,
+        notes: &mut Vec<String>,
+    ) {
+        let mut taken: Vec<&str> = Vec::new();
+        for &(cell, takes) in questions {
+            let answer = transcript.cells.value(cell);
+            let Some(reply) = written.reply(&answer, takes, transcript) else {
+                continue;
+            };
+            let (result, meaning) = match reply {
+                Reply::Value(value) => {
+                    let number = value.as_int().and_then(Cell::int);
+                    let cell = number.unwrap_or_else(|| transcript.to_mut().cells.cell(&value));
+                    (Some(cell), "the number that it shows")
+                }
+                Reply::Nothing => (Some(Cell::NIL), "no value"),
+                Reply::Error => (None, "an error"),
+            };
+            self.results.insert(cell, result);
+            self.tell_nothing |= meaning == "no value";
+            let is_certain =
+                answer.as_map().is_some() || transcript.dialect.answer(&answer).is_some();
+            if !is_certain && !taken.contains(&meaning) {
+                taken.push(meaning);
+                let option = option("answer", "value", &answer.words());
+                notes.push(format!(
+                    "the answer {answer}, which no client wrote, was taken for {meaning}; if it is a value, say {option}"
+                ));
+            }
+        }
+    }
+
+    /// The value that a reply to a question stands for; `None` if it is an error.
+    pub fn result(&self, answer: Cell) -> Option<Cell> {
+        match self.results.is_empty() {
+            true => Some(answer),
+            false => self.results.get(&answer).copied().unwrap_or(Some(answer)),
+        }
+    }
+}
+
+impl Written {
+    fn of(parts: &Parts<'_>, pairing: &Pairing, initial: &Value) -> Written {
+        let (mut written, cells) = (Written::default(), &parts.transcript.cells);
+        written.values.extend(cells.find(initial));
+        for pair in pairing.pairs(parts.transcript) {
+            let argument = parts.argument(&pair);
+            let values = match (pair.role, cells.as_seq(argument)) {
+                (Role::Swap, Some(values)) => values,
+                (Role::Change, _) => std::slice::from_ref(&argument),
+                _ => continue,
+            };
+            for value in values
+                .iter()
+                .filter(|it| it.as_int().is_none_or(|n| n <= 0))
+            {
+                written.has_texts |= cells.as_name(*value).is_some();
+                written.has_maps |= cells
+                    .as_other(*value)
+                    .is_some_and(|it| it.as_map().is_some());
+                written.has_lists |= cells.as_seq(*value).is_some();
+                written.values.insert(*value);
+            }
+        }
+        written
+    }
+
+    /// What a reply stands for that no client wrote; `None` if it is a value all the same.
+    fn reply(&self, answer: &Value, takes: bool, transcript: &Transcript) -> Option<Reply> {
+        let said = transcript.dialect.answer(answer).or_else(|| match answer {
+            // Programs return these from an empty queue. A register may begin with them.
+            Value::Bool(false) => takes.then_some(Said::Empty),
+            Value::Int(n) => (takes && matches!(n.get(), -1 | 0)).then_some(Said::Empty),
+            Value::Str(text) if text.is_empty() => takes.then_some(Said::Empty),
+            Value::Vector(items) if items.is_empty() => {
+                (takes && !self.has_lists).then_some(Said::Empty)
+            }
+            Value::Str(text) | Value::Keyword(text) if text.len() > 2 => transcript.said(answer),
+            Value::Map(_) if !self.has_maps => transcript.said(answer),
+            _ => None,
+        });
+        let inner = [Field::Value, Field::Answer].map(|it| field(answer, it, transcript));
+        match (said, inner[0].or(inner[1]).filter(|_| !self.has_maps)) {
+            (Some(Said::Data), _) => None,
+            (Some(Said::Empty), _) => Some(Reply::Nothing),
+            (Some(Said::No | Said::Open), _) => Some(Reply::Error),
+            (_, Some(inner)) => Some(Reply::Value(
+                self.as_written(inner, transcript).unwrap_or(inner.clone()),
+            )),
+            _ if answer.as_map().is_some_and(|map| map.is_empty()) && !self.has_maps => {
+                Some(Reply::Nothing)
+            }
+            _ => self.as_written(answer, transcript).map(Reply::Value),
+        }
+    }
+
+    /// The numbers that texts show, if clients wrote no texts: stores such as Redis return everything as text.
+    fn as_written(&self, answer: &Value, transcript: &Transcript) -> Option<Value> {
+        let number = |text: &Value| Value::integer(text.as_str()?);
+        match answer.as_seq() {
+            _ if self.has_texts || self.has_lists || !transcript.is_json => None,
+            Some([]) => None,
+            Some(texts) => texts
+                .iter()
+                .map(number)
+                .collect::<Option<Vec<_>>>()
+                .map(Value::vector),
+            None => number(answer),
+        }
+    }
+}

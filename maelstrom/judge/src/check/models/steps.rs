@@ -1,0 +1,172 @@
+//! Transactions in the form in which their checkers read them: operations `txn` with the steps `[:r k v]` and `[:w k v]` or
+//! `[:append k v]`.
+//!
+//! Other tools write the names out, call the operation after what it does, have operations with a single step, or answer with
+//! less than all steps.
+
+use super::judged::Judged;
+use crate::check::Analysis;
+use crate::edn::Value;
+use crate::history::{History, Kind, Operation, Said, Transcript};
+
+/// Judges a history in that form. `write` names the step that writes, and the transcript knows what answers say.
+pub(super) fn judge(
+    history: &History,
+    write: &str,
+    transcript: &Transcript,
+    judge: impl Fn(&History) -> Box<dyn Analysis>,
+) -> Box<dyn Analysis> {
+    let is_usual_step = |step: &Value| match step.as_seq() {
+        Some([Value::Keyword(name), _, value]) => {
+            &**name == "r" || &**name == write && value.as_name().is_none()
+        }
+        _ => false,
+    };
+    let is_usual = |operation: &Operation| {
+        let steps = operation.value.as_seq().filter(|_| operation.f == "txn");
+        steps.is_some_and(|steps| steps.iter().all(is_usual_step))
+    };
+    if history.clients().all(is_usual)
+        || history.well_formed().is_err() && history.pairs().next().is_some()
+    {
+        return judge(history);
+    }
+    let mut usual = History::default();
+    for operation in history.iter() {
+        let mut operation = operation.clone();
+        if operation.is_client() {
+            let begun = history.invocation(&operation).unwrap_or(&operation);
+            let ended = history.completion(begun).unwrap_or(begun);
+            let Some((outcome, steps)) = transaction(begun, ended, write, transcript) else {
+                let (index, f, value) = (ended.index, &ended.f, &ended.value);
+                return Box::new(Judged::unknown(format!(
+                    "operation {index} is no transaction of steps such as [:r key value] and [:{write} key value]: {f} {value}"
+                )));
+            };
+            (operation.f, operation.value) = ("txn".into(), Value::vector(steps));
+            if operation.kind == Kind::Ok {
+                operation.kind = outcome;
+            }
+        }
+        usual.push_numbered(operation);
+    }
+    judge(&usual)
+}
+
+/// How a transaction ended if it returned, and its steps with what they read.
+fn transaction(
+    begun: &Operation,
+    ended: &Operation,
+    write: &str,
+    transcript: &Transcript,
+) -> Option<(Kind, Vec<Value>)> {
+    let (asked, answered) = (steps(begun, write), steps(ended, write));
+    let said = || transcript.said(&ended.value).map(Said::outcome);
+    let Some(asked) = asked else {
+        // Some clients say what they ask for only once it is done.
+        return match (answered, ended.kind) {
+            (Some(answered), _) if begun.value.is_nil() => Some((Kind::Ok, answered)),
+            (_, Kind::Fail) if begun.value.is_nil() => Some((Kind::Fail, Vec::new())),
+            _ => None,
+        };
+    };
+    if ended.kind != Kind::Ok {
+        return Some((ended.kind, asked));
+    }
+    let is_read = |step: &Value| parts(step)[0].as_keyword() == Some("r");
+    let results: Vec<Value> = match (answered, ended.value.as_seq()) {
+        // The answer to a single write may say whether it was done.
+        (Some(answered), _)
+            if matches!(&asked[..], [only] if !is_read(only)) && answered != asked =>
+        {
+            let said = answered
+                .first()
+                .and_then(|step| transcript.said(&parts(step)[2]));
+            return Some((said.map_or(Kind::Ok, Said::outcome), asked));
+        }
+        (Some(answered), _) => {
+            let same = |(a, b): (&Value, &Value)| parts(a)[..2] == parts(b)[..2];
+            if answered.len() != asked.len() || !answered.iter().zip(&asked).all(same) {
+                return None;
+            }
+            answered.iter().map(|step| parts(step)[2].clone()).collect()
+        }
+        (None, Some(results)) if results.len() == asked.len() => results.to_vec(),
+        // What it read is not known if the answer only says how it ended.
+        (None, _) => {
+            let has_reads = asked.iter().any(is_read);
+            let outcome = said().or((ended.value.is_nil() || !has_reads).then_some(Kind::Ok))?;
+            return Some((
+                outcome,
+                asked.into_iter().filter(|step| !is_read(step)).collect(),
+            ));
+        }
+    };
+    let steps = asked
+        .iter()
+        .zip(results)
+        .map(|(step, result)| match is_read(step) {
+            true => Value::vector([parts(step)[0].clone(), parts(step)[1].clone(), result]),
+            false => step.clone(),
+        });
+    Some((Kind::Ok, steps.collect()))
+}
+
+/// The function, the key and the value of a step in the usual form.
+fn parts(step: &Value) -> &[Value] {
+    step.as_seq().expect("a step is a vector")
+}
+
+/// The steps of an operation: those that it lists, or the one that it is.
+fn steps(operation: &Operation, write: &str) -> Option<Vec<Value>> {
+    let value = &operation.value;
+    let name = step_name(&operation.f, write);
+    // An empty list is a transaction without steps, or what the only step read.
+    let listed = value
+        .as_seq()
+        .filter(|steps| !steps.is_empty() || name.is_none());
+    let listed =
+        listed.and_then(|steps| steps.iter().map(|step| usual_step(step, write)).collect());
+    if listed.is_some() {
+        return listed;
+    }
+    let name = Value::keyword(name?);
+    let key = operation.extra.iter().find(|(name, _)| name == "key");
+    let step = match (key, value.as_seq()) {
+        (Some((_, key)), _) => [name, key.clone(), value.clone()],
+        (None, Some([key, value])) => [name, key.clone(), value.clone()],
+        (None, Some([key])) => [name, key.clone(), Value::Nil],
+        _ => return None,
+    };
+    Some(vec![Value::vector(step)])
+}
+
+/// A step as `[:r k v]` or `[:w k v]`, if it is one.
+fn usual_step(step: &Value, write: &str) -> Option<Value> {
+    let field = |names| step.fields(names).next();
+    let (function, key, value) = match step.as_seq() {
+        Some([function, key, value]) => (function, key, Some(value)),
+        Some([function, key]) => (function, key, None),
+        Some(_) => return None,
+        None => (
+            field("f op type action")?,
+            field("key k")?,
+            field("value v val result"),
+        ),
+    };
+    let name = Value::keyword(step_name(function.as_name()?, write)?);
+    Some(Value::vector([
+        name,
+        key.clone(),
+        value.cloned().unwrap_or_default(),
+    ]))
+}
+
+fn step_name<'a>(name: &str, write: &'a str) -> Option<&'a str> {
+    match name.to_lowercase().as_str() {
+        "r" | "read" | "get" => Some("r"),
+        "append" if write == "append" => Some(write),
+        "w" | "write" | "put" | "set" if write == "w" => Some(write),
+        _ => None,
+    }
+}

@@ -1,0 +1,170 @@
+//! Arguments that come in a wrapping: `{"key": "x", "value": 5}`, `{"x": 5}`, or the list `[5]` of all arguments.
+//!
+//! A register may hold maps and lists, too. What tells them apart is the reads: if they ask with a map or an empty list, then
+//! that is how arguments are written.
+
+use std::borrow::Cow;
+
+use foldhash::HashMap;
+
+use super::objects::{Pair, Pairing};
+use super::operations::Role;
+use super::{Keys, Options};
+use crate::edn::{Cell, Cells, Value};
+use crate::history::{Field, Transcript};
+
+/// How the arguments of all operations are wrapped.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Wrapping {
+    /// `[5]`, `[1 2]` and `[]`.
+    List,
+    /// `{"value": 5}`, perhaps with a key.
+    Fields,
+    /// `{"x": 5}`.
+    Entry,
+}
+
+/// Takes arguments out of their wrapping. Returns where the keys are then, if that follows from it.
+pub(super) fn unwrap(
+    transcript: &mut Cow<'_, Transcript>,
+    pairing: &Pairing,
+    options: &Options<'_>,
+    notes: &mut Vec<String>,
+) -> Option<Keys> {
+    let (wrapping, has_keys) = find(transcript, pairing, options, notes)?;
+    let places = pairing
+        .pairs(transcript)
+        .map(|pair| (pair.places, pair.role));
+    let places: Vec<([u32; 2], Role)> = places.collect();
+    let transcript = transcript.to_mut();
+    let mut known: HashMap<Cell, Cell> = HashMap::default();
+    for ([begun, ended], role) in places {
+        let asked = transcript.entries[begun as usize].value;
+        for place in [begun, ended] {
+            let cell = transcript.entries[place as usize].value;
+            // An answer is wrapped alike if it repeats the key, or the whole argument.
+            let is_wrapped =
+                transcript.cells.are_equal(cell, asked) || (has_keys && role == Role::Ask);
+            if is_wrapped {
+                let inner = known.entry(cell).or_insert_with(|| {
+                    let inner =
+                        wrapping.content(&transcript.cells.value(cell), has_keys, transcript);
+                    inner.map_or(cell, |inner| transcript.cells.cell(&inner))
+                });
+                transcript.entries[place as usize].value = *inner;
+            }
+        }
+    }
+    Some(if has_keys { Keys::Value } else { Keys::None }).filter(|_| !transcript.has(&[Field::Key]))
+}
+
+/// The wrapping that all arguments have, and whether it holds keys.
+fn find(
+    transcript: &Transcript,
+    pairing: &Pairing,
+    options: &Options<'_>,
+    notes: &mut Vec<String>,
+) -> Option<(Wrapping, bool)> {
+    let cells = &transcript.cells;
+    let pairs = || pairing.pairs(transcript);
+    let is_question = |pair: &Pair<'_>| matches!(pair.role, Role::Ask | Role::Hold);
+    let asks = |pair: &Pair<'_>| is_question(pair) && !pair.begun.is_whole;
+    let is_empty = |cell| cells.as_seq(cell).is_some_and(<[Cell]>::is_empty);
+    if pairs().all(|pair| {
+        cells.as_seq(pair.begun.value).is_some() && is_question(&pair) == is_empty(pair.begun.value)
+    }) {
+        return pairs()
+            .any(|pair| asks(&pair))
+            .then_some((Wrapping::List, false));
+    }
+    // What a whole operation read may be nothing, or a value without a wrapping.
+    let arguments = || {
+        pairs()
+            .filter(|pair| asks(pair) || !is_question(pair))
+            .map(|pair| pair.begun.value)
+    };
+    if !arguments().all(|argument| map_in(argument, cells).is_some()) {
+        return None;
+    }
+    let mut different: Vec<Cell> = arguments().collect();
+    different.sort_unstable_by_key(|cell| cell.bits());
+    different.dedup();
+    let maps = || different.iter().filter_map(|cell| map_in(*cell, cells));
+    let has_keys = maps().all(|map| field(map, Field::Key, transcript).is_some());
+    let has_fields = maps().any(|map| {
+        Wrapping::Fields
+            .content(map, false, transcript)
+            .is_some_and(|it| !it.is_nil())
+    });
+    let is_asked = pairs().any(|pair| asks(&pair));
+    let found = if has_keys || (has_fields && is_asked) {
+        (Wrapping::Fields, has_keys)
+    } else if !has_fields
+        && maps().all(|map| Wrapping::Entry.content(map, true, transcript).is_some())
+    {
+        (Wrapping::Entry, true)
+    } else {
+        return None;
+    };
+    let first = maps().next()?;
+    if !is_asked {
+        if options.keys == Some(Keys::None) {
+            return None;
+        }
+        notes.push(format!(
+            "values such as {first} were taken for keys with values; if there is one object, say --keys none"
+        ));
+    }
+    Some(found)
+}
+
+impl Wrapping {
+    /// What is in a value: the argument, or `[key argument]`. `None` if it has no such wrapping.
+    fn content(self, value: &Value, has_keys: bool, transcript: &Transcript) -> Option<Value> {
+        let part = |meaning| field(value, meaning, transcript).cloned();
+        match self {
+            Wrapping::List => Some(match value.as_seq()? {
+                [] => Value::Nil,
+                [only] => only.clone(),
+                _ => value.clone(),
+            }),
+            Wrapping::Entry => {
+                let map = value.as_map().filter(|map| map.len() == 1)?;
+                let (key, value) = map.iter().next()?;
+                Some(Value::vector([key.clone(), value.clone()]))
+            }
+            Wrapping::Fields => {
+                value.as_map()?;
+                let to = part(Field::Replacement).or(part(Field::Value));
+                let argument = match (part(Field::Expected), to.or(part(Field::Answer))) {
+                    (Some(from), Some(to)) => Value::vector([from, to]),
+                    (_, value) => value.unwrap_or_default(),
+                };
+                match has_keys {
+                    true => Some(Value::vector([part(Field::Key)?, argument])),
+                    false => Some(argument),
+                }
+            }
+        }
+    }
+}
+
+fn map_in(cell: Cell, cells: &Cells) -> Option<&Value> {
+    cells
+        .as_other(cell)
+        .filter(|value| value.as_map().is_some())
+}
+
+/// The value of a map that has a meaning.
+pub(super) fn field<'v>(
+    map: &'v Value,
+    meaning: Field,
+    transcript: &Transcript,
+) -> Option<&'v Value> {
+    let mut fields = map.as_map()?.iter();
+    let means = |name: &Value| {
+        name.as_name()
+            .is_some_and(|name| transcript.meaning(name) == meaning)
+    };
+    fields.find(|(name, _)| means(name)).map(|(_, value)| value)
+}

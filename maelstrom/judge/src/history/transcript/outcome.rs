@@ -1,0 +1,210 @@
+//! How operations ended, and what they returned.
+//!
+//! Jepsen says the first in `type` and the second in `value`. Others return in any case, and say the rest in fields of their
+//! own: `result`, `status`, `ok`, `error`, `timeout`.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use foldhash::HashMap;
+
+use super::answer::{Answers, Besides, Said};
+use super::dialect::option;
+use super::field::Field;
+use super::{Entry, Further, Transcript};
+use crate::edn::{Cell, plain};
+use crate::history::Kind;
+
+/// What the completions of one function have in `value` and in a field for the answer.
+#[derive(Clone, Copy, Debug, Default)]
+struct Columns {
+    /// Whether `value` says more than the invocation did.
+    has_values: bool,
+    /// Whether the other field may hold more than a word for the outcome.
+    has_answers: bool,
+}
+
+/// How the operations of one function ended that have returned.
+#[derive(Clone, Copy, Debug, Default)]
+struct Tally {
+    returned: usize,
+    has_ok: bool,
+    /// The number of the name of their flag for success.
+    flag: Option<u32>,
+}
+
+impl Transcript {
+    /// Makes the answer of each completion its value. If `value` holds the answers already, the other field is a status.
+    pub(super) fn answers(&mut self, counterparts: &[u32]) {
+        if !self.has(&[Field::Answer]) {
+            return;
+        }
+        let mut columns: HashMap<u32, Columns> = HashMap::default();
+        let mut are_words: HashMap<Cell, bool> = HashMap::default();
+        for (entry, begun) in self.entries.iter().zip(counterparts) {
+            if !entry.has_returned() {
+                continue;
+            }
+            let (begun, answer) = (&self.entries[*begun as usize], self.answer_beside(entry));
+            let columns = columns.entry(entry.function).or_default();
+            let is_alone = entry.is_whole || begun.kind != Some(Kind::Invoke);
+            let is_new = match is_alone {
+                true => !self.has_arguments,
+                false => !self.cells.are_equal(entry.value, begun.value),
+            };
+            columns.has_values |= is_new && !entry.value.is_nothing();
+            if is_alone && !columns.has_answers && !answer.is_nothing() {
+                columns.has_answers = !*are_words.entry(answer).or_insert_with(|| {
+                    let word = self.cells.as_name(answer).filter(|word| word.len() > 1);
+                    word.is_some_and(|word| self.said(&word.into()).is_some())
+                });
+            }
+        }
+        for (place, begun) in counterparts.iter().enumerate() {
+            let entry = self.entries[place];
+            let Some(at) = self.place_of(&entry, Field::Answer) else {
+                continue;
+            };
+            if entry.kind == Some(Kind::Invoke) {
+                continue;
+            }
+            let columns = columns.get(&entry.function).copied().unwrap_or_default();
+            if columns.has_values && !columns.has_answers {
+                self.further[at].field = Field::Status;
+                self.meanings[Field::Status as usize] = true;
+            } else {
+                self.entries[place].value = self.further[at].value;
+                self.entries[place].is_whole = false;
+                self.entries[*begun as usize].is_whole = false;
+            }
+        }
+    }
+
+    /// Finds out how the operations ended that have returned.
+    pub(super) fn outcomes(&mut self) {
+        use Field::{Condition, Error, Failure, Found, Open, Status, Success};
+        if !self.has(&[Status, Success, Condition, Failure, Open, Found, Error]) {
+            return;
+        }
+        let (statuses, conditional) = (self.statuses(), self.conditional_functions());
+        // In Jepsen's histories, an operation that ended ok may have an error as a remark.
+        let has_errors = self.is_json || self.has_spans;
+        // Few combinations of flags and errors occur.
+        let mut known: HashMap<Vec<(Field, Cell)>, Option<Said>> = HashMap::default();
+        let mut tallies: BTreeMap<u32, Tally> = BTreeMap::new();
+        for place in 0..self.entries.len() {
+            let entry = self.entries[place];
+            if !entry.has_returned() {
+                continue;
+            }
+            let tells = |field: &&Further| match field.field {
+                Status | Success | Failure | Open | Found => true,
+                Condition => conditional.contains(&entry.function),
+                Error => has_errors,
+                _ => false,
+            };
+            let fields = || self.further(&entry).filter(tells);
+            let status = |field: &Further| {
+                statuses
+                    .get(&(field.name, entry.function))?
+                    .outcome(field.value)
+            };
+            let status = fields().filter_map(status).max().unwrap_or(Kind::Ok);
+            let flags = fields().map(|field| (field.field, field.value)).collect();
+            let said = *known.entry(flags).or_insert_with_key(|flags| {
+                let values = flags
+                    .iter()
+                    .map(|(field, cell)| (*field, self.cells.value(*cell)));
+                self.said_by(values)
+            });
+            let found_nothing =
+                said == Some(Said::Empty) && self.field(&entry, Found) == Cell::FALSE;
+            let said = said.filter(|_| !found_nothing).map(Said::outcome);
+            let kind = Some(status).max(said);
+            let tally = tallies.entry(entry.function).or_default();
+            tally.returned += 1;
+            tally.has_ok |= kind == Some(Kind::Ok);
+            tally.flag = tally
+                .flag
+                .or(fields().find(|it| it.field == Success).map(|it| it.name));
+            self.entries[place] = Entry {
+                kind,
+                found_nothing,
+                ..entry
+            };
+        }
+        self.note_outcomes(&statuses, &tallies);
+    }
+
+    /// The statuses in each field, for each function.
+    fn statuses(&self) -> BTreeMap<(u32, u32), Answers> {
+        let mut statuses = BTreeMap::new();
+        for entry in self.entries.iter().filter(|entry| entry.has_returned()) {
+            let fields = self.further(entry);
+            for field in fields.filter(|it| it.field == Field::Status && !it.value.is_nothing()) {
+                let answers = statuses.entry((field.name, entry.function));
+                let answers = answers.or_insert_with(|| Answers::new(Besides::Nothing));
+                answers.add(field.value, self);
+            }
+        }
+        statuses
+    }
+
+    /// The functions for which a flag such as `swapped` counts: those that are called so, and those for which it is ever true.
+    fn conditional_functions(&self) -> BTreeSet<u32> {
+        let entries = self.entries.iter();
+        let flagged = entries.map(|entry| (entry.function, self.field(entry, Field::Condition)));
+        let flagged = flagged.filter(|(_, flag)| !flag.is_absent());
+        let flagged: BTreeSet<(u32, bool)> = flagged
+            .map(|(function, flag)| (function, flag == Cell::TRUE))
+            .collect();
+        let counts = |(function, is_true): &(u32, bool)| {
+            let name = plain(self.cells.named(*function))
+                .replace("unlock", "")
+                .replace("releaselock", "");
+            *is_true
+                || ["cas", "compare", "acquire", "lock"]
+                    .iter()
+                    .any(|word| name.contains(word))
+        };
+        flagged
+            .into_iter()
+            .filter(counts)
+            .map(|(function, _)| function)
+            .collect()
+    }
+
+    fn note_outcomes(
+        &mut self,
+        statuses: &BTreeMap<(u32, u32), Answers>,
+        tallies: &BTreeMap<u32, Tally>,
+    ) {
+        let mut noted = BTreeSet::new();
+        for ((name, _), answers) in statuses {
+            let note = answers.note(
+                &format!("in the field {:?},", self.cells.named(*name)),
+                self,
+            );
+            match note {
+                Some(note) if answers.is_undecided() => _ = self.doubt.get_or_insert(note),
+                Some(note) if noted.insert(name) => self.notes.push(note),
+                _ => {}
+            }
+        }
+        for (function, tally) in tallies {
+            if let Some(flag) = tally.flag.filter(|_| !tally.has_ok && tally.returned > 2) {
+                let [function, flag] = [*function, flag].map(|name| self.cells.named(name));
+                let ignore = option("field", "ignore", flag);
+                self.notes.push(format!(
+                    "by the field {flag:?}, no {function} succeeded; if it says something else, say {ignore}"
+                ));
+            }
+        }
+    }
+}
+
+impl Entry {
+    /// Whether it is the completion of a client's operation that is not known to have gone wrong.
+    fn has_returned(&self) -> bool {
+        self.kind == Some(Kind::Ok) && self.client().is_some()
+    }
+}

@@ -1,0 +1,128 @@
+//! Fields whose names are not known, and what they may mean.
+//!
+//! Most such fields make no difference. One that holds the times, the keys or the answers decides the verdict, so a history
+//! is not judged as if it were not there.
+
+use std::collections::BTreeSet;
+
+use super::dialect::option;
+use super::time::Stamp;
+use super::{Entry, Field, Transcript};
+use crate::edn::Cell;
+use crate::history::Kind;
+
+impl Transcript {
+    /// The names of the fields that are not known, in the order in which they first come.
+    pub(crate) fn unknown_fields(&self) -> Vec<u32> {
+        let mut seen = BTreeSet::new();
+        let fields = self.further.iter().filter(|it| it.field == Field::Other);
+        let names = fields.map(|field| field.name);
+        names.filter(|name| seen.insert(*name)).collect()
+    }
+
+    /// The value of a further field by its name.
+    pub(crate) fn named_field(&self, entry: &Entry, name: u32) -> Cell {
+        let found = self.further(entry).find(|field| field.name == name);
+        found.map_or(Cell::ABSENT, |field| field.value)
+    }
+
+    /// The same history, with a meaning for a field that is not known: the key, a flag for success, or the value.
+    pub(crate) fn with_field(&self, name: u32, meaning: Field) -> Transcript {
+        let mut other = self.clone();
+        other.meanings[meaning as usize] = true;
+        let fields = other.further.iter_mut().filter(|field| field.name == name);
+        fields.for_each(|field| field.field = meaning);
+        for (entry, own) in other.entries.iter_mut().zip(&self.entries) {
+            let is_told = meaning == Field::Value
+                || (meaning == Field::Answer && entry.kind != Some(Kind::Invoke));
+            if is_told {
+                entry.value = self.named_field(own, name).or(entry.value);
+            }
+            entry.is_whole &= meaning != Field::Answer;
+        }
+        if meaning == Field::Success {
+            other.outcomes();
+        }
+        other
+    }
+
+    /// The time that a further field may hold.
+    fn time_in(&self, entry: &Entry, name: u32) -> Option<f64> {
+        Stamp::of(self.named_field(entry, name), None, &self.cells).map(Stamp::as_float)
+    }
+
+    /// Finds out whether entries speak of whole operations, and say in fields of unknown names when these began or ended.
+    /// Without both times all operations would overlap, and nearly every history would be valid.
+    pub(super) fn unknown_spans(&self) -> Option<String> {
+        let advice = "entries for whole operations need both times";
+        if self.has_spans && !self.has_ends {
+            return Some(format!(
+                "{advice}: name the second one with --field end=NAME"
+            ));
+        }
+        if !self.lacks_invocations {
+            return None;
+        }
+        let entries = || self.entries.iter().filter(|entry| entry.client().is_some());
+        let first = entries().next()?;
+        let fields = || self.further(first).filter(|it| it.field != Field::Ignored);
+        let names = || fields().map(|field| field.name);
+        let times = |a, b| entries().map(move |entry| [a, b].map(|it| self.time_in(entry, it)));
+        // Each operation begins before it ends, and one begins after the first has ended.
+        let are_ends = |&[a, b]: &[u32; 2]| {
+            times(a, b).all(|[a, b]| a.is_some() && (a <= b || b.is_none()))
+                && times(a, b).any(|[a, b]| a < b)
+                && times(a, b).any(|[a, _]| a > self.time_in(first, b))
+        };
+        let mut pairs = names().flat_map(|a| names().map(move |b| [a, b]));
+        if let Some(ends) = pairs.find(are_ends) {
+            let [a, b] = ends.map(|name| self.cells.named(name));
+            let [start, end] = [option("field", "start", a), option("field", "end", b)];
+            return Some(format!(
+                "{advice}; if they are {a:?} and {b:?}, say {start} {end}"
+            ));
+        }
+        let has_end = Stamp::of(self.field(first, Field::End), None, &self.cells).is_some();
+        has_end.then(|| format!("{advice}: name the first one with --field start=NAME"))
+    }
+
+    /// Finds out whether the file lists one client or one operation after the other, with a number or a date in each entry
+    /// that ascends for each client and that is not known to be the time.
+    pub(super) fn unknown_time(&self) -> Option<String> {
+        if !self.has(&[Field::Other]) || self.entries.iter().any(|it| !it.moment.is_none()) {
+            return None;
+        }
+        let entries = self.entries.iter().filter(|entry| entry.client().is_some());
+        let entries: Vec<&Entry> = entries.collect();
+        let mut by_client = entries.clone();
+        by_client.sort_by_key(|entry| entry.client());
+        let same = |a: &&Entry, b: &&Entry| a.process == b.process;
+        let clients: Vec<&[&Entry]> = by_client.chunk_by(same).collect();
+        let overlap = |pair: &[&Entry]| pair.iter().all(|entry| entry.kind == Some(Kind::Invoke));
+        let is_listed =
+            entries.chunk_by(same).count() == clients.len() || !entries.windows(2).any(overlap);
+        if clients.len() < 2 || clients.len() == entries.len() || !is_listed {
+            return None;
+        }
+        let is_time = |name: &u32| {
+            let time = |entry: &&Entry| self.time_in(entry, *name);
+            let ascends =
+                |own: &&[&Entry]| time(&own[0]).is_some() && own.iter().map(time).is_sorted();
+            let moves = |own: &&[&Entry]| time(&own[0]) < own.last().and_then(time);
+            // Numbers that begin anew with each client count its own entries.
+            let differ = clients.iter().any(|own| time(&own[0]) != time(&entries[0]));
+            clients.iter().all(ascends)
+                && clients.iter().any(moves)
+                && differ
+                && !entries.iter().map(time).is_sorted()
+        };
+        let name = self
+            .cells
+            .named(self.unknown_fields().into_iter().find(is_time)?);
+        let [time, ignore] = ["time", "ignore"].map(|meaning| option("field", meaning, name));
+        Some(format!(
+            "the file lists its operations one after the other, and {name:?} may tell that they overlapped. If it is the \
+             time, say {time}; if not, {ignore}"
+        ))
+    }
+}
