@@ -52,6 +52,7 @@ pub mod time_limit;
 pub mod trace;
 pub mod workload;
 
+use eddy_judge::sort;
 pub use eddy_judge::{chart, edn, history};
 #[cfg(unix)]
 pub use test::Test;

@@ -49,3 +49,5 @@ pub mod edn;
 pub mod history;
 #[doc(hidden)]
 pub mod notation;
+#[doc(hidden)]
+pub mod sort;

@@ -15,6 +15,7 @@ use super::stats::{self, StatsAnalysis};
 use super::{Analysis, Contradiction, Finding, Verdict};
 use crate::edn::{InOrder, Value};
 use crate::history::History;
+use crate::sort::Sort;
 use crate::store::anomalies;
 use crate::story::Story;
 use crate::trace::{MessageTable, NodeState};
@@ -236,7 +237,7 @@ impl Results {
         let mut entries: Vec<_> = checked.into_iter().chain(attached).collect();
         let place = |key: &str| ORDER.split(' ').position(|known| known == key);
         let others = ORDER.len();
-        entries.sort_by_key(|(key, _)| (*key == "workload", place(key).unwrap_or(others)));
+        entries.order_by_key(|(key, _)| (*key == "workload", place(key).unwrap_or(others)));
         if self.is_interrupted() {
             entries.push(("interrupted", true.into()));
         }

@@ -6,6 +6,7 @@ use std::time::Duration;
 use serde_json::Value as Json;
 
 use super::{Command, Given, Steering};
+use crate::sort::Sort;
 
 /// A command and the time at which it is given, counted from the beginning of the history.
 #[derive(Clone, Debug, PartialEq)]
@@ -63,7 +64,7 @@ impl Schedule {
     /// exactly.
     pub fn exact(commands: impl IntoIterator<Item = ScheduledCommand>) -> Schedule {
         let mut commands: Vec<ScheduledCommand> = commands.into_iter().collect();
-        commands.sort_by_key(|command| command.at);
+        commands.order_by_key(|command| command.at);
         Schedule(commands.into())
     }
 

@@ -9,6 +9,7 @@ use super::{Event, Picture, Record, Story};
 use crate::check::txn::{Dependency, TxnAnalysis, step_in_words};
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
+use crate::sort::Sort;
 use crate::trace::shortened;
 
 /// The greatest number of transactions in a story.
@@ -32,7 +33,7 @@ pub(super) fn tell_all(case: &Case<'_>) -> Vec<Story> {
     let analysis = case.results.workload_as::<TxnAnalysis>();
     let mut cycles = analysis.map_or_else(Vec::new, TxnAnalysis::cycles);
     cycles.retain(|(_, links)| (2..=TRANSACTIONS_MAX).contains(&links.len()));
-    cycles.sort_by_key(|(_, links)| (links.len(), half_seen(links).is_none()));
+    cycles.order_by_key(|(_, links)| (links.len(), half_seen(links).is_none()));
     let told = cycles.into_iter().filter_map(|(anomaly, links)| {
         let operations = links.iter().map(|link| case.history.get(link.first));
         let operations = operations.collect::<Option<_>>()?;
@@ -166,9 +167,9 @@ impl Cycle<'_> {
         let steps = self.operations[transaction].value.as_seq();
         let steps = steps.unwrap_or_default();
         let mut shown: Vec<usize> = (0..steps.len()).collect();
-        shown.sort_by_key(|step| ![own, other].contains(&Some(*step)));
+        shown.order_by_key(|step| ![own, other].contains(&Some(*step)));
         shown.truncate(PARTS_MAX);
-        shown.sort_unstable();
+        shown.order();
         let parts = shown.into_iter().map(|step| {
             let misses = link.relation == "rw" && own == Some(step);
             let events = [(own, transaction), (other, before)].into_iter();

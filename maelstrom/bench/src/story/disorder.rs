@@ -12,6 +12,7 @@ use super::{Story, Tone};
 use crate::check::{Contradiction, Flaw};
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
+use crate::sort::Sort;
 
 /// The number of keys and of lists of a key among which the clearest example is looked for.
 const KEYS_MAX: usize = 8;
@@ -50,13 +51,13 @@ fn tell_dispute(case: &Case<'_>, found: &Contradiction) -> Option<Told> {
     });
     let all: Vec<Read<'_>> = reads.collect();
     let mut reads = all.clone();
-    reads.sort_by_key(|(_, list)| (elements(list).len(), *list));
+    reads.order_by_key(|(_, list)| (elements(list).len(), *list));
     reads.dedup_by(|(a, list), (b, other)| list == other && case.node(a) == case.node(b));
     reads.truncate(LISTS_MAX);
     let pairs = reads.iter().enumerate();
     let pairs = pairs.flat_map(|(at, a)| reads[at + 1..].iter().map(move |b| [*a, *b]));
     let disputes = pairs.filter_map(|mut pair| {
-        pair.sort_by_key(|(read, _)| read.index);
+        pair.order_by_key(|(read, _)| read.index);
         let [a, b] = pair.map(|(_, list)| elements(list));
         // The elements at which the lists part. Lists that both have them show most, and short ones.
         let at = a.iter().zip(b).position(|(a, b)| a != b)?;

@@ -6,6 +6,7 @@ use super::case::{Case, time};
 use super::phrases::{self, Subject};
 use super::{EVENTS_MAX, Event, Mark, Picture, Record, Shape, Story, Timeline, Tone};
 use crate::history::Operation;
+use crate::sort::Sort;
 use crate::trace::{FaultInterval, MessageRow};
 
 /// A story of nodes over time. Events may be added in any order.
@@ -216,7 +217,7 @@ impl<'a> Draft<'a> {
     pub fn finish(mut self, anomaly: &str, claim: &str, cause: Option<String>) -> Story {
         self.add_messages();
         let mut order: Vec<usize> = (0..self.events.len()).collect();
-        order.sort_by_key(|&event| {
+        order.order_by_key(|&event| {
             let Event { at, record, .. } = self.events[event];
             (at.as_micros(), self.case.rank(record))
         });

@@ -15,6 +15,7 @@ use crate::check::Contradiction;
 use crate::check::log::LogAnalysis;
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
+use crate::sort::Sort;
 
 /// The greatest number of offsets that are shown.
 const OFFSETS_MAX: usize = 9;
@@ -86,10 +87,10 @@ fn tell_one(case: &Case<'_>, found: &Contradiction) -> Option<Story> {
     let seen = chosen.iter().flat_map(|view| &view.messages);
     let mut columns: Vec<i64> = seen.map(|(offset, _)| *offset).collect();
     let offsets = &subject.offsets;
-    columns.sort_by_key(|at| (offsets.iter().map(|own| own.abs_diff(*at)).min(), *at));
+    columns.order_by_key(|at| (offsets.iter().map(|own| own.abs_diff(*at)).min(), *at));
     columns.dedup();
     columns.truncate(OFFSETS_MAX);
-    columns.sort_unstable();
+    columns.order();
     let refused = subject.refused_send(key);
     let rows = chosen.iter().zip(refused.iter().len()..);
     let rows = rows.map(|(view, event)| GridRow {
@@ -143,7 +144,7 @@ impl Subject<'_> {
                 chosen.push(view);
             }
         }
-        chosen.sort_by_key(|view| view.operation.index);
+        chosen.order_by_key(|view| view.operation.index);
         chosen
     }
 

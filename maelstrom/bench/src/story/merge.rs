@@ -10,6 +10,7 @@ use serde_json::{Map, Value as Json};
 use super::case::Case;
 use super::counts::{Counts, Format, sum};
 use crate::history::{Kind, Operation};
+use crate::sort::Sort;
 use crate::trace::{EndpointRole, MessageRow, MessageTable, role};
 
 /// The number of messages in which fields with sums are looked for, and the greatest number of formats that are tried.
@@ -155,7 +156,7 @@ impl<'a> Run<'a> {
                 _ => {}
             }
         }
-        adds.sort_by_key(|&(at, request, ..)| (at, request));
+        adds.order_by_key(|&(at, request, ..)| (at, request));
         for (at, request, add, delta) in adds {
             run.steps.push((at, request, Step::Added(delta)));
             let node = table.rows[request].dest;
@@ -169,7 +170,7 @@ impl<'a> Run<'a> {
                 run.steps.extend(received);
             }
         }
-        run.steps.sort_by_key(|(at, row, _)| (*at, *row));
+        run.steps.order_by_key(|(at, row, _)| (*at, *row));
         run
     }
 

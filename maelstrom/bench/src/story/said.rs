@@ -6,6 +6,7 @@ use std::time::Duration;
 use serde_json::Value as Json;
 
 use super::{Picture, Shape, Story, Timeline};
+use crate::sort::Sort;
 use crate::trace::NodeState;
 
 /// The roles that decide; see `docs/states.md`.
@@ -53,7 +54,7 @@ fn add_roles(timeline: &mut Timeline, states: &[NodeState]) {
         Some(((at, number), leads, role(&said)?))
     });
     let mut roles: Vec<_> = roles.collect();
-    roles.sort_unstable();
+    roles.order();
     let leaders = roles.iter().filter(|(_, leads, _)| *leads).count();
     if leaders == 1 && roles.last().is_some_and(|(_, leads, _)| *leads) {
         return;

@@ -10,6 +10,7 @@ use super::draft::Draft;
 use super::fields::scalars;
 use crate::edn::Value;
 use crate::history::Operation;
+use crate::sort::Sort;
 use crate::trace::{EndpointRole, MessageRow, MessageTable, role};
 
 /// Longer values are not spelled out, in characters.
@@ -60,7 +61,7 @@ pub(super) fn accesses(table: &MessageTable) -> Vec<Vec<Access>> {
     }
     let mut accesses: Vec<Vec<Access>> = by_key.into_values().collect();
     for accesses in &mut accesses {
-        accesses.sort_by_key(|access| table.rows[access.request].received_us);
+        accesses.order_by_key(|access| table.rows[access.request].received_us);
     }
     accesses
 }

@@ -9,6 +9,7 @@ use std::time::Duration;
 use super::text::shortened;
 use crate::edn::Value;
 use crate::history::{History, Operation, Process};
+use crate::sort::Sort;
 
 /// The maximum length of the place of a fault, in characters.
 const MAX_PLACE_CHARS: usize = 120;
@@ -206,7 +207,7 @@ impl Faults {
         for fault in &mut self.intervals {
             fault.to = fault.to.min(end.max(fault.from));
         }
-        self.intervals.sort_by_key(|fault| {
+        self.intervals.order_by_key(|fault| {
             let place = COLOURS.iter().position(|(name, _)| *name == fault.name);
             (place.unwrap_or(COLOURS.len()), fault.index, fault.to)
         });
@@ -254,7 +255,7 @@ fn name(value: &Value) -> Option<String> {
 /// Returns names in an order in which `n10` comes after `n9`.
 fn in_order<'a>(names: impl IntoIterator<Item = &'a String>) -> Vec<String> {
     let mut names: Vec<String> = names.into_iter().cloned().collect();
-    names.sort_by_key(|name| (name.len(), name.clone()));
+    names.order_by_key(|name| (name.len(), name.clone()));
     names
 }
 

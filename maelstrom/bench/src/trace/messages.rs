@@ -20,6 +20,7 @@ use super::text::floor_char_boundary;
 use crate::history::{History, Process};
 use crate::net::{EventKind, Fate, Journal};
 use crate::service;
+use crate::sort::Sort;
 
 /// The maximum number of bytes of a body that a table keeps.
 const MAX_BODY_BYTES: usize = 16 * 1024;
@@ -291,7 +292,7 @@ impl MessageTable {
     /// by number.
     pub fn order(&self) -> Vec<usize> {
         let mut order: Vec<usize> = (0..self.endpoints.len()).collect();
-        order.sort_by_key(|&endpoint| {
+        order.order_by_key(|&endpoint| {
             let name = self.endpoints[endpoint].as_str();
             (role(name), sort_key(name))
         });

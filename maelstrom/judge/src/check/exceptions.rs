@@ -6,6 +6,7 @@
 use super::{Analysis, Verdict};
 use crate::edn::Value;
 use crate::history::{History, Operation};
+use crate::sort::Sort;
 
 /// Operations that ended in the same class of exception.
 #[derive(Clone, Debug)]
@@ -43,7 +44,7 @@ pub fn check(history: &History) -> ExceptionsAnalysis {
             }),
         }
     }
-    groups.sort_by_key(|group| std::cmp::Reverse(group.count));
+    groups.order_by_key(|group| std::cmp::Reverse(group.count));
     ExceptionsAnalysis { groups }
 }
 

@@ -7,6 +7,7 @@ use super::order::VersionOrder;
 use super::transcript::{Key, KeyFacts, Message, Step, Transcript};
 use crate::edn::Value;
 use crate::history::Kind;
+use crate::sort::Sort;
 
 /// Every polled message must have been sent by someone.
 ///
@@ -137,7 +138,7 @@ pub(super) fn find_unseen(transcript: &Transcript, findings: &mut Findings) {
             facts.acknowledged.is_some() && facts.read.is_none()
         };
         let mut unseen: Vec<Message> = (0..facts.messages.len()).filter(unseen).collect();
-        unseen.sort_by_key(|&message| facts.numbers.values[message]);
+        unseen.order_by_key(|&message| facts.numbers.values[message]);
         (!unseen.is_empty()).then_some((key, unseen))
     };
     let keys = transcript.keys.iter().enumerate();

@@ -11,6 +11,7 @@ use super::iteration::{ARRAY_MAP_MAX, rank};
 use super::transcript::{Key, Logs, Record, Transcript};
 use crate::edn::Value;
 use crate::history::{Kind, Process};
+use crate::sort::Sort;
 
 /// How far a process was behind the end of a key's log in one of its polls.
 #[derive(Clone, Debug, PartialEq)]
@@ -63,7 +64,7 @@ pub(super) fn measure(transcript: &Transcript) -> Lags {
             by_poll.push((time, greatest_of_poll));
         }
     }
-    by_poll.sort_unstable();
+    by_poll.order();
     let worst = worst.map(|(lag, time, process, key)| RealtimeLag {
         time,
         process,

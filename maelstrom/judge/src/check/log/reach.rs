@@ -11,6 +11,7 @@ use super::order::VersionOrder;
 use super::transcript::{Key, Message, StepId, Transcript};
 use crate::edn::Value;
 use crate::history::{Kind, Process};
+use crate::sort::Sort;
 
 /// The number of empty polls in a row by which a reader has come to the end of what its node has.
 const EMPTY_POLLS: usize = 3;
@@ -88,7 +89,7 @@ impl Reader {
             };
             let mut messages: Vec<Message> = (0..facts.len()).filter(is_missing).collect();
             // In the order of the log.
-            messages.sort_by_key(|&message| order.first[message]);
+            messages.order_by_key(|&message| order.first[message]);
             if let Some(&first) = messages.first() {
                 let steps = vec![writer(first), self.last_poll];
                 findings.add_fault(ErrorType::Unreached, key, messages, steps, What::Unreached);

@@ -10,6 +10,7 @@ use super::transcript::{Key, Message, StepId, Transcript};
 use crate::check::{Contradiction, Finding};
 use crate::edn::Value;
 use crate::history::Kind;
+use crate::sort::Sort;
 
 /// How many examples of a type are shown: of those that are a line each, and of those that hold
 /// whole operations.
@@ -115,7 +116,7 @@ impl Report<'_, '_> {
     pub(super) fn explain(&self, findings: &Findings) -> Vec<Explained> {
         let mut counts: Vec<(ErrorType, usize)> = findings.counts().into_iter().collect();
         counts.retain(|(error, _)| error.invalidates());
-        counts.sort_by_key(|(error, _)| (error.is_consequence(), *error == ErrorType::Unreached));
+        counts.order_by_key(|(error, _)| (error.is_consequence(), *error == ErrorType::Unreached));
         let explained = counts.into_iter().filter_map(|(error, count)| {
             let anomalies = &findings.0[&error];
             // The first one to show.
@@ -466,7 +467,7 @@ impl Report<'_, '_> {
 /// simplest conflicts.
 fn most_telling(anomalies: &[Anomaly]) -> Vec<&Anomaly> {
     let mut shown: Vec<&Anomaly> = anomalies.iter().collect();
-    shown.sort_by_key(|anomaly| match anomaly {
+    shown.order_by_key(|anomaly| match anomaly {
         Anomaly::Fault(fault) => match &fault.what {
             What::Conflict { .. } => fault.messages.len() as i64,
             What::Duplicate { offsets } => offsets.len() as i64,

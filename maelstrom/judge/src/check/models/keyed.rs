@@ -9,6 +9,7 @@ use super::objects::Objects;
 use super::{JudgeObject, Options, Settings};
 use crate::check::{Analysis, Finding, Verdict};
 use crate::edn::Value;
+use crate::sort::Sort;
 
 /// The number of entries from which on the objects are judged by several threads.
 const SHARED_FROM: usize = 20_000;
@@ -71,7 +72,7 @@ pub(super) struct Keyed {
 
 impl Keyed {
     pub fn new(mut keys: Vec<(Value, Judged)>, unchecked: Option<String>) -> Keyed {
-        keys.sort_by(|(a, _), (b, _)| a.cmp(b));
+        keys.order_by(|(a, _), (b, _)| a.cmp(b));
         Keyed { keys, unchecked }
     }
 }
@@ -154,7 +155,7 @@ impl Analysis for Keyed {
             .iter()
             .flat_map(|(_, analysis)| analysis.remarks())
             .collect();
-        remarks.sort_unstable();
+        remarks.order();
         remarks.dedup();
         remarks
     }

@@ -51,8 +51,10 @@ pub(super) struct Pair<'t> {
 impl Pair<'_> {
     /// A further field of the invocation, or else of the completion.
     pub fn field(&self, field: Field, transcript: &Transcript) -> Cell {
-        let begun = transcript.field(self.begun, field);
-        begun.or(transcript.field(self.ended, field))
+        match transcript.field(self.begun, field) {
+            Cell::ABSENT => transcript.field(self.ended, field),
+            value => value,
+        }
     }
 
     /// Whether the file has one value for the whole operation, and that is the answer.
@@ -69,11 +71,14 @@ impl Pairing {
     fn of(transcript: &Transcript, model: &NamedModel) -> Result<Pairing, Box<dyn Analysis>> {
         let (counterparts, is_well_formed) = transcript.pairs();
         // The functions of the file, by the numbers of their names.
-        let mut known: Vec<(u32, u8)> = Vec::new();
-        let mut function = |entry: &Entry| match known.iter().find(|it| it.0 == entry.function) {
-            Some((_, function)) => Ok(*function),
-            None => function_of(entry, transcript, model)
-                .inspect(|it| known.push((entry.function, *it))),
+        let mut known: Vec<Option<u8>> = Vec::new();
+        let mut function = |entry: &Entry| {
+            let name = entry.function as usize;
+            if let Some(Some(function)) = known.get(name) {
+                return Ok(*function);
+            }
+            known.resize(known.len().max(name + 1), None);
+            function_of(entry, transcript, model).inspect(|function| known[name] = Some(*function))
         };
         let (mut operations, mut fit) = (Vec::with_capacity(counterparts.len() / 2), true);
         for ((begun, place), ended) in transcript.entries.iter().zip(0..).zip(counterparts) {

@@ -12,6 +12,7 @@ use super::operations::Role;
 use super::{Keys, Options};
 use crate::edn::{Cell, Cells, Value};
 use crate::history::{Field, Transcript};
+use crate::sort::Sort;
 
 /// How the arguments of all operations are wrapped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -87,7 +88,7 @@ fn find(
         return None;
     }
     let mut different: Vec<Cell> = arguments().collect();
-    different.sort_unstable_by_key(|cell| cell.bits());
+    different.order_by_key(|cell| cell.bits());
     different.dedup();
     let maps = || different.iter().filter_map(|cell| map_in(*cell, cells));
     let has_keys = maps().all(|map| field(map, Field::Key, transcript).is_some());

@@ -3,6 +3,7 @@
 use super::layout::Equal;
 use super::search::{Found, search};
 use super::{Call, Model};
+use crate::sort::Sort;
 
 /// The longest contradiction, in calls, that is made smaller.
 const MINIMISED: usize = 300;
@@ -113,7 +114,7 @@ fn smallest<M: Model>(
         )
     };
     // Most contradictions are between calls shortly before.
-    needed.sort_by_key(|&call| calls[call].returned);
+    needed.order_by_key(|&call| calls[call].returned);
     let windows = (0..)
         .map(|power| 1 << power)
         .take_while(|&length| length <= MINIMISED);
@@ -127,7 +128,7 @@ fn smallest<M: Model>(
             break;
         }
     }
-    needed.sort_by_key(|&call| calls[call].invoked);
+    needed.order_by_key(|&call| calls[call].invoked);
     if needed.len() > MINIMISED {
         return needed;
     }

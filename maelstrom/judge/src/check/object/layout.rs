@@ -5,6 +5,7 @@
 //! effect at any time after their invocation, or never.
 
 use super::{Call, Model};
+use crate::sort::Sort;
 
 /// Says whether two operations do the same in every state.
 pub(super) type Equal<'a, Op> = &'a dyn Fn(&Op, &Op) -> bool;
@@ -39,7 +40,7 @@ impl Layout {
         let mut answered: Vec<usize> = (0..calls.len())
             .filter(|&call| calls[call].returned.is_some())
             .collect();
-        answered.sort_by_key(|&call| calls[call].returned);
+        answered.order_by_key(|&call| calls[call].returned);
         let unanswered = explaining(model, calls, &answered, equal);
         let available = answered.iter().map(|&call| {
             let is_invoked =
@@ -48,7 +49,7 @@ impl Layout {
         });
         let mut arriving: Vec<u32> = (0..answered.len() as u32).collect();
         let invoked = |call: u32| calls[answered[call as usize]].invoked;
-        arriving.sort_by_key(|&call| invoked(call));
+        arriving.order_by_key(|&call| invoked(call));
         let mut arriving = arriving.into_iter().peekable();
         let mut open: Vec<u32> = Vec::new();
         let pending = answered.iter().zip(0..).map(|(&call, layer)| {
@@ -117,7 +118,7 @@ fn explaining<M: Model>(
         (explained, left) = (new, rest);
         kept.extend(&explained);
     }
-    kept.sort_by_key(|&call| (calls[call].invoked, call));
+    kept.order_by_key(|&call| (calls[call].invoked, call));
     let equal_before = |place: usize| {
         let mut before = kept[..place].iter();
         before.rposition(|&other| equal(op(other), op(kept[place])))

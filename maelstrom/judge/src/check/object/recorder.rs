@@ -8,6 +8,7 @@ use super::answer::{Answer, judge};
 use super::judgement::Judgement;
 use super::{Call, Model};
 use crate::check::Verdict;
+use crate::sort::Sort;
 
 /// The number of situations that a check looks at before it gives up, for each key. That takes some seconds,
 /// and a few hundred megabytes if states are small.
@@ -233,7 +234,7 @@ where
                 }
             }
         }
-        points.sort_by_key(|(at, _)| *at);
+        points.order_by_key(|(at, _)| *at);
         if judgement.verdict == Verdict::Valid {
             judgement.order = points.into_iter().map(|(_, number)| number).collect();
         }

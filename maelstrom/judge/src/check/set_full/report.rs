@@ -10,6 +10,7 @@ use crate::check::findings::indented;
 use crate::check::{Analysis, Contradiction, Figure, Finding, Flaw, Verdict, cite};
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation, quantile};
+use crate::sort::Sort;
 
 /// How many lost elements an explanation spells out.
 const EXPLAINED: usize = 8;
@@ -33,7 +34,7 @@ pub(super) fn analyse(
         .collect();
     let stale = stable.iter().filter(|(latency, _)| !latency.is_zero());
     let mut worst: Vec<_> = stale.clone().collect();
-    worst.sort_by_key(|(latency, element)| Reverse((*latency, element.value)));
+    worst.order_by_key(|(latency, element)| Reverse((*latency, element.value)));
     let worst = worst.into_iter().take(WORST);
 
     let lost: Vec<_> = with_outcome(Outcome::Lost).collect();
@@ -93,7 +94,7 @@ fn lost_elements(history: &History, lost: &[&Element]) -> Vec<LostElement> {
         })
     });
     let mut elements: Vec<LostElement> = elements.collect();
-    elements.sort_by_key(|element| element.known);
+    elements.order_by_key(|element| element.known);
     elements
 }
 

@@ -6,6 +6,7 @@ use super::dialect::option;
 use super::pairs::{own_client, pairs};
 use super::{Entry, Moment, NO_INDEX, Transcript};
 use crate::history::Kind;
+use crate::sort::Sort;
 
 impl Transcript {
     /// Puts the entries into the order of their indices. Returns whether they have any that tell an order: those that repeat
@@ -20,7 +21,7 @@ impl Transcript {
             return self.entries.iter().any(|entry| entry.index != NO_INDEX);
         }
         let mut sorted = self.entries.clone();
-        sorted.sort_by_key(|entry| entry.index);
+        sorted.order_by_key(|entry| entry.index);
         let differ = sorted.is_sorted_by(|a, b| a.index < b.index && b.index != NO_INDEX);
         if differ && self.may_become(&sorted) {
             self.entries = sorted;
@@ -42,8 +43,11 @@ impl Transcript {
             self.notes.extend(are_apart.then(|| note.to_owned()));
             return;
         }
+        let mut sorted = match self.has_spans {
+            true => std::mem::take(&mut self.entries),
+            false => self.entries.clone(),
+        };
         // Faults may come without a time.
-        let mut sorted = self.entries.clone();
         let mut latest = Moment::NONE;
         for entry in &mut sorted {
             latest = Some(entry.moment)
@@ -166,7 +170,7 @@ fn untie(entries: &mut [Entry]) -> Option<u32> {
                 rounds[place].0 = usize::MAX;
             }
         }
-        rounds.sort_by_key(|(round, client, _)| (*round, *client));
+        rounds.order_by_key(|(round, client, _)| (*round, *client));
         let mut together = rounds.chunk_by(|a, b| a.0 == b.0 && a.0 % 2 == 1 && a.0 < usize::MAX);
         let guessed = together.find(|entries| entries.len() > 1);
         guess = guess.or(guessed.map(|entries| entries[0].2.line));

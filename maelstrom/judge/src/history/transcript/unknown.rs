@@ -10,6 +10,7 @@ use super::time::Stamp;
 use super::{Entry, Field, Transcript};
 use crate::edn::Cell;
 use crate::history::Kind;
+use crate::sort::Sort;
 
 impl Transcript {
     /// The names of the fields that are not known, in the order in which they first come.
@@ -95,7 +96,7 @@ impl Transcript {
         let entries = self.entries.iter().filter(|entry| entry.client().is_some());
         let entries: Vec<&Entry> = entries.collect();
         let mut by_client = entries.clone();
-        by_client.sort_by_key(|entry| entry.client());
+        by_client.order_by_key(|entry| entry.client());
         let same = |a: &&Entry, b: &&Entry| a.process == b.process;
         let clients: Vec<&[&Entry]> = by_client.chunk_by(same).collect();
         let overlap = |pair: &[&Entry]| pair.iter().all(|entry| entry.kind == Some(Kind::Invoke));

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 
 use super::super::arrivals::Capacity;
 use super::evidence::{Faults, Record};
+use crate::sort::Sort;
 
 /// A job that arrives.
 #[derive(Clone, Copy, Debug)]
@@ -60,7 +61,7 @@ impl Pool {
             })
         });
         let mut changes: Vec<Change> = changes.collect();
-        changes.sort_by(|a, b| b.at.total_cmp(&a.at));
+        changes.order_by(|a, b| b.at.total_cmp(&a.at));
         Pool {
             slots: slots.collect(),
             changes,
@@ -118,7 +119,7 @@ pub(super) fn arrivals(record: &Record<'_>, capacities: &BTreeMap<String, Capaci
         })
     });
     let mut jobs: Vec<Job> = jobs.collect();
-    jobs.sort_by(|a, b| {
+    jobs.order_by(|a, b| {
         (a.arrival, a.work)
             .partial_cmp(&(b.arrival, b.work))
             .expect("finite")

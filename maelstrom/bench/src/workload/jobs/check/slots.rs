@@ -7,6 +7,7 @@ use super::super::arrivals::Capacity;
 use super::MEANINGS;
 use super::evidence::Job;
 use crate::check::findings::{Example, Findings, place};
+use crate::sort::Sort;
 
 /// Clocks are read a little before or after the moment that counts.
 const TOLERANCE: Duration = Duration::from_millis(2);
@@ -89,7 +90,7 @@ fn crowded(worker: &str, runs: &[&Run<'_>], slots: u64) -> Option<Example> {
             changes.push((ended, false, i));
         }
     }
-    changes.sort_unstable();
+    changes.order();
     let mut running: Vec<usize> = Vec::new();
     for (at, begins, i) in changes {
         if !begins {

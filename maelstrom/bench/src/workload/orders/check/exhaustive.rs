@@ -9,6 +9,7 @@ use proptest::test_runner::{Config, RngSeed, TestRunner};
 
 use super::*;
 use crate::check::{Analysis, Verdict};
+use crate::sort::Sort;
 use crate::workload::Orders;
 use eddy_judge::notation::history;
 
@@ -115,7 +116,7 @@ fn calls() -> impl Strategy<Value = Vec<Call>> {
             ]);
         }
         // Events of one call at the same moment keep their order.
-        events.sort_unstable();
+        events.order();
         let mut shop = Shop::default();
         let unset = |(request, _): &(Request, _)| Call {
             request: *request,

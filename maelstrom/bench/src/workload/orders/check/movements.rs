@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 
 use super::ledger::{Decision, Ledger, Line, Moment, Reading};
+use crate::sort::Sort;
 
 /// A running total over moments.
 #[derive(Clone, Debug, Default)]
@@ -14,7 +15,7 @@ pub(super) struct Total(Vec<(Moment, i64)>);
 
 impl Total {
     fn of(mut changes: Vec<(Moment, i64)>) -> Total {
-        changes.sort_unstable();
+        changes.order();
         let mut sum = 0;
         for (_, change) in &mut changes {
             sum += *change;
