@@ -117,13 +117,14 @@ pub fn draw(
     // The timeline, the plots and the messages of a large run take seconds each.
     let (timeline, player, plots) = thread::scope(|scope| {
         let (workload, anomalies) = (summary.workload, &material.anomalies);
-        let timeline = scope.spawn(|| {
-            let page = timeline::page(workload, history, faults, anomalies, links);
-            save("timeline.html", &page)
-        });
-        let plots = scope.spawn(|| {
+        let of_operations = scope.spawn(|| {
+            let timeline = timeline::page(workload, history, faults, anomalies, links);
+            let saved = save("timeline.html", &timeline);
+            // The plots reuse the memory of the timeline.
+            drop(timeline);
             let timings = Timings::of(history);
-            [latency::raw, latency::quantiles, rate::rate].map(|plot| plot(&timings, faults))
+            let plots = [latency::raw, latency::quantiles, rate::rate];
+            (saved, plots.map(|plot| plot(&timings, faults)))
         });
         let player = messages.map(|table| {
             let shown = recording::Material {
@@ -136,8 +137,7 @@ pub fn draw(
             };
             save("messages.html", &messages::page(&shown, &states))
         });
-        let timeline = timeline.join().expect("drawing does not panic");
-        let plots = plots.join().expect("drawing does not panic");
+        let (timeline, plots) = of_operations.join().expect("drawing does not panic");
         (timeline, player.unwrap_or(Ok(())), plots)
     });
     let mut saved = |written| note(&mut warnings, written);

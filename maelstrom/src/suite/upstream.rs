@@ -1,10 +1,10 @@
 //! Upstream Maelstrom as a bench.
 
-use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, bail};
+use eddy_bench::host::on_path;
 
 use super::Metrics;
 use crate::edn;
@@ -55,7 +55,7 @@ impl Upstream {
             Some(named) if named.is_dir() => named.join("maelstrom"),
             Some(named) => named,
             None if is_installed => INSTALLED.into(),
-            None => on_path("maelstrom").with_context(|| {
+            None => on_path(Path::new("maelstrom")).with_context(|| {
                 format!(
                     "there is no Maelstrom: none is installed here, and none is on the PATH. Install it with \
                      `make maelstrom`, name one with MAELSTROM=/path/to/maelstrom, {INSTEAD}"
@@ -140,16 +140,6 @@ impl Upstream {
             ..Metrics::read(&results, &history)
         })
     }
-}
-
-/// Returns the first program of this name in the directories of the `PATH`.
-fn on_path(name: &str) -> Option<PathBuf> {
-    let path = std::env::var_os("PATH")?;
-    let mut files = std::env::split_paths(&path).map(|place| place.join(name));
-    files.find(|file| {
-        let metadata = file.metadata();
-        metadata.is_ok_and(|file| file.is_file() && file.permissions().mode() & 0o111 != 0)
-    })
 }
 
 fn has_java() -> bool {

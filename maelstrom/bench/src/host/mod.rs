@@ -16,7 +16,7 @@ use anyhow::Result;
 
 pub use file_name::file_names;
 #[cfg(unix)]
-pub use process::{Command, Interrupts, ProcessHost, Waker};
+pub use process::{Command, Interrupts, ProcessHost, Waker, on_path};
 pub use simulated::{NodeFactory, SimulatedHost};
 
 /// An event outside of the run loop.

@@ -32,7 +32,10 @@ impl Command {
         let program = std::path::absolute(program)
             .and_then(|path| path.metadata().map(|_| path))
             .with_context(|| {
-                format!("cannot run {shown}: expected the path of a program (--bin)")
+                // A name such as `echo` rarely means the program on the PATH, so that is only suggested.
+                let found = on_path(program).map(|path| format!(", such as {}", path.display()));
+                let example = found.unwrap_or_default();
+                format!("cannot run {shown}: expected the path of a program (--bin){example}")
             })?;
         if program.is_dir() {
             bail!("cannot run {shown}: it is a directory, expected a program (--bin)");
@@ -77,6 +80,15 @@ impl Command {
     }
 }
 
+/// Returns the first program of this name in the directories of the `PATH`.
+pub fn on_path(name: &Path) -> Option<PathBuf> {
+    let path = std::env::var_os("PATH")?;
+    let mut files = std::env::split_paths(&path).map(|place| place.join(name));
+    files.find(|file| {
+        file.is_file() && rustix::fs::access(file, rustix::fs::Access::EXEC_OK).is_ok()
+    })
+}
+
 /// Returns the interpreter that a script's `#!` line names, up to its arguments.
 fn interpreter(program: &Path) -> Option<String> {
     let file = std::fs::File::open(program).ok()?;
@@ -93,6 +105,17 @@ fn interpreter(program: &Path) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn name_of_a_program_on_the_path_is_refused_with_its_path() {
+        let error = Command::new(Path::new("sh"), Vec::new())
+            .unwrap_err()
+            .to_string();
+        assert!(
+            error.contains(", such as /") && error.ends_with("/sh"),
+            "{error}"
+        );
+    }
 
     #[test]
     fn interpreter_is_read_from_the_first_line() {

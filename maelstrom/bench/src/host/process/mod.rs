@@ -31,7 +31,7 @@ use lines::{Chunk, State};
 use log::NodeLog;
 use waker::Wakes;
 
-pub use command::Command;
+pub use command::{Command, on_path};
 pub use signals::Interrupts;
 pub use waker::Waker;
 
