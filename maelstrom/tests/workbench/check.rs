@@ -64,6 +64,35 @@ fn histories_are_judged_one_by_one_and_the_worst_verdict_counts() {
 }
 
 #[test]
+fn options_say_what_fields_and_answers_mean() {
+    let eddy = Eddy::new();
+    let text = r#"{"client": 0, "op": "lock", "room": "a", "result": "yep", "start": 1, "end": 2}
+                  {"client": 1, "op": "lock", "room": "b", "result": "yep", "start": 3, "end": 4}
+                  {"client": 2, "op": "lock", "room": "a", "result": "nope", "start": 5, "end": 6}"#;
+    std::fs::write(eddy.path("locks.jsonl"), text).expect("it is written");
+    for (options, code, says) in [
+        ("", 1, "--answer fail=nope"),
+        ("--answer fail=nope", 2, "--field key=room"),
+        (
+            "--answer fail=nope --field key=room",
+            0,
+            "locks.jsonl: valid",
+        ),
+        (
+            "--answer fail=nope --field ignore=room",
+            1,
+            "the lock was held",
+        ),
+        ("--field key=rom", 254, "\"rom\", and no entry has"),
+        ("--field room", 254, "such as key=topic"),
+        ("--answer no=nope", 254, "none of ok, fail"),
+    ] {
+        eddy.run(&format!("check --model mutex locks.jsonl {options}"))
+            .expect(code, &[says]);
+    }
+}
+
+#[test]
 fn history_comes_from_standard_input() {
     let eddy = Eddy::new();
     let mut command = eddy.command("check --model queue -");

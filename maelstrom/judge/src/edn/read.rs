@@ -445,6 +445,10 @@ impl<'t> Reader<'t> {
                 Ok(cells.cell(&Value::from(x as i64)))
             }
             Some(value) => Ok(cells.cell(&value)),
+            None if matches!(token, "NaN" | "Infinity" | "-Infinity") => {
+                self.place = start;
+                Err(self.error(format!("this is not JSON: it has no {token}; write null")))
+            }
             None => {
                 self.place = start;
                 Err(self.malformed(&format!("'{token}' is not a number")))

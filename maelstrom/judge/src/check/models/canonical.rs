@@ -110,6 +110,7 @@ impl Parts<'_> {
         };
         let (outcome, result) = match (pair.ended.kind, pair.role) {
             (None | Some(Kind::Invoke), _) => (Kind::Info, argument),
+            (Some(Kind::Fail), Role::Ask) if pair.ended.found_nothing => (Kind::Ok, Cell::NIL),
             (Some(Kind::Ok), Role::Ask) => match replies.result(answer) {
                 Some(result) => (Kind::Ok, result),
                 None => (Kind::Info, argument),

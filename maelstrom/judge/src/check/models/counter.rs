@@ -56,8 +56,8 @@ fn with_final_reads(history: &History, initial: i128) -> History {
 fn delta(f: &str, value: &Value) -> Option<i128> {
     let amount = match value {
         Value::Nil => 1,
-        Value::Int(amount) => amount.get(),
-        _ => return None,
+        // Sums of these cannot overflow.
+        amount => amount.as_int()?.into(),
     };
     Some(if f == "subtract" { -amount } else { amount })
 }

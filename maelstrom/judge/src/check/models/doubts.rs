@@ -18,6 +18,18 @@ const FIELDS_MAX: usize = 6;
 /// The most operations of a history in which each may have an object of its own.
 const SINGLE_MAX: usize = 8;
 
+/// A meaning of a field: as the reader knows it, as `--field` names it, and in words.
+type Meaning = (Field, &'static str, &'static str);
+
+const FLAG: Meaning = (
+    Field::Success,
+    "success",
+    "says whether an operation was done",
+);
+const VALUES: Meaning = (Field::Value, "value", "holds the values");
+const ANSWERS: Meaning = (Field::Answer, "answer", "holds the answers");
+const KEYS: Meaning = (Field::Key, "key", "tells objects apart");
+
 /// Returns an analysis, or the reason to doubt it.
 pub(super) fn doubted(
     analysis: Box<dyn Analysis>,
@@ -44,11 +56,12 @@ pub(super) fn doubted(
     let (verdict, (counterparts, _)) = (analysis.verdict(), transcript.pairs());
     for name in transcript.unknown_fields().into_iter().take(FIELDS_MAX) {
         let column = Column {
+            model,
             transcript,
             counterparts: &counterparts,
             name,
         };
-        let Some((field, meaning, what)) = column.meaning(model, verdict, options) else {
+        let Some((field, meaning, what)) = column.meaning(verdict, options) else {
             continue;
         };
         let other = model
@@ -61,7 +74,12 @@ pub(super) fn doubted(
         let [taken, ignored] = [meaning, "ignore"].map(|meaning| option("field", meaning, name));
         let other = other.name();
         let doubt = format!("if the field {name:?} {what}, the history is {other}: say {taken}");
-        if verdict == Verdict::Unknown || (field == Field::Key && !column.repeats()) {
+        let is_unlikely = match field {
+            Field::Key => transcript.is_of_jepsen() || !column.repeats(),
+            Field::Success => transcript.is_of_jepsen(),
+            _ => false,
+        };
+        if verdict == Verdict::Unknown || is_unlikely {
             return Box::new(Noted(vec![doubt], analysis));
         }
         let verdict = verdict.name();
@@ -74,84 +92,91 @@ pub(super) fn doubted(
 
 /// One field in all entries.
 struct Column<'t> {
+    model: &'t NamedModel,
     transcript: &'t Transcript,
     counterparts: &'t [u32],
     name: u32,
 }
 
 impl Column<'_> {
-    /// The meaning that the field may have and that may change the verdict, with its name and in words.
-    fn meaning(
-        &self,
-        model: &NamedModel,
-        verdict: Verdict,
-        options: &Options<'_>,
-    ) -> Option<(Field, &'static str, &'static str)> {
+    /// The meaning that the field may have, if that may change the verdict. Values that are missing can make a history valid
+    /// or invalid; flags and keys only explain what seems wrong.
+    fn meaning(&self, verdict: Verdict, options: &Options<'_>) -> Option<Meaning> {
+        let is_invalid = verdict == Verdict::Invalid;
+        let is_flag = |ended| matches!(self.of(ended), Cell::TRUE | Cell::FALSE | Cell::ABSENT);
+        if self.returned().all(|(_, ended)| is_flag(ended)) {
+            (is_invalid && self.may_refuse()).then_some(FLAG)
+        } else if self.lacks_all_values() {
+            Some(VALUES)
+        } else if self.may_answer() {
+            Some(ANSWERS)
+        } else if self.operations().all(|(begun, _)| self.has(begun)) {
+            (is_invalid && options.keys.is_none() && self.may_be_key()).then_some(KEYS)
+        } else {
+            let mut asked = self.operations().filter(|(begun, _)| self.has(begun));
+            (is_invalid && asked.all(|(begun, _)| begun.value.is_nothing())).then_some(VALUES)
+        }
+    }
+
+    /// Whether it is false for some change, and for no read: nearly any history is valid without its reads.
+    fn may_refuse(&self) -> bool {
+        let refused = || {
+            self.returned()
+                .filter(|(_, ended)| self.of(ended) == Cell::FALSE)
+        };
+        refused().next().is_some()
+            && refused().all(|(_, ended)| self.role(ended) != Some(Role::Ask))
+    }
+
+    /// Whether no operation has a value, although those of the model need one.
+    fn lacks_all_values(&self) -> bool {
+        let mut functions = self.model.functions.iter();
+        let mut entries = self.operations().flat_map(|(begun, ended)| [begun, ended]);
+        functions.all(|function| function.role != Role::Hold)
+            && entries.all(|entry| entry.value.is_nothing())
+    }
+
+    /// Whether only completions have it that say nothing else, and a read among them.
+    fn may_answer(&self) -> bool {
         let cells = &self.transcript.cells;
-        let is_question = |entry: &Entry| {
-            let function = find(model.functions, cells.named(entry.function));
-            function.is_none_or(|function| model.functions[function].role == Role::Ask)
+        let length = |cell| cells.as_seq(cell).map(<[Cell]>::len);
+        let says_nothing = |(begun, ended): (&Entry, &Entry)| match ended.is_whole {
+            // The steps of a transaction, beside their results.
+            true if length(ended.value).is_some() => length(ended.value) == length(self.of(ended)),
+            true => ended.value.is_nothing(),
+            false => {
+                !self.has(begun)
+                    && (ended.value.is_nothing() || cells.are_equal(ended.value, begun.value))
+            }
         };
-        let has_field = |entry: &Entry| !self.of(entry).is_nothing();
-        let returned = || {
-            self.operations()
-                .filter(|(_, ended)| ended.kind == Some(Kind::Ok))
-        };
-        let is_flag = |entry| matches!(self.of(entry), Cell::TRUE | Cell::FALSE | Cell::ABSENT);
-        if returned().all(|(_, ended)| is_flag(ended)) {
-            let has_refusals = returned().any(|(_, ended)| self.of(ended) == Cell::FALSE);
-            let flag = (
-                Field::Success,
-                "success",
-                "says whether an operation was done",
-            );
-            return (has_refusals && verdict == Verdict::Invalid).then_some(flag);
-        }
-        if self
-            .operations()
-            .all(|(begun, ended)| begun.value.is_nothing() && ended.value.is_nothing())
-            && model
-                .functions
-                .iter()
-                .all(|function| function.role != Role::Hold)
-        {
-            return Some((Field::Value, "value", "holds the values"));
-        }
-        let mut answered = returned().filter(|(_, ended)| has_field(ended)).peekable();
-        let lacks_answer =
-            |(begun, ended): (&Entry, &Entry)| match (ended.is_whole, cells.as_seq(ended.value)) {
-                (true, Some(steps)) => cells
-                    .as_seq(self.of(ended))
-                    .is_some_and(|it| it.len() == steps.len()),
-                (true, None) => ended.value.is_nothing(),
-                (false, _) => ended.value.is_nothing() || cells.are_equal(ended.value, begun.value),
-            };
-        if answered.peek().is_some()
-            && answered.all(|pair| lacks_answer(pair) && (pair.0.is_whole || !has_field(pair.0)))
-            && returned().any(|(_, ended)| has_field(ended) && is_question(ended))
-        {
-            return Some((Field::Answer, "answer", "holds the answers"));
-        }
-        if verdict != Verdict::Invalid {
-            return None;
-        }
-        if !self.operations().all(|(begun, _)| has_field(begun)) {
-            let mut asked = self.operations().filter(|(begun, _)| has_field(begun));
-            let lack_arguments = asked.all(|(begun, _)| begun.value.is_nothing());
-            return lack_arguments.then_some((Field::Value, "value", "holds the arguments"));
-        }
-        let has_keys = options.keys.is_some() || self.transcript.has(&[Field::Key]);
-        let may_be_key = self.repeats()
-            || self.operations().count() <= SINGLE_MAX
-                && self
-                    .operations()
-                    .all(|(begun, _)| cells.as_name(self.of(begun)).is_some());
-        let is_of_objects = matches!(model.judge, Judge::Objects(_));
-        (is_of_objects && !has_keys && may_be_key).then_some((
-            Field::Key,
-            "key",
-            "tells objects apart",
-        ))
+        let answered = || self.returned().filter(|(_, ended)| self.has(ended));
+        answered().all(says_nothing)
+            && answered().any(|(_, ended)| self.role(ended).is_none_or(|role| role == Role::Ask))
+    }
+
+    /// Whether it may name objects: its values repeat, or are a few names.
+    fn may_be_key(&self) -> bool {
+        let is_name = |(begun, _)| self.transcript.cells.as_name(self.of(begun)).is_some();
+        let are_few_names =
+            || self.operations().count() <= SINGLE_MAX && self.operations().all(is_name);
+        matches!(self.model.judge, Judge::Objects(_))
+            && !self.transcript.has(&[Field::Key])
+            && (self.repeats() || are_few_names())
+    }
+
+    /// What the function of an entry does; nothing for transactions and logs.
+    fn role(&self, entry: &Entry) -> Option<Role> {
+        let functions = self.model.functions;
+        Some(functions[find(functions, self.transcript.cells.named(entry.function))?].role)
+    }
+
+    fn has(&self, entry: &Entry) -> bool {
+        !self.of(entry).is_nothing()
+    }
+
+    fn returned(&self) -> impl Iterator<Item = (&Entry, &Entry)> {
+        self.operations()
+            .filter(|(_, ended)| ended.kind == Some(Kind::Ok))
     }
 
     fn of(&self, entry: &Entry) -> Cell {

@@ -16,6 +16,7 @@
 
 mod bank;
 mod canonical;
+mod catalogue;
 mod collection;
 mod counter;
 mod doubts;
@@ -39,14 +40,15 @@ mod wrapping;
 #[cfg(test)]
 mod tests;
 
-use self::collection::Collection;
 use self::judged::{Judged, Noted};
 use self::keyed::{Keyed, judge_all};
 use self::objects::{Object, Objects};
-use self::operations::{Function, Role};
+use self::operations::Function;
 use super::{Analysis, OnKey, Verdict, log};
 use crate::edn::Value;
 use crate::history::{History, Kind, Transcript};
+
+pub use self::catalogue::{MODELS, find};
 
 /// A model that a history can be held against.
 pub struct NamedModel {
@@ -141,164 +143,6 @@ impl Settings {
     }
 }
 
-const fn function(name: &'static str, role: Role, spellings: &'static str) -> Function {
-    Function {
-        name,
-        role,
-        spellings,
-    }
-}
-
-const READ: Function = function("read", Role::Ask, "get r deref value query");
-const WRITE: Function = function("write", Role::Change, "put set w reset store");
-const CAS: Function = function(
-    "cas",
-    Role::Swap,
-    "compareandset compareandswap compareexchange",
-);
-const ENQUEUE: Function = function(
-    "enqueue",
-    Role::Change,
-    "enq push offer put add send produce",
-);
-const DEQUEUE: Function = function(
-    "dequeue",
-    Role::Ask,
-    "deq pop poll take remove get receive consume",
-);
-const DRAIN: Function = function("drain", Role::Ask, "dequeueall popall");
-
-/// Every model.
-pub static MODELS: [NamedModel; 13] = [
-    NamedModel {
-        name: "register",
-        aliases: &["rw", "atomic-register"],
-        summary: "values that are read and written, by key or a single one",
-        functions: &[READ, WRITE, CAS],
-        judge: Judge::Objects(registers::judge),
-    },
-    NamedModel {
-        name: "cas-register",
-        aliases: &["lin-kv", "kv", "linearizable-register"],
-        summary: "the same with compare-and-set",
-        functions: &[READ, WRITE, CAS],
-        judge: Judge::Objects(registers::judge),
-    },
-    NamedModel {
-        name: "list-append",
-        aliases: &["txn-list-append", "elle-list-append", "append"],
-        summary: "transactions that read lists and append to them",
-        functions: &[],
-        judge: Judge::Transactions("append", transactions::list_append),
-    },
-    NamedModel {
-        name: "rw-register",
-        aliases: &["txn-rw-register", "elle-rw-register", "wr"],
-        summary: "transactions that read and write registers, each value once",
-        functions: &[],
-        judge: Judge::Transactions("w", transactions::rw_register),
-    },
-    NamedModel {
-        name: "set",
-        aliases: &["g-set", "set-full", "grow-only-set"],
-        summary: "a set to which elements are added, read as a whole",
-        functions: &[
-            function("add", Role::Change, "insert append write put"),
-            READ,
-        ],
-        judge: Judge::Objects(set::judge),
-    },
-    NamedModel {
-        name: "counter",
-        aliases: &["g-counter", "pn-counter"],
-        summary: "a number that is added to",
-        functions: &[
-            function(
-                "add",
-                Role::Count,
-                "inc incr increment incrby fetchadd getandadd addandget incrementandget getandincrement",
-            ),
-            function("subtract", Role::Count, "dec decr decrement sub decrby"),
-            READ,
-        ],
-        judge: Judge::Objects(counter::judge),
-    },
-    NamedModel {
-        name: "log",
-        aliases: &["kafka"],
-        summary: "logs with offsets, to which messages are sent and from which they are polled",
-        functions: &[],
-        judge: Judge::Whole(logs),
-    },
-    NamedModel {
-        name: "queue",
-        aliases: &["fifo-queue", "fifo"],
-        summary: "a queue: first in, first out",
-        functions: &[ENQUEUE, DEQUEUE, DRAIN],
-        judge: Judge::Objects(|object, _| Collection::Queue.judge(object)),
-    },
-    NamedModel {
-        name: "unordered-queue",
-        aliases: &["total-queue", "bag", "multiset"],
-        summary: "a queue that hands out its elements in any order, each once",
-        functions: &[ENQUEUE, DEQUEUE, DRAIN],
-        judge: Judge::Objects(|object, _| Collection::Bag.judge(object)),
-    },
-    NamedModel {
-        name: "stack",
-        aliases: &["lifo"],
-        summary: "a stack: last in, first out",
-        functions: &[
-            function("push", Role::Change, "add put enqueue"),
-            function("pop", Role::Ask, "take remove dequeue"),
-        ],
-        judge: Judge::Objects(|object, _| Collection::Stack.judge(object)),
-    },
-    NamedModel {
-        name: "mutex",
-        aliases: &["lock"],
-        summary: "a lock that one client holds at a time",
-        functions: &[
-            function(
-                "acquire",
-                Role::Hold,
-                "lock trylock acquirelock tryacquire obtain",
-            ),
-            function("release", Role::Hold, "unlock releaselock free"),
-        ],
-        judge: Judge::Objects(|object, _| object::judge(&sequential::Mutex, object)),
-    },
-    NamedModel {
-        name: "string-kv",
-        aliases: &["kv-append", "key-value"],
-        summary: "strings by key: get, put and append",
-        functions: &[
-            function("get", Role::Ask, "read r"),
-            function("put", Role::Change, "write set w"),
-            function("append", Role::Change, "concat"),
-        ],
-        judge: Judge::Objects(|object, _| object::judge(&sequential::Strings, object)),
-    },
-    NamedModel {
-        name: "bank",
-        aliases: &["transfers"],
-        summary: "accounts between which money is moved: the total never changes",
-        functions: &[
-            function("transfer", Role::Change, "move pay"),
-            function("read", Role::Ask, "balances balance get"),
-        ],
-        judge: Judge::Objects(bank::judge),
-    },
-];
-
-/// Returns the model of a name, by any of its names and in any letter case.
-pub fn find(name: &str) -> Option<&'static NamedModel> {
-    let wanted = name.trim().to_lowercase().replace('_', "-");
-    MODELS
-        .iter()
-        .find(|model| model.name == wanted || model.aliases.contains(&&*wanted))
-}
-
 impl NamedModel {
     /// Judges a history by this model alone.
     ///
@@ -358,9 +202,11 @@ impl NamedModel {
         let mut notes = transcript.notes().to_vec();
         let analysis = match (&transcript.obstacle, &self.judge) {
             (Some(obstacle), _) => Box::new(Judged::unknown(obstacle.clone())),
-            (None, Judge::Whole(judge)) => whole(&transcript.to_history(), *judge, options),
+            (None, Judge::Whole(judge)) => {
+                whole(&transcript.to_history_of_answers(), *judge, options)
+            }
             (None, Judge::Transactions(write, judge)) => {
-                let history = transcript.to_history();
+                let history = transcript.to_history_of_answers();
                 steps::judge(&history, write, transcript, |history| {
                     whole(history, *judge, options)
                 })
@@ -408,7 +254,8 @@ impl NamedModel {
     }
 }
 
-const WITHOUT_REAL_TIME: &str = "the history has completions only, so it was judged without real time; if its entries say when operations began and ended, name these fields with --field start=NAME and --field end=NAME or duration=NAME";
+const WITHOUT_REAL_TIME: &str = "the history has completions only, so it was judged without real time; if its entries say when \
+     operations began and ended, name these fields with --field start=NAME and --field end=NAME or duration=NAME";
 
 /// Judges logs. A message that no poll returned counts as lost, which takes for granted that the last polls read everything.
 fn logs(history: &History, _: &Settings) -> Box<dyn Analysis> {

@@ -43,8 +43,8 @@ enum Reply {
     Value(Value),
     /// There is no value.
     Nothing,
-    /// Something went wrong.
-    Error,
+    /// An error, or an acknowledgement without the value.
+    Unknown,
 }
 
 impl Replies {
@@ -67,7 +67,7 @@ impl Replies {
         let mut replies = Replies {
             answers: besides.map(Answers::new).collect(),
             results: HashMap::default(),
-            tell_nothing: false,
+            tell_nothing: transcript.tells_nothing,
         };
         if survey.is_plain && !transcript.dialect.has_answers() {
             return replies;
@@ -84,7 +84,7 @@ impl Replies {
             let answers = &mut replies.answers[pair.function];
             let is_number = answer.as_int().is_some();
             match pair.role {
-                _ if answer.is_nothing() => {}
+                Role::Ask if answer.is_nothing() => {}
                 Role::Ask => {
                     let is_odd =
                         answer.as_int().is_none_or(|n| n <= 0) || transcript.dialect.has_answers();
@@ -94,7 +94,7 @@ impl Replies {
                 }
                 _ if parts.is_echo(&pair, answer) => answers.add_echo(),
                 Role::Count if is_number => {}
-                _ if is_number || !written.values.contains(&answer) => {
+                _ if is_number || answer.is_nothing() || !written.values.contains(&answer) => {
                     answers.add(answer, transcript)
                 }
                 _ => {}
@@ -128,12 +128,12 @@ impl Replies {
                     (Some(cell), "the number that it shows")
                 }
                 Reply::Nothing => (Some(Cell::NIL), "no value"),
-                Reply::Error => (None, "an error"),
+                Reply::Unknown => (None, "a message that tells no value"),
             };
             self.results.insert(cell, result);
-            self.tell_nothing |= meaning == "no value";
-            let is_certain =
-                answer.as_map().is_some() || transcript.dialect.answer(&answer).is_some();
+            self.tell_nothing |= result == Some(Cell::NIL) && answer.as_map().is_none();
+            let is_certain = (answer.as_map().is_some() && result.is_some())
+                || transcript.dialect.answer(&answer).is_some();
             if !is_certain && !taken.contains(&meaning) {
                 taken.push(meaning);
                 let option = option("answer", "value", &answer.words());
@@ -144,7 +144,7 @@ impl Replies {
         }
     }
 
-    /// The value that a reply to a question stands for; `None` if it is an error.
+    /// The value that a reply to a question stands for; `None` if it tells none.
     pub fn result(&self, answer: Cell) -> Option<Cell> {
         match self.results.is_empty() {
             true => Some(answer),
@@ -189,7 +189,7 @@ impl Written {
             Value::Vector(items) if items.is_empty() => {
                 (takes && !self.has_lists).then_some(Said::Empty)
             }
-            Value::Str(text) | Value::Keyword(text) if text.len() > 2 => transcript.said(answer),
+            Value::Str(text) | Value::Keyword(text) if text.len() > 1 => transcript.said(answer),
             Value::Map(_) if !self.has_maps => transcript.said(answer),
             _ => None,
         });
@@ -197,13 +197,14 @@ impl Written {
         match (said, inner[0].or(inner[1]).filter(|_| !self.has_maps)) {
             (Some(Said::Data), _) => None,
             (Some(Said::Empty), _) => Some(Reply::Nothing),
-            (Some(Said::No | Said::Open), _) => Some(Reply::Error),
+            (Some(Said::No | Said::Open), _) => Some(Reply::Unknown),
             (_, Some(inner)) => Some(Reply::Value(
                 self.as_written(inner, transcript).unwrap_or(inner.clone()),
             )),
             _ if answer.as_map().is_some_and(|map| map.is_empty()) && !self.has_maps => {
                 Some(Reply::Nothing)
             }
+            (Some(Said::Yes), None) => Some(Reply::Unknown),
             _ => self.as_written(answer, transcript).map(Reply::Value),
         }
     }

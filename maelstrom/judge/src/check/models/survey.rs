@@ -227,6 +227,9 @@ fn keys_in_values(functions: &[Function], seen: &[Seen], notes: &mut Vec<String>
     }
 }
 
+const TAKEN_FOR_SUMS: &str = "the answers of increments were taken for the sum; if they repeat the argument or only acknowledge it, \
+     say --increments-return argument";
+
 /// Finds out whether increments return the sum.
 fn returned_sum(
     transcript: &Transcript,
@@ -271,7 +274,8 @@ fn returned_sum(
         let delta = argument.unwrap_or(1) * if is_subtraction { -1 } else { 1 };
         let spelling = transcript.cells.named(pair.begun.function);
         answered += 1;
-        has_answers |= argument != Some(sum) || !transcript.answer_beside(pair.ended).is_absent();
+        has_answers |=
+            argument != Some(sum) || !transcript.field(pair.ended, Field::Answer).is_absent();
         has_less |= delta > 0 && sum < initial.saturating_add(delta);
         has_subtractions |= delta < 0;
         is_increment |= !spelling.eq_ignore_ascii_case(function.name);
@@ -296,17 +300,14 @@ fn returned_sum(
             ));
             false
         }
-        None if has_answers => true,
+        None if has_answers => {
+            notes.extend((least_answer == largest_answer).then(|| TAKEN_FOR_SUMS.to_owned()));
+            true
+        }
         // Jepsen's clients repeat the argument, and a read then shows more than any answer.
         None => {
             let is_sum = is_increment && largest_read <= largest_answer;
-            if is_sum && answered > 1 {
-                notes.push(
-                    "the answers of increments were taken for the new sum; if they repeat the argument, say \
-                     --increments-return argument"
-                        .to_owned(),
-                );
-            }
+            notes.extend((is_sum && answered > 1).then(|| TAKEN_FOR_SUMS.to_owned()));
             is_sum
         }
     };

@@ -110,8 +110,9 @@ impl Transcript {
             }
             let begun = &self.entries[place.min(*other as usize)];
             let value = entry.value.or(begun.value).or(Cell::NIL);
+            let answer = self.field(&entry, Field::Answer);
             let function = match (entry.function, begun.function) {
-                (0, 0) if self.is_transaction(value) => {
+                (0, 0) if self.is_transaction(value) || self.is_transaction(answer) => {
                     self.has_odd_steps = true;
                     transaction
                 }
@@ -123,8 +124,9 @@ impl Transcript {
                 (0, begun) => begun,
                 (function, _) => function,
             };
+            let is_answered = !answer.is_absent() && entry.kind != Some(Kind::Invoke);
             self.entries[place] = Entry {
-                value,
+                value: if is_answered { entry.value } else { value },
                 function,
                 ..entry
             };

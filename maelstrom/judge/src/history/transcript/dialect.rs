@@ -84,9 +84,10 @@ impl Dialect {
     }
 
     pub(crate) fn answer(&self, answer: &Value) -> Option<Said> {
-        match self.answers.is_empty() {
-            true => None,
-            false => get(&self.answers, &answer.words()),
+        match answer {
+            _ if self.answers.is_empty() => None,
+            Value::Nil => get(&self.answers, "null").or(get(&self.answers, "nil")),
+            answer => get(&self.answers, &answer.words()),
         }
     }
 

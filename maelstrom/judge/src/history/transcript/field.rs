@@ -164,7 +164,7 @@ const COMMON: [(Field, &str); 18] = [
     (
         Field::Ignored,
         "node host server replica peer leader region zone site dc endpoint port url conn connection \
-         term attempt run test trace debug",
+         term attempt run test trace debug final",
     ),
 ];
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::field::{Field, Named};
 use super::{Dialect, Entry, Moment, Transcript};
 use crate::edn::{Cell, Value};
-use crate::history::{History, Operation, Process};
+use crate::history::{History, Kind, Operation, Process};
 
 /// The functions of most histories. Their names take no memory.
 const FUNCTIONS: [&str; 16] = [
@@ -31,18 +31,33 @@ const FUNCTIONS: [&str; 16] = [
 impl Transcript {
     /// Returns the operations as a history, with the names and values that the file has.
     pub fn to_history(&self) -> History {
+        self.history(self.has_spans)
+    }
+
+    /// Returns the operations as a history in which the value of each completion is its answer.
+    pub(crate) fn to_history_of_answers(&self) -> History {
+        self.history(true)
+    }
+
+    fn history(&self, is_of_answers: bool) -> History {
         let has_numbers_as_keys = self.is_json && self.sends_to_numbers();
         let mut history = History::default();
         for entry in &self.entries {
             let f = function(self.cells.named(entry.function));
-            let mut value = self.cells.value(entry.value);
+            // What the file has in `value` if it has the answer beside it.
+            let own = self.field(entry, Field::Answer);
+            let is_beside = !is_of_answers && !own.is_nothing() && entry.kind != Some(Kind::Invoke);
+            let mut value = self.cells.value(if is_beside { own } else { entry.value });
             if self.is_json || self.has_odd_steps {
                 value = with_keywords(&f, value, has_numbers_as_keys);
             }
             let mut operation = self.operation(entry, f, value);
-            // An answer has become the value.
-            for field in self.further(entry).filter(|it| it.field != Field::Answer) {
-                let value = self.cells.value(field.value);
+            for field in self.further(entry) {
+                let value = match field.field {
+                    Field::Answer if is_beside => self.cells.value(entry.value),
+                    Field::Answer if is_of_answers || entry.kind != Some(Kind::Invoke) => continue,
+                    _ => self.cells.value(field.value),
+                };
                 match &**self.cells.named(field.name) {
                     "error" => operation.error = Some(Box::new(value)),
                     "exception" => operation.exception = Some(Box::new(value)),

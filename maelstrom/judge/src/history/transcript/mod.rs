@@ -3,10 +3,11 @@
 //! Jepsen writes two entries for each operation: its invocation, and how it ended. Others write one with both times, only
 //! the second one, other names of fields, other units, or one client after the other. [`scan`] takes the text apart,
 //! [`field`] knows the names, [`draft`] says what one entry means, [`arrange`] what all of them mean together, and [`outcome`]
-//! how each operation ended. What none of them knows, a [`Dialect`] can say. The result has the form of Jepsen's histories, in a quarter of the memory that a [`History`] takes:
-//! models are judged from it, object by object.
+//! how each operation ended. What none of them knows, a [`Dialect`] can say. The result has the form of Jepsen's histories,
+//! in a quarter of the memory that a [`History`] takes: models are judged from it, object by object.
 
 mod answer;
+mod answers;
 mod arrange;
 mod dialect;
 mod draft;
@@ -34,7 +35,8 @@ use field::Named;
 pub use dialect::Dialect;
 pub use encoding::read_text;
 pub(crate) use {
-    answer::{Answers, Besides, Said},
+    answer::Said,
+    answers::{Answers, Besides},
     dialect::option,
     field::Field,
     time::Moment,
@@ -69,8 +71,10 @@ pub struct Transcript {
     has_starts_as_times: bool,
     /// Whether values stand under a name for arguments, so that they are no answers.
     has_arguments: bool,
+    /// Whether a field says of some operation that it found no value.
+    pub(crate) tells_nothing: bool,
     /// The number of the name of the time among the texts.
-    time_name: Option<u32>,
+    time_name: u32,
     /// For each meaning, whether a further field has it.
     meanings: [bool; field::FIELDS],
     pub(crate) dialect: Dialect,
@@ -154,9 +158,9 @@ impl Transcript {
         self.entries.is_empty()
     }
 
-    /// The answer of a completion that has it in a field of its own. It is the value, too.
-    pub(crate) fn answer_beside(&self, entry: &Entry) -> Cell {
-        self.field(entry, Field::Answer)
+    /// Whether the file is as Jepsen writes it, so that further fields are remarks.
+    pub(crate) fn is_of_jepsen(&self) -> bool {
+        !self.is_json && !self.has_spans
     }
 
     /// Whether any entry has a further field with one of these meanings.

@@ -64,7 +64,7 @@ impl Transcript {
         if self.has_spans {
             self.separate_clients();
         } else if !are_apart {
-            let name = self.cells.named(self.time_name.unwrap_or_default());
+            let name = self.cells.named(self.time_name);
             self.notes.push(format!(
                 "the entries were put into the order of their times; if the clocks of clients differ and the file has \
                  the true order, say {}",

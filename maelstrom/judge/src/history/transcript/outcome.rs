@@ -7,8 +7,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use foldhash::HashMap;
 
-use super::answer::{Answers, Besides, Said};
+use super::answer::Said;
+use super::answers::{Answers, Besides};
 use super::dialect::option;
+use super::draft::is_swap;
 use super::field::Field;
 use super::{Entry, Further, Transcript};
 use crate::edn::{Cell, plain};
@@ -23,6 +25,14 @@ struct Columns {
     has_answers: bool,
 }
 
+/// What one field for the status holds.
+#[derive(Clone, Debug)]
+struct Statuses {
+    answers: Answers,
+    /// The functions that ever have a status in it. For the others, `nil` there says nothing.
+    functions: BTreeSet<u32>,
+}
+
 /// How the operations of one function ended that have returned.
 #[derive(Clone, Copy, Debug, Default)]
 struct Tally {
@@ -33,7 +43,8 @@ struct Tally {
 }
 
 impl Transcript {
-    /// Makes the answer of each completion its value. If `value` holds the answers already, the other field is a status.
+    /// Makes the answer of each completion its value, and keeps in the field for the answer what the value was. If `value` holds
+    /// the answers already, the other field is a status.
     pub(super) fn answers(&mut self, counterparts: &[u32]) {
         if !self.has(&[Field::Answer]) {
             return;
@@ -44,7 +55,10 @@ impl Transcript {
             if !entry.has_returned() {
                 continue;
             }
-            let (begun, answer) = (&self.entries[*begun as usize], self.answer_beside(entry));
+            let (begun, answer) = (
+                &self.entries[*begun as usize],
+                self.field(entry, Field::Answer),
+            );
             let columns = columns.entry(entry.function).or_default();
             let is_alone = entry.is_whole || begun.kind != Some(Kind::Invoke);
             let is_new = match is_alone {
@@ -71,8 +85,10 @@ impl Transcript {
             if columns.has_values && !columns.has_answers {
                 self.further[at].field = Field::Status;
                 self.meanings[Field::Status as usize] = true;
+                self.entries[place].value = entry.value.or(self.entries[*begun as usize].value);
             } else {
                 self.entries[place].value = self.further[at].value;
+                self.further[at].value = entry.value.or(Cell::NIL);
                 self.entries[place].is_whole = false;
                 self.entries[*begun as usize].is_whole = false;
             }
@@ -87,7 +103,7 @@ impl Transcript {
         }
         let (statuses, conditional) = (self.statuses(), self.conditional_functions());
         // In Jepsen's histories, an operation that ended ok may have an error as a remark.
-        let has_errors = self.is_json || self.has_spans;
+        let has_errors = !self.is_of_jepsen();
         // Few combinations of flags and errors occur.
         let mut known: HashMap<Vec<(Field, Cell)>, Option<Said>> = HashMap::default();
         let mut tallies: BTreeMap<u32, Tally> = BTreeMap::new();
@@ -104,9 +120,9 @@ impl Transcript {
             };
             let fields = || self.further(&entry).filter(tells);
             let status = |field: &Further| {
-                statuses
-                    .get(&(field.name, entry.function))?
-                    .outcome(field.value)
+                let status = statuses.get(&field.name)?;
+                let is_told = status.functions.contains(&entry.function);
+                status.answers.outcome(field.value).filter(|_| is_told)
             };
             let status = fields().filter_map(status).max().unwrap_or(Kind::Ok);
             let flags = fields().map(|field| (field.field, field.value)).collect();
@@ -116,9 +132,10 @@ impl Transcript {
                     .map(|(field, cell)| (*field, self.cells.value(*cell)));
                 self.said_by(values)
             });
-            let found_nothing =
-                said == Some(Said::Empty) && self.field(&entry, Found) == Cell::FALSE;
-            let said = said.filter(|_| !found_nothing).map(Said::outcome);
+            // A write that finds no value is done all the same, unless its status is that.
+            let found_nothing = said == Some(Said::Empty);
+            let is_flag = found_nothing && self.field(&entry, Found) == Cell::FALSE;
+            let said = said.filter(|_| !is_flag).map(Said::outcome);
             let kind = Some(status).max(said);
             let tally = tallies.entry(entry.function).or_default();
             tally.returned += 1;
@@ -126,6 +143,7 @@ impl Transcript {
             tally.flag = tally
                 .flag
                 .or(fields().find(|it| it.field == Success).map(|it| it.name));
+            self.tells_nothing |= found_nothing;
             self.entries[place] = Entry {
                 kind,
                 found_nothing,
@@ -135,15 +153,18 @@ impl Transcript {
         self.note_outcomes(&statuses, &tallies);
     }
 
-    /// The statuses in each field, for each function.
-    fn statuses(&self) -> BTreeMap<(u32, u32), Answers> {
+    /// The fields for statuses, by the numbers of their names.
+    fn statuses(&self) -> BTreeMap<u32, Statuses> {
         let mut statuses = BTreeMap::new();
         for entry in self.entries.iter().filter(|entry| entry.has_returned()) {
             let fields = self.further(entry);
             for field in fields.filter(|it| it.field == Field::Status && !it.value.is_nothing()) {
-                let answers = statuses.entry((field.name, entry.function));
-                let answers = answers.or_insert_with(|| Answers::new(Besides::Nothing));
-                answers.add(field.value, self);
+                let status = statuses.entry(field.name).or_insert_with(|| Statuses {
+                    answers: Answers::new(Besides::Nothing),
+                    functions: BTreeSet::new(),
+                });
+                status.answers.add(field.value, self);
+                status.functions.insert(entry.function);
             }
         }
         statuses
@@ -151,43 +172,38 @@ impl Transcript {
 
     /// The functions for which a flag such as `swapped` counts: those that are called so, and those for which it is ever true.
     fn conditional_functions(&self) -> BTreeSet<u32> {
-        let entries = self.entries.iter();
-        let flagged = entries.map(|entry| (entry.function, self.field(entry, Field::Condition)));
-        let flagged = flagged.filter(|(_, flag)| !flag.is_absent());
-        let flagged: BTreeSet<(u32, bool)> = flagged
-            .map(|(function, flag)| (function, flag == Cell::TRUE))
-            .collect();
-        let counts = |(function, is_true): &(u32, bool)| {
-            let name = plain(self.cells.named(*function))
-                .replace("unlock", "")
-                .replace("releaselock", "");
-            *is_true
-                || ["cas", "compare", "acquire", "lock"]
-                    .iter()
-                    .any(|word| name.contains(word))
+        let (mut seen, mut conditional) = (BTreeSet::new(), BTreeSet::new());
+        let is_called_so = |function| {
+            let name = plain(self.cells.named(function));
+            let has = |words: &[&str]| words.iter().any(|word| name.contains(word));
+            is_swap(&name) || has(&["acquire", "lock"]) && !has(&["unlock", "release"])
         };
-        flagged
-            .into_iter()
-            .filter(counts)
-            .map(|(function, _)| function)
-            .collect()
+        for entry in self
+            .entries
+            .iter()
+            .filter(|_| self.has(&[Field::Condition]))
+        {
+            let is_true = self.field(entry, Field::Condition) == Cell::TRUE;
+            if is_true || seen.insert(entry.function) && is_called_so(entry.function) {
+                conditional.insert(entry.function);
+            }
+        }
+        conditional
     }
 
     fn note_outcomes(
         &mut self,
-        statuses: &BTreeMap<(u32, u32), Answers>,
+        statuses: &BTreeMap<u32, Statuses>,
         tallies: &BTreeMap<u32, Tally>,
     ) {
-        let mut noted = BTreeSet::new();
-        for ((name, _), answers) in statuses {
+        for (name, Statuses { answers, .. }) in statuses {
             let note = answers.note(
                 &format!("in the field {:?},", self.cells.named(*name)),
                 self,
             );
             match note {
                 Some(note) if answers.is_undecided() => _ = self.doubt.get_or_insert(note),
-                Some(note) if noted.insert(name) => self.notes.push(note),
-                _ => {}
+                note => self.notes.extend(note),
             }
         }
         for (function, tally) in tallies {

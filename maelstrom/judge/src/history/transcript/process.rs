@@ -114,7 +114,9 @@ impl Transcript {
                     (Some(_), Some(_)) => Err("this may complete any of several that are open"),
                 };
                 why.map_err(|why| {
-                    let why = format!("an operation needs a :process: without it, {why}. If it has another name, say --field process=NAME");
+                    let why = format!(
+                        "an operation needs a :process: without it, {why}. If it has another name, say --field process=NAME"
+                    );
                     at_line(entry.line, why)
                 })?
             };

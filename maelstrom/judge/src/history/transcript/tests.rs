@@ -172,7 +172,8 @@ fn broken_entry_is_refused_with_its_line() {
             3,
             ":time needs",
         ),
-        (JSON.replace("2]", "NaN]"), 3, "this is not JSON"),
+        (JSON.replace("2]", "NaN]"), 3, "it has no NaN"),
+        (JSON.replace("2]", "two]"), 3, "this is not JSON"),
         (format!("{json}\n{json}\n\n5"), 4, "expected an object"),
         (
             format!("{json}\r{json}\r{{\"process\": 0}}"),
@@ -201,6 +202,23 @@ fn completion_takes_what_it_leaves_out_from_its_invocation() {
     );
     let error = complaint("{:type :invoke, :process 3, :value 5}");
     assert!(error.contains("needs an :f"), "{error}");
+}
+
+#[test]
+fn answer_beside_the_value_stays_a_field_of_its_own() {
+    let text = "{:type :invoke, :process 3, :f :write, :value 5} {:type :ok, :process 3, :value 5, :result 9}
+                {:type :invoke, :process 3, :f :read} {:type :ok, :process 3, :result 5}";
+    let history = read(text).unwrap();
+    let entry = |at| {
+        history
+            .get(at)
+            .map(|op| (op.value.clone(), op.extra.clone()))
+    };
+    assert_eq!(
+        entry(1),
+        Some((5.into(), vec![("result".into(), 9.into())]))
+    );
+    assert_eq!(entry(3), Some((5.into(), Vec::new())));
 }
 
 #[test]

@@ -127,7 +127,7 @@ impl Stamp {
         let steps = by.as_float() * other as f64 / unit as f64;
         let number = match self.number {
             Number::Whole(n) if by.unit.is_some() || steps.fract() == 0.0 => {
-                Number::Whole(n.saturating_add(sign * steps.ceil() as i64))
+                Number::Whole(n.saturating_add((steps.ceil() as i64).saturating_mul(sign)))
             }
             _ => Number::Fraction(self.as_float() + sign as f64 * steps),
         };

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
+use super::super::collection::Collection;
 use super::super::operations::Attempt;
 use super::super::set;
 use super::*;

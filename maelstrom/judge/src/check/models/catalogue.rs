@@ -1,0 +1,165 @@
+//! The models, with the names that people give them and their operations.
+
+use super::collection::Collection;
+use super::operations::{Function, Role};
+use super::{
+    Judge, NamedModel, bank, counter, logs, object, registers, sequential, set, transactions,
+};
+
+const fn function(name: &'static str, role: Role, spellings: &'static str) -> Function {
+    Function {
+        name,
+        role,
+        spellings,
+    }
+}
+
+const READ: Function = function("read", Role::Ask, "get r deref value query");
+const WRITE: Function = function("write", Role::Change, "put set w reset store");
+const CAS: Function = function(
+    "cas",
+    Role::Swap,
+    "compareandset compareandswap compareexchange",
+);
+const ENQUEUE: Function = function(
+    "enqueue",
+    Role::Change,
+    "enq push offer put add send produce",
+);
+const DEQUEUE: Function = function(
+    "dequeue",
+    Role::Ask,
+    "deq pop poll take remove get receive consume",
+);
+const DRAIN: Function = function("drain", Role::Ask, "dequeueall popall");
+
+/// Every model.
+pub static MODELS: [NamedModel; 13] = [
+    NamedModel {
+        name: "register",
+        aliases: &["rw", "atomic-register"],
+        summary: "values that are read and written, by key or a single one",
+        functions: &[READ, WRITE, CAS],
+        judge: Judge::Objects(registers::judge),
+    },
+    NamedModel {
+        name: "cas-register",
+        aliases: &["lin-kv", "kv", "linearizable-register"],
+        summary: "the same with compare-and-set",
+        functions: &[READ, WRITE, CAS],
+        judge: Judge::Objects(registers::judge),
+    },
+    NamedModel {
+        name: "list-append",
+        aliases: &["txn-list-append", "elle-list-append", "append"],
+        summary: "transactions that read lists and append to them",
+        functions: &[],
+        judge: Judge::Transactions("append", transactions::list_append),
+    },
+    NamedModel {
+        name: "rw-register",
+        aliases: &["txn-rw-register", "elle-rw-register", "wr"],
+        summary: "transactions that read and write registers, each value once",
+        functions: &[],
+        judge: Judge::Transactions("w", transactions::rw_register),
+    },
+    NamedModel {
+        name: "set",
+        aliases: &["g-set", "set-full", "grow-only-set"],
+        summary: "a set to which elements are added, read as a whole",
+        functions: &[
+            function("add", Role::Change, "insert append write put"),
+            READ,
+        ],
+        judge: Judge::Objects(set::judge),
+    },
+    NamedModel {
+        name: "counter",
+        aliases: &["g-counter", "pn-counter"],
+        summary: "a number that is added to",
+        functions: &[
+            function(
+                "add",
+                Role::Count,
+                "inc incr increment incrby fetchadd getandadd addandget incrementandget getandincrement",
+            ),
+            function("subtract", Role::Count, "dec decr decrement sub decrby"),
+            READ,
+        ],
+        judge: Judge::Objects(counter::judge),
+    },
+    NamedModel {
+        name: "log",
+        aliases: &["kafka"],
+        summary: "logs with offsets, to which messages are sent and from which they are polled",
+        functions: &[],
+        judge: Judge::Whole(logs),
+    },
+    NamedModel {
+        name: "queue",
+        aliases: &["fifo-queue", "fifo"],
+        summary: "a queue: first in, first out",
+        functions: &[ENQUEUE, DEQUEUE, DRAIN],
+        judge: Judge::Objects(|object, _| Collection::Queue.judge(object)),
+    },
+    NamedModel {
+        name: "unordered-queue",
+        aliases: &["total-queue", "bag", "multiset"],
+        summary: "a queue that hands out its elements in any order, each once",
+        functions: &[ENQUEUE, DEQUEUE, DRAIN],
+        judge: Judge::Objects(|object, _| Collection::Bag.judge(object)),
+    },
+    NamedModel {
+        name: "stack",
+        aliases: &["lifo"],
+        summary: "a stack: last in, first out",
+        functions: &[
+            function("push", Role::Change, "add put enqueue"),
+            function("pop", Role::Ask, "take remove dequeue"),
+        ],
+        judge: Judge::Objects(|object, _| Collection::Stack.judge(object)),
+    },
+    NamedModel {
+        name: "mutex",
+        aliases: &["lock"],
+        summary: "a lock that one client holds at a time",
+        functions: &[
+            function(
+                "acquire",
+                Role::Hold,
+                "lock trylock acquirelock tryacquire obtain",
+            ),
+            function("release", Role::Hold, "unlock releaselock free"),
+        ],
+        judge: Judge::Objects(|object, _| object::judge(&sequential::Mutex, object)),
+    },
+    NamedModel {
+        name: "string-kv",
+        aliases: &["kv-append", "key-value"],
+        summary: "strings by key: get, put and append",
+        functions: &[
+            function("get", Role::Ask, "read r"),
+            function("put", Role::Change, "write set w"),
+            function("append", Role::Change, "concat"),
+        ],
+        judge: Judge::Objects(|object, _| object::judge(&sequential::Strings, object)),
+    },
+    NamedModel {
+        name: "bank",
+        aliases: &["transfers"],
+        summary: "accounts between which money is moved: the total never changes",
+        functions: &[
+            function("transfer", Role::Change, "move pay"),
+            function("read", Role::Ask, "balances balance get"),
+        ],
+        judge: Judge::Objects(bank::judge),
+    },
+];
+
+/// Returns the model of a name, by any of its names and in any letter case.
+pub fn find(name: &str) -> Option<&'static NamedModel> {
+    let wanted = name.trim().to_lowercase().replace('_', "-");
+    MODELS
+        .iter()
+        .find(|model| model.name == wanted || model.aliases.contains(&&*wanted))
+}

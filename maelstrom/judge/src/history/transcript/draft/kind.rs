@@ -1,0 +1,105 @@
+//! Whether an entry begins an operation or ends it.
+
+use super::super::answer::Said;
+use super::{Draft, Field, Named, Transcript};
+use crate::edn::{Cell, look_up};
+use crate::history::Kind;
+
+/// The names of what an entry may say of an operation.
+const KINDS: [(Kind, &str); 4] = [
+    (
+        Kind::Invoke,
+        "invoke invoked invocation call called request req begin start started submit submitted",
+    ),
+    (
+        Kind::Ok,
+        "ok return returned response respond resp reply complete completed completion success \
+         succeeded end finish finished ack acked committed",
+    ),
+    (
+        Kind::Fail,
+        "fail failed failure abort aborted reject rejected refused",
+    ),
+    (
+        Kind::Info,
+        "info unknown indeterminate timeout timedout crash crashed maybe lost error",
+    ),
+];
+
+impl Draft {
+    /// Whether the operation begins, or how it ended. Some tools call the function `type`, and what it is now
+    /// `event` or `status`. What else a status says, [`outcome`](super::super::outcome) finds out.
+    pub(super) fn kind(&mut self, to: &mut Transcript) -> Result<Option<Kind>, String> {
+        let (named, cell) = (self.named(Field::Kind), self.take(Field::Kind));
+        match to.kind(cell) {
+            // A second field may tell how an operation ended that has returned.
+            Some(Kind::Ok) => return Ok(self.second_kind(to).max(Some(Kind::Ok))),
+            Some(kind) => return Ok(Some(kind)),
+            None => {}
+        }
+        let mut found = self.second_kind(to).or_else(|| self.kind_by_status(to));
+        if cell.is_nothing() {
+            return Ok(found);
+        }
+        // The kind may stand under a name for the function, and the other way round.
+        if let Some(kind) = to.kind(self.at(Field::Function)) {
+            self.take(Field::Function);
+            found = Some(kind);
+        }
+        let is_known = found.is_some() || !self.at(Field::Start).is_absent();
+        if is_known && self.at(Field::Function).is_absent() {
+            let field = Field::Function;
+            self.set(Named { field, ..named }, cell);
+        } else if found.is_none() && self.is_operation() {
+            return Err(format!(
+                ":{} must be one of :invoke :ok :fail :info, not {}",
+                to.cells.named(named.name),
+                to.cells.value(cell)
+            ));
+        }
+        Ok(found)
+    }
+
+    /// What further fields for the kind say.
+    fn second_kind(&self, to: &mut Transcript) -> Option<Kind> {
+        let fields = self.fields.iter();
+        let others = fields.filter(|(named, cell)| named.field == Field::Kind && !cell.is_absent());
+        others.filter_map(|(_, cell)| to.kind(*cell)).max()
+    }
+
+    /// An operation that has a status or a flag for success has returned, unless the status says that it begins.
+    fn kind_by_status(&self, to: &mut Transcript) -> Option<Kind> {
+        let status = self.at(Field::Status);
+        // For a whole operation, 0 is a code.
+        let is_code = to.cells.as_name(status).is_none() && !self.at(Field::Start).is_absent();
+        match to.kind(status) {
+            Some(Kind::Invoke) if !is_code => Some(Kind::Invoke),
+            _ if status.is_nothing() && self.at(Field::Success).is_absent() => None,
+            _ => Some(Kind::Ok),
+        }
+    }
+}
+
+impl Transcript {
+    /// What an entry says of an operation, by the name of it.
+    fn kind(&mut self, cell: Cell) -> Option<Kind> {
+        if let Some((_, kind)) = self.kinds.iter().find(|(known, _)| *known == cell) {
+            return *kind;
+        }
+        let name = self.cells.as_name(cell).unwrap_or_default();
+        let name = name.trim_matches(|c: char| !c.is_alphabetic());
+        let given = self.dialect.answer(&name.into()).map(Said::outcome);
+        let kind = given
+            .or(look_up(&KINDS, name))
+            .or(match (cell.as_int(), cell) {
+                // Porcupine numbers them, or says whether it is a return.
+                (Some(0), _) | (_, Cell::FALSE) => Some(Kind::Invoke),
+                (Some(1), _) | (_, Cell::TRUE) => Some(Kind::Ok),
+                _ => None,
+            });
+        if self.kinds.len() < 16 {
+            self.kinds.push((cell, kind));
+        }
+        kind
+    }
+}
