@@ -40,7 +40,8 @@ pub(super) fn page(
         messages: links.has_messages(),
         nodes: &links.node_of_process,
         clients: &links.client_of_process,
-    };
+    }
+    .packed();
     let content = html! {
         header {
             span #anomalies hidden {
@@ -60,7 +61,7 @@ pub(super) fn page(
             div #cells {}
         }
         section #box aria-live="polite" hidden {}
-        script #data type="application/octet-stream" { (PreEscaped(data.packed())) }
+        script #data type="application/octet-stream" { (PreEscaped(data)) }
         (modules::run("timeline.js", &MODULES))
     };
     let title = format!("Timeline · {}", workload);
