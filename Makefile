@@ -118,8 +118,8 @@ mutants: ## Runs every broken node from SEEDS seeds, and writes maelstrom/docs/m
 
 .PHONY: bench
 bench: build ## Measures the runtime and the workbench; ARGS="echo --rounds 3" for less
-	$(CARGO) build --release --locked --manifest-path bench/peer/Cargo.toml --target-dir target/peer
-	$(if $(findstring check,$(ARGS)),$(CARGO) build --release --locked --manifest-path bench/judges/Cargo.toml \
+	$(CARGO) build --release --locked --manifest-path benchmarks/peer/Cargo.toml --target-dir target/peer
+	$(if $(findstring check,$(ARGS)),$(CARGO) build --release --locked --manifest-path benchmarks/judges/Cargo.toml \
 		--target-dir target/judges)
 	target/release/bench $(ARGS)
 

@@ -1,7 +1,7 @@
 //! The checkers beside their peers: porcupine-rs, todc and adya, on the same histories.
 //!
 //! Eddy is measured from the file to the verdict, as `eddy check` works. The peers are libraries that judge values in
-//! memory. They are in a package of their own, `bench/judges`. Each history is generated and judged in a process of its own,
+//! memory. They are in a package of their own, `benchmarks/judges`. Each history is generated and judged in a process of its own,
 //! by one checker after the other, so that other load on the machine affects all of them. A checker that has not answered
 //! after ten seconds, or a minute for a million operations, is stopped.
 
