@@ -31,16 +31,22 @@ help: ## Lists the targets
 
 # A crate is compiled once more for its unit tests. The two large ones take a minute each with optimisation, and ten
 # seconds without.
-UNIT_TESTS := $(CARGO) test --locked --lib --workspace --exclude eddy-bench --exclude eddy-judge
+UNIT_TESTS := $(CARGO) test --locked --lib --bins --workspace --exclude eddy-bench --exclude eddy-judge
 UNIT_TESTS_OF_EDDY := $(CARGO) test --locked --lib -p eddy-bench -p eddy-judge \
 	--config profile.dev.package.eddy-bench.opt-level=0 --config profile.dev.package.eddy-judge.opt-level=0
 TESTS := $(CARGO) test --locked --workspace --test
 # Two jobs at a time, whose output does not mix. The make of macOS cannot keep it apart.
 SIDE_BY_SIDE := $(MAKE) --no-print-directory --jobs 2 $(if $(filter output-sync,$(.FEATURES)),--output-sync=target)
 
+# These test targets start processes and mostly wait, so they run beside all others.
+WAITING_TESTS := parity process project workbench
+SKIPS := $(abspath target/skipped-tests.txt)
+
 # The lints compile the examples; misbehave is a node that tests start.
 .PHONY: test
-test: lint ## Checks format and lints, and runs all tests
+test: export GLOMERS_SKIPS_FILE := $(SKIPS)
+test: lint ## Checks format and lints, and runs all tests; with NO_SKIPS=1 a missing tool is a failure
+	@mkdir -p $(dir $(SKIPS)) && : > $(SKIPS)
 	@echo '== compiling the tests'
 	$(TESTS) '*' --no-run
 	$(CARGO) build --locked --workspace --example misbehave
@@ -49,13 +55,13 @@ test: lint ## Checks format and lints, and runs all tests
 	@$(SIDE_BY_SIDE) tests-of-processes tests-in-simulation
 	$(UNIT_TESTS_OF_EDDY)
 	$(CARGO) test --locked --workspace --doc
+	@scripts/list-skips $(SKIPS) $(if $(NO_SKIPS),--deny)
 
-# Tests that start processes mostly wait, so they run beside the others.
 .PHONY: tests-of-processes tests-in-simulation
 tests-of-processes:
-	RUST_TEST_THREADS=4 $(TESTS) parity --test process --test project --test workbench
+	RUST_TEST_THREADS=4 $(CARGO) test --locked --workspace $(WAITING_TESTS:%=--test %)
 tests-in-simulation:
-	$(TESTS) '[!pw]*' --test 'pn_*'
+	targets=$$(scripts/test-targets . $(WAITING_TESTS)) && $(CARGO) test --locked --workspace $$targets
 	$(UNIT_TESTS)
 
 check-%: ## Checks one package after an edit: format, lints and tests, such as check-broadcast
@@ -66,8 +72,10 @@ check-%: ## Checks one package after an edit: format, lints and tests, such as c
 
 # The comparison with real processes mostly waits, so it runs beside the other tests.
 HAS_PARITY = $(wildcard challenges/$*/tests/parity.rs)
+TEST_FILES = $(wildcard challenges/$*/tests/*.rs challenges/$*/tests/*/main.rs)
+OTHER_TESTS = $(filter-out parity,$(basename $(notdir $(TEST_FILES:/main.rs=))))
 tests-of-%:
-	$(CARGO) test -p $* --locked $(if $(HAS_PARITY),--lib --test '[!p]*')
+	$(CARGO) test -p $* --locked $(if $(HAS_PARITY),--lib $(OTHER_TESTS:%=--test %))
 parity-of-%:
 	@$(if $(HAS_PARITY),$(CARGO) test -p $* --locked --test parity,:)
 

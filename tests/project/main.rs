@@ -1,4 +1,5 @@
 //! Checks of the repository itself: its documents and its scripts.
 
+mod build;
 mod links;
 mod new_challenge;

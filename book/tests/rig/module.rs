@@ -1,15 +1,11 @@
 //! The compiled module, for the tests that run it.
 
-use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-const TARGET: &str = "wasm32-wasip1";
+pub use eddy_bench::skip::skipped;
 
-/// Says that a test was skipped. The harness would hide what goes through `eprintln`.
-pub fn skipped(why: &str) {
-    let _ = writeln!(std::io::stderr(), "skipped: {why}");
-}
+const TARGET: &str = "wasm32-wasip1";
 
 /// Returns the module: the one in `BOOK_MODULE`, or one that is compiled now. Without the target there is none, and the
 /// test is skipped.

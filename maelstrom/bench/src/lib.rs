@@ -38,6 +38,8 @@ pub mod seed;
 pub mod service;
 pub mod simulation;
 #[doc(hidden)]
+pub mod skip;
+#[doc(hidden)]
 pub mod stderr;
 pub mod steering;
 #[doc(hidden)]

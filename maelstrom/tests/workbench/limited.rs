@@ -1,10 +1,12 @@
 //! Programs that tests start, and that may hang: each has a limit.
 
 use std::fs::File;
-use std::io::{Read, Seek, Write};
+use std::io::{Read, Seek};
 use std::path::PathBuf;
 use std::process::{Command, ExitStatus, Stdio};
 use std::time::{Duration, Instant};
+
+pub(super) use eddy_bench::skip::skipped;
 
 /// What a program wrote, and how it ended.
 pub(super) struct Ended {
@@ -62,9 +64,4 @@ pub(super) fn find(names: &[&str]) -> Option<PathBuf> {
         programs.into_iter().find(|program| program.is_file())
     };
     names.iter().find_map(in_places)
-}
-
-/// Says that a test was skipped. The harness would hide what goes through `eprintln`.
-pub(super) fn skipped(why: &str) {
-    let _ = writeln!(std::io::stderr(), "skipped: {why}");
 }

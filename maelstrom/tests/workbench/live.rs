@@ -228,7 +228,7 @@ fn new_processes_go_through_the_past_and_differences_are_named() {
 fn challenge(name: &str) -> Option<PathBuf> {
     let found = PathBuf::from(env!("CARGO_BIN_EXE_eddy")).with_file_name(name);
     if !found.is_file() {
-        eprintln!("skipped: {name} is not built (cargo build -p {name})");
+        eddy_bench::skip::skipped(&format!("{name} is not built (cargo build -p {name})"));
     }
     Some(found).filter(|found| found.is_file())
 }

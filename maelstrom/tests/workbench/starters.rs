@@ -121,7 +121,7 @@ fn starter_of_each_installed_language_answers_and_sends_requests_on() {
     for language in &LANGUAGES {
         let name = language.name;
         if let Some(missing) = language.tools.iter().find(|tool| !is_installed(tool)) {
-            eprintln!("skipped {name}: {missing} is not installed");
+            eddy_bench::skip::skipped(&format!("the {name} starter needs {missing}"));
             continue;
         }
         let new = ["new", "--lang", name, name];

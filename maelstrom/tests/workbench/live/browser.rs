@@ -29,10 +29,7 @@ pub struct Browser {
 impl Browser {
     /// Starts a browser; `None`, with a message, if none is installed.
     pub fn open() -> Option<Browser> {
-        let Some(program) = browser() else {
-            eprintln!("skipped: no browser is installed");
-            return None;
-        };
+        let program = browser()?;
         let profile = tempfile::tempdir().expect("a temporary directory can be made");
         let [to, from] = ["to", "from"].map(|name| {
             let path = profile.path().join(name);
