@@ -1,4 +1,6 @@
-// Asks the worker what happens in a cluster.
+// Runs simulations in a worker.
+
+import { by } from '../../../maelstrom/src/report/assets/cluster/dom.js';
 
 /**
  * The nodes, the load and the network of a run.
@@ -23,6 +25,7 @@
  * An answer; see `answer.rs`.
  * @typedef {object} Answer
  * @property {string} [error]  why there is no answer; nothing else is there then
+ * @property {number} [line]  the line of the reader's code that caused the error
  * @property {string} challenge
  * @property {string} step
  * @property {number} seed
@@ -36,20 +39,76 @@
  * @property {import('./own/nodes.js').Note[]} [notes]  what own nodes logged
  */
 
+/**
+ * How long the worker may be silent while it runs the reader's code, in milliseconds. It reports several times per
+ * second, except while the checker runs, which can take a few seconds on a slow phone.
+ */
+const WATCHDOG_MS = 20_000;
+
+const UNRESPONSIVE =
+  `The run was stopped because it made no progress for ${WATCHDOG_MS / 1000} seconds. ` +
+  'Look for a very slow step, such as a regular expression that backtracks or a loop over a huge array.';
+
+/**
+ * Loads the simulator, and passes it to `start` with the page's description and challenge.
+ * @param {(about: any, clusters: Clusters, challenge: Challenge) => unknown} start
+ */
+export async function openPage(start) {
+  try {
+    const about = JSON.parse(by('about').textContent ?? '');
+    const clusters = new Clusters(document.body.dataset.root ?? '');
+    const challenge = (await clusters.catalog()).find(({ name }) => name === about.challenge);
+    if (!challenge) throw new Error(`the module has no challenge ${about.challenge}`);
+    await start(about, clusters, challenge);
+  } catch (error) {
+    const reason = error instanceof Error ? error.message : error;
+    by('summary').textContent = `The cluster cannot run in this browser: ${reason}`;
+    throw error;
+  }
+}
+
 export class Clusters {
-  /** @param {string} root  the way to the root of the site */
+  /** @param {string} root  the relative address of the site's root */
   constructor(root) {
-    // @ts-ignore: the script begins with the text of the worker.
-    const source = new Blob([globalThis.WORKER], { type: 'text/javascript' });
-    this.worker = new Worker(URL.createObjectURL(source));
-    this.worker.onmessage = ({ data: { id, answer } }) => {
+    this.packed = load(root);
+    this.script = URL.createObjectURL(new Blob([WORKER], { type: 'text/javascript' }));
+    /** The callbacks of unanswered requests, by id. @type {Map<number, (answer: any) => void>} */
+    this.waiting = new Map();
+    this.asked = 0;
+    /** @type {Worker | undefined} */
+    this.worker = undefined;
+    /** @type {ReturnType<typeof setTimeout> | undefined} */
+    this.watchdog = undefined;
+  }
+
+  /**
+   * Ends the worker and frees its memory. The next request starts a new one.
+   * @param {string} reason  the error with which pending requests are answered
+   */
+  stop(reason) {
+    clearTimeout(this.watchdog);
+    this.worker?.terminate();
+    this.worker = undefined;
+    for (const resolve of this.waiting.values()) resolve({ error: reason });
+    this.waiting.clear();
+  }
+
+  /** @param {ArrayBuffer[]} packed */
+  startWorker([unpacker, clusters]) {
+    const worker = new Worker(this.script);
+    worker.onmessage = ({ data: { id, answer, isRunning } }) => {
+      if (worker !== this.worker) return;
+      clearTimeout(this.watchdog);
+      if (isRunning) {
+        this.watchdog = setTimeout(() => this.stop(UNRESPONSIVE), WATCHDOG_MS);
+        return;
+      }
       this.waiting.get(id)?.(answer);
       this.waiting.delete(id);
     };
-    /** @type {Map<number, (answer: any) => void>} */
-    this.waiting = new Map();
-    this.asked = 0;
-    this.isLoaded = load(root).then(([unpacker, clusters]) => this.worker.postMessage({ packed: { unpacker, clusters } }, [unpacker, clusters]));
+    worker.onerror = ({ message }) => this.stop(`The simulator crashed: ${message}`);
+    worker.postMessage({ packed: { unpacker, clusters } });
+    return worker;
   }
 
   /**
@@ -77,11 +136,12 @@ export class Clusters {
    * @param {string} [source]
    */
   async send(line, source) {
-    await this.isLoaded;
+    const packed = await this.packed;
+    const worker = (this.worker ??= this.startWorker(packed));
     const id = ++this.asked;
     return new Promise((resolve) => {
       this.waiting.set(id, resolve);
-      this.worker.postMessage({ id, line, source });
+      worker.postMessage({ id, line, source });
     });
   }
 }
@@ -92,7 +152,9 @@ export class Clusters {
  */
 function load(root) {
   const isFile = location.protocol === 'file:';
-  return isFile ? fromScript(`${root}clusters.js`) : Promise.all(['unpack.wasm.gz', 'clusters.wasm.lzma'].map((name) => fetched(root + name)));
+  return isFile
+    ? fromScript(`${root}clusters.js`)
+    : Promise.all(['unpack.wasm.gz', 'clusters.wasm.lzma'].map((name) => fetched(root + name)));
 }
 
 /** @param {string} address */

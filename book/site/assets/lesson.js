@@ -38,7 +38,7 @@ export class Lesson {
     this.scene = new Scene(challenge.requests, () => this.ask(false));
     this.asked = 0;
     this.offerSteps();
-    for (const button of document.querySelectorAll('button.run')) {
+    for (const button of document.querySelectorAll('button.run[data-run]')) {
       /** @type {HTMLElement} */ (button).onclick = () => this.repeat(Number(/** @type {HTMLElement} */ (button).dataset.run));
     }
     document.addEventListener('keydown', (event) => {

@@ -38,7 +38,8 @@ globalThis.onmessage = async ({ data }) => {
 
 /** @param {Packed} packed */
 async function unpack({ unpacker, clusters }) {
-  const stream = new Blob([unpacker]).stream();
+  // WebKit cannot read a Blob in a worker of a file:// page.
+  const stream = /** @type {ReadableStream} */ (new Response(unpacker).body);
   // Some servers unpack gzip themselves.
   const isPacked = new Uint8Array(unpacker, 0, 2)[0] === 0x1f;
   const code = new Response(isPacked ? stream.pipeThrough(new DecompressionStream('gzip')) : stream);
@@ -49,8 +50,7 @@ async function unpack({ unpacker, clusters }) {
 async function answerTo({ id, line, source }) {
   ask ??= await start(await program);
   if (source === undefined) return JSON.parse(ask(line));
-  // @ts-ignore: the script begins with the text of the runtime.
-  const own = nodes = new Nodes(source, globalThis.RUNTIME);
+  const own = (nodes = new Nodes(source, RUNTIME));
   let answer = JSON.parse(ask(line));
   while (answer.nodes) {
     const acted = await own.act(answer);

@@ -3,15 +3,14 @@
 use std::fs;
 use std::io::Write;
 use std::path::Path;
+use std::process::Command;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use lzma_rust2::{LzmaOptions, LzmaWriter};
 use serde_json::json;
-
-use crate::{bundle, own};
 
 /// The style sheets: those of `eddy`'s pages, and the book's own, which comes last.
 const STYLES: [&str; 4] = [
@@ -33,19 +32,6 @@ pub fn write(repository: &Path, module: &Path, out: &Path) -> Result<()> {
         .iter()
         .map(|path| fs::read_to_string(repository.join(path)).with_context(|| (*path).to_owned()));
     fs::write(out.join("book.css"), styles.collect::<Result<String>>()?)?;
-    let assets = repository.join("book/site/assets");
-    let worker = bundle::bundle(&assets.join("worker.js"))?;
-    let script = bundle::bundle(&assets.join("book.js"))?;
-    let runtime = format!(
-        "globalThis.RUNTIME = {};\n",
-        json!(own::runtime(repository)?)
-    );
-    // The worker is made from a text, since a page that is opened from a file may not load another script.
-    let worker = json!(format!("{runtime}{worker}"));
-    fs::write(
-        out.join("book.js"),
-        format!("{runtime}globalThis.WORKER = {worker};\n{script}"),
-    )?;
     let read =
         |path: &Path| fs::read(path).with_context(|| format!("the module {}", path.display()));
     let unpacker = gzip(&read(&module.with_file_name(UNPACKER))?)?;
@@ -56,6 +42,21 @@ pub fn write(repository: &Path, module: &Path, out: &Path) -> Result<()> {
     let both = [unpacker, clusters].map(|packed| BASE64_STANDARD.encode(packed));
     let script = format!("globalThis.CLUSTERS = {};\n", json!(both));
     fs::write(out.join("clusters.js"), script)?;
+    bundle(repository, out)
+}
+
+/// Writes the scripts, the editor's style sheet and the licences of the bundled libraries.
+fn bundle(repository: &Path, out: &Path) -> Result<()> {
+    ensure!(
+        repository.join("book/node_modules").is_dir(),
+        "the book's JavaScript libraries are missing: run `npm ci --prefix book`"
+    );
+    let status = Command::new("node")
+        .arg(repository.join("book/site/bundle.mjs"))
+        .arg(out)
+        .status()
+        .context("cannot run `node`: building the book needs Node.js 20 or later")?;
+    ensure!(status.success(), "bundling the book's scripts failed");
     Ok(())
 }
 

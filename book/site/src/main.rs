@@ -7,11 +7,10 @@
 //! - `lesson.rs` renders a README, `excerpt.rs` finds its code in the sources, `highlight.rs` colours it;
 //! - `own.rs` has the pages on which readers write a node;
 //! - `page.rs` has what pages share;
-//! - `assets.rs` packs what all pages load, `bundle.rs` joins the scripts, most of which belong to the player of `eddy`;
+//! - `assets.rs` packs what all pages load, and runs `bundle.mjs` to bundle the scripts;
 //! - `serve.rs` serves the site.
 
 mod assets;
-mod bundle;
 mod excerpt;
 mod highlight;
 mod lesson;

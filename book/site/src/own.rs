@@ -34,12 +34,6 @@ pub const TASKS: [(&str, &str); 6] = [
 /// What a node in JavaScript can do.
 pub const API: &str = "book/own/api.md";
 
-/// The starter, whose second part is the runtime.
-const STARTER: &str = "maelstrom/starters/javascript/node.js";
-
-/// The line with which the runtime begins.
-const RUNTIME: &str = "// The runtime";
-
 /// What stands in the editor at first.
 pub const START: &str = "\
 // Each node runs this program.
@@ -163,15 +157,6 @@ pub fn hints(lesson: &str) -> Vec<(String, String)> {
         Some((name.trim().to_owned(), text))
     });
     steps.collect()
-}
-
-/// Returns the runtime of nodes in JavaScript, which follows what the reader writes.
-pub fn runtime(repository: &Path) -> Result<String> {
-    let text = fs::read_to_string(repository.join(STARTER))?;
-    let place = text
-        .find(RUNTIME)
-        .with_context(|| format!("{STARTER} has no line {RUNTIME:?}"))?;
-    Ok(text[place..].to_owned())
 }
 
 /// Returns the content of a page beside the running cluster.

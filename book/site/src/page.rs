@@ -31,6 +31,9 @@ impl Page<'_> {
             cluster,
         } = self;
         let class = if cluster.is_some() { "lesson" } else { "text" };
+        let has_editor = cluster
+            .as_ref()
+            .is_some_and(|about| about.get("tests").is_some());
         html! {
             (DOCTYPE)
             html lang="en" {
@@ -41,7 +44,12 @@ impl Page<'_> {
                     title { (title) }
                     link rel="icon" href="data:,";
                     link rel="stylesheet" href={ (root) "book.css" };
-                    @if cluster.is_some() { script src={ (root) "book.js" } defer {} }
+                    @if has_editor {
+                        link rel="stylesheet" href={ (root) "own.css" };
+                        script src={ (root) "own.js" } defer {}
+                    } @else if cluster.is_some() {
+                        script src={ (root) "book.js" } defer {}
+                    }
                 }
                 body class=(class) data-root=(root) {
                     nav.top aria-label="The book" {

@@ -72,7 +72,7 @@ pub fn build(repository: &Path, module: &Path, out: &Path) -> Result<usize> {
 fn clear(out: &Path) -> Result<()> {
     let is_empty = fs::read_dir(out).map_or(true, |mut entries| entries.next().is_none());
     if !is_empty {
-        let is_site = out.join("book.js").is_file() && out.join("clusters.js").is_file();
+        let is_site = out.join("book.css").is_file() && out.join("clusters.js").is_file();
         ensure!(is_site, "there are other files: name a new directory");
         fs::remove_dir_all(out)?;
     }
@@ -391,7 +391,7 @@ mod tests {
         fs::write(&note, "").unwrap();
         assert!(clear(folder.path()).is_err());
         assert!(note.exists());
-        for name in ["book.js", "clusters.js"] {
+        for name in ["book.css", "clusters.js"] {
             fs::write(folder.path().join(name), "").unwrap();
         }
         clear(folder.path()).unwrap();

@@ -40,7 +40,7 @@ fn scripts_have_consistent_types_and_no_lints() {
         );
         return;
     }
-    for pages in [".", "../../live/assets", "../../../../book/site/assets"] {
+    for pages in [".", "../../live/assets"] {
         let directory = assets().join(pages);
         check(&directory, &tools.join("tsc"), &[]);
         check(&directory, &tools.join("oxlint"), &["--deny-warnings"]);

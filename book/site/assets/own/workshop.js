@@ -184,8 +184,7 @@ export class Workshop {
 
   /** Saves the node as a program for Node.js. */
   download() {
-    // @ts-ignore: the script begins with the text of the runtime.
-    const program = `#!/usr/bin/env node\n${programOf(this.editor.text, globalThis.RUNTIME)}`;
+    const program = `#!/usr/bin/env node\n${programOf(this.editor.text, RUNTIME)}`;
     const address = URL.createObjectURL(new Blob([program], { type: 'text/javascript' }));
     element('a', { href: address, download: `${this.challenge.name}.js` }).click();
     URL.revokeObjectURL(address);
