@@ -1,0 +1,63 @@
+//! The platforms without a supervisor. The types have no values, so only `new` can be called.
+
+use std::env::consts::{ARCH, OS};
+use std::process::{Command, ExitStatus};
+use std::time::Duration;
+
+use crate::{Error, Unavailable};
+
+pub enum Supervisor {}
+
+impl Supervisor {
+    pub fn new() -> Result<Supervisor, Error> {
+        Err(Error::Unavailable(match OS {
+            "linux" => Unavailable::Architecture(ARCH),
+            "" => Unavailable::OperatingSystem(ARCH),
+            _ => Unavailable::OperatingSystem(OS),
+        }))
+    }
+
+    pub fn start(&self, _: Command, _: u64, _: Duration) -> Result<Guest, Error> {
+        match *self {}
+    }
+}
+
+pub enum Guest {}
+
+impl Guest {
+    pub fn write_stdin(&mut self, _: &[u8]) {
+        match *self {}
+    }
+
+    pub fn next_wake(&self) -> Option<Duration> {
+        match *self {}
+    }
+
+    pub fn run(&mut self, _: Duration) -> Result<(), Error> {
+        match *self {}
+    }
+
+    pub fn take_stdout(&mut self) -> Vec<u8> {
+        match *self {}
+    }
+
+    pub fn take_stderr(&mut self) -> Vec<u8> {
+        match *self {}
+    }
+
+    pub fn exit_status(&self) -> Option<ExitStatus> {
+        match *self {}
+    }
+
+    pub fn set_clock_offset(&mut self, _: i64) {
+        match *self {}
+    }
+
+    pub fn refused_calls(&self) -> Vec<&'static str> {
+        match *self {}
+    }
+
+    pub fn stops(&self) -> u64 {
+        match *self {}
+    }
+}

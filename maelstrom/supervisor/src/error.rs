@@ -1,0 +1,95 @@
+//! The reasons why a program cannot be simulated.
+
+use std::time::Duration;
+use std::{fmt, io};
+
+/// A reason why a guest cannot start or continue. It displays as a clause about the guest.
+#[derive(Debug)]
+#[non_exhaustive]
+pub enum Error {
+    /// No program can be supervised on this machine.
+    Unavailable(Unavailable),
+    /// The program cannot be executed.
+    Spawn(io::Error),
+    /// The guest does something that cannot be simulated.
+    Unsupported {
+        /// What it uses, such as "the system call ptrace".
+        what: String,
+    },
+    /// A thread computes without ever waiting, so virtual time cannot advance.
+    Spin {
+        /// The CPU time that the thread used before it was stopped.
+        cpu_time: Duration,
+    },
+    /// A thread waits in the kernel for something outside the simulation.
+    Blocked {
+        /// The name of the system call.
+        call: String,
+    },
+    /// A system call of the supervisor failed.
+    System {
+        /// What the supervisor tried to do.
+        action: &'static str,
+        /// The kernel's error.
+        source: io::Error,
+    },
+}
+
+/// A reason why no program can be supervised on this machine.
+#[derive(Debug)]
+#[non_exhaustive]
+pub enum Unavailable {
+    /// The operating system, named here, is not Linux.
+    OperatingSystem(&'static str),
+    /// The processor architecture, named here, is not x86-64.
+    Architecture(&'static str),
+    /// The kernel lacks a facility, or a security policy denies it.
+    Denied {
+        /// The name of the facility, such as "ptrace".
+        facility: &'static str,
+        /// The kernel's error.
+        source: io::Error,
+    },
+}
+
+impl fmt::Display for Error {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Error::Unavailable(reason) => reason.fmt(f),
+            Error::Spawn(source) => write!(f, "it cannot be executed: {source}"),
+            Error::Unsupported { what } => write!(f, "it uses {what}, which cannot be simulated"),
+            Error::Spin { cpu_time } => write!(
+                f,
+                "a thread spins: it computed for {} s without waiting",
+                cpu_time.as_secs()
+            ),
+            Error::Blocked { call } => write!(
+                f,
+                "a thread is blocked in the system call {call}, which cannot be simulated"
+            ),
+            Error::System { action, source } => {
+                write!(f, "the supervisor cannot {action}: {source}")
+            }
+        }
+    }
+}
+
+impl fmt::Display for Unavailable {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Unavailable::OperatingSystem(name) => {
+                write!(f, "simulating a program needs Linux, and this is {name}")
+            }
+            Unavailable::Architecture(name) => write!(
+                f,
+                "simulating a program needs an x86-64 processor, and this is {name}"
+            ),
+            Unavailable::Denied { facility, source } => write!(
+                f,
+                "simulating a program needs {facility}, which this system denies: {source}"
+            ),
+        }
+    }
+}
+
+impl std::error::Error for Error {}

@@ -1,0 +1,147 @@
+//! Runs unmodified Linux programs deterministically in virtual time.
+//!
+//! A [`Supervisor`] starts a program as a [`Guest`]. The guest runs only inside [`Guest::run`], one
+//! thread at a time, until all its threads wait. The caller owns the clock. A seed decides the
+//! order of threads, random bytes and process ids, so the same seed and the same input at the same
+//! times give the same output.
+//!
+//! ```no_run
+//! use std::{process::Command, time::Duration};
+//!
+//! let mut command = Command::new("sh");
+//! command.args(["-c", "sleep 3600; date"]);
+//! let mut guest = eddy_supervisor::Supervisor::new()?.start(command, 7, Duration::ZERO)?;
+//! while let Some(now) = guest.next_wake() {
+//!     guest.run(now)?;
+//! }
+//! assert!(!guest.take_stdout().is_empty());
+//! # Ok::<(), eddy_supervisor::Error>(())
+//! ```
+//!
+//! The crate compiles for every target, but works only on x86-64 Linux. It is not a security
+//! sandbox. Its README describes the design and the limits.
+
+mod error;
+#[cfg_attr(
+    all(target_os = "linux", target_arch = "x86_64"),
+    path = "linux/mod.rs"
+)]
+#[cfg_attr(
+    not(all(target_os = "linux", target_arch = "x86_64")),
+    path = "elsewhere.rs"
+)]
+mod platform;
+
+use std::process::{Command, ExitStatus};
+use std::time::Duration;
+
+pub use error::{Error, Unavailable};
+
+/// The wall clock of every guest at virtual time zero, as time since the Unix epoch.
+pub const WALL_CLOCK_ORIGIN: Duration = Duration::from_secs(1_800_000_000);
+
+/// Checks that programs can be supervised on this machine.
+///
+/// # Errors
+///
+/// [`Error::Unavailable`] names what is missing or denied.
+pub fn probe() -> Result<(), Error> {
+    // The program is killed before its first instruction.
+    let command = Command::new("/proc/self/exe");
+    Supervisor::new()?
+        .start(command, 0, Duration::ZERO)
+        .map(drop)
+}
+
+/// Starts guests for the calling thread.
+///
+/// The thread is pinned to one core until the supervisor and all its guests are dropped. Threads
+/// that it spawns in that time inherit the pin. Supervisors on different threads use different
+/// cores while there are enough.
+pub struct Supervisor(platform::Supervisor);
+
+impl Supervisor {
+    /// Returns a supervisor for the calling thread.
+    ///
+    /// # Errors
+    ///
+    /// [`Error::Unavailable`] on any platform but x86-64 Linux.
+    pub fn new() -> Result<Supervisor, Error> {
+        platform::Supervisor::new().map(Supervisor)
+    }
+
+    /// Starts a program at the virtual time `now`, stopped before its first instruction.
+    ///
+    /// The standard streams of `command` are replaced by pipes. Its arguments and environment are
+    /// inputs of the run, like the seed.
+    ///
+    /// # Errors
+    ///
+    /// [`Error::Spawn`] if the program cannot be executed, and [`Error::Unavailable`] if the kernel
+    /// denies tracing.
+    pub fn start(&self, command: Command, seed: u64, now: Duration) -> Result<Guest, Error> {
+        self.0.start(command, seed, now).map(Guest)
+    }
+}
+
+/// A program with all its threads and child processes. Dropping it kills them.
+///
+/// To pause a guest, stop calling [`run`](Guest::run).
+pub struct Guest(platform::Guest);
+
+impl Guest {
+    /// Appends to the guest's standard input. The bytes are buffered until the guest reads them.
+    pub fn write_stdin(&mut self, bytes: &[u8]) {
+        self.0.write_stdin(bytes);
+    }
+
+    /// Returns the virtual time at which the guest has to run next, which may be in the past.
+    /// Returns `None` if the guest waits only for input, or has ended.
+    pub fn next_wake(&self) -> Option<Duration> {
+        self.0.next_wake()
+    }
+
+    /// Advances the guest's clocks to `now`, and runs its threads until all of them wait.
+    ///
+    /// A guest that floods its output or never becomes idle is suspended, and gets a
+    /// [`next_wake`](Guest::next_wake) after `now`.
+    ///
+    /// # Errors
+    ///
+    /// The guest cannot be simulated. It has then been killed, and its output can still be taken.
+    pub fn run(&mut self, now: Duration) -> Result<(), Error> {
+        self.0.run(now)
+    }
+
+    /// Returns what the guest wrote to standard output since the last call.
+    pub fn take_stdout(&mut self) -> Vec<u8> {
+        self.0.take_stdout()
+    }
+
+    /// Returns what the guest wrote to standard error since the last call.
+    pub fn take_stderr(&mut self) -> Vec<u8> {
+        self.0.take_stderr()
+    }
+
+    /// Returns how the guest's first process ended. Its other processes are killed at that moment.
+    pub fn exit_status(&self) -> Option<ExitStatus> {
+        self.0.exit_status()
+    }
+
+    /// Sets the guest's wall clock to [`WALL_CLOCK_ORIGIN`] plus the virtual time plus `offset_ms`
+    /// milliseconds. The monotonic clock does not change.
+    pub fn set_clock_offset(&mut self, offset_ms: i64) {
+        self.0.set_clock_offset(offset_ms);
+    }
+
+    /// Returns the names of the system calls that failed with `ENOSYS` because they are not
+    /// simulated. Runtimes fall back from these calls, but they may explain why a guest exited.
+    pub fn refused_calls(&self) -> Vec<&'static str> {
+        self.0.refused_calls()
+    }
+
+    /// Returns how often the guest has stopped for the supervisor. Stops dominate its run time.
+    pub fn stops(&self) -> u64 {
+        self.0.stops()
+    }
+}

@@ -1,0 +1,187 @@
+//! Registers and machine code of x86-64.
+
+use seccompiler::TargetArch;
+use syscalls::Sysno;
+
+pub const SECCOMP_ARCH: TargetArch = TargetArch::x86_64;
+
+/// The address of the shared memory in every guest process, below where linkers place programs.
+pub const SHARED_ADDRESS: u64 = 0x10_0000;
+
+/// `syscall; int3`: performs one system call and stops.
+pub const CALL_AND_TRAP: [u8; 3] = [0x0f, 0x05, 0xcc];
+
+/// A function that returns 32 bits from `getrandom`:
+/// `push rax; mov rdi, rsp; mov esi, 4; xor edx, edx; mov eax, 318; syscall; pop rax; mov eax, eax; ret`.
+pub const RANDOM_FUNCTION: [u8; 22] = [
+    0x50, 0x48, 0x89, 0xe7, 0xbe, 4, 0, 0, 0, 0x31, 0xd2, 0xb8, 0x3e, 1, 0, 0, 0x0f, 0x05, 0x58,
+    0x89, 0xc0, 0xc3,
+];
+
+/// The functions of the vDSO that [`shared_code`] replaces, in its order.
+pub const VDSO_FUNCTIONS: [&str; 5] = [
+    "__vdso_clock_gettime",
+    "__vdso_gettimeofday",
+    "__vdso_time",
+    "__vdso_getcpu",
+    "__vdso_getrandom",
+];
+
+/// The distance between the functions of [`shared_code`], in bytes.
+const FUNCTION_SIZE: usize = 128;
+const CODE_SIZE: usize = FUNCTION_SIZE * VDSO_FUNCTIONS.len();
+
+// The replacement for the vDSO. It is data here, and runs only in guests.
+std::arch::global_asm!(
+    ".pushsection .rodata",
+    ".p2align 7",
+    ".globl eddy_supervisor_code",
+    ".hidden eddy_supervisor_code",
+    "eddy_supervisor_code:",
+    // clock_gettime. The mask has the bits of the four clock ids that show the wall clock.
+    "dec qword ptr [{reads_left}]; js 4f",
+    "cmp edi, 11; ja 2f",
+    "mov eax, 0x921; bt eax, edi; jnc 2f",
+    "add qword ptr [{wall}], {wall_tick}; mov rax, qword ptr [{wall}]; jmp 3f",
+    "2: inc qword ptr [{monotonic}]; mov rax, qword ptr [{monotonic}]",
+    "3: xor edx, edx; mov ecx, 1000000000; div rcx",
+    "mov [rsi], rax; mov [rsi + 8], rdx; xor eax, eax; ret",
+    "4: mov eax, 228; syscall; ret",
+    ".p2align 7",
+    // gettimeofday
+    "dec qword ptr [{reads_left}]; js 2f",
+    "test rdi, rdi; jz 2f",
+    "test rsi, rsi; jnz 2f",
+    "add qword ptr [{wall}], {wall_tick}; mov rax, qword ptr [{wall}]",
+    "xor edx, edx; mov ecx, 1000000000; div rcx; mov [rdi], rax",
+    "mov eax, edx; xor edx, edx; mov ecx, 1000; div ecx; mov [rdi + 8], rax",
+    "xor eax, eax; ret",
+    "2: mov eax, 96; syscall; ret",
+    ".p2align 7",
+    // time
+    "dec qword ptr [{reads_left}]; js 3f",
+    "mov rax, qword ptr [{wall}]; xor edx, edx; mov ecx, 1000000000; div rcx",
+    "test rdi, rdi; jz 2f",
+    "mov [rdi], rax",
+    "2: ret",
+    "3: mov eax, 201; syscall; ret",
+    ".p2align 7",
+    // getcpu
+    "xor eax, eax; test rdi, rdi; jz 2f",
+    "mov [rdi], eax",
+    "2: test rsi, rsi; jz 3f",
+    "mov [rsi], eax",
+    "3: ret",
+    ".p2align 7",
+    // getrandom fails with ENOSYS, so that its callers use the system call.
+    "mov rax, -38; ret",
+    ".p2align 7",
+    ".popsection",
+    wall = const SHARED_ADDRESS + super::clock::WALL as u64,
+    monotonic = const SHARED_ADDRESS + super::clock::MONOTONIC as u64,
+    reads_left = const SHARED_ADDRESS + super::clock::READS_LEFT as u64,
+    wall_tick = const super::clock::WALL_TICK,
+);
+
+// SAFETY: the assembly above defines the symbol as five read-only blocks of 128 bytes.
+unsafe extern "C" {
+    safe static eddy_supervisor_code: [u8; CODE_SIZE];
+}
+
+/// Returns the code that belongs at [`SHARED_ADDRESS`].
+pub fn shared_code() -> &'static [u8] {
+    &eddy_supervisor_code
+}
+
+/// Returns `mov eax, address; jmp rax` for the function with this index in [`VDSO_FUNCTIONS`].
+pub fn jump_to_shared(index: usize) -> [u8; 7] {
+    let address = SHARED_ADDRESS as usize + index * FUNCTION_SIZE;
+    let [a, b, c, d] = (address as u32).to_le_bytes();
+    [0xb8, a, b, c, d, 0xff, 0xe0]
+}
+
+/// The registers of a stopped thread, in the layout of `PTRACE_GETREGS`.
+#[derive(Clone, Copy)]
+#[repr(transparent)]
+pub struct Registers(libc::user_regs_struct);
+
+impl Default for Registers {
+    fn default() -> Registers {
+        // SAFETY: the struct consists of integers, for which zero is valid.
+        Registers(unsafe { std::mem::zeroed() })
+    }
+}
+
+impl Registers {
+    pub fn call_number(&self) -> u64 {
+        self.0.orig_rax
+    }
+
+    pub fn call(&self) -> Option<Sysno> {
+        Sysno::new(self.0.orig_rax as usize)
+    }
+
+    pub fn arguments(&self) -> [u64; 6] {
+        let r = &self.0;
+        [r.rdi, r.rsi, r.rdx, r.r10, r.r8, r.r9]
+    }
+
+    pub fn result(&self) -> i64 {
+        self.0.rax as i64
+    }
+
+    /// Returns whether a stop at a system call is at its entry rather than its exit.
+    pub fn is_entering_call(&self) -> bool {
+        self.result() == -i64::from(libc::ENOSYS)
+    }
+
+    pub fn instruction_pointer(&self) -> u64 {
+        self.0.rip
+    }
+
+    pub fn stack_pointer(&self) -> u64 {
+        self.0.rsp
+    }
+
+    /// Returns registers that perform this system call. Missing arguments keep their values.
+    pub fn calling(mut self, call: Sysno, arguments: &[u64]) -> Registers {
+        let r = &mut self.0;
+        (r.rax, r.orig_rax) = (call.id() as u64, call.id() as u64);
+        let slots = [
+            &mut r.rdi, &mut r.rsi, &mut r.rdx, &mut r.r10, &mut r.r8, &mut r.r9,
+        ];
+        for (slot, value) in slots.into_iter().zip(arguments) {
+            *slot = *value;
+        }
+        self
+    }
+
+    /// Returns registers at the exit of the current system call.
+    pub fn with_result(mut self, result: i64) -> Registers {
+        self.0.rax = result as u64;
+        self
+    }
+
+    /// Returns registers that skip the current system call, or replace its result.
+    pub fn returning(mut self, result: i64) -> Registers {
+        (self.0.orig_rax, self.0.rax) = (u64::MAX, result as u64);
+        self
+    }
+
+    /// Returns registers that execute the current `syscall` instruction again.
+    pub fn restarting(mut self) -> Registers {
+        self.0.rip -= 2;
+        self.returning(self.0.orig_rax as i64)
+    }
+
+    /// Returns the registers after `code` if it starts with `rdtsc` or `rdtscp`.
+    pub fn after_counter_read(mut self, code: [u8; 3], counter: u64) -> Option<Registers> {
+        match code {
+            [0x0f, 0x31, _] => self.0.rip += 2,
+            [0x0f, 0x01, 0xf9] => (self.0.rip, self.0.rcx) = (self.0.rip + 3, 0),
+            _ => return None,
+        }
+        (self.0.rax, self.0.rdx) = (counter & 0xffff_ffff, counter >> 32);
+        Some(self)
+    }
+}

@@ -1,0 +1,188 @@
+//! Futexes. Waiters never reach the kernel, so the supervisor keeps the queues.
+
+use super::time::read_timespec;
+use crate::platform::clock::Deadline;
+use crate::platform::guest::Guest;
+use crate::platform::thread::Thread;
+use crate::platform::thread::{Abort, Event, Futex, Handled, Id, Outcome, Resume, State, Wait};
+use crate::platform::unsupported;
+
+const ANY: u32 = u32::MAX;
+
+/// The parts of a priority-inheritance lock's word.
+const OWNER: i32 = 0x3fff_ffff;
+const HAS_WAITERS: i32 = i32::MIN;
+
+impl Guest {
+    pub(super) fn futex(&mut self, id: Id) -> Handled {
+        let (tracee, [address, operation, value, fourth, second_address, last]) = self.call_of(id);
+        let (operation, value) = (operation as i32, value as i32);
+        let process = self.thread(id).process;
+        let is_shared = operation & libc::FUTEX_PRIVATE_FLAG == 0;
+        let clock = if operation & libc::FUTEX_CLOCK_REALTIME == 0 {
+            libc::CLOCK_MONOTONIC
+        } else {
+            libc::CLOCK_REALTIME
+        };
+        let mut futex = Futex {
+            address,
+            value,
+            bitset: ANY,
+            is_shared,
+            ticket: self.stops,
+        };
+        match operation & libc::FUTEX_CMD_MASK {
+            libc::FUTEX_WAIT => {
+                let timeout = read_timespec(tracee, fourth)?;
+                self.await_futex(id, futex, timeout.map(|length| self.clock.after(length)))
+            }
+            libc::FUTEX_WAIT_BITSET => {
+                futex.bitset = last as u32;
+                let end = read_timespec(tracee, fourth)?;
+                self.await_futex(id, futex, end.map(|end| Deadline::on_clock(clock, end)))
+            }
+            command @ (libc::FUTEX_WAKE | libc::FUTEX_WAKE_BITSET) => {
+                if command == libc::FUTEX_WAKE_BITSET {
+                    futex.bitset = last as u32;
+                }
+                let limit = value.max(1) as usize;
+                let mut woken = self.wake_futex(process, address, futex.bitset, limit);
+                if is_shared {
+                    woken += self.wake_other_processes(process);
+                }
+                Ok(Outcome::Yield(Resume::Return(woken.min(limit) as i64)))
+            }
+            command @ (libc::FUTEX_REQUEUE | libc::FUTEX_CMP_REQUEUE) => {
+                if command == libc::FUTEX_CMP_REQUEUE && tracee.read_i32(address)? != last as i32 {
+                    return Err(Abort::Errno(libc::EAGAIN));
+                }
+                let mut count = self.wake_futex(process, address, ANY, value as usize);
+                let waiters = self.futex_waiters(process, address, ANY);
+                for waiter in waiters.into_iter().take(fourth as u32 as usize) {
+                    if let State::Waiting(wait) = &mut self.thread(waiter).state
+                        && let Event::Futex(futex) = &mut wait.event
+                    {
+                        futex.address = second_address;
+                        count += 1;
+                    }
+                }
+                Ok(Outcome::Yield(Resume::Return(count as i64)))
+            }
+            libc::FUTEX_LOCK_PI => {
+                let end = read_timespec(tracee, fourth)?;
+                self.lock_pi(id, futex, end.map(Deadline::Wall))
+            }
+            libc::FUTEX_UNLOCK_PI => self.unlock_pi(id, address),
+            command => Err(unsupported(format!("the futex operation {command}")).into()),
+        }
+    }
+
+    fn await_futex(&mut self, id: Id, futex: Futex, deadline: Option<Deadline>) -> Handled {
+        if self.thread(id).tracee.read_i32(futex.address)? != futex.value {
+            return Err(Abort::Errno(libc::EAGAIN));
+        }
+        let timed_out = Resume::error(libc::ETIMEDOUT);
+        let wait = Wait::new(Event::Futex(futex), Resume::Return(0));
+        match deadline {
+            None => self.block(id, wait),
+            Some(end) if self.clock.time_of(end) <= self.clock.now() => {
+                self.yield_now(id, timed_out)
+            }
+            // The kernel must not see this call, because it would compare with the real clock.
+            Some(_) => self.block(
+                id,
+                wait.until(deadline, timed_out)
+                    .on_signal(Some(Resume::error(libc::EINTR))),
+            ),
+        }
+    }
+
+    /// Wakes up to `limit` waiters, and returns their number.
+    pub(in crate::platform) fn wake_futex(
+        &mut self,
+        process: Id,
+        address: u64,
+        bitset: u32,
+        limit: usize,
+    ) -> usize {
+        let mut waiters = self.futex_waiters(process, address, bitset);
+        waiters.truncate(limit);
+        for waiter in &waiters {
+            self.thread(*waiter).wake();
+        }
+        waiters.len()
+    }
+
+    /// Wakes the waiters in other processes whose word has changed, and returns their number.
+    ///
+    /// Shared memory can have a different address in each process. Comparing values avoids
+    /// resolving mappings, and futex users have to tolerate spurious wake-ups.
+    fn wake_other_processes(&mut self, process: Id) -> usize {
+        let has_changed = |thread: &Thread| {
+            awaited_futex(thread).is_some_and(|futex| {
+                futex.is_shared && thread.tracee.read_i32(futex.address).ok() != Some(futex.value)
+            })
+        };
+        self.threads
+            .values_mut()
+            .filter(|thread| thread.process != process && has_changed(thread))
+            .map(Thread::wake)
+            .count()
+    }
+
+    /// Returns the waiters on a word, the longest waiter first.
+    fn futex_waiters(&self, process: Id, address: u64, bitset: u32) -> Vec<Id> {
+        let mut waiters: Vec<(u64, Id)> = self
+            .threads
+            .iter()
+            .filter(|(_, thread)| thread.process == process)
+            .filter_map(|(id, thread)| Some((awaited_futex(thread)?, *id)))
+            .filter(|(futex, _)| futex.address == address && futex.bitset & bitset != 0)
+            .map(|(futex, id)| (futex.ticket, id))
+            .collect();
+        waiters.sort_unstable();
+        waiters.into_iter().map(|(_, id)| id).collect()
+    }
+
+    fn lock_pi(&mut self, id: Id, futex: Futex, deadline: Option<Deadline>) -> Handled {
+        let tracee = self.thread(id).tracee;
+        let word = tracee.read_i32(futex.address)?;
+        if word & OWNER == 0 {
+            tracee.write_i32(futex.address, word | id)?;
+            return Ok(Outcome::returning(0));
+        }
+        if word & OWNER == id {
+            return Err(Abort::Errno(libc::EDEADLK));
+        }
+        tracee.write_i32(futex.address, word | HAS_WAITERS)?;
+        let futex = Futex {
+            is_shared: false,
+            ..futex
+        };
+        let wait = Wait::new(Event::Futex(futex), Resume::Return(0))
+            .until(deadline, Resume::error(libc::ETIMEDOUT))
+            .on_signal(Some(Resume::Restart));
+        self.block(id, wait)
+    }
+
+    /// Hands the lock to the longest waiter.
+    fn unlock_pi(&mut self, id: Id, address: u64) -> Handled {
+        let Thread {
+            tracee, process, ..
+        } = *self.thread(id);
+        if tracee.read_i32(address)? & OWNER != id {
+            return Err(Abort::Errno(libc::EPERM));
+        }
+        let next = self.futex_waiters(process, address, ANY).first().copied();
+        tracee.write_i32(address, next.map_or(0, |next| next | HAS_WAITERS))?;
+        self.wake_futex(process, address, ANY, 1);
+        Ok(Outcome::Yield(Resume::Return(0)))
+    }
+}
+
+fn awaited_futex(thread: &Thread) -> Option<&Futex> {
+    match &thread.wait()?.event {
+        Event::Futex(futex) => Some(futex),
+        _ => None,
+    }
+}

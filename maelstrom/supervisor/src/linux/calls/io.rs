@@ -1,0 +1,183 @@
+//! Reads, writes, connections and file locks. The kernel performs a call once it cannot block.
+
+use std::os::fd::AsFd;
+use std::time::Duration;
+
+use rustix::event::PollFlags;
+use rustix::fs::FileType;
+use syscalls::Sysno;
+
+use crate::platform::descriptor::Descriptor;
+use crate::platform::guest::Guest;
+use crate::platform::kernel::socket;
+use crate::platform::kernel::tracee::Tracee;
+use crate::platform::thread::{Abort, Event, Handled, Id, Outcome, Resume, Wait};
+use crate::platform::unsupported;
+
+/// The most bytes that the supervisor copies for one call. Linux stops at about 2 GiB too.
+const MAX_TRANSFER: usize = 1 << 30;
+
+/// The virtual time between attempts to take a file lock.
+const LOCK_RETRY: Duration = Duration::from_millis(1);
+
+/// A buffer in the guest's memory.
+struct Span {
+    address: u64,
+    length: usize,
+}
+
+impl Guest {
+    pub(super) fn read(&mut self, id: Id, call: Sysno) -> Handled {
+        let (tracee, arguments) = self.call_of(id);
+        let file = self.descriptor(id, arguments[0])?;
+        if file.is_random_device() && matches!(call, Sysno::read | Sysno::readv) {
+            let mut total = 0;
+            for span in spans(tracee, call, arguments)? {
+                total += self.fill_randomly(tracee, span.address, span.length)?;
+            }
+            return Ok(Outcome::returning(total));
+        }
+        if file.file_type() == FileType::RegularFile || !file.poll(PollFlags::IN)?.is_empty() {
+            return Ok(Outcome::PROCEED);
+        }
+        self.await_file(id, call, file, PollFlags::IN)
+    }
+
+    pub(super) fn write(&mut self, id: Id, call: Sysno) -> Handled {
+        let (tracee, arguments) = self.call_of(id);
+        let file = self.descriptor(id, arguments[0])?;
+        let is_plain = matches!(call, Sysno::write | Sysno::writev | Sysno::sendto)
+            && (call != Sysno::sendto || arguments[4] == 0);
+        if is_plain && let Some(output) = self.streams.output_of(&file) {
+            let bytes = gather(tracee, call, arguments)?;
+            // Earlier untraced writes are still in the pipe.
+            output.drain();
+            output.bytes.extend(&bytes);
+            return Ok(Outcome::Yield(Resume::Return(bytes.len() as i64)));
+        }
+        if !matches!(file.file_type(), FileType::Fifo | FileType::Socket) {
+            return Ok(Outcome::PROCEED);
+        }
+        if is_plain && may_block(&file, call, arguments)? {
+            return self.write_in_pieces(id, file, &gather(tracee, call, arguments)?);
+        }
+        if file.poll(PollFlags::OUT)?.is_empty() {
+            return self.await_file(id, call, file, PollFlags::OUT);
+        }
+        Ok(Outcome::PROCEED)
+    }
+
+    /// Performs a blocking write for the guest. It may be larger than the pipe, so the reader has
+    /// to run between its pieces.
+    fn write_in_pieces(&mut self, id: Id, file: Descriptor, bytes: &[u8]) -> Handled {
+        let mut written = std::mem::take(&mut self.thread(id).written);
+        loop {
+            let events = file.poll(PollFlags::OUT)?;
+            if events.is_empty() {
+                self.thread(id).written = written;
+                let event = Event::Files(vec![(file, PollFlags::OUT)]);
+                let on_signal = (written == 0).then_some(Resume::Proceed);
+                return self.block(id, Wait::new(event, Resume::Retry).on_signal(on_signal));
+            }
+            let rest = &bytes[written.min(bytes.len())..];
+            let result = if events != PollFlags::OUT {
+                None
+            } else if file.file_type() == FileType::Socket {
+                socket::send(file.as_fd(), rest).ok()
+            } else {
+                rustix::io::write(&file, &rest[..rest.len().min(libc::PIPE_BUF)]).ok()
+            };
+            match result {
+                Some(count) if count < rest.len() => written += count,
+                Some(_) => return Ok(Outcome::Yield(Resume::Return(bytes.len() as i64))),
+                // The guest's own call reports the error, and raises SIGPIPE.
+                None if written == 0 => return Ok(Outcome::PROCEED),
+                None => return Ok(Outcome::returning(written as i64)),
+            }
+        }
+    }
+
+    /// Handles a call on a descriptor that is not ready.
+    fn await_file(&mut self, id: Id, call: Sysno, file: Descriptor, events: PollFlags) -> Handled {
+        let may_block = may_block(&file, call, self.call_of(id).1)?;
+        let wait = Wait::new(Event::Files(vec![(file, events)]), Resume::Proceed);
+        if may_block {
+            return self.block(id, wait);
+        }
+        Ok(match self.busy_wait(id) {
+            Some(length) => {
+                Outcome::Wait(wait.until(Some(self.clock.after(length)), Resume::Proceed))
+            }
+            None => Outcome::PROCEED,
+        })
+    }
+
+    /// Handles `connect`. A peer outside the guest would answer in real time.
+    pub(super) fn connect(&mut self, id: Id) -> Handled {
+        let file = self.descriptor(id, self.call_of(id).1[0])?;
+        let option = |name| socket::option(file.as_fd(), name);
+        // The C library tries a name service cache and DNS by itself, and copes without them.
+        match (option(libc::SO_DOMAIN)?, option(libc::SO_TYPE)?) {
+            (libc::AF_UNIX, _) if self.has_listened => Ok(Outcome::PROCEED),
+            (libc::AF_UNIX, _) => Err(Abort::Errno(libc::ECONNREFUSED)),
+            (_, libc::SOCK_DGRAM) => Err(Abort::Errno(libc::ENETUNREACH)),
+            _ => Err(unsupported("a network connection (the system call connect)").into()),
+        }
+    }
+
+    /// Handles `flock` and the waiting lock commands of `fcntl`, by trying without waiting.
+    pub(super) fn lock_file(&mut self, id: Id, call: Sysno) -> Handled {
+        let (_, [number, command, lock, ..]) = self.call_of(id);
+        let attempt = match (call, command as i32) {
+            (Sysno::flock, operation) => operation | libc::LOCK_NB,
+            (_, libc::F_SETLKW) => libc::F_SETLK,
+            _ => libc::F_OFD_SETLK,
+        };
+        let result = self.perform(id, call, &[number, attempt as u64, lock])?;
+        if attempt != command as i32 && result == -i64::from(libc::EAGAIN) {
+            return Ok(self.delay(LOCK_RETRY, Resume::Restart));
+        }
+        Ok(Outcome::returning(result))
+    }
+}
+
+fn may_block(file: &Descriptor, call: Sysno, arguments: [u64; 6]) -> Result<bool, Abort> {
+    let flags = match call {
+        Sysno::recvmsg | Sysno::sendmsg => arguments[2],
+        Sysno::recvfrom | Sysno::sendto | Sysno::recvmmsg | Sysno::sendmmsg => arguments[3],
+        _ => 0,
+    };
+    Ok(flags as i32 & libc::MSG_DONTWAIT == 0 && file.is_blocking()?)
+}
+
+/// Returns the buffers of a read or write.
+fn spans(tracee: Tracee, call: Sysno, arguments: [u64; 6]) -> Result<Vec<Span>, Abort> {
+    let [_, address, count, ..] = arguments;
+    let span = |address, length: u64| Span {
+        address,
+        length: (length as usize).min(MAX_TRANSFER),
+    };
+    if !matches!(call, Sysno::readv | Sysno::writev) {
+        return Ok(vec![span(address, count)]);
+    }
+    if count > libc::UIO_MAXIOV as u64 {
+        return Err(Abort::Errno(libc::EINVAL));
+    }
+    let mut vector = vec![[[0; 8]; 2]; count as usize];
+    tracee.read(address, vector.as_flattened_mut().as_flattened_mut())?;
+    Ok(vector
+        .into_iter()
+        .map(|[address, length]| span(u64::from_ne_bytes(address), u64::from_ne_bytes(length)))
+        .collect())
+}
+
+/// Returns the bytes of a write.
+fn gather(tracee: Tracee, call: Sysno, arguments: [u64; 6]) -> Result<Vec<u8>, Abort> {
+    let mut bytes = Vec::new();
+    for span in spans(tracee, call, arguments)? {
+        let start = bytes.len();
+        bytes.resize((start + span.length).min(MAX_TRANSFER), 0);
+        tracee.read(span.address, &mut bytes[start..])?;
+    }
+    Ok(bytes)
+}

@@ -1,0 +1,182 @@
+//! Waits for several descriptors: `epoll`, `poll` and `select`.
+
+use std::time::Duration;
+
+use rustix::event::PollFlags;
+use syscalls::Sysno;
+
+use super::signals::read_mask;
+use super::time::{read_timespec, read_timeval};
+use crate::platform::descriptor::Descriptor;
+use crate::platform::guest::Guest;
+use crate::platform::thread::{Abort, Event, Handled, Id, Outcome, Resume, Wait};
+
+/// The most descriptors in one call, which is Linux's default for `fs.nr_open`.
+const MAX_FILES: usize = 1 << 20;
+
+/// The events that the three sets of `select` ask for.
+const SELECT_EVENTS: [PollFlags; 3] = [PollFlags::IN, PollFlags::OUT, PollFlags::PRI];
+
+/// A descriptor in one of the sets of `select`.
+struct Selected {
+    set: usize,
+    number: usize,
+    file: Descriptor,
+}
+
+impl Guest {
+    pub(super) fn epoll(&mut self, id: Id, call: Sysno) -> Handled {
+        let (tracee, [number, _, _, timeout, mask, _]) = self.call_of(id);
+        let timeout = match call {
+            Sysno::epoll_pwait2 => read_timespec(tracee, timeout)?,
+            _ => milliseconds(timeout),
+        };
+        let mask = read_mask(tracee, if call == Sysno::epoll_wait { 0 } else { mask })?;
+        self.await_files(id, timeout, |guest| {
+            // An epoll descriptor is readable exactly when it has events.
+            let event = Event::Files(vec![(guest.descriptor(id, number)?, PollFlags::IN)]);
+            Ok(Wait::new(event, Resume::Proceed)
+                .until(None, Resume::Return(0))
+                .with_signal_mask(mask))
+        })
+    }
+
+    pub(super) fn poll(&mut self, id: Id, call: Sysno) -> Handled {
+        let (tracee, [address, count, timeout, mask, ..]) = self.call_of(id);
+        let (timeout, mask) = match call {
+            Sysno::poll => (milliseconds(timeout), None),
+            _ => (read_timespec(tracee, timeout)?, read_mask(tracee, mask)?),
+        };
+        if count as usize > MAX_FILES {
+            return Err(Abort::Errno(libc::EINVAL));
+        }
+        self.await_files(id, timeout, |guest| {
+            let mut entries = vec![[0; size_of::<libc::pollfd>()]; count as usize];
+            tracee.read(address, entries.as_flattened_mut())?;
+            let mut files = Vec::new();
+            let mut has_invalid = false;
+            for entry in &mut entries {
+                let [a, b, c, d, low, high, ..] = *entry;
+                // After a timeout, the kernel does not get to clear the results.
+                entry[6..].fill(0);
+                let Ok(number) = u64::try_from(i32::from_ne_bytes([a, b, c, d])) else {
+                    continue;
+                };
+                let events = PollFlags::from_bits_retain(u16::from_ne_bytes([low, high]));
+                match guest.descriptor(id, number) {
+                    Ok(file) => files.push((file, events)),
+                    Err(error) if error.raw_os_error() == Some(libc::EBADF) => has_invalid = true,
+                    Err(error) => return Err(error.into()),
+                }
+            }
+            tracee.write(address, entries.as_flattened())?;
+            let wait = Wait::new(Event::Files(files), Resume::Proceed).with_signal_mask(mask);
+            Ok(if has_invalid {
+                // The kernel reports POLLNVAL without blocking.
+                wait.until(Some(guest.clock.after(Duration::ZERO)), Resume::Proceed)
+            } else {
+                wait.until(None, Resume::Return(0))
+            })
+        })
+    }
+
+    pub(super) fn select(&mut self, id: Id, call: Sysno) -> Handled {
+        let (tracee, [.., timeout, mask]) = self.call_of(id);
+        let (timeout, mask) = match call {
+            Sysno::select => (read_timeval(tracee, timeout)?, 0),
+            _ if mask == 0 => (read_timespec(tracee, timeout)?, 0),
+            _ => (
+                read_timespec(tracee, timeout)?,
+                tracee.read_words::<1>(mask)?[0],
+            ),
+        };
+        let mask = read_mask(tracee, mask)?;
+        // The kernel would write the remaining real time back, so the supervisor answers instead.
+        self.await_files(id, timeout, |guest| {
+            let files = guest
+                .selected(id)?
+                .into_iter()
+                .map(|selected| (selected.file, SELECT_EVENTS[selected.set]))
+                .collect();
+            Ok(Wait::new(Event::Files(files), Resume::FinishSelect).with_signal_mask(mask))
+        })
+    }
+
+    /// Writes the descriptors that are ready into the sets of a `select`.
+    pub(in crate::platform) fn finish_select(&mut self, id: Id) -> Handled {
+        let (tracee, [limit, read, write, except, timeout, _]) = self.call_of(id);
+        let mut sets = [(); 3].map(|()| vec![0u8; set_size(limit)]);
+        let mut count = 0;
+        for Selected { set, number, file } in self.selected(id)? {
+            if !file.poll(SELECT_EVENTS[set])?.is_empty() {
+                sets[set][number / 8] |= 1 << (number % 8);
+                count += 1;
+            }
+        }
+        for (address, set) in [read, write, except].into_iter().zip(sets) {
+            if address != 0 {
+                tracee.write(address, &set)?;
+            }
+        }
+        if count == 0 {
+            // Linux ignores a timeout that is not writable.
+            let _ = tracee.write_words(timeout, [0, 0]);
+        }
+        Ok(Outcome::returning(count))
+    }
+
+    fn selected(&self, id: Id) -> Result<Vec<Selected>, Abort> {
+        let (tracee, [limit, read, write, except, ..]) = self.call_of(id);
+        let mut selected = Vec::new();
+        for (set, address) in [read, write, except].into_iter().enumerate() {
+            if address == 0 {
+                continue;
+            }
+            let mut bits = vec![0; set_size(limit)];
+            tracee.read(address, &mut bits)?;
+            for number in 0..(limit as u32 as usize).min(MAX_FILES) {
+                if bits[number / 8] >> (number % 8) & 1 == 1 {
+                    let file = self.descriptor(id, number as u64)?;
+                    selected.push(Selected { set, number, file });
+                }
+            }
+        }
+        Ok(selected)
+    }
+
+    /// Starts the wait that `describe` returns. A call with a zero timeout needs no description
+    /// unless the thread is in a busy loop.
+    fn await_files(
+        &mut self,
+        id: Id,
+        timeout: Option<Duration>,
+        describe: impl FnOnce(&Guest) -> Result<Wait, Abort>,
+    ) -> Handled {
+        let timeout = if timeout == Some(Duration::ZERO) {
+            let Some(length) = self.busy_wait(id) else {
+                return Ok(Outcome::PROCEED);
+            };
+            Some(length)
+        } else {
+            self.thread(id).idle_polls = 0;
+            timeout
+        };
+        let mut wait = describe(self)?;
+        wait.deadline = wait
+            .deadline
+            .or(timeout.map(|length| self.clock.after(length)));
+        Ok(Outcome::Wait(wait))
+    }
+}
+
+/// Returns the bytes in a set of `select` with `limit` descriptors.
+fn set_size(limit: u64) -> usize {
+    (limit as u32 as usize).min(MAX_FILES).div_ceil(64) * 8
+}
+
+/// Converts a timeout in milliseconds, which is infinite if it is negative.
+fn milliseconds(argument: u64) -> Option<Duration> {
+    u64::try_from(argument as i32)
+        .ok()
+        .map(Duration::from_millis)
+}

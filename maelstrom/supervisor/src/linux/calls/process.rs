@@ -1,0 +1,130 @@
+//! Virtual process ids, and waiting for child processes.
+
+use syscalls::Sysno;
+
+use crate::platform::guest::Guest;
+use crate::platform::thread::{Abort, Event, Handled, Id, Outcome, Resume, Wait};
+
+impl Guest {
+    /// Handles the calls that get or set ids. Process groups exist only in the supervisor.
+    pub(super) fn identity(&mut self, id: Id, call: Sysno) -> Handled {
+        let (_, [first, second, ..]) = self.call_of(id);
+        let own = self.thread(id).process;
+        let or_else = |argument: u64, default| match argument as Id {
+            0 => default,
+            id => id,
+        };
+        let subject = match call {
+            Sysno::getpgid | Sysno::setpgid => or_else(first, own),
+            _ => own,
+        };
+        let process = self
+            .processes
+            .get_mut(&subject)
+            .ok_or(Abort::Errno(libc::ESRCH))?;
+        Ok(Outcome::returning(match call {
+            Sysno::getpid => own,
+            Sysno::getppid => process.parent,
+            Sysno::getpgrp | Sysno::getpgid => process.group,
+            Sysno::getsid => self.first_process,
+            Sysno::setpgid => {
+                process.group = or_else(second, subject);
+                0
+            }
+            Sysno::setsid => {
+                process.group = own;
+                own
+            }
+            Sysno::set_tid_address => {
+                self.perform(id, call, &[first])?;
+                self.thread(id).exit_futex = first;
+                id
+            }
+            _ => id,
+        }))
+    }
+
+    /// Handles a `prlimit64` that names a process.
+    pub(super) fn resource_limit(&mut self, id: Id) -> Handled {
+        let target = self.call_of(id).1[0] as Id;
+        let thread = self.threads.get(&target).ok_or(Abort::Errno(libc::ESRCH))?;
+        let real = thread.tracee.0 as u64;
+        self.perform(id, Sysno::prlimit64, &[real])
+            .map(Outcome::returning)
+    }
+
+    /// Returns the processes that `selector` names in a `kill` or `wait4` of the process `caller`.
+    pub(super) fn processes_matching(&self, caller: Id, selector: i32) -> Vec<Id> {
+        self.processes
+            .iter()
+            .filter(|(id, process)| match selector {
+                -1 => **id != caller,
+                0 => process.group == self.processes[&caller].group,
+                1.. => **id == selector,
+                _ => process.group == selector.wrapping_neg(),
+            })
+            .map(|(id, _)| *id)
+            .collect()
+    }
+
+    /// Handles `wait4` and `waitid`.
+    pub(super) fn wait_for_child(&mut self, id: Id, call: Sysno) -> Handled {
+        let (tracee, [a, b, c, d, e, _]) = self.call_of(id);
+        let (options, usage) = if call == Sysno::wait4 { (c, d) } else { (d, e) };
+        let selector = match (call, a as u32) {
+            (Sysno::wait4, _) => a as i32,
+            (_, libc::P_ALL) => -1,
+            (_, libc::P_PID) => b as i32,
+            (_, libc::P_PGID) => (b as i32).wrapping_neg(),
+            _ => return Err(Abort::Errno(libc::EINVAL)),
+        };
+        let parent = self.thread(id).process;
+        let mut children = self.processes_matching(parent, selector);
+        children.retain(|child| self.processes[child].parent == parent);
+        if children.is_empty() {
+            return Err(Abort::Errno(libc::ECHILD));
+        }
+        let ended = children
+            .into_iter()
+            .find(|child| self.processes[child].status.is_some());
+        let Some(child) = ended else {
+            if options as i32 & libc::WNOHANG == 0 {
+                let wait = Wait::new(Event::ChildExit, Resume::Retry);
+                return self.block(id, wait.on_signal(Some(Resume::InterruptChildWait)));
+            }
+            if call == Sysno::waitid {
+                tracee.write_words(c, [0; 4])?;
+            }
+            return self.yield_now(id, Resume::Return(0));
+        };
+
+        let real = self.processes[&child].leader.0 as u64;
+        let result = if call == Sysno::wait4 {
+            let result = self.perform(id, call, &[real, b, options, 0])?;
+            if result > 0 { child.into() } else { result }
+        } else {
+            let result = self.perform(id, call, &[libc::P_PID.into(), real, c, options, 0])?;
+            if result == 0 && c != 0 {
+                self.virtualize_stored_info(id, c)?;
+            }
+            result
+        };
+        if options as i32 & libc::WNOWAIT == 0 {
+            self.processes.remove(&child);
+        }
+        tracee.write_words(usage, [0; size_of::<libc::rusage>() / 8])?;
+        Ok(Outcome::returning(result))
+    }
+
+    /// Lets the kernel interrupt or restart a wait for a child, as the signal's handler demands.
+    pub(in crate::platform) fn interrupt_child_wait(&mut self, id: Id) -> Handled {
+        // The kernel does not know the virtual id, so a harmless call runs instead. Its result
+        // becomes the code with which the kernel's own calls ask for that decision.
+        const ERESTARTSYS: i64 = 512;
+        self.perform(id, Sysno::getuid, &[])?;
+        let thread = self.thread(id);
+        let registers = thread.registers.with_result(-ERESTARTSYS);
+        thread.tracee.set_registers(registers)?;
+        Ok(Outcome::PROCEED)
+    }
+}

@@ -1,0 +1,217 @@
+//! Signals. The kernel queues and delivers them, and the supervisor ends the waits that they interrupt.
+
+use std::io;
+
+use syscalls::Sysno;
+
+use super::time::read_timespec;
+use crate::platform::guest::{FIRST_IDS, Guest};
+use crate::platform::kernel::tracee::{SIGNAL_CODE, SIGNAL_SENDER, SignalInfo, Tracee};
+use crate::platform::thread::{Abort, Event, Handled, Id, Outcome, Pending, Resume, Thread, Wait};
+use crate::platform::unsupported;
+
+const IGNORED_BY_DEFAULT: u64 =
+    bit(libc::SIGCHLD) | bit(libc::SIGCONT) | bit(libc::SIGURG) | bit(libc::SIGWINCH);
+
+/// The indices of `si_utime` and `si_stime` in a [`SignalInfo`].
+const CPU_TIMES: std::ops::Range<usize> = 8..12;
+
+const fn bit(signal: i32) -> u64 {
+    1 << (signal - 1)
+}
+
+/// Reads a signal mask, unless the address is null.
+pub(super) fn read_mask(tracee: Tracee, address: u64) -> io::Result<Option<u64>> {
+    if address == 0 {
+        return Ok(None);
+    }
+    Ok(Some(tracee.read_words::<1>(address)?[0]))
+}
+
+/// The signal state of a thread, as masks.
+struct Masks {
+    pending: u64,
+    blocked: u64,
+    ignored: u64,
+}
+
+impl Masks {
+    fn of(Tracee(id): Tracee) -> Option<Masks> {
+        let status = std::fs::read(format!("/proc/{id}/status")).ok()?;
+        let status = String::from_utf8_lossy(&status);
+        let mask = |name: &str| {
+            let digits = status.lines().find_map(|line| line.strip_prefix(name))?;
+            u64::from_str_radix(digits.trim(), 16).ok()
+        };
+        Some(Masks {
+            pending: mask("SigPnd:")? | mask("ShdPnd:")?,
+            blocked: mask("SigBlk:")?,
+            ignored: mask("SigIgn:")? | IGNORED_BY_DEFAULT & !mask("SigCgt:")?,
+        })
+    }
+}
+
+impl Thread {
+    /// Returns how the thread continues if a pending signal ends its wait.
+    pub(in crate::platform) fn interruption(&mut self) -> Option<Resume> {
+        if self.signals != Pending::Possible {
+            return None;
+        }
+        let wait = self.wait()?;
+        let masks = Masks::of(self.tracee)?;
+        if matches!(wait.event, Event::Signals(awaited) if masks.pending & awaited != 0) {
+            return Some(wait.on_event);
+        }
+        let blocked = wait.signal_mask.unwrap_or(masks.blocked);
+        if masks.pending & !blocked & !masks.ignored != 0 {
+            return wait.on_signal;
+        }
+        self.signals = if masks.pending == 0 {
+            Pending::None
+        } else {
+            Pending::Blocked
+        };
+        None
+    }
+}
+
+impl Guest {
+    /// Records that a signal was sent to a process.
+    pub(in crate::platform) fn note_signal(&mut self, process: Id) {
+        for thread in self.threads.values_mut() {
+            if thread.process == process {
+                thread.signals = Pending::Possible;
+            }
+        }
+    }
+
+    /// Handles `kill`, `tkill` and `tgkill`. A guest can signal only its own processes.
+    pub(super) fn send_signal(&mut self, id: Id, call: Sysno) -> Handled {
+        let [first, second, third, ..] = self.call_of(id).1.map(|argument| argument as i32);
+        let (target, signal) = if call == Sysno::tgkill {
+            (second, third)
+        } else {
+            (first, second)
+        };
+        match signal {
+            libc::SIGSTOP | libc::SIGTSTP | libc::SIGTTIN | libc::SIGTTOU => {
+                return Err(unsupported(format!("job control (signal {signal})")).into());
+            }
+            0..=64 => {}
+            _ => return Err(Abort::Errno(libc::EINVAL)),
+        }
+        let sender = self.thread(id).process;
+        let receivers = if call == Sysno::kill {
+            self.processes_matching(sender, target)
+        } else {
+            Vec::from_iter(self.threads.get(&target).map(|thread| thread.process))
+        };
+        if receivers.is_empty() {
+            // A real process with this id may exist. Programs delete the lock files of dead ones.
+            let is_real = (1..FIRST_IDS.start).contains(&target);
+            return Err(Abort::Errno(if is_real {
+                libc::EPERM
+            } else {
+                libc::ESRCH
+            }));
+        }
+        if signal == 0 {
+            return Ok(Outcome::returning(0));
+        }
+
+        for process in receivers {
+            let Some(leader) = self.threads.get(&process).map(|thread| thread.tracee) else {
+                continue;
+            };
+            if signal == libc::SIGKILL {
+                self.end_process(process);
+            } else if call == Sysno::kill {
+                leader.signal_process(signal)?;
+                self.note_signal(process);
+            } else {
+                let thread = self.thread(target);
+                thread.tracee.signal(signal)?;
+                thread.signals = Pending::Possible;
+            }
+        }
+        Ok(if self.threads.contains_key(&id) {
+            Outcome::Yield(Resume::Return(0))
+        } else {
+            Outcome::Gone
+        })
+    }
+
+    /// Handles `pause`, `rt_sigsuspend` and `rt_sigtimedwait`.
+    pub(super) fn await_signal(&mut self, id: Id, call: Sysno) -> Handled {
+        let (tracee, [set, info, timeout, size, ..]) = self.call_of(id);
+        if call != Sysno::rt_sigtimedwait {
+            let mask = read_mask(tracee, if call == Sysno::pause { 0 } else { set })?;
+            self.thread(id).signals = Pending::Possible;
+            let wait = Wait::new(Event::Never, Resume::Proceed).with_signal_mask(mask);
+            return self.block(id, wait);
+        }
+        let awaited = read_mask(tracee, set)?.ok_or(Abort::Errno(libc::EFAULT))?;
+        if Masks::of(tracee).is_none_or(|masks| masks.pending & awaited == 0) {
+            let deadline = read_timespec(tracee, timeout)?.map(|length| self.clock.after(length));
+            let wait = Wait::new(Event::Signals(awaited), Resume::Retry)
+                .until(deadline, Resume::error(libc::EAGAIN));
+            return self.block(id, wait);
+        }
+        let result = self.perform(id, call, &[set, info, timeout, size])?;
+        if result > 0 && info != 0 {
+            self.virtualize_stored_info(id, info)?;
+        }
+        Ok(Outcome::returning(result))
+    }
+
+    /// Handles a signal that the kernel is about to deliver. Returns it, or 0 to discard it.
+    pub(in crate::platform) fn signal_to_deliver(
+        &mut self,
+        id: Id,
+        signal: i32,
+    ) -> Result<i32, Abort> {
+        let tracee = self.thread(id).tracee;
+        let info = tracee.signal_info()?;
+        if signal == libc::SIGSEGV && info[SIGNAL_CODE] == libc::SI_KERNEL {
+            let registers = tracee.registers()?;
+            let mut code = [0; 3];
+            if tracee
+                .read(registers.instruction_pointer(), &mut code)
+                .is_ok()
+            {
+                // The time-stamp counter runs at 1 GHz.
+                let counter = self.clock.read(libc::CLOCK_MONOTONIC).as_nanos() as u64;
+                if let Some(registers) = registers.after_counter_read(code, counter) {
+                    tracee.set_registers(registers)?;
+                    return Ok(0);
+                }
+            }
+        }
+        tracee.set_signal_info(self.virtualize(id, info))?;
+        Ok(signal)
+    }
+
+    /// Replaces real ids and times in a `siginfo_t` in the guest's memory.
+    pub(super) fn virtualize_stored_info(&self, id: Id, address: u64) -> io::Result<()> {
+        let tracee = self.threads[&id].tracee;
+        let mut fields = [[0; 4]; 32];
+        tracee.read(address, fields.as_flattened_mut())?;
+        let info = self.virtualize(id, fields.map(i32::from_ne_bytes));
+        tracee.write(address, info.map(i32::to_ne_bytes).as_flattened())
+    }
+
+    fn virtualize(&self, id: Id, mut info: SignalInfo) -> SignalInfo {
+        if matches!(info[SIGNAL_CODE], libc::SI_USER | libc::SI_TKILL) {
+            // The real sender is the supervisor. Runtimes check that they sent a signal themselves.
+            info[SIGNAL_SENDER] = self.threads[&id].process;
+        } else if info[0] == libc::SIGCHLD {
+            let child = self
+                .processes
+                .iter()
+                .find(|(_, process)| process.leader.0 == info[SIGNAL_SENDER]);
+            info[SIGNAL_SENDER] = child.map_or(0, |(id, _)| *id);
+            info[CPU_TIMES].fill(0);
+        }
+        info
+    }
+}

@@ -1,0 +1,108 @@
+//! Clock reads and sleeps.
+
+use std::time::Duration;
+
+use syscalls::Sysno;
+
+use crate::platform::clock::{Deadline, RESOLUTION};
+use crate::platform::guest::Guest;
+use crate::platform::kernel::tracee::Tracee;
+use crate::platform::thread::{Abort, Event, Handled, Id, Outcome, Resume, Wait};
+
+/// Longer times are cut to this number of seconds, so that sums cannot overflow.
+const MAX_SECONDS: u64 = 1 << 33;
+
+impl Guest {
+    /// Handles a clock read that bypasses the shared memory, or that has used up its free reads.
+    pub(super) fn read_clock(&mut self, id: Id, call: Sysno) -> Handled {
+        let (tracee, [first, second, ..]) = self.call_of(id);
+        let mut result = 0;
+        if call == Sysno::clock_gettime {
+            tracee.write_words(second, timespec(self.clock.read(first as i32)))?;
+        } else if call == Sysno::gettimeofday {
+            tracee.write_words(first, timeval(self.clock.read(libc::CLOCK_REALTIME)))?;
+            tracee.write_words(second, [0])?;
+        } else {
+            result = self.clock.read(libc::CLOCK_REALTIME).as_secs();
+            tracee.write_words(first, [result])?;
+        }
+        let resume = Resume::Return(result as i64);
+        if self.clock.take_spinning() {
+            let length = self.busy_wait(id).unwrap_or(RESOLUTION / 2);
+            return Ok(self.delay(length, resume));
+        }
+        Ok(Outcome::Continue(resume))
+    }
+
+    pub(super) fn sleep(&mut self, id: Id, call: Sysno) -> Handled {
+        let (tracee, [a, b, c, d, ..]) = self.call_of(id);
+        let (request, remaining) = if call == Sysno::nanosleep {
+            (a, b)
+        } else {
+            (c, d)
+        };
+        let time = read_timespec(tracee, request)?.ok_or(Abort::Errno(libc::EFAULT))?;
+        let is_absolute = call == Sysno::clock_nanosleep && b as i32 & libc::TIMER_ABSTIME != 0;
+        let deadline = if is_absolute {
+            Deadline::on_clock(a as i32, time)
+        } else {
+            self.clock.after(time)
+        };
+        let end = self.clock.time_of(deadline);
+        if end <= self.clock.now() {
+            return self.yield_now(id, Resume::Return(0));
+        }
+        let address = if is_absolute { 0 } else { remaining };
+        let wait = Wait::new(Event::Never, Resume::Return(0))
+            .until(Some(deadline), Resume::Return(0))
+            .on_signal(Some(Resume::InterruptSleep { end, address }));
+        self.block(id, wait)
+    }
+
+    /// Ends a sleep early, and stores the time until its `end` at `address`.
+    pub(in crate::platform) fn interrupt_sleep(
+        &mut self,
+        id: Id,
+        end: Duration,
+        address: u64,
+    ) -> Handled {
+        let remaining = timespec(end.saturating_sub(self.clock.now()));
+        self.thread(id).tracee.write_words(address, remaining)?;
+        Err(Abort::Errno(libc::EINTR))
+    }
+}
+
+/// Reads a `struct timespec`, unless the address is null.
+pub(super) fn read_timespec(tracee: Tracee, address: u64) -> Result<Option<Duration>, Abort> {
+    if address == 0 {
+        return Ok(None);
+    }
+    let [seconds, nanoseconds] = tracee.read_words(address)?;
+    if (seconds as i64) < 0 || nanoseconds >= 1_000_000_000 {
+        return Err(Abort::Errno(libc::EINVAL));
+    }
+    let seconds = seconds.min(MAX_SECONDS);
+    Ok(Some(Duration::new(seconds, nanoseconds as u32)))
+}
+
+/// Reads a `struct timeval`, unless the address is null.
+pub(super) fn read_timeval(tracee: Tracee, address: u64) -> Result<Option<Duration>, Abort> {
+    if address == 0 {
+        return Ok(None);
+    }
+    let [seconds, microseconds] = tracee.read_words(address)?;
+    if (seconds as i64) < 0 || (microseconds as i64) < 0 {
+        return Err(Abort::Errno(libc::EINVAL));
+    }
+    Ok(Some(
+        Duration::from_secs(seconds.min(MAX_SECONDS)) + Duration::from_micros(microseconds),
+    ))
+}
+
+pub(super) fn timespec(time: Duration) -> [u64; 2] {
+    [time.as_secs(), time.subsec_nanos().into()]
+}
+
+pub(super) fn timeval(time: Duration) -> [u64; 2] {
+    [time.as_secs(), time.subsec_micros().into()]
+}

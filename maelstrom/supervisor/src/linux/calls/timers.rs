@@ -1,0 +1,321 @@
+//! Timers that send a signal or make a descriptor readable.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::os::fd::{AsFd, AsRawFd};
+use std::time::Duration;
+
+use syscalls::Sysno;
+
+use super::time::{read_timespec, read_timeval, timespec, timeval};
+use crate::Error;
+use crate::platform::clock::Deadline;
+use crate::platform::descriptor::Descriptor;
+use crate::platform::failed;
+use crate::platform::guest::Guest;
+use crate::platform::kernel::tracee::{SIGNAL_CODE, SIGNAL_SENDER, SignalInfo};
+use crate::platform::thread::{Abort, Handled, Id, Outcome};
+
+/// The index of `si_value` in a [`SignalInfo`].
+const SIGNAL_VALUE: usize = 6;
+
+/// Names a timer within its process.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Name {
+    /// The timer of `alarm` and `setitimer`.
+    Alarm,
+    Posix(i32),
+    /// A timerfd, by its descriptor. The guest holds an eventfd, which reads and polls the same.
+    File(i32),
+}
+
+#[derive(Clone, Copy)]
+enum Action {
+    Nothing,
+    Signal {
+        info: SignalInfo,
+        thread: Option<Id>,
+    },
+    /// Adds to the eventfd with this kernel id, unless the guest has closed it.
+    Count(u64),
+}
+
+struct Timer {
+    clock: i32,
+    action: Action,
+    deadline: Option<Deadline>,
+    /// Zero for a timer that fires once.
+    interval: Duration,
+}
+
+impl Timer {
+    fn new(clock: i32, action: Action) -> Timer {
+        Timer {
+            clock,
+            action,
+            deadline: None,
+            interval: Duration::ZERO,
+        }
+    }
+}
+
+#[derive(Default)]
+pub struct Timers(BTreeMap<(Id, Name), Timer>);
+
+impl Timers {
+    pub fn deadlines(&self) -> impl Iterator<Item = Deadline> {
+        self.0.values().filter_map(|timer| timer.deadline)
+    }
+
+    pub fn remove_all(&mut self, process: Id) {
+        self.0.retain(|(owner, _), _| *owner != process);
+    }
+
+    pub fn remove_posix_timers(&mut self, process: Id) {
+        self.0
+            .retain(|(owner, name), _| *owner != process || !matches!(name, Name::Posix(_)));
+    }
+}
+
+/// A new setting of a timer. A zero `value` disarms it.
+struct Setting {
+    interval: Duration,
+    value: Duration,
+    is_absolute: bool,
+}
+
+impl Guest {
+    pub(in crate::platform) fn fire_timers(&mut self) -> Result<(), Error> {
+        let now = self.clock.now();
+        let mut fired = Vec::new();
+        for (key, timer) in &mut self.timers.0 {
+            let Some(deadline) = timer.deadline.take_if(|end| self.clock.has_expired(*end)) else {
+                continue;
+            };
+            let late = (now - self.clock.time_of(deadline)).as_nanos();
+            let interval = timer.interval.as_nanos();
+            if let Some(into_period) = late.checked_rem(interval) {
+                let next = timer.interval - Duration::from_nanos(into_period as u64);
+                timer.deadline = Some(self.clock.after(next));
+            }
+            let count = 1 + late.checked_div(interval).unwrap_or(0) as u64;
+            fired.push((*key, timer.action, count));
+        }
+        for (key, action, count) in fired {
+            self.fire(key, action, count)
+                .map_err(failed("fire a timer"))?;
+        }
+        Ok(())
+    }
+
+    fn fire(&mut self, key: (Id, Name), action: Action, count: u64) -> io::Result<()> {
+        let (process, name) = key;
+        match (action, name) {
+            (Action::Signal { info, thread }, _) => {
+                let target = thread.and_then(|id| self.threads.get(&id));
+                if target.is_some() == thread.is_some() {
+                    let leader = self.processes[&process].leader;
+                    leader.queue_signal(target.map(|thread| thread.tracee), info)?;
+                    self.note_signal(process);
+                }
+            }
+            (Action::Count(expected), Name::File(number)) => {
+                match self.descriptor(process, number as u64) {
+                    Ok(file) if eventfd_id(&file) == Some(expected) => {
+                        rustix::io::write(&file, &count.to_ne_bytes())?;
+                    }
+                    _ => drop(self.timers.0.remove(&key)),
+                }
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    /// Handles `alarm`, `setitimer` and `getitimer`.
+    pub(super) fn interval_timer(&mut self, id: Id, call: Sysno) -> Handled {
+        let (tracee, [first, second, third, ..]) = self.call_of(id);
+        let key = (self.thread(id).process, Name::Alarm);
+        let action = signal_action(libc::SIGALRM, 0, 0, None);
+        self.timers
+            .0
+            .entry(key)
+            .or_insert(Timer::new(libc::CLOCK_MONOTONIC, action));
+        let relative = |interval, value| Setting {
+            interval,
+            value,
+            is_absolute: false,
+        };
+        if call == Sysno::alarm {
+            let value = Duration::from_secs((first as u32).into());
+            let [_, left] = self.set_timer(key, Some(relative(Duration::ZERO, value)))?;
+            return Ok(Outcome::returning(left.as_secs_f64().ceil() as i64));
+        }
+        let (mut setting, mut result) = (None, second);
+        if call == Sysno::setitimer {
+            let interval = read_timeval(tracee, second)?.ok_or(Abort::Errno(libc::EFAULT))?;
+            let value = read_timeval(tracee, second + 16)?.unwrap_or_default();
+            (setting, result) = (Some(relative(interval, value)), third);
+        }
+        // The other two timers count CPU time, of which a guest uses none.
+        let mut old = [Duration::ZERO; 2];
+        if first as i32 == libc::ITIMER_REAL {
+            old = self.set_timer(key, setting)?;
+        }
+        let [[a, b], [c, d]] = old.map(timeval);
+        tracee.write_words(result, [a, b, c, d])?;
+        Ok(Outcome::returning(0))
+    }
+
+    pub(super) fn create_posix_timer(&mut self, id: Id) -> Handled {
+        let (tracee, [clock, event, result, ..]) = self.call_of(id);
+        let (process, clock) = (self.thread(id).process, clock as i32);
+        let mut number = 0;
+        while self.timers.0.contains_key(&(process, Name::Posix(number))) {
+            number += 1;
+        }
+        let counts_cpu_time = clock < 0
+            || clock == libc::CLOCK_PROCESS_CPUTIME_ID
+            || clock == libc::CLOCK_THREAD_CPUTIME_ID;
+        let action = if counts_cpu_time {
+            Action::Nothing
+        } else if event == 0 {
+            signal_action(libc::SIGALRM, number, number as u64, None)
+        } else {
+            let [value, kind, thread] = tracee.read_words(event)?;
+            let signal = kind as i32;
+            match (kind >> 32) as i32 {
+                libc::SIGEV_NONE => Action::Nothing,
+                _ if !(1..=64).contains(&signal) => return Err(Abort::Errno(libc::EINVAL)),
+                libc::SIGEV_THREAD_ID => signal_action(signal, number, value, Some(thread as Id)),
+                _ => signal_action(signal, number, value, None),
+            }
+        };
+        tracee.write_i32(result, number)?;
+        let key = (process, Name::Posix(number));
+        self.timers.0.insert(key, Timer::new(clock, action));
+        Ok(Outcome::returning(0))
+    }
+
+    pub(super) fn posix_timer(&mut self, id: Id, call: Sysno) -> Handled {
+        let key = (
+            self.thread(id).process,
+            Name::Posix(self.call_of(id).1[0] as i32),
+        );
+        match call {
+            Sysno::timer_getoverrun => Ok(Outcome::returning(0)),
+            Sysno::timer_delete => match self.timers.0.remove(&key) {
+                Some(_) => Ok(Outcome::returning(0)),
+                None => Err(Abort::Errno(libc::EINVAL)),
+            },
+            _ => self.access_timer(id, key, call == Sysno::timer_settime),
+        }
+    }
+
+    pub(super) fn timer_file(&mut self, id: Id, call: Sysno) -> Handled {
+        let (_, [first, flags, ..]) = self.call_of(id);
+        let process = self.thread(id).process;
+        if call == Sysno::timerfd_create {
+            let number = self.perform(id, Sysno::eventfd2, &[0, flags])?;
+            if number >= 0 {
+                let file = self.descriptor(id, number as u64)?;
+                let action = Action::Count(eventfd_id(&file).ok_or(Abort::Errno(libc::ENOSYS))?);
+                // The kernel reuses ids, so an older timer with this one has been closed.
+                self.timers.0.retain(|_, timer| {
+                    !matches!((timer.action, action), (Action::Count(a), Action::Count(b)) if a == b)
+                });
+                let key = (process, Name::File(number as i32));
+                self.timers.0.insert(key, Timer::new(first as i32, action));
+            }
+            return Ok(Outcome::returning(number));
+        }
+
+        let file = self.descriptor(id, first)?;
+        let identity = eventfd_id(&file);
+        // The descriptor may be a duplicate, or inherited from another process.
+        let key = self
+            .timers
+            .0
+            .iter()
+            .find(|(_, timer)| matches!(timer.action, Action::Count(of) if Some(of) == identity))
+            .map(|(key, _)| *key)
+            .ok_or(Abort::Errno(libc::EINVAL))?;
+        let sets = call == Sysno::timerfd_settime;
+        if sets && !file.poll(rustix::event::PollFlags::IN)?.is_empty() {
+            // A new setting discards the expirations that were not read.
+            rustix::io::read(&file, &mut [0; 8]).map_err(io::Error::from)?;
+        }
+        self.access_timer(id, key, sets)
+    }
+
+    /// Handles the `settime` and `gettime` calls, which POSIX timers and timerfds have in common.
+    fn access_timer(&mut self, id: Id, key: (Id, Name), sets: bool) -> Handled {
+        let (tracee, [_, second, new, old, ..]) = self.call_of(id);
+        let (mut setting, mut result) = (None, second);
+        if sets {
+            result = old;
+            setting = Some(Setting {
+                interval: read_timespec(tracee, new)?.ok_or(Abort::Errno(libc::EFAULT))?,
+                value: read_timespec(tracee, new + 16)?.unwrap_or_default(),
+                is_absolute: second as i32 & libc::TIMER_ABSTIME != 0,
+            });
+        }
+        let [[a, b], [c, d]] = self.set_timer(key, setting)?.map(timespec);
+        tracee.write_words(result, [a, b, c, d])?;
+        Ok(Outcome::returning(0))
+    }
+
+    /// Applies a setting if there is one. Returns the previous interval and remaining time.
+    fn set_timer(
+        &mut self,
+        key: (Id, Name),
+        setting: Option<Setting>,
+    ) -> Result<[Duration; 2], Abort> {
+        let clock = &self.clock;
+        let timer = self
+            .timers
+            .0
+            .get_mut(&key)
+            .ok_or(Abort::Errno(libc::EINVAL))?;
+        let left = timer
+            .deadline
+            .map(|end| clock.time_of(end).saturating_sub(clock.now()));
+        let previous = [timer.interval, left.unwrap_or_default()];
+        if let Some(setting) = setting {
+            let deadline = if setting.is_absolute {
+                Deadline::on_clock(timer.clock, setting.value)
+            } else {
+                clock.after(setting.value)
+            };
+            // Timers fire at the start of a run, so one in the past expires at the next tick.
+            let deadline = if clock.has_expired(deadline) {
+                clock.after(Duration::ZERO)
+            } else {
+                deadline
+            };
+            timer.deadline = (!setting.value.is_zero()).then_some(deadline);
+            timer.interval = setting.interval;
+        }
+        Ok(previous)
+    }
+}
+
+fn signal_action(signal: i32, timer: i32, value: u64, thread: Option<Id>) -> Action {
+    let mut info = SignalInfo::default();
+    info[0] = signal;
+    info[SIGNAL_CODE] = libc::SI_TIMER;
+    // `si_timerid` shares its place with `si_pid`.
+    info[SIGNAL_SENDER] = timer;
+    info[SIGNAL_VALUE] = value as i32;
+    info[SIGNAL_VALUE + 1] = (value >> 32) as i32;
+    Action::Signal { info, thread }
+}
+
+/// Returns the kernel's id of an eventfd. All eventfds have the same inode.
+fn eventfd_id(file: &Descriptor) -> Option<u64> {
+    let path = format!("/proc/self/fdinfo/{}", file.as_fd().as_raw_fd());
+    std::fs::read_to_string(path)
+        .ok()?
+        .lines()
+        .find_map(|line| line.strip_prefix("eventfd-id:")?.trim().parse().ok())
+}

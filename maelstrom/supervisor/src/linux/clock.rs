@@ -1,0 +1,155 @@
+//! The virtual clocks of a guest. They are in shared memory, so reading them needs no stop.
+
+use std::io;
+use std::time::Duration;
+
+use super::arch;
+use super::kernel::memory::SharedMemory;
+use crate::WALL_CLOCK_ORIGIN;
+
+// Offsets in the shared memory. The first page holds code, and both clocks count nanoseconds.
+pub const WALL: usize = 4096;
+pub const MONOTONIC: usize = WALL + 8;
+pub const READS_LEFT: usize = WALL + 16;
+/// The offset of space for arguments that the supervisor passes to a guest's system calls.
+pub const SCRATCH: usize = 8192;
+
+/// The nanoseconds that each read adds to the wall clock. Programs use timestamps as unique ids,
+/// often in microseconds. A read of the monotonic clock adds one nanosecond.
+pub const WALL_TICK: i64 = 1000;
+
+/// The number of reads at one instant after which a thread is assumed to spin on the clock, and has
+/// to wait. Handling a message takes tens of reads. A larger number makes such spins slower.
+const FREE_READS: i64 = 500;
+
+/// Timeouts expire on multiples of this, which is Linux's default timer slack. Timers that are
+/// close together then expire at once, in an order that the seed decides.
+pub const RESOLUTION: Duration = Duration::from_micros(50);
+
+/// The monotonic clock at virtual time zero. Some runtimes treat a time near zero as "never".
+const MONOTONIC_ORIGIN: Duration = Duration::from_secs(1000);
+
+/// The end of a timeout.
+#[derive(Clone, Copy, Debug)]
+pub enum Deadline {
+    /// A virtual time.
+    At(Duration),
+    /// A reading of the wall clock. Its virtual time changes with the clock's offset.
+    Wall(Duration),
+}
+
+impl Deadline {
+    /// Returns the deadline at which the clock `id` shows `reading`.
+    pub fn on_clock(id: i32, reading: Duration) -> Deadline {
+        if is_wall_clock(id) {
+            Deadline::Wall(reading)
+        } else {
+            Deadline::At(reading.saturating_sub(MONOTONIC_ORIGIN))
+        }
+    }
+}
+
+pub struct Clock {
+    pub memory: SharedMemory,
+    now: Duration,
+    /// The wall clock at virtual time zero, with its offset.
+    wall_origin: Duration,
+}
+
+impl Clock {
+    pub fn new(now: Duration) -> io::Result<Clock> {
+        let memory = SharedMemory::new()?;
+        memory.write(0, arch::shared_code())?;
+        let mut clock = Clock {
+            memory,
+            now,
+            wall_origin: WALL_CLOCK_ORIGIN,
+        };
+        clock.advance(now);
+        Ok(clock)
+    }
+
+    pub fn now(&self) -> Duration {
+        self.now
+    }
+
+    pub fn advance(&mut self, now: Duration) {
+        self.now = self.now.max(now);
+        for (offset, origin) in [(WALL, self.wall_origin), (MONOTONIC, MONOTONIC_ORIGIN)] {
+            // Reads may have moved the clock ahead, and it must not go back.
+            let reading = nanoseconds(origin + self.now).max(self.memory.load(offset));
+            self.memory.store(offset, reading);
+        }
+        self.memory.store(READS_LEFT, FREE_READS);
+    }
+
+    pub fn set_offset(&mut self, offset_ms: i64) {
+        let distance = Duration::from_millis(offset_ms.unsigned_abs());
+        let origin = if offset_ms < 0 {
+            WALL_CLOCK_ORIGIN.saturating_sub(distance)
+        } else {
+            WALL_CLOCK_ORIGIN + distance
+        };
+        if origin != self.wall_origin {
+            self.wall_origin = origin;
+            self.memory.store(WALL, nanoseconds(origin + self.now));
+        }
+    }
+
+    /// Reads the clock `id` as the code in the guest does.
+    pub fn read(&self, id: i32) -> Duration {
+        let (offset, tick) = if is_wall_clock(id) {
+            (WALL, WALL_TICK)
+        } else {
+            (MONOTONIC, 1)
+        };
+        let reading = self.memory.load(offset).saturating_add(tick);
+        self.memory.store(offset, reading);
+        self.memory
+            .store(READS_LEFT, self.memory.load(READS_LEFT).saturating_sub(1));
+        Duration::from_nanos(reading as u64)
+    }
+
+    /// Returns whether the guest has used up its reads, and grants new ones if so.
+    pub fn take_spinning(&self) -> bool {
+        let is_spinning = self.memory.load(READS_LEFT) < 0;
+        if is_spinning {
+            self.memory.store(READS_LEFT, FREE_READS);
+        }
+        is_spinning
+    }
+
+    pub fn after(&self, timeout: Duration) -> Deadline {
+        Deadline::At(self.now + timeout)
+    }
+
+    /// Returns the exact virtual time of a deadline.
+    pub fn time_of(&self, deadline: Deadline) -> Duration {
+        match deadline {
+            Deadline::At(time) => time,
+            Deadline::Wall(reading) => reading.saturating_sub(self.wall_origin),
+        }
+    }
+
+    /// Returns the first multiple of [`RESOLUTION`] after a deadline.
+    pub fn expiry(&self, deadline: Deadline) -> Duration {
+        let (time, step) = (self.time_of(deadline), RESOLUTION.subsec_nanos());
+        Duration::new(time.as_secs(), (time.subsec_nanos() / step + 1) * step)
+    }
+
+    pub fn has_expired(&self, deadline: Deadline) -> bool {
+        self.expiry(deadline) <= self.now
+    }
+}
+
+fn is_wall_clock(id: i32) -> bool {
+    use libc::{CLOCK_REALTIME, CLOCK_REALTIME_ALARM, CLOCK_REALTIME_COARSE, CLOCK_TAI};
+    matches!(
+        id,
+        CLOCK_REALTIME | CLOCK_REALTIME_COARSE | CLOCK_REALTIME_ALARM | CLOCK_TAI
+    )
+}
+
+fn nanoseconds(time: Duration) -> i64 {
+    time.as_nanos().try_into().unwrap_or(i64::MAX)
+}

@@ -1,0 +1,82 @@
+//! Copies of a guest's file descriptors, which tell whether a call would block.
+
+use std::io;
+use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
+
+use rustix::event::{PollFd, PollFlags, Timespec};
+use rustix::fs::{FileType, OFlags, Stat};
+use rustix::process::PidfdGetfdFlags;
+
+use super::kernel::spawn;
+
+/// A copy of a guest's descriptor. It shares the file position and the status flags.
+pub struct Descriptor {
+    file: OwnedFd,
+    pub stat: Stat,
+    /// Declared after `file`, so that it is dropped after the file is closed.
+    _barrier: Option<ForkBarrier>,
+}
+
+/// A fork on another thread briefly inherits every copy. That would delay the end-of-file which the
+/// guest's own `close` causes, so the guest must not run before such a fork is done.
+struct ForkBarrier;
+
+impl Drop for ForkBarrier {
+    fn drop(&mut self) {
+        spawn::await_forks();
+    }
+}
+
+impl Descriptor {
+    /// Copies the descriptor `number` from the process that `pidfd` refers to.
+    pub fn copy(pidfd: &OwnedFd, number: i32) -> io::Result<Descriptor> {
+        let file = rustix::process::pidfd_getfd(pidfd, number, PidfdGetfdFlags::empty())?;
+        let stat = rustix::fs::fstat(&file)?;
+        let has_peer = matches!(
+            FileType::from_raw_mode(stat.st_mode),
+            FileType::Fifo | FileType::Socket
+        );
+        Ok(Descriptor {
+            file,
+            stat,
+            _barrier: has_peer.then(|| ForkBarrier),
+        })
+    }
+
+    pub fn file_type(&self) -> FileType {
+        FileType::from_raw_mode(self.stat.st_mode)
+    }
+
+    /// Returns whether this is `/dev/random` or `/dev/urandom`.
+    pub fn is_random_device(&self) -> bool {
+        let device = self.stat.st_rdev;
+        self.file_type() == FileType::CharacterDevice
+            && matches!(
+                (rustix::fs::major(device), rustix::fs::minor(device)),
+                (1, 8 | 9)
+            )
+    }
+
+    pub fn is_blocking(&self) -> io::Result<bool> {
+        Ok(!rustix::fs::fcntl_getfl(self)?.contains(OFlags::NONBLOCK))
+    }
+
+    /// Returns which of `events` have occurred, plus errors and hang-ups.
+    pub fn poll(&self, events: PollFlags) -> io::Result<PollFlags> {
+        let mut files = [PollFd::new(self, events)];
+        poll_now(&mut files)?;
+        Ok(files[0].revents())
+    }
+}
+
+impl AsFd for Descriptor {
+    fn as_fd(&self) -> BorrowedFd<'_> {
+        self.file.as_fd()
+    }
+}
+
+/// Polls without waiting.
+pub fn poll_now(files: &mut [PollFd<'_>]) -> io::Result<()> {
+    rustix::io::retry_on_intr(|| rustix::event::poll(files, Some(&Timespec::default())))?;
+    Ok(())
+}

@@ -1,0 +1,219 @@
+//! Prepares the code of a guest: a program after `execve`, and libraries as they are mapped.
+
+use std::fs::File;
+use std::io;
+use std::os::fd::AsRawFd;
+use std::os::unix::fs::FileExt;
+
+use elf::ElfBytes;
+use elf::endian::NativeEndian;
+use rand::Rng;
+use syscalls::Sysno;
+
+use super::arch::{self, Registers, SHARED_ADDRESS};
+use super::clock::SCRATCH;
+use super::guest::Guest;
+use super::kernel::memory;
+use super::kernel::tracee::{Stop, Tracee};
+use super::thread::{Abort, Handled, Id, Outcome};
+use super::{denied, failed, filter, unsupported};
+
+/// `std::random_device::_M_getval` of libstdc++. It uses `rdseed`, which cannot be trapped.
+const RANDOM_DEVICE: &str = "_ZNSt13random_device9_M_getvalEv";
+
+/// Returns the path by which a guest can open a file of the supervisor.
+pub fn path_for_guest(file: &File) -> String {
+    format!("/proc/{}/fd/{}", std::process::id(), file.as_raw_fd())
+}
+
+impl Guest {
+    /// Gives a program that is stopped before its first instruction virtual clocks and randomness.
+    pub(super) fn prepare_program(&mut self, tracee: Tracee) -> Result<(), Abort> {
+        let path = path_for_guest(self.clock.memory.file()) + "\0";
+        let mut injector = Injector::new(tracee)?;
+        // The stack below the stack pointer is unused so far.
+        let path_address = injector.saved.stack_pointer() - 256;
+        tracee.write(path_address, path.as_bytes())?;
+        let file = injector
+            .call(Sysno::open, &[path_address, libc::O_RDWR as u64])?
+            .map_err(failed("share its clock through /proc"))?;
+        tracee.write(path_address, &vec![0; path.len()])?;
+        let protection = (libc::PROT_READ | libc::PROT_WRITE | libc::PROT_EXEC) as u64;
+        let flags = (libc::MAP_SHARED | libc::MAP_FIXED_NOREPLACE) as u64;
+        let size = memory::SIZE as u64;
+        injector
+            .call(
+                Sysno::mmap,
+                &[SHARED_ADDRESS, size, protection, flags, file, 0],
+            )?
+            .map_err(failed("map its clock into the program"))?;
+        injector.call(Sysno::close, &[file])??;
+        injector.finish()?;
+
+        let vector = std::fs::read(format!("/proc/{}/auxv", tracee.0))?;
+        for entry in vector.as_chunks::<8>().0.chunks_exact(2) {
+            let value = u64::from_ne_bytes(entry[1]);
+            match u64::from_ne_bytes(entry[0]) {
+                libc::AT_RANDOM => {
+                    tracee.write_words(value, [self.entropy.next_u64(), self.entropy.next_u64()])?
+                }
+                libc::AT_SYSINFO_EHDR => redirect_vdso(tracee, value)?,
+                _ => {}
+            }
+        }
+        Ok(())
+    }
+
+    /// Makes system calls and `rdtsc` stop the first process. Its descendants inherit both.
+    pub(super) fn install_traps(&mut self, tracee: Tracee) -> Result<(), Abort> {
+        let header = SHARED_ADDRESS + SCRATCH as u64;
+        let length = filter::PROGRAM.len() / size_of::<libc::sock_filter>();
+        tracee.write_words(header, [length as u64, header + 16])?;
+        tracee.write(header + 16, &filter::PROGRAM)?;
+
+        let mut injector = Injector::new(tracee)?;
+        let trap_counter = [libc::PR_SET_TSC as u64, libc::PR_TSC_SIGSEGV as u64];
+        injector
+            .call(Sysno::prctl, &trap_counter)?
+            .map_err(denied("prctl(PR_SET_TSC)"))?;
+        injector
+            .call(
+                Sysno::prctl,
+                &[libc::PR_SET_NO_NEW_PRIVS as u64, 1, 0, 0, 0],
+            )?
+            .map_err(denied("seccomp"))?;
+        // The filter is not a sandbox, so it does not need the slow mitigations of one.
+        let flags = libc::SECCOMP_FILTER_FLAG_SPEC_ALLOW;
+        injector
+            .call(
+                Sysno::seccomp,
+                &[libc::SECCOMP_SET_MODE_FILTER.into(), flags, header],
+            )?
+            .map_err(denied("seccomp"))?;
+        Ok(injector.finish()?)
+    }
+
+    /// Handles an `mmap` of code. If the code is libstdc++, its `random_device` is replaced.
+    pub(super) fn map_code(&mut self, id: Id) -> Handled {
+        let (tracee, arguments) = self.call_of(id);
+        let [_, length, _, flags, number, offset] = arguments;
+        if flags as i32 & libc::MAP_ANONYMOUS != 0 {
+            return Ok(Outcome::PROCEED);
+        }
+        let link = format!("/proc/{}/fd/{}", tracee.0, number as i32);
+        let function = std::fs::read_link(&link)
+            .is_ok_and(|path| path.to_string_lossy().contains("/libstdc++"))
+            .then(|| file_offset(&link, RANDOM_DEVICE))
+            .flatten()
+            .filter(|function| (offset..offset.saturating_add(length)).contains(function));
+        let Some(function) = function else {
+            return Ok(Outcome::PROCEED);
+        };
+        let address = self.perform(id, Sysno::mmap, &arguments)?;
+        if address > 0 {
+            tracee.patch(address as u64 + function - offset, &arch::RANDOM_FUNCTION)?;
+        }
+        Ok(Outcome::returning(address))
+    }
+}
+
+/// Returns the position of an exported function in the shared library at `path`.
+fn file_offset(path: &str, name: &str) -> Option<u64> {
+    let file = File::open(path).ok()?;
+    let mut image = vec![0; file.metadata().ok()?.len() as usize];
+    file.read_exact_at(&mut image, 0).ok()?;
+    let library = ElfBytes::<NativeEndian>::minimal_parse(&image).ok()?;
+    let address = symbol_address(&library, name)?;
+    let segment = library.segments()?.iter().find(|segment| {
+        segment.p_type == elf::abi::PT_LOAD
+            && (segment.p_vaddr..segment.p_vaddr + segment.p_filesz).contains(&address)
+    })?;
+    Some(address - segment.p_vaddr + segment.p_offset)
+}
+
+fn symbol_address(library: &ElfBytes<'_, NativeEndian>, name: &str) -> Option<u64> {
+    let (symbols, names) = library.dynamic_symbol_table().ok()??;
+    symbols
+        .iter()
+        .find(|symbol| names.get_raw(symbol.st_name as usize).ok() == Some(name.as_bytes()))
+        .map(|symbol| symbol.st_value)
+}
+
+/// Makes the functions of the vDSO at `base` jump to their replacements in the shared memory.
+fn redirect_vdso(tracee: Tracee, base: u64) -> Result<(), Abort> {
+    // The size is not known in advance, so the image grows until it holds the section headers.
+    let mut image = Vec::new();
+    let vdso = loop {
+        let mut page = [0; 4096];
+        tracee
+            .read(base + image.len() as u64, &mut page)
+            .map_err(failed("read the vDSO"))?;
+        image.extend(page);
+        if let Ok(vdso) = ElfBytes::minimal_parse(&image) {
+            break vdso;
+        }
+    };
+    for (index, name) in arch::VDSO_FUNCTIONS.iter().enumerate() {
+        if let Some(offset) = symbol_address(&vdso, name) {
+            tracee
+                .patch(base + offset, &arch::jump_to_shared(index))
+                .map_err(denied("a writable vDSO"))?;
+        }
+    }
+    Ok(())
+}
+
+/// Makes a stopped thread perform system calls of the supervisor's choice.
+struct Injector {
+    tracee: Tracee,
+    saved: Registers,
+    code: [u8; arch::CALL_AND_TRAP.len()],
+    /// The signals that arrived meanwhile.
+    deferred: Vec<i32>,
+}
+
+impl Injector {
+    fn new(tracee: Tracee) -> Result<Injector, Abort> {
+        let mut header = [0; 5];
+        File::open(format!("/proc/{}/exe", tracee.0))?.read_exact_at(&mut header, 0)?;
+        if header[elf::abi::EI_CLASS] != elf::abi::ELFCLASS64 {
+            return Err(unsupported("32-bit code").into());
+        }
+        let saved = tracee.registers()?;
+        let mut code = arch::CALL_AND_TRAP;
+        tracee.read(saved.instruction_pointer(), &mut code)?;
+        tracee.patch(saved.instruction_pointer(), &arch::CALL_AND_TRAP)?;
+        Ok(Injector {
+            tracee,
+            saved,
+            code,
+            deferred: Vec::new(),
+        })
+    }
+
+    /// Returns the result of the call in the guest.
+    fn call(&mut self, call: Sysno, arguments: &[u64]) -> Result<io::Result<u64>, Abort> {
+        self.tracee
+            .set_registers(self.saved.calling(call, arguments))?;
+        loop {
+            self.tracee.resume(0)?;
+            match self.tracee.wait()? {
+                Stop::Signal(libc::SIGTRAP) => break,
+                Stop::Signal(signal) => self.deferred.push(signal),
+                Stop::Exiting | Stop::Ended(_) => return Err(Abort::Exiting),
+                _ => {}
+            }
+        }
+        let result = self.tracee.registers()?.result();
+        Ok(u64::try_from(result).map_err(|_| io::Error::from_raw_os_error(-result as i32)))
+    }
+
+    fn finish(self) -> io::Result<()> {
+        self.tracee
+            .patch(self.saved.instruction_pointer(), &self.code)?;
+        self.tracee.set_registers(self.saved)?;
+        self.deferred
+            .iter()
+            .try_for_each(|signal| self.tracee.signal(*signal))
+    }
+}

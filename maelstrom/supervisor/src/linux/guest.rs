@@ -1,0 +1,206 @@
+//! The state of one guest, from its start to its end.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::process::{Command, ExitStatus};
+use std::rc::Rc;
+use std::time::Duration;
+
+use rand::rngs::Xoshiro256PlusPlus;
+use rand::{RngExt, SeedableRng};
+
+use super::calls::timers::Timers;
+use super::clock::Clock;
+use super::descriptor::Descriptor;
+use super::kernel::spawn::spawn_traced;
+use super::kernel::tracee::Tracee;
+use super::streams::Streams;
+use super::thread::{Abort, Id, Process, Thread};
+use super::{Shared, denied, failed};
+use crate::Error;
+
+/// The virtual id of the first process's parent.
+pub const OUTSIDE: Id = 1;
+
+/// The range of the first virtual id. Real ids end at 2²², so a virtual id that reaches the kernel
+/// never names another process.
+pub const FIRST_IDS: std::ops::Range<Id> = 5_000_000..9_000_000;
+
+pub struct Guest {
+    pub(super) shared: Rc<Shared>,
+    pub(super) clock: Clock,
+    pub(super) streams: Streams,
+    pub(super) threads: BTreeMap<Id, Thread>,
+    pub(super) processes: BTreeMap<Id, Process>,
+    pub(super) timers: Timers,
+    pub(super) first_process: Id,
+    pub(super) last_id: Id,
+    seed: u64,
+    /// The source of the guest's random bytes.
+    pub(super) entropy: Xoshiro256PlusPlus,
+    /// The source of scheduling decisions.
+    pub(super) schedule: Xoshiro256PlusPlus,
+    /// When the guest runs next regardless of its timeouts: it has input, or was suspended.
+    pub(super) due: Option<Duration>,
+    /// The earliest timeout of its threads and timers.
+    pub(super) next_timeout: Option<Duration>,
+    /// The number of consecutive runs that ended in a suspension.
+    pub(super) suspensions: u32,
+    pub(super) has_listened: bool,
+    pub(super) exit_status: Option<ExitStatus>,
+    pub(super) refused: BTreeSet<&'static str>,
+    pub(super) stops: u64,
+}
+
+impl Guest {
+    pub(super) fn start(
+        shared: Rc<Shared>,
+        mut command: Command,
+        seed: u64,
+        now: Duration,
+    ) -> Result<Guest, Error> {
+        let mut entropy = Xoshiro256PlusPlus::seed_from_u64(seed);
+        let id = entropy.random_range(FIRST_IDS);
+        let mut guest = Guest {
+            shared,
+            clock: Clock::new(now).map_err(failed("create shared memory"))?,
+            streams: Streams::connect(&mut command).map_err(failed("create pipes"))?,
+            threads: BTreeMap::new(),
+            processes: BTreeMap::new(),
+            timers: Timers::default(),
+            first_process: id,
+            last_id: id,
+            seed,
+            entropy,
+            schedule: Xoshiro256PlusPlus::seed_from_u64(!seed),
+            due: Some(now),
+            next_timeout: None,
+            suspensions: 0,
+            has_listened: false,
+            exit_status: None,
+            refused: BTreeSet::new(),
+            stops: 0,
+        };
+        let tracee = Tracee(spawn_traced(command)?.id() as i32);
+        guest.threads.insert(id, Thread::new(tracee, id));
+        match guest.attach(id, tracee) {
+            Ok(()) => Ok(guest),
+            Err(Abort::Fatal(error)) => Err(error),
+            Err(Abort::Errno(errno)) => Err(Error::Spawn(io::Error::from_raw_os_error(errno))),
+            Err(Abort::Exiting) => Err(Error::Spawn(io::Error::other("it was killed"))),
+        }
+    }
+
+    fn attach(&mut self, id: Id, tracee: Tracee) -> Result<(), Abort> {
+        tracee.wait()?;
+        tracee.set_options().map_err(denied("ptrace"))?;
+        self.add_process(id, tracee, OUTSIDE, id)
+            .map_err(denied("pidfd_open (Linux 5.6 or later)"))?;
+        self.descriptor(id, 0)
+            .map_err(denied("pidfd_getfd (Linux 5.6 or later)"))?;
+        self.prepare_program(tracee)?;
+        self.install_traps(tracee)
+    }
+
+    pub fn write_stdin(&mut self, bytes: &[u8]) {
+        if !self.threads.is_empty() {
+            self.streams.input.extend(bytes);
+            self.due = Some(self.clock.now());
+        }
+    }
+
+    pub fn next_wake(&self) -> Option<Duration> {
+        self.due.into_iter().chain(self.next_timeout).min()
+    }
+
+    pub fn run(&mut self, now: Duration) -> Result<(), Error> {
+        if now > self.clock.now() {
+            // Each instant has its own random sequences. A cold cache can change how much a guest
+            // consumes while it starts, and that must not affect the rest of the run.
+            let key = self.seed ^ (now.as_nanos() as u64).wrapping_mul(0xd134_2543_de82_ef95);
+            self.entropy = Xoshiro256PlusPlus::seed_from_u64(key);
+            self.schedule = Xoshiro256PlusPlus::seed_from_u64(!key);
+        }
+        self.clock.advance(now);
+        self.shared.watchdog.begin_instant();
+        self.due = None;
+        let result = self.run_until_idle();
+        if result.is_err() || self.exit_status.is_some() {
+            self.kill();
+        }
+        self.update_next_timeout();
+        result
+    }
+
+    pub fn take_stdout(&mut self) -> Vec<u8> {
+        self.streams.outputs[0].take()
+    }
+
+    pub fn take_stderr(&mut self) -> Vec<u8> {
+        self.streams.outputs[1].take()
+    }
+
+    pub fn exit_status(&self) -> Option<ExitStatus> {
+        self.exit_status
+    }
+
+    pub fn set_clock_offset(&mut self, offset_ms: i64) {
+        self.clock.set_offset(offset_ms);
+        self.update_next_timeout();
+    }
+
+    pub fn refused_calls(&self) -> Vec<&'static str> {
+        self.refused.iter().copied().collect()
+    }
+
+    pub fn stops(&self) -> u64 {
+        self.stops
+    }
+
+    fn update_next_timeout(&mut self) {
+        let timeouts = self
+            .threads
+            .values()
+            .filter_map(|thread| thread.wait()?.deadline)
+            .chain(self.timers.deadlines())
+            .map(|deadline| self.clock.expiry(deadline));
+        // A suspended guest may have timeouts that have expired. They wait with it.
+        self.next_timeout = timeouts.min().filter(|_| self.suspensions == 0);
+    }
+
+    fn kill(&mut self) {
+        // Being killed by the supervisor is not an exit of the guest.
+        let exit_status = self.exit_status;
+        while let Some(thread) = self.threads.values().next() {
+            self.end_process(thread.process);
+        }
+        self.exit_status = exit_status;
+        self.timers = Timers::default();
+        self.due = None;
+        for output in &mut self.streams.outputs {
+            output.drain();
+        }
+    }
+
+    pub(super) fn thread(&mut self, id: Id) -> &mut Thread {
+        self.threads.get_mut(&id).expect("the thread is alive")
+    }
+
+    /// Returns a thread that is stopped at a system call, and the call's arguments.
+    pub(super) fn call_of(&self, id: Id) -> (Tracee, [u64; 6]) {
+        let thread = &self.threads[&id];
+        (thread.tracee, thread.registers.arguments())
+    }
+
+    /// Returns a copy of the descriptor `number` of the thread `id`.
+    pub(super) fn descriptor(&self, id: Id, number: u64) -> io::Result<Descriptor> {
+        let process = &self.processes[&self.threads[&id].process];
+        Descriptor::copy(&process.pidfd, number as i32)
+    }
+}
+
+impl Drop for Guest {
+    fn drop(&mut self) {
+        self.kill();
+    }
+}

@@ -1,0 +1,72 @@
+//! Memory that the supervisor shares with all processes of a guest.
+
+use std::fs::File;
+use std::io;
+use std::os::fd::AsRawFd;
+use std::os::unix::fs::FileExt;
+use std::sync::atomic::{AtomicI64, Ordering};
+
+use rustix::fs::{MemfdFlags, SealFlags};
+
+/// The size in bytes: a page of code, a page of clocks, and room for the seccomp filter.
+pub const SIZE: usize = 32 * 1024;
+
+pub struct SharedMemory {
+    file: File,
+    words: *const [AtomicI64; SIZE / 8],
+}
+
+impl SharedMemory {
+    pub fn new() -> io::Result<SharedMemory> {
+        let flags = MemfdFlags::CLOEXEC | MemfdFlags::ALLOW_SEALING;
+        let file = File::from(rustix::fs::memfd_create("supervisor", flags)?);
+        file.set_len(SIZE as u64)?;
+        rustix::fs::fcntl_add_seals(&file, SealFlags::SHRINK)?;
+        // SAFETY: the kernel chooses an unused address, so no existing memory changes.
+        let address = unsafe {
+            libc::mmap(
+                std::ptr::null_mut(),
+                SIZE,
+                libc::PROT_READ | libc::PROT_WRITE,
+                libc::MAP_SHARED,
+                file.as_raw_fd(),
+                0,
+            )
+        };
+        if address == libc::MAP_FAILED {
+            return Err(io::Error::last_os_error());
+        }
+        let words = address.cast_const().cast();
+        Ok(SharedMemory { file, words })
+    }
+
+    pub fn file(&self) -> &File {
+        &self.file
+    }
+
+    pub fn write(&self, offset: usize, bytes: &[u8]) -> io::Result<()> {
+        self.file.write_all_at(bytes, offset as u64)
+    }
+
+    pub fn load(&self, offset: usize) -> i64 {
+        self.word(offset).load(Ordering::Relaxed)
+    }
+
+    pub fn store(&self, offset: usize, value: i64) {
+        self.word(offset).store(value, Ordering::Relaxed);
+    }
+
+    fn word(&self, offset: usize) -> &AtomicI64 {
+        // SAFETY: the mapping is aligned, lives as long as `self`, and is sealed against shrinking.
+        // Atomics allow other processes to write to it.
+        let words = unsafe { &*self.words };
+        &words[offset / 8]
+    }
+}
+
+impl Drop for SharedMemory {
+    fn drop(&mut self) {
+        // SAFETY: this is the mapping from `new`, and no reference to it outlives `self`.
+        unsafe { libc::munmap(self.words.cast_mut().cast(), SIZE) };
+    }
+}

@@ -1,0 +1,242 @@
+//! Controls one traced thread: its execution, registers, memory and signals.
+
+use std::io;
+use std::os::unix::process::ExitStatusExt;
+use std::process::ExitStatus;
+
+use super::check;
+use crate::platform::arch::Registers;
+
+/// A `siginfo_t` as 32-bit fields.
+pub type SignalInfo = [i32; 32];
+pub const SIGNAL_CODE: usize = 2;
+pub const SIGNAL_SENDER: usize = 4;
+
+/// The reason why a thread stopped.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Stop {
+    /// The seccomp filter traces the system call that the thread is entering.
+    Seccomp,
+    /// The thread enters or leaves a system call, after [`Tracee::resume_to_call`].
+    Call,
+    Signal(i32),
+    /// The thread has created a thread or a process.
+    Clone,
+    Exec,
+    /// The thread is about to end.
+    Exiting,
+    /// The thread has ended, and its id is free for reuse.
+    Ended(ExitStatus),
+}
+
+/// A traced thread, by its real id.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Tracee(pub i32);
+
+impl Tracee {
+    /// Makes a ptrace request.
+    ///
+    /// # Safety
+    ///
+    /// If the request treats `data` as a pointer, it must be valid for what the request accesses.
+    unsafe fn request(self, request: u32, data: usize) -> io::Result<()> {
+        // SAFETY: the caller vouches for `data`, and these requests ignore the address.
+        check(unsafe { libc::ptrace(request as _, self.0, 0usize, data) }).map(drop)
+    }
+
+    /// Also traces descendants, and has the kernel kill them all when the tracing thread ends.
+    pub fn set_options(self) -> io::Result<()> {
+        let options = libc::PTRACE_O_EXITKILL
+            | libc::PTRACE_O_TRACESYSGOOD
+            | libc::PTRACE_O_TRACESECCOMP
+            | libc::PTRACE_O_TRACECLONE
+            | libc::PTRACE_O_TRACEFORK
+            | libc::PTRACE_O_TRACEVFORK
+            | libc::PTRACE_O_TRACEEXEC
+            | libc::PTRACE_O_TRACEEXIT;
+        // SAFETY: the data is a number.
+        unsafe { self.request(libc::PTRACE_SETOPTIONS as _, options as usize) }
+    }
+
+    /// Resumes the thread, delivering `signal` unless it is 0.
+    pub fn resume(self, signal: i32) -> io::Result<()> {
+        // SAFETY: the data is a number.
+        unsafe { self.request(libc::PTRACE_CONT as _, signal as usize) }
+    }
+
+    /// Resumes the thread until it enters or leaves any system call.
+    pub fn resume_to_call(self, signal: i32) -> io::Result<()> {
+        // SAFETY: the data is a number.
+        unsafe { self.request(libc::PTRACE_SYSCALL as _, signal as usize) }
+    }
+
+    pub fn registers(self) -> io::Result<Registers> {
+        let mut registers = Registers::default();
+        // SAFETY: `Registers` has the layout that the request writes.
+        unsafe { self.request(libc::PTRACE_GETREGS as _, &raw mut registers as usize) }?;
+        Ok(registers)
+    }
+
+    pub fn set_registers(self, registers: Registers) -> io::Result<()> {
+        // SAFETY: `Registers` has the layout that the request reads.
+        unsafe { self.request(libc::PTRACE_SETREGS as _, &raw const registers as usize) }
+    }
+
+    /// Returns the new thread after [`Stop::Clone`].
+    pub fn created(self) -> io::Result<Tracee> {
+        let mut id = 0u64;
+        // SAFETY: the request writes one 64-bit word.
+        unsafe { self.request(libc::PTRACE_GETEVENTMSG as _, &raw mut id as usize) }?;
+        Ok(Tracee(id as i32))
+    }
+
+    pub fn signal_info(self) -> io::Result<SignalInfo> {
+        let mut info = SignalInfo::default();
+        // SAFETY: the request writes 128 bytes.
+        unsafe { self.request(libc::PTRACE_GETSIGINFO as _, &raw mut info as usize) }?;
+        Ok(info)
+    }
+
+    pub fn set_signal_info(self, info: SignalInfo) -> io::Result<()> {
+        // SAFETY: the request reads 128 bytes.
+        unsafe { self.request(libc::PTRACE_SETSIGINFO as _, &raw const info as usize) }
+    }
+
+    /// Sends a signal to this thread.
+    pub fn signal(self, signal: i32) -> io::Result<()> {
+        // SAFETY: the call takes no pointer.
+        check(unsafe { libc::syscall(libc::SYS_tkill, self.0, signal) }).map(drop)
+    }
+
+    /// Sends a signal to the process that this thread leads.
+    pub fn signal_process(self, signal: i32) -> io::Result<()> {
+        // SAFETY: the call takes no pointer.
+        check(unsafe { libc::kill(self.0, signal) }).map(drop)
+    }
+
+    /// Sends a signal with a payload to the process that this thread leads, or to one of its threads.
+    pub fn queue_signal(self, thread: Option<Tracee>, info: SignalInfo) -> io::Result<()> {
+        let (signal, info) = (info[0], &raw const info);
+        // SAFETY: both calls read 128 bytes from `info`.
+        check(unsafe {
+            match thread {
+                Some(Tracee(id)) => {
+                    libc::syscall(libc::SYS_rt_tgsigqueueinfo, self.0, id, signal, info)
+                }
+                None => libc::syscall(libc::SYS_rt_sigqueueinfo, self.0, signal, info),
+            }
+        })
+        .map(drop)
+    }
+
+    /// Waits until the thread stops or ends.
+    pub fn wait(self) -> io::Result<Stop> {
+        loop {
+            if let Some(stop) = self.wait_with(0)? {
+                return Ok(stop);
+            }
+        }
+    }
+
+    pub fn try_wait(self) -> io::Result<Option<Stop>> {
+        self.wait_with(libc::WNOHANG)
+    }
+
+    fn wait_with(self, flags: i32) -> io::Result<Option<Stop>> {
+        let mut status = 0;
+        // SAFETY: the kernel writes one integer to `status`.
+        match check(unsafe { libc::waitpid(self.0, &raw mut status, libc::__WALL | flags) }) {
+            Err(error) if error.kind() == io::ErrorKind::Interrupted => return Ok(None),
+            Err(error) => return Err(error),
+            Ok(0) => return Ok(None),
+            Ok(_) => {}
+        }
+        if !libc::WIFSTOPPED(status) {
+            return Ok(Some(Stop::Ended(ExitStatus::from_raw(status))));
+        }
+        Ok(Some(match status >> 16 {
+            0 if libc::WSTOPSIG(status) == libc::SIGTRAP | 0x80 => Stop::Call,
+            0 => Stop::Signal(libc::WSTOPSIG(status)),
+            libc::PTRACE_EVENT_SECCOMP => Stop::Seccomp,
+            libc::PTRACE_EVENT_EXEC => Stop::Exec,
+            libc::PTRACE_EVENT_EXIT => Stop::Exiting,
+            _ => Stop::Clone,
+        }))
+    }
+
+    /// Lets a thread that is exiting or was killed run to its end.
+    pub fn reap(self) -> io::Result<ExitStatus> {
+        loop {
+            // This fails if the thread is not stopped, and then it is already on its way.
+            let _ = self.resume(0);
+            if let Stop::Ended(status) = self.wait()? {
+                return Ok(status);
+            }
+        }
+    }
+
+    /// Fills `buffer` from the thread's memory. Fails with `EFAULT` if any part is not mapped.
+    pub fn read(self, address: u64, buffer: &mut [u8]) -> io::Result<()> {
+        let [local, remote] = spans(buffer.as_mut_ptr(), address, buffer.len());
+        // SAFETY: in this process, the kernel writes only to `buffer`.
+        let count = check(unsafe { libc::process_vm_readv(self.0, &local, 1, &remote, 1, 0) })?;
+        complete(count, buffer.len())
+    }
+
+    /// Writes to the thread's memory. Fails with `EFAULT` if any part is not writable.
+    pub fn write(self, address: u64, bytes: &[u8]) -> io::Result<()> {
+        let [local, remote] = spans(bytes.as_ptr().cast_mut(), address, bytes.len());
+        // SAFETY: in this process, the kernel only reads `bytes`.
+        let count = check(unsafe { libc::process_vm_writev(self.0, &local, 1, &remote, 1, 0) })?;
+        complete(count, bytes.len())
+    }
+
+    /// Overwrites code, which is not writable otherwise.
+    pub fn patch(self, address: u64, code: &[u8]) -> io::Result<()> {
+        for (chunk, address) in code.chunks(8).zip((address..).step_by(8)) {
+            let mut word = [0; 8];
+            self.read(address, &mut word)?;
+            word[..chunk.len()].copy_from_slice(chunk);
+            let word = u64::from_ne_bytes(word);
+            // SAFETY: the address belongs to the other process, and the data is a number.
+            check(unsafe { libc::ptrace(libc::PTRACE_POKETEXT, self.0, address, word) })?;
+        }
+        Ok(())
+    }
+
+    pub fn read_i32(self, address: u64) -> io::Result<i32> {
+        let mut bytes = [0; 4];
+        self.read(address, &mut bytes)?;
+        Ok(i32::from_ne_bytes(bytes))
+    }
+
+    pub fn write_i32(self, address: u64, value: i32) -> io::Result<()> {
+        self.write(address, &value.to_ne_bytes())
+    }
+
+    pub fn read_words<const N: usize>(self, address: u64) -> io::Result<[u64; N]> {
+        let mut words = [[0; 8]; N];
+        self.read(address, words.as_flattened_mut())?;
+        Ok(words.map(u64::from_ne_bytes))
+    }
+
+    /// Writes 64-bit words, unless the address is null, as it is for an optional result.
+    pub fn write_words<const N: usize>(self, address: u64, words: [u64; N]) -> io::Result<()> {
+        if address == 0 {
+            return Ok(());
+        }
+        self.write(address, words.map(u64::to_ne_bytes).as_flattened())
+    }
+}
+
+fn spans(local: *mut u8, remote: u64, iov_len: usize) -> [libc::iovec; 2] {
+    [local.cast(), remote as *mut _].map(|iov_base| libc::iovec { iov_base, iov_len })
+}
+
+fn complete(count: isize, expected: usize) -> io::Result<()> {
+    if count as usize == expected {
+        Ok(())
+    } else {
+        Err(io::Error::from_raw_os_error(libc::EFAULT))
+    }
+}

@@ -1,0 +1,243 @@
+//! Creates and ends threads and processes.
+
+use std::io;
+use std::process::ExitStatus;
+use std::time::Duration;
+
+use rustix::process::{Pid, PidfdFlags};
+use syscalls::Sysno;
+
+use super::guest::{Guest, OUTSIDE};
+use super::kernel::tracee::{Stop, Tracee};
+use super::thread::{Abort, Event, Handled, Id, Outcome, Process, Resume, Thread, Wait};
+use super::unsupported;
+
+/// The real time between checks on an `execve` that has other threads to end.
+const EXEC_POLL: Duration = Duration::from_micros(100);
+
+impl Guest {
+    pub(super) fn add_process(
+        &mut self,
+        id: Id,
+        leader: Tracee,
+        parent: Id,
+        group: Id,
+    ) -> io::Result<()> {
+        let pid = Pid::from_raw(leader.0).ok_or(io::ErrorKind::InvalidInput)?;
+        let process = Process {
+            leader,
+            pidfd: rustix::process::pidfd_open(pid, PidfdFlags::empty())?,
+            parent,
+            group,
+            status: None,
+        };
+        self.processes.insert(id, process);
+        Ok(())
+    }
+
+    /// Handles `clone`, `fork` and `vfork`.
+    pub(super) fn clone_thread(&mut self, id: Id, call: Sysno) -> Handled {
+        let (tracee, [flags, _, parent_word, child_word, ..]) = self.call_of(id);
+        let flags = match call {
+            Sysno::clone => flags as i32,
+            Sysno::vfork => libc::CLONE_VFORK,
+            _ => 0,
+        };
+        let has = |flag: i32| flags & flag != 0;
+        if has(libc::CLONE_UNTRACED | libc::CLONE_PARENT | libc::CLONE_NEWPID) {
+            return Err(unsupported(format!("clone with the flags {flags:#x}")).into());
+        }
+        tracee.resume_to_call(0)?;
+        if self.next_stop(tracee)? != Stop::Clone {
+            // The call failed, or the kernel restarts it after a signal.
+            return Ok(Outcome::PROCEED);
+        }
+
+        let (new, creator) = (tracee.created()?, self.thread(id).process);
+        self.last_id += 1;
+        let new_id = self.last_id;
+        let process = if has(libc::CLONE_THREAD) {
+            creator
+        } else {
+            new_id
+        };
+        self.threads.insert(new_id, Thread::new(new, process));
+        new.wait()?;
+        if process == new_id {
+            self.add_process(new_id, new, creator, self.processes[&creator].group)?;
+        }
+        // The kernel has stored the real id in these words.
+        if has(libc::CLONE_PARENT_SETTID) {
+            tracee.write_i32(parent_word, new_id)?;
+        }
+        if has(libc::CLONE_CHILD_SETTID) {
+            new.write_i32(child_word, new_id)?;
+        }
+        if has(libc::CLONE_CHILD_CLEARTID) {
+            self.thread(new_id).exit_futex = child_word;
+        }
+        let finish = Resume::FinishClone(new_id);
+        Ok(if has(libc::CLONE_VFORK) {
+            Outcome::Wait(Wait::new(Event::VforkDone(new_id), finish).on_signal(None))
+        } else {
+            Outcome::Yield(finish)
+        })
+    }
+
+    /// Handles `execve` and `execveat`.
+    pub(super) fn execute(&mut self, id: Id) -> Handled {
+        let Thread {
+            tracee, process, ..
+        } = *self.thread(id);
+        let leader = self.processes[&process].leader;
+        tracee.resume_to_call(0)?;
+        let stop = if self.threads_of(process).len() == 1 {
+            self.next_stop(tracee)?
+        } else {
+            self.await_threaded_exec(process, tracee)?
+        };
+        if stop != Stop::Exec {
+            return Ok(Outcome::PROCEED);
+        }
+        // The thread is now the only one, and has the id of the process.
+        self.threads.retain(|_, thread| thread.process != process);
+        self.threads.insert(process, Thread::new(leader, process));
+        self.timers.remove_posix_timers(process);
+        self.finish_call(leader)?;
+        self.prepare_program(leader)?;
+        self.wake_where(|_, event| matches!(event, Event::VforkDone(child) if *child == process));
+        Ok(Outcome::Gone)
+    }
+
+    /// Waits for an `execve` that cannot finish until the supervisor has reaped the other threads.
+    fn await_threaded_exec(&mut self, process: Id, caller: Tracee) -> Result<Stop, Abort> {
+        let tracees: Vec<Tracee> = self
+            .threads_of(process)
+            .iter()
+            .map(|id| self.threads[id].tracee)
+            .collect();
+        loop {
+            let mut is_alive = false;
+            for tracee in &tracees {
+                // An error means that the thread is gone, or has taken over the leader's id.
+                let Ok(stop) = tracee.try_wait() else {
+                    continue;
+                };
+                is_alive = true;
+                match stop {
+                    Some(Stop::Exec) => return Ok(Stop::Exec),
+                    Some(Stop::Call) if *tracee == caller => return Ok(Stop::Call),
+                    Some(Stop::Exiting) => drop(tracee.resume(0)),
+                    Some(Stop::Ended(status)) => self.forget_reaped(*tracee, status),
+                    _ => {}
+                }
+            }
+            if !is_alive {
+                return Err(Abort::Exiting);
+            }
+            std::thread::sleep(EXEC_POLL);
+        }
+    }
+
+    /// Handles `exit`, which ends one thread.
+    pub(super) fn exit_thread(&mut self, id: Id) -> Handled {
+        let Thread {
+            tracee,
+            process,
+            exit_futex,
+            ..
+        } = *self.thread(id);
+        let remaining = self.threads_of(process).len() - 1;
+        if remaining == 0 {
+            return Ok(Outcome::PROCEED);
+        }
+        if exit_futex != 0 {
+            // The kernel ignores a bad address too.
+            let _ = tracee.write_i32(exit_futex, 0);
+            self.wake_futex(process, exit_futex, u32::MAX, 1);
+        }
+        if id == process {
+            // The leader stays stopped until it is the last thread, because the descriptors of a
+            // process cannot be copied without it.
+            self.thread(id).exit_futex = 0;
+            let wait = Wait::new(Event::LastThread, Resume::Proceed).on_signal(None);
+            return Ok(Outcome::Wait(wait));
+        }
+        tracee.reap()?;
+        self.threads.remove(&id);
+        if remaining == 1 {
+            self.wake_where(|owner, event| owner == process && matches!(event, Event::LastThread));
+        }
+        Ok(Outcome::Gone)
+    }
+
+    /// Kills a process unless it is exiting already, reaps its threads and notifies its parent.
+    pub(super) fn end_process(&mut self, process: Id) {
+        if let Some(leader) = self.threads.get(&process) {
+            // This does not change the status of a process that is exiting.
+            let _ = leader.tracee.signal_process(libc::SIGKILL);
+        }
+        // The kernel reports the leader, which has the lowest id, only after the other threads.
+        for id in self.threads_of(process).into_iter().rev() {
+            let tracee = self.thread(id).tracee;
+            if let Ok(status) = tracee.reap() {
+                self.forget_reaped(tracee, status);
+            }
+            self.threads.remove(&id);
+        }
+        self.timers.remove_all(process);
+        self.processes
+            .retain(|_, child| child.parent != process || child.status.is_none());
+        for child in self.processes.values_mut() {
+            if child.parent == process {
+                child.parent = OUTSIDE;
+            }
+        }
+
+        let Some(parent) = self.processes.get(&process).map(|ended| ended.parent) else {
+            return;
+        };
+        if parent == OUTSIDE {
+            self.processes.remove(&process);
+        }
+        self.note_signal(parent);
+        self.wake_where(|owner, event| match event {
+            Event::ChildExit => owner == parent,
+            Event::VforkDone(child) => *child == process,
+            _ => false,
+        });
+    }
+
+    /// Forgets a thread whose real id is no longer valid.
+    pub(super) fn forget_reaped(&mut self, tracee: Tracee, status: ExitStatus) {
+        self.threads.retain(|_, thread| thread.tracee != tracee);
+        for (id, process) in &mut self.processes {
+            if process.leader == tracee && process.status.is_none() {
+                process.status = Some(status);
+                if *id == self.first_process {
+                    self.exit_status = Some(status);
+                }
+            }
+        }
+    }
+
+    pub(super) fn threads_of(&self, process: Id) -> Vec<Id> {
+        self.threads
+            .iter()
+            .filter(|(_, thread)| thread.process == process)
+            .map(|(id, _)| *id)
+            .collect()
+    }
+
+    /// Wakes the waiting threads for whose process and event `has_occurred` is true.
+    fn wake_where(&mut self, has_occurred: impl Fn(Id, &Event) -> bool) {
+        for thread in self.threads.values_mut() {
+            if thread
+                .wait()
+                .is_some_and(|wait| has_occurred(thread.process, &wait.event))
+            {
+                thread.wake();
+            }
+        }
+    }
+}

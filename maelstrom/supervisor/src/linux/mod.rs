@@ -1,0 +1,72 @@
+//! The supervisor for x86-64 Linux.
+//!
+//! Only `arch` and `kernel` contain `unsafe` code.
+
+#[allow(unsafe_code)]
+mod arch;
+mod calls;
+mod clock;
+mod descriptor;
+mod exec;
+mod filter;
+mod guest;
+#[allow(unsafe_code)]
+mod kernel;
+mod lifecycle;
+mod scheduler;
+mod streams;
+mod thread;
+mod watchdog;
+
+use std::io;
+use std::process::Command;
+use std::rc::Rc;
+use std::time::Duration;
+
+use crate::{Error, Unavailable};
+pub use guest::Guest;
+use kernel::cpu::Pin;
+use watchdog::Watchdog;
+
+/// What a supervisor shares with its guests. `Rc` keeps them on the thread that traces them.
+struct Shared {
+    watchdog: Watchdog,
+    _pin: Pin,
+}
+
+pub struct Supervisor(Rc<Shared>);
+
+impl Supervisor {
+    pub fn new() -> Result<Supervisor, Error> {
+        // The watchdog starts first, so that it does not inherit the pin.
+        let watchdog = Watchdog::start().map_err(failed("start its watchdog"))?;
+        let _pin = Pin::to_least_used_core().map_err(failed("pin its thread to a core"))?;
+        Ok(Supervisor(Rc::new(Shared { watchdog, _pin })))
+    }
+
+    pub fn start(&self, command: Command, seed: u64, now: Duration) -> Result<Guest, Error> {
+        Guest::start(Rc::clone(&self.0), command, seed, now)
+    }
+}
+
+/// Returns a function that turns an error of the kernel into [`Error::System`].
+fn failed<E: Into<io::Error>>(action: &'static str) -> impl Fn(E) -> Error {
+    move |source| Error::System {
+        action,
+        source: source.into(),
+    }
+}
+
+/// Returns a function that turns an error of the kernel into [`Unavailable::Denied`].
+fn denied<E: Into<io::Error>>(facility: &'static str) -> impl Fn(E) -> Error {
+    move |source| {
+        Error::Unavailable(Unavailable::Denied {
+            facility,
+            source: source.into(),
+        })
+    }
+}
+
+fn unsupported(what: impl Into<String>) -> Error {
+    Error::Unsupported { what: what.into() }
+}

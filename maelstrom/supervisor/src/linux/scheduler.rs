@@ -1,0 +1,273 @@
+//! Runs the threads of a guest one at a time, in an order that the seed decides.
+
+use std::io;
+use std::time::Duration;
+
+use rand::RngExt;
+use rustix::event::{PollFd, PollFlags};
+use syscalls::Sysno;
+
+use super::clock::RESOLUTION;
+use super::descriptor::poll_now;
+use super::failed;
+use super::guest::Guest;
+use super::kernel::tracee::{Stop, Tracee};
+use super::thread::{Abort, Event, Handled, Id, Outcome, Pending, Resume, State, Wait};
+use super::watchdog::Alarm;
+use crate::Error;
+
+/// The number of thread switches and of output bytes after which a guest is suspended. Threads that
+/// wake each other forever, or print forever, would otherwise stop virtual time.
+const MAX_SWITCHES: u32 = 1000;
+const MAX_OUTPUT: usize = 1 << 20;
+
+/// A suspension starts at [`RESOLUTION`] and doubles up to this length. A burst of work is barely
+/// delayed, and a guest that is never idle costs about as much CPU time as in real time.
+const MAX_SUSPENSION: Duration = Duration::from_millis(50);
+
+/// A thread that competes with others loses its turn at its next write to a standard stream with
+/// a probability of one in this number. That exposes races around logging and sending. Each time
+/// costs several stops, because those writes are not traced otherwise.
+const PREEMPTION_ODDS: u32 = 4;
+
+/// The number of times that a thread may poll or yield without waiting. Event loops do so a few
+/// times per message. A thread that exceeds it is in a busy loop, and waits at each further poll.
+const FREE_POLLS: u32 = 64;
+
+/// The longest wait of a busy loop. A longer wait would delay the loop's timers noticeably.
+const MAX_BUSY_WAIT: Duration = Duration::from_millis(1);
+
+impl Guest {
+    pub(super) fn run_until_idle(&mut self) -> Result<(), Error> {
+        self.fire_timers()?;
+        let buffered = self.streams.buffered();
+        for switches in 0.. {
+            let runnable = self.runnable().map_err(failed("poll descriptors"))?;
+            if runnable.is_empty() || self.exit_status.is_some() {
+                self.suspensions = 0;
+                break;
+            }
+            if switches == MAX_SWITCHES || self.streams.buffered() - buffered > MAX_OUTPUT {
+                let length = RESOLUTION * (1 << self.suspensions.min(16));
+                self.due = Some(self.clock.now() + length.min(MAX_SUSPENSION));
+                self.suspensions += 1;
+                break;
+            }
+            // Only a real choice consumes randomness, so that work without competition, such as
+            // filling a cache, does not change later choices.
+            let ((id, resume), preempts) = match runnable[..] {
+                [only] => (only, false),
+                _ => (
+                    runnable[self.schedule.random_range(0..runnable.len())],
+                    self.schedule.random_ratio(1, PREEMPTION_ODDS),
+                ),
+            };
+            self.run_thread(id, resume, preempts)?;
+        }
+        Ok(())
+    }
+
+    /// Moves data through the standard streams, and returns the threads that can continue now.
+    fn runnable(&mut self) -> io::Result<Vec<(Id, Resume)>> {
+        self.streams.feed();
+        let with_ready_files = self.poll_files()?;
+        let mut runnable = Vec::new();
+        for (id, thread) in &mut self.threads {
+            let resume = match &thread.state {
+                State::Ready(resume) => Some(*resume),
+                State::Waiting(wait) if with_ready_files.contains(id) => Some(wait.on_event),
+                State::Waiting(wait) => {
+                    let has_expired = wait.deadline.is_some_and(|at| self.clock.has_expired(at));
+                    let on_timeout = has_expired.then_some(wait.on_timeout);
+                    on_timeout.or_else(|| thread.interruption())
+                }
+            };
+            runnable.extend(resume.map(|resume| (*id, resume)));
+        }
+        Ok(runnable)
+    }
+
+    /// Collects output, and returns the threads that wait for a descriptor which is ready.
+    fn poll_files(&mut self) -> io::Result<Vec<Id>> {
+        let outputs = &self.streams.outputs;
+        let mut files = Vec::with_capacity(8);
+        files.extend(outputs.iter().map(|o| PollFd::new(&o.pipe, PollFlags::IN)));
+        let mut owners = Vec::new();
+        for (id, thread) in &self.threads {
+            if let Some(Event::Files(awaited)) = thread.wait().map(|wait| &wait.event) {
+                files.extend(awaited.iter().map(|(file, on)| PollFd::new(file, *on)));
+                owners.extend(awaited.iter().map(|_| *id));
+            }
+        }
+        poll_now(&mut files)?;
+
+        let has_output = [0, 1].map(|index| files[index].revents().contains(PollFlags::IN));
+        let mut results = files[outputs.len()..].iter();
+        owners.retain(|_| results.next().is_some_and(|f| !f.revents().is_empty()));
+        let mut was_drained = false;
+        for (output, has_output) in self.streams.outputs.iter_mut().zip(has_output) {
+            if has_output {
+                output.drain();
+                was_drained = true;
+            }
+        }
+        // Draining makes room for a thread that waits to write.
+        if was_drained && self.threads.values().any(|thread| thread.awaits_room()) {
+            return self.poll_files();
+        }
+        Ok(owners)
+    }
+
+    /// Runs a thread until it yields, waits or ends.
+    fn run_thread(&mut self, id: Id, mut resume: Resume, preempts: bool) -> Result<(), Error> {
+        let thread = self.thread(id);
+        let process = thread.process;
+        thread.state = State::Ready(Resume::Proceed);
+        if thread.signals == Pending::Blocked {
+            thread.signals = Pending::Possible;
+        }
+        loop {
+            match self.step(id, resume, preempts) {
+                Ok(Outcome::Continue(next)) => resume = next,
+                Err(Abort::Errno(errno)) => resume = Resume::error(errno),
+                Ok(Outcome::Yield(next)) => break self.thread(id).state = State::Ready(next),
+                Ok(Outcome::Wait(wait)) => break self.thread(id).state = State::Waiting(wait),
+                Ok(Outcome::Gone) => break,
+                Err(Abort::Exiting) => break self.end_process(process),
+                Err(Abort::Fatal(error)) => return Err(error),
+            }
+        }
+        Ok(())
+    }
+
+    /// Continues a thread, and handles its next stop.
+    fn step(&mut self, id: Id, resume: Resume, preempts: bool) -> Handled {
+        let thread = self.thread(id);
+        let (tracee, registers) = (thread.tracee, thread.registers);
+        match resume {
+            Resume::Proceed => {}
+            Resume::Return(result) => tracee.set_registers(registers.returning(result))?,
+            Resume::Restart => tracee.set_registers(registers.restarting())?,
+            Resume::Retry => return self.handle_call(id),
+            Resume::InterruptSleep { end, address } => {
+                return self.interrupt_sleep(id, end, address);
+            }
+            Resume::InterruptChildWait => return self.interrupt_child_wait(id),
+            Resume::FinishSelect => return self.finish_select(id),
+            Resume::FinishClone(child) => {
+                self.finish_call(tracee)?;
+                return Ok(Outcome::returning(child));
+            }
+        }
+        let mut signal = 0;
+        loop {
+            if preempts {
+                tracee.resume_to_call(signal)?;
+            } else {
+                tracee.resume(signal)?;
+            }
+            signal = 0;
+            match self.next_stop(tracee)? {
+                Stop::Seccomp => {
+                    self.thread(id).registers = tracee.registers()?;
+                    return self.handle_call(id);
+                }
+                Stop::Call => {
+                    let registers = tracee.registers()?;
+                    if registers.is_entering_call()
+                        && registers.call() == Some(Sysno::write)
+                        && matches!(registers.arguments()[0], 1 | 2)
+                    {
+                        return Ok(Outcome::Yield(Resume::Proceed));
+                    }
+                }
+                Stop::Signal(libc::SIGSTOP) => return self.handle_alarm(id),
+                Stop::Signal(number) => signal = self.signal_to_deliver(id, number)?,
+                _ => {}
+            }
+        }
+    }
+
+    /// Waits for a resumed thread to stop.
+    pub(super) fn next_stop(&mut self, tracee: Tracee) -> Result<Stop, Abort> {
+        self.stops += 1;
+        match self.shared.watchdog.wait(tracee)? {
+            Stop::Exiting => Err(Abort::Exiting),
+            Stop::Ended(status) => {
+                self.forget_reaped(tracee, status);
+                Err(Abort::Exiting)
+            }
+            stop => Ok(stop),
+        }
+    }
+
+    /// Handles a `SIGSTOP` from the watchdog.
+    fn handle_alarm(&mut self, id: Id) -> Handled {
+        let registers = self.thread(id).tracee.registers()?;
+        match self.shared.watchdog.take_alarm() {
+            Some(Alarm::Spin(cpu_time)) => Err(Error::Spin { cpu_time }.into()),
+            Some(Alarm::Blocked) => {
+                let call = registers.call().map_or("unknown", |call| call.name());
+                let call = call.to_owned();
+                Err(Error::Blocked { call }.into())
+            }
+            Some(Alarm::FullPipe) if registers.call() == Some(Sysno::write) => {
+                // The kernel restarts the write when the thread continues.
+                let pipe = self.descriptor(id, registers.arguments()[0])?;
+                let event = Event::Files(vec![(pipe, PollFlags::OUT)]);
+                Ok(Outcome::Wait(Wait::new(event, Resume::Proceed)))
+            }
+            _ => Ok(Outcome::PROCEED),
+        }
+    }
+
+    /// Has the kernel perform `call` in place of the thread's current call, and returns its result.
+    /// The call must not block. The thread must then continue with `Return` or `Restart`.
+    pub(super) fn perform(&mut self, id: Id, call: Sysno, arguments: &[u64]) -> Result<i64, Abort> {
+        let thread = self.thread(id);
+        let tracee = thread.tracee;
+        tracee.set_registers(thread.registers.calling(call, arguments))?;
+        self.finish_call(tracee)?;
+        Ok(tracee.registers()?.result())
+    }
+
+    /// Runs a thread that is inside a system call to the exit of that call.
+    pub(super) fn finish_call(&mut self, tracee: Tracee) -> Result<(), Abort> {
+        loop {
+            tracee.resume_to_call(0)?;
+            if self.next_stop(tracee)? == Stop::Call {
+                return Ok(());
+            }
+        }
+    }
+
+    /// Makes a thread wait at its own request, which shows that it is not in a busy loop.
+    pub(super) fn block(&mut self, id: Id, wait: Wait) -> Handled {
+        self.thread(id).idle_polls = 0;
+        Ok(Outcome::Wait(wait))
+    }
+
+    /// Counts a poll or yield. Returns how long the thread has to wait if it is in a busy loop.
+    pub(super) fn busy_wait(&mut self, id: Id) -> Option<Duration> {
+        let thread = self.thread(id);
+        thread.idle_polls = thread.idle_polls.saturating_add(1);
+        let excess = thread.idle_polls.checked_sub(FREE_POLLS)?;
+        Some((RESOLUTION / 8 * excess).min(MAX_BUSY_WAIT))
+    }
+
+    /// Lets other threads run, and lets time pass if the thread does so in a busy loop.
+    pub(super) fn yield_now(&mut self, id: Id, resume: Resume) -> Handled {
+        Ok(match self.busy_wait(id) {
+            Some(length) => self.delay(length, resume),
+            None => Outcome::Yield(resume),
+        })
+    }
+
+    /// Holds a thread back in a call that does not normally wait, so signals do not interrupt it.
+    pub(super) fn delay(&self, length: Duration, resume: Resume) -> Outcome {
+        let wait = Wait::new(Event::Never, resume)
+            .until(Some(self.clock.after(length)), resume)
+            .on_signal(None);
+        Outcome::Wait(wait)
+    }
+}

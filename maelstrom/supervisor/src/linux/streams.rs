@@ -1,0 +1,102 @@
+//! The pipes of a guest's standard streams.
+
+use std::collections::VecDeque;
+use std::io::{self, ErrorKind, PipeReader, PipeWriter, Write};
+use std::os::fd::AsFd;
+use std::process::Command;
+
+use rustix::buffer::spare_capacity;
+use rustix::fs::Stat;
+
+use super::descriptor::Descriptor;
+
+/// The default capacity of a pipe in bytes, so that one read empties it.
+const PIPE_CAPACITY: usize = 64 * 1024;
+
+pub struct Streams {
+    stdin: PipeWriter,
+    /// The input that did not fit into the pipe yet.
+    pub input: VecDeque<u8>,
+    /// Standard output and standard error.
+    pub outputs: [Output; 2],
+}
+
+pub struct Output {
+    pub pipe: PipeReader,
+    stat: Stat,
+    pub bytes: Vec<u8>,
+}
+
+impl Streams {
+    /// Connects the streams of `command` to new pipes.
+    pub fn connect(command: &mut Command) -> io::Result<Streams> {
+        let (guest_stdin, stdin) = io::pipe()?;
+        let (stdout, guest_stdout) = io::pipe()?;
+        let (stderr, guest_stderr) = io::pipe()?;
+        command
+            .stdin(guest_stdin)
+            .stdout(guest_stdout)
+            .stderr(guest_stderr);
+        for pipe in [stdin.as_fd(), stdout.as_fd(), stderr.as_fd()] {
+            rustix::io::ioctl_fionbio(pipe, true)?;
+        }
+        Ok(Streams {
+            stdin,
+            input: VecDeque::new(),
+            outputs: [Output::new(stdout)?, Output::new(stderr)?],
+        })
+    }
+
+    /// Moves as much input into the pipe as fits.
+    pub fn feed(&mut self) {
+        if self.input.is_empty() {
+            return;
+        }
+        match self.stdin.write(self.input.make_contiguous()) {
+            Ok(count) => drop(self.input.drain(..count)),
+            Err(error) if error.kind() == ErrorKind::WouldBlock => {}
+            // The guest has closed its standard input.
+            Err(_) => self.input.clear(),
+        }
+    }
+
+    /// Returns the output whose pipe `file` writes to.
+    pub fn output_of(&mut self, file: &Descriptor) -> Option<&mut Output> {
+        self.outputs.iter_mut().find(|output| {
+            (output.stat.st_dev, output.stat.st_ino) == (file.stat.st_dev, file.stat.st_ino)
+        })
+    }
+
+    /// Returns the number of output bytes that the caller has not taken.
+    pub fn buffered(&self) -> usize {
+        self.outputs.iter().map(|output| output.bytes.len()).sum()
+    }
+}
+
+impl Output {
+    fn new(pipe: PipeReader) -> io::Result<Output> {
+        Ok(Output {
+            stat: rustix::fs::fstat(&pipe)?,
+            pipe,
+            bytes: Vec::new(),
+        })
+    }
+
+    /// Empties the pipe into `bytes`.
+    pub fn drain(&mut self) {
+        loop {
+            self.bytes.reserve(PIPE_CAPACITY);
+            let count = rustix::io::read(&self.pipe, spare_capacity(&mut self.bytes));
+            if count.unwrap_or(0) < PIPE_CAPACITY {
+                return;
+            }
+        }
+    }
+
+    /// Returns the bytes, and keeps the large buffer.
+    pub fn take(&mut self) -> Vec<u8> {
+        let bytes = self.bytes.clone();
+        self.bytes.clear();
+        bytes
+    }
+}

@@ -1,0 +1,196 @@
+//! Interrupts a running thread that does not come back to the supervisor by itself.
+//!
+//! The supervisor waits for a guest without a timeout. A second thread samples that wait, and sends
+//! the guest a `SIGSTOP`, which the supervisor intercepts.
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::thread::JoinHandle;
+use std::time::Duration;
+use std::{fs, io};
+
+use syscalls::Sysno;
+
+use super::kernel::tracee::{Stop, Tracee};
+
+/// The CPU time without a stop after which a thread spins. Compiling a node in a wrapper script
+/// stops far more often. CPU time does not grow faster on a loaded machine.
+const MAX_COMPUTATION: Duration = Duration::from_secs(4);
+
+/// The CPU time at one virtual instant after which a guest spins, even though it stops.
+const MAX_INSTANT: Duration = Duration::from_secs(10);
+
+/// The real time for which a thread may sleep in one system call.
+const MAX_BLOCKED: Duration = Duration::from_secs(5);
+
+/// The longest and shortest time between samples. The interval shrinks while a guest keeps filling
+/// its output pipe, because the guest is blocked until the next sample.
+const MAX_INTERVAL: Duration = Duration::from_millis(10);
+const MIN_INTERVAL: Duration = Duration::from_micros(200);
+
+/// The reason why the watchdog interrupted a thread.
+#[derive(Clone, Copy)]
+pub enum Alarm {
+    /// An untraced `write` waits for room in a pipe.
+    FullPipe,
+    Spin(Duration),
+    Blocked,
+}
+
+#[derive(Default)]
+struct Watched {
+    /// The thread that the supervisor waits for.
+    running: Option<Tracee>,
+    /// Counters of the supervisor's waits, and of its calls of `Guest::run`.
+    step: u64,
+    instant: u64,
+    alarm: Option<Alarm>,
+    is_finished: bool,
+}
+
+pub struct Watchdog {
+    watched: Arc<Mutex<Watched>>,
+    thread: JoinHandle<()>,
+}
+
+impl Watchdog {
+    pub fn start() -> io::Result<Watchdog> {
+        let watched = Arc::default();
+        let shared = Arc::clone(&watched);
+        let thread = std::thread::Builder::new()
+            .name("watchdog".to_owned())
+            .spawn(move || watch(&shared))?;
+        Ok(Watchdog { watched, thread })
+    }
+
+    pub fn begin_instant(&self) {
+        let mut watched = lock(&self.watched);
+        watched.instant += 1;
+        watched.alarm = None;
+    }
+
+    /// Waits for a resumed thread to stop.
+    pub fn wait(&self, tracee: Tracee) -> io::Result<Stop> {
+        {
+            let mut watched = lock(&self.watched);
+            watched.running = Some(tracee);
+            watched.step += 1;
+        }
+        let stop = tracee.wait();
+        lock(&self.watched).running = None;
+        stop
+    }
+
+    /// Returns the reason for the last `SIGSTOP`.
+    pub fn take_alarm(&self) -> Option<Alarm> {
+        lock(&self.watched).alarm.take()
+    }
+}
+
+impl Drop for Watchdog {
+    fn drop(&mut self) {
+        lock(&self.watched).is_finished = true;
+        self.thread.thread().unpark();
+    }
+}
+
+fn lock(watched: &Mutex<Watched>) -> MutexGuard<'_, Watched> {
+    watched.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+fn watch(watched: &Mutex<Watched>) {
+    let mut sampler = Sampler::default();
+    let mut interval = MAX_INTERVAL;
+    loop {
+        std::thread::park_timeout(interval);
+        // While the lock is held, the supervisor cannot go on to reap the thread and free its id.
+        let mut watched = lock(watched);
+        if watched.is_finished {
+            return;
+        }
+        let alarm = sampler.sample(&watched, interval);
+        interval = (interval * 2).min(MAX_INTERVAL);
+        if let (Some(alarm), Some(tracee)) = (alarm, watched.running) {
+            watched.alarm = Some(alarm);
+            let _ = tracee.signal(libc::SIGSTOP);
+            interval = MIN_INTERVAL;
+        }
+    }
+}
+
+/// What the samples have shown about the current step and the current instant.
+#[derive(Default)]
+struct Sampler {
+    step: u64,
+    instant: u64,
+    /// The last sampled thread, with its CPU time then.
+    last: Option<(Tracee, Duration)>,
+    step_cpu: Duration,
+    instant_cpu: Duration,
+    blocked: Duration,
+}
+
+impl Sampler {
+    fn sample(&mut self, watched: &Watched, interval: Duration) -> Option<Alarm> {
+        let (step, instant) = (watched.step, watched.instant);
+        if instant != self.instant {
+            *self = Sampler {
+                step,
+                instant,
+                ..Sampler::default()
+            };
+            return None;
+        }
+        let tracee = watched.running?;
+        let usage = Usage::of(tracee)?;
+        let used = match self.last.replace((tracee, usage.cpu_time)) {
+            Some((last, before)) if last == tracee => usage.cpu_time.saturating_sub(before),
+            _ => Duration::ZERO,
+        };
+        self.instant_cpu += used;
+        if step == std::mem::replace(&mut self.step, step) {
+            self.step_cpu += used;
+        } else {
+            (self.step_cpu, self.blocked) = (Duration::ZERO, Duration::ZERO);
+        }
+
+        if self.step_cpu >= MAX_COMPUTATION {
+            Some(Alarm::Spin(self.step_cpu))
+        } else if self.instant_cpu >= MAX_INSTANT {
+            Some(Alarm::Spin(self.instant_cpu))
+        } else if !usage.is_sleeping {
+            self.blocked = Duration::ZERO;
+            None
+        } else if is_in_write(tracee) {
+            Some(Alarm::FullPipe)
+        } else {
+            self.blocked += interval;
+            (self.blocked >= MAX_BLOCKED).then_some(Alarm::Blocked)
+        }
+    }
+}
+
+struct Usage {
+    cpu_time: Duration,
+    /// Whether the thread sleeps interruptibly. Waiting for a disk or for a core does not count.
+    is_sleeping: bool,
+}
+
+impl Usage {
+    fn of(Tracee(id): Tracee) -> Option<Usage> {
+        let stat = fs::read(format!("/proc/{id}/task/{id}/stat")).ok()?;
+        let stat = String::from_utf8_lossy(&stat);
+        // The fields follow the thread's name, which may contain spaces and parentheses.
+        let fields: Vec<&str> = stat.rsplit_once(") ")?.1.split(' ').collect();
+        let ticks = |index: usize| fields.get(index)?.parse::<u64>().ok();
+        let milliseconds = (ticks(11)? + ticks(12)?) * 1000;
+        Some(Usage {
+            cpu_time: Duration::from_millis(milliseconds / rustix::param::clock_ticks_per_second()),
+            is_sleeping: fields[0] == "S",
+        })
+    }
+}
+
+fn is_in_write(Tracee(id): Tracee) -> bool {
+    fs::read_to_string(format!("/proc/{id}/syscall"))
+        .is_ok_and(|call| call.starts_with(&format!("{} ", Sysno::write.id())))
+}
