@@ -9,6 +9,7 @@ mod complete;
 mod console;
 mod demo;
 mod finished;
+mod harness;
 mod help_pages;
 mod junit;
 mod live;
@@ -90,9 +91,7 @@ enum Command {
     /// Runs a cluster that you can watch, break and ask in a browser or with curl
     #[command(args_override_self = true, after_help = LIVE_EXAMPLES)]
     Live(Box<live::LiveOptions>),
-    /// Runs challenges with their official options, or suites of your own, and compares with their
-    /// targets
-    #[command(after_help = SUITE_EXAMPLES)]
+    /// Runs the official tests or your own suites, and checks their metrics against targets
     Suite(suite::SuiteOptions),
     /// Checks a run of the past, or any saved history
     Analyze(analyze::AnalyzeOptions),
@@ -162,13 +161,6 @@ Examples:
 The printed address is the page, and the base of POST /nodes/NAME, POST /nodes, POST /commands,
 GET /state and GET /events. Ctrl-C ends the cluster: faults end, the last operations follow, and the run
 is judged. What you did is in schedule.jsonl of the run, which `eddy test --schedule` repeats.";
-
-const SUITE_EXAMPLES: &str = "\
-Examples:
-  eddy suite broadcast-3d
-  eddy suite broadcast --repeat 10 --junit report.xml
-  eddy suite all --bench both -- --time-limit 10
-  eddy suite --file my-suites.toml";
 
 /// Parses the arguments and executes the command.
 pub(crate) fn run(arguments: impl IntoIterator<Item = OsString>, bench: &Workbench) -> ExitCode {

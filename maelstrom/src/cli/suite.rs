@@ -1,48 +1,64 @@
-//! `eddy suite`: tests with targets, the challenges with their official options among them.
+//! `eddy suite`: tests with targets, among them the challenges with their official options.
 
-use std::io::{self, IsTerminal};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use anyhow::{Context, Result, anyhow, bail};
+use anyhow::{Context, Result, bail};
 use clap::{Args, ValueEnum};
+use eddy_bench::host::Command;
 use jiff::Zoned;
 
-use super::console::Verbosity;
 use super::console::print;
+use super::harness::{Harness, Task, directory_of_eddy, run_tasks};
 use super::junit::{self, Case, CaseOutcome};
-use super::options::TestPlan;
-use super::perform::perform;
-use super::workload_args::parse_plan;
 use super::{EXIT_CRASH, usage};
 use crate::Workbench;
 use crate::check::Verdict;
 use crate::history::read_text;
-use crate::suite::{Metrics, Row, Suite, Table, Upstream};
-use eddy_bench::host::Interrupted;
-use eddy_bench::stderr::say;
+use crate::suite::{Bench, Row, Suite, Table, summary};
+
+/// The options with which our programs select a step of their lesson.
+const STEP_OPTIONS: [&str; 2] = ["--strategy", "--policy"];
+
+const EXAMPLES: &str = "\
+Examples:
+  eddy suite 3d --bin ./my-node            an official test on your program
+  eddy suite broadcast --bin ./my-node     3a to 3e
+  eddy suite 3d --strategy star            a step of our lesson
+  eddy suite broadcast --bench simulated --repeat 10 --junit report.xml
+  eddy suite all --bench both -- --time-limit 10
+  eddy suite --file my-suites.toml
+
+Exit codes: 0 every suite is met, 1 a suite is not met, 254 bad arguments, 255 a run aborted.";
 
 #[derive(Args)]
+#[command(after_help = EXAMPLES)]
 pub(super) struct SuiteOptions {
-    /// A suite, such as broadcast-3d; a group of them, such as broadcast; or all [default with --file:
-    /// all]
+    /// A challenge (3d, or 3 for 3a to 3e), a suite (broadcast-3d), a group of suites (broadcast), or all [default with
+    /// --file: all]
     name: Option<String>,
 
-    /// Run only the suite with exactly this name, and not the group that begins with it: register without
-    /// register-partition
+    /// Test this program. Built-in suites then run only the official tests and apply only Fly.io's limits
+    #[arg(long, value_name = "FILE", conflicts_with = "bin_dir")]
+    bin: Option<PathBuf>,
+
+    /// Test this step of our lesson, such as star. Only the official tests and Fly.io's limits apply
+    #[arg(long, value_name = "STEP")]
+    strategy: Option<String>,
+
+    /// Run only the suite with exactly this name: lin-kv without lin-kv-partition
     #[arg(long, requires = "name")]
     exact: bool,
 
-    /// Read suites from this TOML file in place of the built-in ones; maelstrom/README.md describes
-    /// the format
+    /// Read suites from this TOML file instead of using the built-in ones; docs/suites.md describes the format
     #[arg(long, value_name = "FILE")]
     file: Option<PathBuf>,
 
-    /// Where to run
-    #[arg(long, value_enum, default_value_t = Bench::Eddy)]
-    bench: Bench,
+    /// The test harness
+    #[arg(long, value_enum, default_value_t = Benches::Eddy)]
+    bench: Benches,
 
-    /// How many times to run each suite; every run must reach the targets
+    /// Run each suite N times; every run must meet the targets
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..))]
     repeat: u64,
 
@@ -50,7 +66,7 @@ pub(super) struct SuiteOptions {
     #[arg(long, value_name = "DIR")]
     bin_dir: Option<PathBuf>,
 
-    /// Where to write the table as JSON [default: store/suites/<time>.json]
+    /// Write the results as JSON to this file [default: store/suites/<time>.json]
     #[arg(long, value_name = "FILE")]
     json: Option<PathBuf>,
 
@@ -58,52 +74,143 @@ pub(super) struct SuiteOptions {
     #[arg(long, value_name = "FILE")]
     junit: Option<PathBuf>,
 
-    /// Further options of the bench, and after another -- of the node
+    /// More options for `eddy test` or Maelstrom. Arguments for the node follow after a second --
     #[arg(last = true, value_name = "OPTIONS")]
     extra: Vec<String>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
-enum Bench {
-    /// Eddy
+enum Benches {
+    /// Eddy in real time
     Eddy,
-    /// Upstream Maelstrom
+    /// Eddy in virtual time: fast, and the same results every time (Linux only)
+    Simulated,
+    /// Maelstrom
     Maelstrom,
-    /// One after the other
+    /// Eddy in real time, then Maelstrom
     Both,
 }
 
-pub(super) fn run(options: &SuiteOptions, bench: &Workbench) -> Result<u8> {
-    let suites = suites(options).map_err(usage)?;
-    let upstream = (options.bench != Bench::Eddy).then(Upstream::find);
-    let upstream = upstream.transpose().map_err(usage)?;
-    let mut session = Session {
-        options,
-        bench,
-        bin_dir: bin_dir(options)?,
-        table: Table::new(&suites, options.repeat),
-        suite_count: suites.len(),
-        rows: Vec::new(),
-    };
-    session.find_programs(&suites).map_err(usage)?;
-    print(&session.table.header());
-    for (number, suite) in suites.into_iter().enumerate() {
-        session.perform(number + 1, &suite, upstream.as_ref())?;
+impl Benches {
+    fn list(self) -> &'static [Bench] {
+        match self {
+            Benches::Eddy => &[Bench::Eddy],
+            Benches::Simulated => &[Bench::Simulated],
+            Benches::Maelstrom => &[Bench::Maelstrom],
+            Benches::Both => &[Bench::Eddy, Bench::Maelstrom],
+        }
     }
-    let rows = session.rows;
+}
+
+/// What the command line adds to every suite.
+#[derive(Debug, Default, PartialEq)]
+struct Additions {
+    /// Options of the test harness.
+    options: Vec<String>,
+    /// Arguments of the node.
+    args: Vec<String>,
+}
+
+impl Additions {
+    /// Splits words at the first `--`. An option that selects a step is the node's on either side, so that
+    /// `make test-NAME ARGS="--strategy star"` works.
+    fn parse(words: &[String]) -> Additions {
+        let mut additions = Additions::default();
+        let mut words = words.iter().cloned();
+        while let Some(word) = words.next() {
+            if word == "--" {
+                additions.args.extend(words.by_ref());
+            } else if selects_step(&word) {
+                let value = if word.contains('=') {
+                    None
+                } else {
+                    words.next()
+                };
+                additions.args.push(word);
+                additions.args.extend(value);
+            } else {
+                additions.options.push(word);
+            }
+        }
+        additions
+    }
+}
+
+fn selects_step(word: &str) -> bool {
+    let name = word.split_once('=').map_or(word, |(name, _)| name);
+    STEP_OPTIONS.contains(&name)
+}
+
+pub(super) fn run(options: &SuiteOptions, workbench: &Workbench) -> Result<u8> {
+    let tasks = tasks(options).map_err(usage)?;
+    let benches = options.bench.list();
+    let harnesses = benches
+        .iter()
+        .map(|&bench| Harness::open(bench, workbench))
+        .collect::<Result<Vec<_>>>()?;
+    check_programs(options, &tasks).map_err(usage)?;
+    if options.bench != Benches::Maelstrom {
+        check_options(&tasks, workbench).map_err(usage)?;
+    }
+    let suites: Vec<Suite> = tasks.iter().map(|task| task.suite.clone()).collect();
+    let mut table = Table::new(&suites, options.repeat, benches.len() > 1);
+    let mut rows = Vec::new();
+    run_tasks(&harnesses, &tasks, &mut |row| {
+        print(&table.add(&row));
+        rows.push(row);
+    })?;
+    print("");
     write_json(options.json.as_deref(), &rows)?;
     let cases: Vec<Case> = rows.iter().flat_map(cases).collect();
     junit::write(options.junit.as_deref(), "suite", &Zoned::now(), &cases)?;
-    let broke_off = rows.iter().any(|row| row.runs.iter().any(Result::is_err));
-    Ok(match rows.iter().all(Row::is_met) {
-        true => Verdict::Valid.exit_code(),
-        false if broke_off => EXIT_CRASH,
-        false => Verdict::Invalid.exit_code(),
+    print(&summary(&rows));
+    let mut runs = rows.iter().flat_map(|row| &row.runs);
+    Ok(if runs.any(|run| run.result.is_err()) {
+        EXIT_CRASH
+    } else if rows.iter().all(Row::is_met) {
+        Verdict::Valid.exit_code()
+    } else {
+        Verdict::Invalid.exit_code()
     })
 }
 
-/// Returns the suites that the options name.
-fn suites(options: &SuiteOptions) -> Result<Vec<Suite>> {
+/// Returns the suites that the options name, each with its program and with what the command line adds.
+fn tasks(options: &SuiteOptions) -> Result<Vec<Task>> {
+    let mut additions = Additions::parse(&options.extra);
+    if let Some(step) = &options.strategy {
+        let step = ["--strategy".to_owned(), step.clone()];
+        additions.args.extend(step);
+    }
+    let mut suites = named_suites(options)?;
+    // The arguments and goals of built-in suites belong to our final solution. Those of a file belong to its author.
+    if options.file.is_none() {
+        let is_foreign = options.bin.is_some();
+        if is_foreign || additions.args.iter().any(|word| selects_step(word)) {
+            suites = Suite::for_any_program(suites);
+        }
+        for suite in &mut suites {
+            suite.are_goals_waived = is_foreign || !additions.args.is_empty();
+            if is_foreign {
+                suite.args.clear();
+            }
+        }
+    }
+    let directory = bin_dir(options)?;
+    let task = |mut suite: Suite| {
+        suite.options.extend_from_slice(&additions.options);
+        suite.args.extend_from_slice(&additions.args);
+        let program = options.bin.clone();
+        Task {
+            program: program.unwrap_or_else(|| directory.join(&suite.bin)),
+            suite,
+            runs: options.repeat,
+            first_seed: (options.bench == Benches::Simulated).then_some(1),
+        }
+    };
+    Ok(suites.into_iter().map(task).collect())
+}
+
+fn named_suites(options: &SuiteOptions) -> Result<Vec<Suite>> {
     let name = options.name.as_deref();
     let mut suites = match &options.file {
         // Without a name nothing is found, and the error lists what there is.
@@ -116,9 +223,9 @@ fn suites(options: &SuiteOptions) -> Result<Vec<Suite>> {
         }
     };
     if let (Some(name), true) = (name, options.exact) {
-        suites.retain(|suite| suite.name == name);
+        suites.retain(|suite| suite.is_called(name));
         if suites.is_empty() {
-            bail!("{name} is a group, and no suite: run it without --exact");
+            bail!("{name} is a group, not a suite: run it without --exact");
         }
     }
     Ok(suites)
@@ -126,161 +233,63 @@ fn suites(options: &SuiteOptions) -> Result<Vec<Suite>> {
 
 /// Returns the directory that the node programs of the suites are relative to.
 fn bin_dir(options: &SuiteOptions) -> Result<PathBuf> {
-    let beside = match (&options.bin_dir, &options.file) {
-        (Some(directory), _) => return Ok(directory.clone()),
-        (None, Some(file)) => file.clone(),
-        // Behind a link, as on the PATH, are the archive or the build with the nodes.
-        (None, None) => std::env::current_exe()
-            .and_then(std::fs::canonicalize)
-            .context("the path of eddy itself")?,
-    };
-    Ok(beside
-        .parent()
-        .context("a file is in a directory")?
-        .to_owned())
+    match (&options.bin_dir, &options.file) {
+        (Some(directory), _) => Ok(directory.clone()),
+        (None, Some(file)) => Ok(file.parent().unwrap_or(Path::new("")).to_owned()),
+        (None, None) => directory_of_eddy(),
+    }
+}
+
+/// Checks that the program of every suite exists, before the first one runs.
+fn check_programs(options: &SuiteOptions, tasks: &[Task]) -> Result<()> {
+    if let Some(program) = &options.bin {
+        return Command::new(program, Vec::new()).map(drop);
+    }
+    if let Some(missing) = tasks.iter().find(|task| !task.program.is_file()) {
+        bail!(
+            "there is no node at {}: name your program with --bin, or the directory of the programs with \
+             --bin-dir. A release archive has our programs beside eddy, and `make build` puts them into \
+             target/release",
+            missing.program.display()
+        );
+    }
+    Ok(())
+}
+
+/// Refuses options with which no suite can run. If only some cannot, their rows say so and the others run.
+fn check_options(tasks: &[Task], workbench: &Workbench) -> Result<()> {
+    let mut plans = tasks.iter().map(|task| task.plan(workbench));
+    match plans.next() {
+        Some(Err(problem)) if plans.all(|plan| plan.is_err()) => {
+            // The rest of clap's message is about the usage of `eddy test`.
+            let problem = format!("{problem:#}");
+            let problem = problem.lines().next().unwrap_or_default();
+            bail!(
+                "the options of {}: {}\nExpected options of `eddy test`. Arguments for the node follow after a \
+                 second --",
+                tasks[0].suite.name,
+                problem.trim_start_matches("error: ")
+            )
+        }
+        _ => Ok(()),
+    }
 }
 
 /// Returns the cases of a row for JUnit: one for each run.
 fn cases(row: &Row) -> Vec<Case> {
-    let name = format!("{} on {}", row.suite.name, row.bench);
+    let name = format!("{} on {}", row.suite.name, row.bench.name());
     if let Some(reason) = &row.skipped {
         let skipped = CaseOutcome::Skipped(reason.clone());
         return vec![Case::new(&name, Duration::ZERO, skipped)];
     }
     let cases = row.runs.iter().enumerate().map(|(round, run)| {
         let name = format!("{name}, run {}", round + 1);
-        match run {
+        match &run.result {
             Ok(metrics) => Case::measured(&name, metrics, row.shortfall(metrics)),
             Err(problem) => Case::broke_off(&name, problem),
         }
     });
     cases.collect()
-}
-
-/// Suites that run one after the other, each with its row as soon as it is known.
-struct Session<'a> {
-    options: &'a SuiteOptions,
-    bench: &'a Workbench,
-    bin_dir: PathBuf,
-    table: Table,
-    suite_count: usize,
-    rows: Vec<Row>,
-}
-
-impl Session<'_> {
-    /// Checks that the program of every suite exists, before the first one runs.
-    fn find_programs(&self, suites: &[Suite]) -> Result<(), String> {
-        let mut programs = suites.iter().map(|suite| self.bin_dir.join(&suite.bin));
-        match programs.find(|program| !program.is_file()) {
-            None => Ok(()),
-            Some(missing) => Err(format!(
-                "there is no node at {}: name the directory of the nodes with --bin-dir. An archive of a \
-                 release has them beside eddy, and `make build` puts those of a clone into target/release",
-                missing.display()
-            )),
-        }
-    }
-
-    /// Runs a suite on each bench that was asked for.
-    fn perform(&mut self, number: usize, suite: &Suite, upstream: Option<&Upstream>) -> Result<()> {
-        let SuiteOptions { repeat, extra, .. } = self.options;
-        let bin = self.bin_dir.join(&suite.bin);
-        let plan = plan(suite, &bin, extra, self.bench);
-        // Upstream may read options that Eddy does not.
-        let known = plan.as_ref().ok();
-        let eddy = (self.options.bench != Bench::Maelstrom).then_some(None);
-        for upstream in eddy.into_iter().chain(upstream.map(Some)) {
-            let lacks =
-                |plan: &TestPlan| Upstream::lacks(plan.workload.name(), &plan.options.faults());
-            let lacking = known.filter(|_| upstream.is_some()).and_then(lacks);
-            let mut row = Row {
-                suite: suite.clone(),
-                bench: upstream.map_or("eddy", |_| "maelstrom"),
-                skipped: lacking,
-                settings: known.map(|plan| plan.settings.clone()),
-                runs: Vec::new(),
-            };
-            let rounds = if row.skipped.is_some() { 0 } else { *repeat };
-            for round in 0..rounds {
-                let mut title = format!("{number} of {}: {}", self.suite_count, suite.name);
-                if rounds > 1 {
-                    title += &format!(", run {} of {rounds}", round + 1);
-                }
-                // A terminal shows the title with the progress, which only Eddy's own runs have.
-                if upstream.is_some() || !io::stderr().is_terminal() {
-                    say(format_args!("{title}, on {} …", row.bench));
-                }
-                let run = match (upstream, &plan) {
-                    (Some(upstream), _) => upstream.run(&bin, suite.arguments(extra)),
-                    (None, Ok(plan)) => on_eddy(suite, plan, round, &title),
-                    (None, Err(problem)) => Err(anyhow!("{problem:#}")),
-                };
-                match run {
-                    Err(error) if error.is::<Interrupted>() => {
-                        if !row.runs.is_empty() {
-                            self.add(row);
-                        }
-                        return Err(error);
-                    }
-                    run => row.runs.push(run.map_err(|error| format!("{error:#}"))),
-                }
-            }
-            self.add(row);
-        }
-        Ok(())
-    }
-
-    /// Prints a row, with the reasons if the suite is not met.
-    fn add(&mut self, row: Row) {
-        print(&self.table.row(&row));
-        for problem in row.problems() {
-            print(&format!("    {}", problem.replace('\n', "\n    ")));
-        }
-        self.rows.push(row);
-    }
-}
-
-fn on_eddy(suite: &Suite, plan: &TestPlan, round: u64, title: &str) -> Result<Metrics> {
-    let finished = perform(
-        plan,
-        plan.options.seed_of(round),
-        Verbosity::Progress(format!("{title}  ")),
-    )?;
-    for problem in &finished.unwritten {
-        say(format_args!("{}: {problem}", suite.name));
-    }
-    if finished.is_interrupted {
-        return Err(Interrupted.into());
-    }
-    if finished.results.verdict() != Verdict::Valid {
-        let why = finished.results.explanation().unwrap_or_default();
-        say(format_args!(
-            "{}: {why}\nsee {}",
-            suite.name,
-            finished.directory.display()
-        ));
-    }
-    let results = finished.results.to_edn();
-    Ok(Metrics {
-        directory: Some(finished.directory),
-        ..Metrics::read(&results, &finished.history)
-    })
-}
-
-/// Returns the plan of a suite's test.
-pub(super) fn plan(
-    suite: &Suite,
-    bin: &Path,
-    extra: &[String],
-    bench: &Workbench,
-) -> Result<TestPlan> {
-    let (flags, arguments) = suite.arguments(extra);
-    let line = ["--bin".into(), bin.as_os_str().to_owned()]
-        .into_iter()
-        .chain(flags.into_iter().map(Into::into))
-        .chain(["--".into()])
-        .chain(arguments.into_iter().map(Into::into));
-    parse_plan(line, bench)
 }
 
 fn write_json(path: Option<&Path>, rows: &[Row]) -> Result<()> {
@@ -305,13 +314,64 @@ fn write_json(path: Option<&Path>, rows: &[Row]) -> Result<()> {
 
 #[cfg(test)]
 mod tests {
+    use clap::Parser;
+
     use super::*;
+
+    #[derive(Parser)]
+    struct CommandLine {
+        #[command(flatten)]
+        options: SuiteOptions,
+    }
+
+    fn tasks_of(line: &str) -> Vec<Task> {
+        let words = ["suite"].into_iter().chain(line.split(' '));
+        tasks(&CommandLine::parse_from(words).options).unwrap()
+    }
 
     #[test]
     fn options_of_every_suite_fit_together() {
-        for suite in Suite::named("all").unwrap() {
-            let plan = plan(&suite, Path::new("node"), &[], &Workbench::new());
-            plan.unwrap_or_else(|problem| panic!("{}: {problem:#}", suite.name));
+        for task in tasks_of("all") {
+            let plan = task.plan(&Workbench::new());
+            plan.unwrap_or_else(|problem| panic!("{}: {problem:#}", task.suite.name));
         }
+    }
+
+    #[test]
+    fn foreign_program_gets_neither_our_arguments_nor_our_goals() {
+        let tasks = tasks_of("broadcast --bin ./mine");
+        assert_eq!(tasks.len(), 5);
+        for Task { suite, program, .. } in tasks {
+            assert_eq!(program, Path::new("./mine"));
+            assert!(suite.args.is_empty() && suite.are_goals_waived);
+        }
+        let ours = tasks_of("3e -- --seed 7").remove(0).suite;
+        assert_eq!(ours.args, ["--profile", "frugal"]);
+        assert!(!ours.are_goals_waived);
+    }
+
+    #[test]
+    fn step_is_passed_to_the_node_wherever_it_is_named() {
+        for line in [
+            "3d --strategy star -- --rate 7",
+            "3d -- --strategy star --rate 7",
+            "3d -- --rate 7 --strategy star",
+            "3d -- --rate 7 -- --strategy star",
+        ] {
+            let suite = tasks_of(line).remove(0).suite;
+            assert_eq!(suite.args, ["--strategy", "star"], "{line}");
+            assert!(suite.options.join(" ").ends_with("100 --rate 7"), "{line}");
+            assert!(suite.are_goals_waived, "{line}");
+        }
+        let jobs = tasks_of("jobs -- --policy=random").remove(0).suite;
+        assert_eq!(jobs.args, ["--policy=random"]);
+    }
+
+    #[test]
+    fn unknown_option_is_refused_before_anything_runs() {
+        let tasks = tasks_of("3 -- --profile swift");
+        let error = check_options(&tasks, &Workbench::new()).unwrap_err();
+        let error = error.to_string();
+        assert!(error.contains("'--profile'") && error.contains("second --"));
     }
 }

@@ -1,9 +1,7 @@
 //! The official targets of a test that is run with a challenge's official options.
 
-use std::path::Path;
-
+use super::harness::Task;
 use super::options::TestPlan;
-use super::suite;
 use crate::Workbench;
 use crate::check::Results;
 use crate::history::History;
@@ -13,7 +11,7 @@ use crate::suite::{Metrics, Suite, beside_official_targets};
 pub(super) fn suites_of(plan: &TestPlan, bench: &Workbench) -> Vec<Suite> {
     let known = Suite::named("all").unwrap_or_default().into_iter();
     let is_same = |suite: &Suite| {
-        let of_suite = suite::plan(suite, Path::new("node"), &[], bench);
+        let of_suite = Task::new(suite.clone(), "node".into()).plan(bench);
         of_suite.is_ok_and(|other| facts(&other) == facts(plan))
     };
     known.filter(is_same).collect()
@@ -71,7 +69,7 @@ mod tests {
         let metrics = Metrics::read(&results.unwrap(), &history(""));
         assert_eq!(
             beside_official_targets(suite, &metrics).unwrap(),
-            "official targets of broadcast-3d: msgs/op 24.00 ≤ 30.00 ✓, median ms 412 ≤ 400 ✗ \
+            "official targets of broadcast-3d: msgs/op 24.00 ≤ 30 ✓, median ms 412 ≤ 400 ✗ \
              MISSED, max ms 590 ≤ 600 ✓"
         );
         let without = &Suite::named("echo").unwrap()[0];

@@ -1,8 +1,7 @@
-//! Suites: the options of a test, and the figures that it must reach.
+//! Suites: the options of a test, and the targets that its metrics must meet.
 //!
-//! A suite runs on Eddy, on upstream Maelstrom, or on both, with the same binary and the same options,
-//! and fills the same table. The built-in suites are the challenges with their official options; users
-//! write their own in the same format:
+//! A suite runs on Eddy, on Maelstrom or on both, with the same program and the same options. The built-in suites are
+//! the challenges with their official options. Users write their own in the same format:
 //!
 //! ```toml
 //! [[suite]]
@@ -13,16 +12,27 @@
 //! ours = { ok = 1.0, msgs_per_op = 20, max = 600, lost-count = 0 }
 //! ```
 
+mod bench;
+mod load;
+mod row;
+mod summary;
 mod table;
+mod text;
 mod upstream;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Context, Result, bail};
+use serde::de::Error as _;
 use serde::{Deserialize, Deserializer};
 
+pub use bench::Bench;
 pub use eddy_bench::metrics::{Figure, Metrics};
-pub use table::{Row, Table, aligned, beside_official_targets};
+pub use load::Load;
+pub use row::{Row, Trial, beside_official_targets};
+pub use summary::summary;
+pub use table::Table;
+pub use text::aligned;
 pub use upstream::Upstream;
 
 /// The built-in suites.
@@ -41,19 +51,22 @@ pub struct Suite {
     pub bin: String,
     /// The node's arguments.
     #[serde(default, deserialize_with = "words")]
-    args: Vec<String>,
-    /// The bench's options.
+    pub args: Vec<String>,
+    /// The options of `eddy test`.
     #[serde(deserialize_with = "words")]
-    options: Vec<String>,
-    /// The targets that Fly.io sets.
-    #[serde(default)]
-    fly: BTreeMap<Figure, f64>,
-    /// The stricter targets of this project.
-    #[serde(default)]
-    ours: BTreeMap<Figure, f64>,
+    pub options: Vec<String>,
+    /// The limits that Fly.io sets.
+    #[serde(default, rename = "fly")]
+    pub limits: BTreeMap<Figure, f64>,
+    /// The goals of the suite's author. In built-in suites, they are this project's goals for its final solution.
+    #[serde(default, rename = "ours")]
+    pub goals: BTreeMap<Figure, f64>,
+    /// Whether the goals are shown but not applied, because they were set for another program.
+    #[serde(skip)]
+    pub are_goals_waived: bool,
 }
 
-/// Reads arguments: text that is split at spaces, or a list, whose items may contain spaces.
+/// Reads arguments: a list, or a string that is split as a shell would split it.
 fn words<'de, D: Deserializer<'de>>(arguments: D) -> Result<Vec<String>, D::Error> {
     #[derive(Deserialize)]
     #[serde(untagged)]
@@ -61,10 +74,14 @@ fn words<'de, D: Deserializer<'de>>(arguments: D) -> Result<Vec<String>, D::Erro
         Text(String),
         List(Vec<String>),
     }
-    Ok(match Words::deserialize(arguments)? {
-        Words::Text(text) => text.split_whitespace().map(str::to_owned).collect(),
-        Words::List(words) => words,
-    })
+    match Words::deserialize(arguments)? {
+        Words::Text(text) => shlex::split(&text).ok_or_else(|| {
+            D::Error::custom(format!(
+                "{text:?} has an unclosed quote or a trailing backslash: expected words as in a shell"
+            ))
+        }),
+        Words::List(words) => Ok(words),
+    }
 }
 
 #[derive(Deserialize)]
@@ -93,8 +110,8 @@ impl Suite {
         Ok(file.suite)
     }
 
-    /// Returns the suites whose name is `name`, or begins with it and a hyphen; all of them for `all`.
-    /// The official challenges are first.
+    /// Returns the suites whose name is `name` or begins with it and a hyphen, or those of the challenge with that
+    /// number, such as `3d` or `3`. `all` selects every suite. The official challenges come first.
     ///
     /// # Errors
     ///
@@ -102,8 +119,12 @@ impl Suite {
     pub fn select(suites: Vec<Suite>, name: &str) -> Result<Vec<Suite>> {
         let known: Vec<String> = suites.iter().map(|suite| suite.name.clone()).collect();
         let prefix = format!("{name}-");
-        let is_wanted =
-            |suite: &Suite| name == "all" || suite.name == name || suite.name.starts_with(&prefix);
+        let is_wanted = |suite: &Suite| {
+            name == "all"
+                || suite.is_called(name)
+                || suite.name.starts_with(&prefix)
+                || suite.challenge_group() == Some(name)
+        };
         let mut suites: Vec<Suite> = suites.into_iter().filter(is_wanted).collect();
         suites.sort_by_key(|suite| suite.challenge.is_none());
         if suites.is_empty() {
@@ -116,38 +137,43 @@ impl Suite {
         Ok(suites)
     }
 
-    /// Returns the bench's options and the node's arguments. `extra` holds further options, and after
-    /// `--` further arguments.
-    pub fn arguments(&self, extra: &[String]) -> (Vec<String>, Vec<String>) {
-        let mut extra = extra.splitn(2, |word| word == "--");
-        let mut with_extra = |own: &[String]| [own, extra.next().unwrap_or_default()].concat();
-        (with_extra(&self.options), with_extra(&self.args))
+    /// Returns whether `name` is the suite's name or the number of its challenge.
+    pub fn is_called(&self, name: &str) -> bool {
+        self.name == name || self.challenge.as_deref() == Some(name)
     }
 
-    /// Returns the value that a figure must reach: the strictest of all targets.
+    /// Returns the number of the challenge without its letter: `3` for 3d.
+    pub fn challenge_group(&self) -> Option<&str> {
+        let challenge = self.challenge.as_deref()?;
+        Some(challenge.trim_end_matches(char::is_alphabetic))
+    }
+
+    /// Returns those of some built-in suites that make sense for a program other than our final solution: the official
+    /// tests. If there are none, it leaves out the suites that only configure our solution differently.
+    pub fn for_any_program(mut suites: Vec<Suite>) -> Vec<Suite> {
+        if suites.iter().any(|suite| suite.challenge.is_some()) {
+            suites.retain(|suite| suite.challenge.is_some());
+        } else if suites.iter().any(|suite| suite.args.is_empty()) {
+            suites.retain(|suite| suite.args.is_empty());
+        }
+        suites
+    }
+
+    /// Returns the value that a metric must reach: the strictest of the targets that apply.
     pub fn target(&self, figure: &Figure) -> Option<f64> {
-        let targets = [self.fly.get(figure), self.ours.get(figure)];
-        let targets = targets.into_iter().flatten().copied();
+        let goal = self.goals.get(figure).filter(|_| !self.are_goals_waived);
+        let targets = self.limits.get(figure).into_iter().chain(goal).copied();
         targets.reduce(|a, b| if figure.is_within(a, b) { a } else { b })
     }
 
-    /// Returns the figures that the suite sets targets for.
-    pub fn figures_asked(&self) -> impl Iterator<Item = &Figure> {
-        self.fly.keys().chain(self.ours.keys())
-    }
-
-    /// Returns whether a run's figure meets its target; `None` without a target. A figure that has
-    /// a target and that the run lacks does not.
-    pub fn is_met(&self, figure: &Figure, value: Option<f64>) -> Option<bool> {
-        let target = self.target(figure)?;
-        Some(value.is_some_and(|value| figure.is_within(value, target)))
+    /// Returns the metrics that have a limit or a goal.
+    pub fn figures_asked(&self) -> BTreeSet<&Figure> {
+        self.limits.keys().chain(self.goals.keys()).collect()
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeSet;
-
     use super::*;
 
     #[test]
@@ -167,19 +193,19 @@ mod tests {
             name = "mine"
             bin = "node"
             args = ["--name", "two words"]
-            options = "-w echo --rate 3"
+            options = "-w echo --label 'Ann Lee'"
             ours = { max = 5, lost-count = 0 }
         "#;
         let suites = Suite::parse(text).unwrap();
-        let (options, arguments) = suites[0].arguments(&[]);
-        assert_eq!(options, ["-w", "echo", "--rate", "3"]);
-        assert_eq!(arguments, ["--name", "two words"]);
+        assert_eq!(suites[0].options, ["-w", "echo", "--label", "Ann Lee"]);
+        assert_eq!(suites[0].args, ["--name", "two words"]);
         assert_eq!(
             suites[0].target(&Figure::Workload("lost-count".into())),
             Some(0.0)
         );
         for (mistake, expected) in [
             (("max = 5", "maximum = 5"), "there is no figure maximum"),
+            (("Lee'", "Lee"), "unclosed quote"),
             (("options =", "option ="), "unknown field `option`"),
             (("bin = \"node\"", ""), "missing field `bin`"),
         ] {
@@ -188,46 +214,40 @@ mod tests {
         }
     }
 
-    #[test]
-    fn misspelt_target_is_named_with_the_figure_that_was_meant() {
-        let text = r#"
-            name = "x"
-            bin = "x"
-            options = ""
-            ours = { lost-cout = 0 }
-        "#;
-        let results = crate::edn::parse("{:valid? true, :workload {:valid? true, :lost-count 0}}");
-        let row = Row {
-            suite: toml::from_str(text).unwrap(),
-            bench: "eddy",
-            skipped: None,
-            settings: None,
-            runs: vec![Ok(Metrics::read(
-                &results.unwrap(),
-                &eddy_judge::notation::history(""),
-            ))],
-        };
-        assert_eq!(
-            row.problems(),
-            ["the run has no figure lost-cout; did you mean lost-count?"]
-        );
+    fn names(suites: &[Suite]) -> Vec<&str> {
+        suites.iter().map(|suite| &*suite.name).collect()
     }
 
     #[test]
-    fn strictest_target_counts() {
-        let text = r#"
-            name = "x"
-            bin = "x"
-            options = ""
-            fly = { msgs_per_op = 30, ok = 0.9 }
-            ours = { msgs_per_op = 1.1, ok = 1.0 }
-        "#;
-        let suite: Suite = toml::from_str(text).unwrap();
-        assert_eq!(suite.is_met(&Figure::MsgsPerOp, Some(1.2)), Some(false));
-        assert_eq!(suite.is_met(&Figure::MsgsPerOp, Some(1.1)), Some(true));
-        assert_eq!(suite.is_met(&Figure::Ok, Some(0.95)), Some(false));
-        assert_eq!(suite.is_met(&Figure::Max, Some(9e9)), None);
-        assert_eq!(suite.is_met(&Figure::Ok, None), Some(false));
+    fn challenge_number_selects_its_suites() {
+        assert_eq!(names(&Suite::named("3d").unwrap()), ["broadcast-3d"]);
+        assert_eq!(names(&Suite::named("4").unwrap()), ["g-counter-4"]);
+        assert_eq!(
+            names(&Suite::named("5").unwrap()),
+            ["kafka-5a", "kafka-5b", "kafka-5c"]
+        );
+        assert!(Suite::named("3f").is_err());
+    }
+
+    #[test]
+    fn other_programs_get_the_official_tests_if_there_are_any() {
+        let chosen = |name| Suite::for_any_program(Suite::named(name).unwrap());
+        assert_eq!(names(&chosen("broadcast")), names(&chosen("3")));
+        assert_eq!(
+            names(&chosen("broadcast-partition")),
+            ["broadcast-partition"]
+        );
+        assert_eq!(names(&chosen("broadcast-swift")), ["broadcast-swift"]);
+    }
+
+    #[test]
+    fn strictest_target_counts_unless_goals_are_waived() {
+        let mut suite = Suite::named("3d").unwrap().remove(0);
+        assert_eq!(suite.target(&Figure::MsgsPerOp), Some(1.1));
+        assert_eq!(suite.target(&Figure::P99), None);
+        suite.are_goals_waived = true;
+        assert_eq!(suite.target(&Figure::MsgsPerOp), Some(30.0));
+        assert_eq!(suite.target(&Figure::Ok), None);
     }
 
     #[test]

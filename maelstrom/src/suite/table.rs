@@ -1,316 +1,306 @@
-//! The table of figures beside their targets.
+//! The table of `eddy suite`: for each suite a line of metrics, and below it Fly.io's limits and our goals.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use eddy_bench::names::similar;
-use eddy_bench::trace::rounded;
-use serde_json::{Value as Json, json};
-
-use super::{Figure, Metrics, Suite};
+use super::text::{LINE_WIDTH, bound, number, wrapped};
+use super::{Figure, Row, Suite, Trial};
 use crate::check::Verdict;
-use crate::history::quantile;
-use crate::workload::Settings;
 
-/// A rate below this part of the requested one is mentioned.
-const RATE_REACHED: f64 = 0.9;
+/// The metrics that are shown without a target, the most important first, as far as there is room.
+const USUAL: [Figure; 5] = [
+    Figure::MsgsPerOp,
+    Figure::Median,
+    Figure::Max,
+    Figure::Ok,
+    Figure::P99,
+];
 
-/// One line of the table: a suite on a bench, run once or several times.
-pub struct Row {
-    /// The suite.
-    pub suite: Suite,
-    /// The bench's name.
-    pub bench: &'static str,
-    /// Why the suite was not run on this bench, if it was not.
-    pub skipped: Option<String>,
-    /// The settings of the test, if they are known.
-    pub settings: Option<Settings>,
-    /// The figures of each run, or the error of a run that broke off.
-    pub runs: Vec<Result<Metrics, String>>,
-}
+/// The space between two columns.
+const GAP: &str = "  ";
 
-impl Row {
-    /// Returns whether every run is valid and reaches every target. A suite that was skipped misses
-    /// none.
-    pub fn is_met(&self) -> bool {
-        self.problems().is_empty()
-    }
+/// The longest label of a line below a suite, which is the least width of the first column.
+const LONGEST_LABEL: &str = "  our goal (not applied)";
 
-    /// Returns what a run lacks, in words; `None` if it is valid and reaches every target.
-    pub fn shortfall(&self, metrics: &Metrics) -> Option<String> {
-        let mut problems = Vec::new();
-        if metrics.verdict != Verdict::Valid {
-            problems.push(format!("the verdict is {}", verdict_name(metrics.verdict)));
-        }
-        for figure in self.suite.figures_asked().collect::<BTreeSet<_>>() {
-            let value = metrics.figures.get(figure).copied();
-            let is_met = self.suite.is_met(figure, value) != Some(false);
-            if is_met || metrics.unmeasured.contains(figure) {
-                continue;
-            }
-            let Some(value) = value else {
-                problems.push(missing(figure, metrics));
-                continue;
-            };
-            let (name, value) = (figure.name(), number(figure, value));
-            let bound = bound(figure, self.suite.target(figure).unwrap_or_default());
-            problems.push(format!("{name} is {value}, not {bound}"));
-        }
-        (!problems.is_empty()).then(|| problems.join("; "))
-    }
+/// The greatest width of the first column. A longer name gets a line of its own.
+const NAME_WIDTH_MAX: usize = 30;
 
-    /// Returns why the suite is not met, each reason once.
-    pub fn problems(&self) -> Vec<String> {
-        let mut problems: Vec<String> = Vec::new();
-        for run in &self.runs {
-            let problem = match run {
-                Ok(metrics) => self.shortfall(metrics),
-                Err(problem) => Some(problem.clone()),
-            };
-            problems.extend(problem.filter(|problem| !problems.contains(problem)));
-        }
-        problems
-    }
+/// The width of a metric's value, which is enough for 0.99999 and for 115 days in milliseconds.
+const VALUE_WIDTH: usize = 7;
 
-    fn verdict(&self) -> String {
-        if self.skipped.is_some() {
-            return "–".to_owned();
-        }
-        let name = |run: &Result<Metrics, String>| match run {
-            Ok(metrics) => verdict_name(metrics.verdict),
-            Err(_) => "BROKE OFF",
-        };
-        match &self.runs[..] {
-            [run] => name(run).to_owned(),
-            runs => {
-                let valid = runs.iter().filter(|run| name(run) == "valid").count();
-                format!("{valid}/{} valid", runs.len())
-            }
-        }
-    }
+/// The indentation of notes below a suite.
+const NOTE_INDENT: &str = "    ";
 
-    /// Returns the operations per second of the slowest run, and beside them the requested ones if the bench did not
-    /// reach them. Nodes that send in rounds then need more messages for each operation.
-    fn rate(&self) -> String {
-        let runs = self.runs.iter().flatten();
-        let fewest = runs.map(|metrics| metrics.operations).min();
-        let (Some(settings), Some(fewest)) = (&self.settings, fewest) else {
-            return "–".to_owned();
-        };
-        let rate = settings.rate;
-        let reached = fewest as f64 / settings.time_limit.as_secs_f64();
-        match reached < RATE_REACHED * rate {
-            true => format!("{reached:.0} of {rate}"),
-            false => rate.to_string(),
-        }
-    }
-
-    /// Returns the cell of a figure: the median of the runs, the worst if it differs, and whether the
-    /// worst meets the target.
-    fn cell(&self, figure: &Figure) -> String {
-        let runs = self.runs.iter().flatten();
-        let values = runs.filter_map(|metrics| metrics.figures.get(figure).copied());
-        let mut values: Vec<f64> = values.collect();
-        values.sort_unstable_by(f64::total_cmp);
-        let Some(median) = quantile(&values, 0.5) else {
-            return "–".to_owned();
-        };
-        let mut cell = number(figure, median);
-        let end = if figure.is_least() { 0.0 } else { 1.0 };
-        let worst = quantile(&values, end).unwrap_or(median);
-        if number(figure, worst) != cell {
-            cell += &format!(" (worst {})", number(figure, worst));
-        }
-        if let Some(target) = self.suite.target(figure) {
-            let met = self.suite.is_met(figure, Some(worst)) == Some(true);
-            cell += &format!(" {}", against(figure, target, met));
-        }
-        cell
-    }
-
-    /// Returns the row as JSON: the figures of every run, and the targets.
-    pub fn to_json(&self) -> Json {
-        let figures = |metrics: &Metrics| -> Json {
-            let figures = metrics.figures.iter();
-            let figures = figures.map(|(figure, value)| (figure.name().to_owned(), json!(value)));
-            Json::Object(figures.collect())
-        };
-        let run = |run: &Result<Metrics, String>| match run {
-            Ok(metrics) => json!({
-                "valid?": metrics.verdict.to_edn().to_json(),
-                "figures": figures(metrics),
-                "directory": metrics.directory,
-            }),
-            Err(problem) => json!({ "valid?": null, "problem": problem }),
-        };
-        let target = |figure: &Figure| Some((figure.name().to_owned(), self.suite.target(figure)?));
-        let asked = self.suite.figures_asked();
-        let targets: BTreeMap<String, f64> = asked.filter_map(target).collect();
-        json!({
-            "suite": self.suite.name,
-            "bench": self.bench,
-            "met": self.is_met(),
-            "skipped": self.skipped,
-            "op/s": self.rate(),
-            "targets": targets,
-            "runs": self.runs.iter().map(run).collect::<Vec<_>>(),
-        })
-    }
-}
-
-/// Says that a run lacks a figure, and which one may have been meant.
-fn missing(figure: &Figure, metrics: &Metrics) -> String {
-    let name = figure.name();
-    let similar = similar(name, metrics.figures.keys().map(Figure::name));
-    match similar.first() {
-        Some(nearest) => format!("the run has no figure {name}; did you mean {nearest}?"),
-        None => format!("the run has no figure {name}"),
-    }
-}
-
-/// Returns the figures of a run beside the targets that Fly.io sets in a suite; `None` if it sets none.
-pub fn beside_official_targets(suite: &Suite, metrics: &Metrics) -> Option<String> {
-    let figures = suite.fly.iter().map(|(figure, target)| {
-        let value = metrics.figures.get(figure).copied();
-        let is_met = value.is_some_and(|value| figure.is_within(value, *target));
-        let value = value.map_or("–".to_owned(), |value| number(figure, value));
-        let against = against(figure, *target, is_met);
-        format!("{} {value} {against}", figure.name())
-    });
-    let figures: Vec<String> = figures.collect();
-    let name = &suite.name;
-    (!figures.is_empty()).then(|| format!("official targets of {name}: {}", figures.join(", ")))
-}
-
-/// Returns a target, and whether it is met: `≤ 30.00 ✓`.
-fn against(figure: &Figure, target: f64, is_met: bool) -> String {
-    let mark = if is_met { "✓" } else { "✗ MISSED" };
-    format!("{} {mark}", bound(figure, target))
-}
-
-/// Returns a target: `≤ 30.00`.
-fn bound(figure: &Figure, target: f64) -> String {
-    let sign = if figure.is_least() { "≥" } else { "≤" };
-    format!("{sign} {}", number(figure, target))
-}
-
-/// Returns the name of a verdict in tables, where a verdict that is not valid stands out.
-fn verdict_name(verdict: Verdict) -> &'static str {
-    match verdict {
-        Verdict::Valid => "valid",
-        Verdict::Invalid => "INVALID",
-        Verdict::Unknown => "UNKNOWN",
-    }
-}
-
-fn number(figure: &Figure, value: f64) -> String {
-    match figure {
-        Figure::Ok => rounded(value, 5),
-        Figure::MsgsPerOp => format!("{value:.2}"),
-        _ if value.fract() == 0.0 => format!("{value:.0}"),
-        _ => format!("{value:.1}"),
-    }
-}
-
-/// A table whose columns are known before the first run, so that each row can be printed as soon as its
-/// runs are over.
+/// A table whose columns are known before the first run, so that each row can be printed as soon as its runs are over.
 pub struct Table {
-    figures: Vec<Figure>,
-    widths: Vec<usize>,
+    suites: Vec<Suite>,
+    name_width: usize,
+    verdict_width: usize,
+    has_bench_column: bool,
+    /// The metric columns of the last header.
+    columns: Vec<Column>,
+}
+
+#[derive(PartialEq)]
+struct Column {
+    figure: Figure,
+    width: usize,
 }
 
 impl Table {
-    /// Creates the table of suites that are about to run, each `repeat` times.
-    pub fn new(suites: &[Suite], repeat: u64) -> Table {
-        let asked: BTreeSet<&Figure> = suites.iter().flat_map(Suite::figures_asked).collect();
-        let common = Figure::COMMON.into_iter();
-        let common = common.filter(|figure| *figure != Figure::Lag || asked.contains(figure));
-        let own = asked.iter().copied();
-        let own = own.filter(|figure| matches!(figure, Figure::Workload(_)));
-        let figures: Vec<Figure> = common.chain(own.cloned()).collect();
-        let name = suites.iter().map(|suite| suite.name.chars().count()).max();
-        let mut widths = vec![
-            name.unwrap_or(0),
-            "maelstrom".len(),
-            "BROKE OFF".len(),
-            "999 of 1000".len(),
-        ];
-        widths.extend(figures.iter().map(|figure| {
-            let cells = suites
-                .iter()
-                .map(|suite| expected_width(suite, figure, repeat));
-            cells.max().unwrap_or(0).max(figure.name().chars().count())
-        }));
-        Table { figures, widths }
-    }
-
-    /// Returns the line with the names of the columns.
-    pub fn header(&self) -> String {
-        let mut cells = ["suite", "bench", "verdict", "op/s"]
-            .map(str::to_owned)
-            .to_vec();
-        cells.extend(self.figures.iter().map(|figure| figure.name().to_owned()));
-        self.line(&cells, "")
-    }
-
-    /// Returns the line of a suite whose runs are over.
-    pub fn row(&self, row: &Row) -> String {
-        let mut cells = vec![
-            row.suite.name.clone(),
-            row.bench.to_owned(),
-            row.verdict(),
-            row.rate(),
-        ];
-        cells.extend(self.figures.iter().map(|figure| row.cell(figure)));
-        let outcome = match (&row.skipped, row.is_met()) {
-            (Some(reason), _) => format!("skipped: {reason}"),
-            (None, true) => "met".to_owned(),
-            (None, false) => "NOT MET".to_owned(),
+    /// Creates the table of suites that are about to run, each `repeat` times. The harness gets a column if the suites
+    /// run on more than one.
+    pub fn new(suites: &[Suite], repeat: u64, has_bench_column: bool) -> Table {
+        let names = suites.iter().map(|suite| width(&suite.name));
+        let name_width = names.max().unwrap_or(0);
+        let verdict_width = match repeat {
+            1 => width("INVALID"),
+            _ => width(&format!("{repeat}/{repeat} valid")),
         };
-        self.line(&cells, &outcome)
+        Table {
+            suites: suites.to_vec(),
+            name_width: name_width.clamp(width(LONGEST_LABEL), NAME_WIDTH_MAX),
+            verdict_width,
+            has_bench_column,
+            columns: Vec::new(),
+        }
     }
 
-    fn line(&self, cells: &[String], last: &str) -> String {
-        let cells = cells.iter().zip(&self.widths);
-        let cells = cells.map(|(cell, &width)| format!("{cell:<width$}  "));
-        let line = cells.collect::<String>() + last;
-        line.trim_end().to_owned()
+    /// Returns the lines of a suite whose runs are over, after a header if it needs other columns than the last suite.
+    pub fn add(&mut self, row: &Row) -> String {
+        let mut lines = Vec::new();
+        let columns = self.columns_for(&row.suite);
+        if columns != self.columns {
+            if !self.columns.is_empty() {
+                lines.push(String::new());
+            }
+            self.columns = columns;
+            let names = |figure: &Figure| Some(figure.name().to_owned());
+            lines.push(self.line(["suite", "bench", "verdict"], names, "result"));
+        }
+        lines.extend(self.result_lines(row));
+        lines.extend(self.target_line(row, "  Fly.io's limit", &row.suite.limits, true));
+        let are_applied = !row.suite.are_goals_waived;
+        let label = if are_applied {
+            "  our goal"
+        } else {
+            LONGEST_LABEL
+        };
+        lines.extend(self.target_line(row, label, &row.suite.goals, are_applied));
+        lines.extend(self.notes(row));
+        lines.join("\n")
+    }
+
+    /// Chooses the columns for a suite and the others of the same program: first the metrics that most of them have
+    /// targets for, then the usual ones, as long as the line has room.
+    fn columns_for(&self, suite: &Suite) -> Vec<Column> {
+        let group = || self.suites.iter().filter(|other| other.bin == suite.bin);
+        let targets = |figure: &Figure| -> Vec<f64> {
+            group()
+                .flat_map(|suite| [suite.limits.get(figure), suite.goals.get(figure)])
+                .flatten()
+                .copied()
+                .collect()
+        };
+        let asked: BTreeSet<&Figure> = group().flat_map(Suite::figures_asked).collect();
+        let mut candidates = USUAL.to_vec();
+        candidates.extend(asked.into_iter().filter(|f| !USUAL.contains(f)).cloned());
+        candidates.sort_by_key(|figure| Reverse(targets(figure).len()));
+
+        let fixed = width(&self.start(["", "", ""])) + width("NOT MET");
+        let mut room = LINE_WIDTH.saturating_sub(fixed);
+        let mut columns = Vec::new();
+        for figure in candidates {
+            let width = targets(&figure)
+                .into_iter()
+                .map(|target| width(&format!("{} ✓", bound(&figure, target))))
+                .fold(VALUE_WIDTH.max(width(figure.name())), usize::max);
+            if let Some(left) = room.checked_sub(width + GAP.len()) {
+                room = left;
+                columns.push(Column { figure, width });
+            }
+        }
+        columns.sort_by(|a, b| a.figure.cmp(&b.figure));
+        columns
+    }
+
+    /// Returns the line with the median of each metric, and one with the worst values if they differ.
+    fn result_lines(&self, row: &Row) -> Vec<String> {
+        let mut lines = Vec::new();
+        let mut name = row.suite.name.as_str();
+        if width(name) > self.name_width {
+            lines.push(std::mem::take(&mut name).to_owned());
+        }
+        let outcome = match &row.skipped {
+            Some(_) => "skipped",
+            None if row.is_met() => "met",
+            None => "NOT MET",
+        };
+        let median = |figure: &Figure| Some(shown(figure, row.median(figure)));
+        lines.push(self.line([name, row.bench.name(), &verdict(row)], median, outcome));
+        let worst = |figure: &Figure| Some(shown(figure, row.worst(figure)));
+        let differs = |column: &Column| worst(&column.figure) != median(&column.figure);
+        if self.columns.iter().any(differs) {
+            lines.push(self.line(["  worst run", "", ""], worst, ""));
+        }
+        lines
+    }
+
+    /// Returns the line with some targets, followed by notes for those that have no column. Targets that are applied
+    /// are marked as met or missed.
+    fn target_line(
+        &self,
+        row: &Row,
+        label: &str,
+        targets: &BTreeMap<Figure, f64>,
+        are_applied: bool,
+    ) -> Vec<String> {
+        if row.skipped.is_some() {
+            return Vec::new();
+        }
+        let cell = |figure: &Figure| {
+            let target = *targets.get(figure)?;
+            let mark = match row.worst(figure).filter(|_| are_applied) {
+                Some(value) if figure.is_within(value, target) => " ✓",
+                Some(_) => " ✗",
+                None => "",
+            };
+            Some(bound(figure, target) + mark)
+        };
+        let (in_columns, left_over): (Vec<&Figure>, Vec<&Figure>) = targets
+            .keys()
+            .partition(|&figure| self.columns.iter().any(|column| column.figure == *figure));
+        let notes = left_over.into_iter().map(|figure| {
+            let value = shown(figure, row.worst(figure));
+            let target = cell(figure).unwrap_or_default();
+            format!("{label}: {} {value} {target}", figure.name())
+        });
+        let line = (!in_columns.is_empty()).then(|| self.line([label, "", ""], cell, ""));
+        line.into_iter().chain(notes).collect()
+    }
+
+    /// Returns why a suite is not met, and what else a reader of its metrics should know.
+    fn notes(&self, row: &Row) -> Vec<String> {
+        let mut notes: Vec<String> = row.skipped.iter().cloned().collect();
+        notes.extend(row.misses());
+        if let (Some(reached), Some(settings)) = (row.low_rate(), &row.settings) {
+            let rate = settings.rate;
+            notes.push(format!("reached only {reached:.0} of {rate} ops/s"));
+        }
+        let mut kinds = BTreeSet::new();
+        let warnings = row.runs.iter().flat_map(|run| &run.warnings);
+        notes.extend(
+            warnings
+                .filter(|warning| kinds.insert(warning.kind))
+                .map(|warning| format!("warning: {warning}")),
+        );
+        let failed = row.runs.iter().find(|run| !run.is_valid());
+        if let Some(run) = failed {
+            notes.extend(run.result.clone().err().or(run.explanation.clone()));
+        }
+        let mut lines: Vec<String> = notes.iter().map(|n| wrapped(n, NOTE_INDENT)).collect();
+        let directory = failed.and_then(|run| run.metrics()?.directory.as_ref());
+        lines.extend(directory.map(|path| format!("{NOTE_INDENT}see {}", path.display())));
+        lines
+    }
+
+    /// Returns the columns before the metrics.
+    fn start(&self, [name, bench, verdict]: [&str; 3]) -> String {
+        let mut text = padded(name, self.name_width);
+        if self.has_bench_column {
+            text += &padded(bench, width("maelstrom"));
+        }
+        text + &padded(verdict, self.verdict_width)
+    }
+
+    fn line(
+        &self,
+        start: [&str; 3],
+        cell: impl Fn(&Figure) -> Option<String>,
+        last: &str,
+    ) -> String {
+        let mut line = self.start(start);
+        for Column { figure, width } in &self.columns {
+            line += &padded(&cell(figure).unwrap_or_default(), *width);
+        }
+        (line + last).trim_end().to_owned()
     }
 }
 
-/// Returns the width that a suite's cell of a figure is likely to need.
-fn expected_width(suite: &Suite, figure: &Figure, repeat: u64) -> usize {
-    const NUMBER: usize = "742.5".len();
-    let worst = if repeat > 1 {
-        " (worst )".len() + NUMBER
-    } else {
-        0
+fn verdict(row: &Row) -> String {
+    let name = |run: &Trial| match run.metrics().map(|metrics| metrics.verdict) {
+        Some(Verdict::Valid) => "valid",
+        Some(Verdict::Invalid) => "INVALID",
+        Some(Verdict::Unknown) => "UNKNOWN",
+        None => "ABORTED",
     };
-    let target = suite.target(figure);
-    let target = target.map_or(0, |target| {
-        1 + against(figure, target, true).chars().count()
-    });
-    NUMBER + worst + target
+    match &row.runs[..] {
+        [] => "–".to_owned(),
+        [run] => name(run).to_owned(),
+        runs => {
+            let valid = runs.iter().filter(|run| run.is_valid()).count();
+            format!("{valid}/{} valid", runs.len())
+        }
+    }
 }
 
-/// Returns lines of cells as text in which columns are aligned. Lines may have different numbers of
-/// cells; the last cell of a line may be longer than its column.
-pub fn aligned(lines: &[Vec<String>]) -> String {
-    let columns = lines.iter().map(Vec::len).max().unwrap_or(0);
-    let width = |column: usize| {
-        // A title that is alone on its line widens no column.
-        let cells = lines.iter().filter(|line| line.len() > 1);
-        let cells = cells.filter_map(|line| line.get(column));
-        cells.map(|cell| cell.chars().count()).max().unwrap_or(0)
-    };
-    let widths: Vec<usize> = (0..columns).map(width).collect();
-    let mut text = String::new();
-    for line in lines {
-        let cells = line
-            .iter()
-            .zip(&widths)
-            .map(|(cell, &width)| format!("{cell:<width$}"));
-        text += cells.collect::<Vec<_>>().join("  ").trim_end();
-        text.push('\n');
+fn shown(figure: &Figure, value: Option<f64>) -> String {
+    value.map_or("–".to_owned(), |value| number(figure, value))
+}
+
+fn padded(text: &str, width: usize) -> String {
+    format!("{text:<width$}{GAP}")
+}
+
+fn width(text: &str) -> usize {
+    text.chars().count()
+}
+
+#[cfg(test)]
+mod tests {
+    use expect_test::expect;
+
+    use super::*;
+
+    #[test]
+    fn limits_and_goals_have_lines_of_their_own() {
+        let mut waived = Row::example_3d(&[24.0]);
+        waived.suite.are_goals_waived = true;
+        let mut table = Table::new(&Suite::named("3d").unwrap(), 3, false);
+        let rows = [Row::example_3d(&[1.04, 1.06, 53.2]), waived];
+        expect![[r#"
+            suite                     verdict    ok-fraction  msgs/op  median ms  99th ms  max ms   result
+            broadcast-3d              3/3 valid  1            1.06     254        –        488      NOT MET
+              worst run                          1            53.20    254        –        488
+              Fly.io's limit                                  ≤ 30 ✗   ≤ 400 ✓             ≤ 600 ✓
+              our goal                           ≥ 1 ✓        ≤ 1.1 ✗
+                msgs/op is 53.20, above Fly.io's limit of 30
+                msgs/op is 53.20, above our goal of 1.1
+            broadcast-3d              valid      1            24.00    254        –        488      met
+              Fly.io's limit                                  ≤ 30 ✓   ≤ 400 ✓             ≤ 600 ✓
+              our goal (not applied)             ≥ 1          ≤ 1.1"#]].assert_eq(&rows.map(|row| table.add(&row)).join("\n"));
     }
-    text
+
+    #[test]
+    fn every_built_in_suite_fits_the_line_and_shows_every_target() {
+        let suites = Suite::named("all").unwrap();
+        for (repeat, has_bench_column) in [(1, false), (100, true)] {
+            let mut table = Table::new(&suites, repeat, has_bench_column);
+            for suite in &suites {
+                let mut row = Row::example(&suite.name, &[&[]]);
+                let figures = USUAL.iter().chain(suite.figures_asked());
+                let metrics = row.runs[0].result.as_mut().unwrap();
+                metrics.figures = figures.map(|f| (f.clone(), 123_456.789)).collect();
+                metrics.figures.insert(Figure::Ok, 0.123_456_789);
+                let text = table.add(&row);
+                assert!(text.lines().all(|line| width(line) <= LINE_WIDTH), "{text}");
+                for (figure, target) in suite.limits.iter().chain(&suite.goals) {
+                    assert!(
+                        text.contains(&format!("{} ✗", bound(figure, *target))),
+                        "{text}"
+                    );
+                }
+            }
+        }
+    }
 }

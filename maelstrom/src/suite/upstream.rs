@@ -4,7 +4,6 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, bail};
-use eddy_bench::host::on_path;
 
 use super::Metrics;
 use crate::edn;
@@ -55,7 +54,7 @@ impl Upstream {
             Some(named) if named.is_dir() => named.join("maelstrom"),
             Some(named) => named,
             None if is_installed => INSTALLED.into(),
-            None => on_path(Path::new("maelstrom")).with_context(|| {
+            None => maelstrom_on_path().with_context(|| {
                 format!(
                     "there is no Maelstrom: none is installed here, and none is on the PATH. Install it with \
                      `make maelstrom`, name one with MAELSTROM=/path/to/maelstrom, {INSTEAD}"
@@ -79,13 +78,13 @@ impl Upstream {
         Ok(Upstream { launcher })
     }
 
-    /// Returns what upstream lacks for a test, in words, such as `upstream has no kill`.
+    /// Returns what upstream lacks for a test, in words, such as `Maelstrom has no kill`.
     pub fn lacks(workload: &str, faults: &[String]) -> Option<String> {
         let workload = Some(workload).filter(|workload| !WORKLOADS.contains(workload));
         let faults = faults.iter().map(String::as_str);
         let faults = faults.filter(|fault| !FAULTS.contains(fault));
         let lacking: Vec<&str> = workload.into_iter().chain(faults).collect();
-        (!lacking.is_empty()).then(|| format!("upstream has no {}", lacking.join(", no ")))
+        (!lacking.is_empty()).then(|| format!("Maelstrom has no {}", lacking.join(", no ")))
     }
 
     /// Runs a node program with these options, and returns the figures of the run.
@@ -93,11 +92,7 @@ impl Upstream {
     /// # Errors
     ///
     /// The run left no results.
-    pub fn run(
-        &self,
-        bin: &Path,
-        (options, arguments): (Vec<String>, Vec<String>),
-    ) -> Result<Metrics> {
+    pub fn run(&self, bin: &Path, options: &[String], arguments: &[String]) -> Result<Metrics> {
         let bin = bin
             .canonicalize()
             .with_context(|| format!("cannot run {}", bin.display()))?;
@@ -142,6 +137,19 @@ impl Upstream {
     }
 }
 
+/// Returns the first `maelstrom` on the `PATH` that is not a link to Eddy itself.
+fn maelstrom_on_path() -> Option<PathBuf> {
+    let eddy = std::env::current_exe().and_then(std::fs::canonicalize).ok();
+    std::env::split_paths(&std::env::var_os("PATH")?)
+        .filter_map(|directory| directory.join("maelstrom").canonicalize().ok())
+        .find(|file| Some(file) != eddy.as_ref() && is_executable(file))
+}
+
+/// Returns whether a path is a file that this user may execute.
+pub fn is_executable(path: &Path) -> bool {
+    path.is_file() && rustix::fs::access(path, rustix::fs::Access::EXEC_OK).is_ok()
+}
+
 fn has_java() -> bool {
     let java = Command::new("java").arg("-version").output();
     java.is_ok_and(|java| java.status.success())
@@ -163,7 +171,7 @@ mod tests {
             ),
         ] {
             let faults: Vec<String> = faults.iter().map(|&fault| fault.to_owned()).collect();
-            let lacking = lacking.map(|lacking| format!("upstream has no {lacking}"));
+            let lacking = lacking.map(|lacking| format!("Maelstrom has no {lacking}"));
             assert_eq!(Upstream::lacks(workload, &faults), lacking);
         }
     }

@@ -57,8 +57,11 @@ fn upstream_runs_the_same_binary_with_the_same_options_and_fills_the_same_table(
     assert_eq!(code, Some(0), "{text}");
     let row = text.lines().find(|line| line.starts_with("echo "));
     let row = row.unwrap_or_else(|| panic!("the table has a row for echo:\n{text}"));
-    for cell in ["maelstrom", "valid", "1 ≥ 1 ✓", "0 of 7", "0.25", "met"] {
+    for cell in ["valid", "0.25", "met"] {
         assert!(row.contains(cell), "{cell} is missing in {row}");
+    }
+    for note in ["0 of 7 ops/s", "1 of 1 met on Maelstrom"] {
+        assert!(text.contains(note), "{note} is missing in {text}");
     }
     let given = fs::read_to_string(place.path().join("store/upstream/arguments"));
     let given = given.expect("the stand-in ran");
@@ -109,9 +112,13 @@ fn missed_target_or_missing_upstream_is_reported_with_an_exit_code() {
     let (code, text) = eddy(place.path(), "suite echo --bench maelstrom --bin-dir .");
     assert_eq!(code, Some(1), "{text}");
     assert!(
-        text.contains("0.5 ≥ 1 ✗ MISSED") && text.contains("NOT MET"),
+        text.contains("0.5, below our goal of 1") && text.contains("NOT MET"),
         "{text}"
     );
+    // Challenge 1 has no limit, and our goal is not for other programs.
+    let (code, text) = eddy(place.path(), "suite 1 --bench maelstrom --bin ./echo");
+    assert_eq!(code, Some(0), "{text}");
+    assert!(text.contains("our goal (not applied)"), "{text}");
 
     script(
         place.path(),
@@ -121,7 +128,7 @@ fn missed_target_or_missing_upstream_is_reported_with_an_exit_code() {
     let (code, text) = eddy(place.path(), "suite echo --bench maelstrom --bin-dir .");
     assert_eq!(code, Some(255), "{text}");
     assert!(
-        text.contains("no JVM") && text.contains("BROKE OFF"),
+        text.contains("no JVM") && text.contains("ABORTED"),
         "{text}"
     );
 
