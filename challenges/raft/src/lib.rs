@@ -78,7 +78,7 @@
 //!
 //! fn main() -> std::process::ExitCode {
 //!     glomers::run(|cx| {
-//!         let disk = FileDisk::open(&raft::data_dir(None)?, cx.id())?;
+//!         let disk = FileDisk::for_node(cx, None)?;
 //!         let options = Options::with_request_timeout(Duration::from_millis(900));
 //!         Ok::<_, Error>(Counter(Replica::new(cx, disk, options)?))
 //!     })
@@ -105,4 +105,4 @@ pub use self::persistent::{Persistent, Record};
 pub use self::replica::{LogCommand, Message, Options, Replica, StateMachine};
 pub use self::server::{ChangeRefused, Config, NotLeader, Output, Raft, ShownState};
 pub use self::session::{Sessions, Stamped};
-pub use self::wal::{Recovered, Wal};
+pub use self::wal::{Recovered, Scanned, Wal};

@@ -2,12 +2,12 @@
 //!
 //! A frame holds everything that is written with one sync, after its length and a checksum. A crash
 //! can therefore tear only the last frame. No message that depends on that frame has left the
-//! server, so recovery cuts the frame off and logs that it did. A bad frame before a good one was
-//! damaged after it had been synced. Votes and entries may be missing, and a server that has
-//! forgotten them endangers the whole cluster, so it refuses to start.
+//! server, so recovery cuts the frame off and logs that it did.
 //!
-//! Damage to the last frame cannot be distinguished from a torn write. That would need a second
-//! copy of the log.
+//! A bad frame was damaged after it had been synced if a good one follows it, or if it begins within
+//! the disk's [synced length](Disk::synced_length). A log that is shorter than that length has lost
+//! frames. In these cases votes and entries may be missing, and a server that has forgotten them
+//! endangers the whole cluster, so it refuses to start and leaves the disk as it is.
 
 use std::io;
 
@@ -60,6 +60,54 @@ pub struct Recovered<C> {
     pub remark: Option<String>,
 }
 
+/// A log that has been read and found usable, but not yet changed.
+pub struct Scanned {
+    disk: Box<dyn Disk>,
+    /// The boot number in the last frame.
+    boot: u64,
+    /// Number of bytes in intact frames.
+    intact: u64,
+    /// Number of bytes after them.
+    torn: usize,
+}
+
+impl Scanned {
+    /// Returns whether the log has no intact frame, as before the first start of a server.
+    pub fn is_empty(&self) -> bool {
+        self.intact == 0
+    }
+
+    /// Cuts off a torn frame at the end. Returns the log, and a note if there was such a frame. Below
+    /// `bytes_min` bytes the log is never [long](Wal::is_long).
+    ///
+    /// # Errors
+    ///
+    /// The disk failed.
+    pub fn open(mut self, bytes_min: u64) -> Result<(Wal, Option<String>), Error> {
+        let name = self.disk.name();
+        // This is needed even if nothing is torn: a killed process may have written its last frame
+        // without syncing it, and the server is about to rely on that frame.
+        self.disk
+            .truncate(self.intact)
+            .map_err(|e| Error::crash(format!("{name}: {e}")))?;
+        let remark = (self.torn > 0).then(|| {
+            format!(
+                "{name}: cut off {} bytes that were being written when the server crashed",
+                self.torn
+            )
+        });
+        let wal = Wal {
+            disk: self.disk,
+            boot: self.boot + 1,
+            boot_written: false,
+            bytes: self.intact,
+            bytes_after_rewrite: 0,
+            bytes_min,
+        };
+        Ok((wal, remark))
+    }
+}
+
 impl Wal {
     /// Reads a disk and cuts off a torn frame at its end. Below `bytes_min` bytes the log is never
     /// [long](Self::is_long).
@@ -89,13 +137,27 @@ impl Wal {
     ///
     /// Those of [`recover`](Self::recover).
     pub fn recover_records<R: DeserializeOwned>(
-        mut disk: Box<dyn Disk>,
+        disk: Box<dyn Disk>,
         bytes_min: u64,
-        mut replay: impl FnMut(R),
+        replay: impl FnMut(R),
     ) -> Result<(Self, Option<String>), Error> {
+        Self::scan(disk, replay)?.open(bytes_min)
+    }
+
+    /// Does the first half of [`recover_records`](Self::recover_records), which changes nothing on the
+    /// disk. The caller can then check other files that the records name, and still refuse to start.
+    ///
+    /// # Errors
+    ///
+    /// Those of [`recover`](Self::recover).
+    pub fn scan<R: DeserializeOwned>(
+        mut disk: Box<dyn Disk>,
+        mut replay: impl FnMut(R),
+    ) -> Result<Scanned, Error> {
         let name = disk.name();
         let failed = |e: io::Error| Error::crash(format!("{name}: {e}"));
         let bytes = disk.read().map_err(failed)?;
+        let synced = disk.synced_length().map_err(failed)?;
         let mut boot = 0;
         let mut rest = &bytes[..];
         while let Some((contents, after)) = next_frame(rest) {
@@ -108,32 +170,27 @@ impl Wal {
             frame.records.into_iter().for_each(&mut replay);
             rest = after;
         }
-        let good = bytes.len() - rest.len();
-        let remark = match rest {
-            [] => None,
+        let intact = (bytes.len() - rest.len()) as u64;
+        let damage = match rest {
+            [] if intact < synced => format!("has {intact} bytes, but {synced} were synced"),
             [_, further @ ..] if has_frame(further) => {
-                return Err(Error::crash(format!(
-                    "{name} is damaged at byte {good}, before intact frames: refusing to start, \
-                     since votes or entries may be missing"
-                )));
+                format!("is damaged at byte {intact}, before intact frames")
             }
-            torn => Some(format!(
-                "{name}: cut off {} bytes that were being written when the server crashed",
-                torn.len()
-            )),
+            _ if intact < synced => {
+                format!("is damaged at byte {intact}, in a frame that was synced")
+            }
+            torn => {
+                return Ok(Scanned {
+                    disk,
+                    boot,
+                    intact,
+                    torn: torn.len(),
+                });
+            }
         };
-        if remark.is_some() {
-            disk.truncate(good as u64).map_err(failed)?;
-        }
-        let wal = Self {
-            disk,
-            boot: boot + 1,
-            boot_written: false,
-            bytes: good as u64,
-            bytes_after_rewrite: 0,
-            bytes_min,
-        };
-        Ok((wal, remark))
+        Err(Error::crash(format!(
+            "{name} {damage}: refusing to start, since votes or entries may be missing"
+        )))
     }
 
     /// Returns the number of times the server has started, this time included. It is unique among
@@ -197,7 +254,9 @@ fn next_frame(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
     let length = u32::from_le_bytes(header[4..8].try_into().ok()?);
     let checksum = u32::from_le_bytes(header[8..12].try_into().ok()?);
     let (contents, rest) = after.split_at_checked(length as usize)?;
-    (header[..4] == MAGIC && crc32fast::hash(contents) == checksum).then_some((contents, rest))
+    // A torn write may leave zeros after the magic, and the checksum of no bytes is 0.
+    let is_intact = header[..4] == MAGIC && length > 0 && crc32fast::hash(contents) == checksum;
+    is_intact.then_some((contents, rest))
 }
 
 /// Returns whether an intact frame begins anywhere in these bytes.

@@ -89,21 +89,26 @@ pub(crate) struct Plan {
 }
 
 impl Archive {
-    /// Opens the archive that consists of these segments, the oldest first, and removes all other
-    /// files.
+    /// Opens the archive that consists of these segments, the oldest first. Verifies all of them, and
+    /// only then removes all other files.
     ///
     /// # Errors
     ///
     /// A file cannot be read, or is damaged.
     pub(crate) fn open(files: Rc<dyn Files>, segments: &[FileNumber]) -> io::Result<Self> {
+        let open = |number: &FileNumber| {
+            let segment = Segment::open(*number, files.open(*number)?)?;
+            segment.verify()?;
+            Ok(segment)
+        };
+        let opened = segments.iter().map(open).collect::<io::Result<_>>()?;
         for number in files.numbers()? {
             if !segments.contains(&number) {
                 files.remove(number)?;
             }
         }
-        let open = |number: &FileNumber| Segment::open(*number, files.open(*number)?);
         Ok(Self {
-            segments: segments.iter().map(open).collect::<io::Result<_>>()?,
+            segments: opened,
             next: segments.iter().max().map_or(1, |last| last + 1),
             merging: None,
             replaced: Vec::new(),

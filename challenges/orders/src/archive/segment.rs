@@ -132,12 +132,9 @@ impl Segment {
         };
         let footer: [u8; FOOTER_BYTES as usize] = read(&contents, footer)?;
         let [directory, count, bits] = [0, 8, 16].map(|at| number_at(&footer, at));
-        let directory_bytes = 1_u64
-            .checked_shl(bits as u32)
-            .map(|it| it * ENTRY_BYTES + 8);
         let is_whole = footer[24..] == MAGIC
             && bits < 48
-            && Some(length) == directory_bytes.map(|it| directory + it + FOOTER_BYTES);
+            && directory.checked_add((ENTRY_BYTES << bits) + 8 + FOOTER_BYTES) == Some(length);
         match is_whole {
             true => Ok(Self {
                 number,
@@ -148,6 +145,23 @@ impl Segment {
             }),
             false => Err(damaged(number, "has no valid footer")),
         }
+    }
+
+    /// Reads the whole segment. Checks every bucket, and the number of items in the footer, which has no checksum.
+    pub(super) fn verify(&self) -> io::Result<()> {
+        let mut count = 0;
+        for bucket in 0..1 << self.bits {
+            let bytes = self.bucket(bucket)?;
+            let mut rest = &bytes[..];
+            while !rest.is_empty() {
+                self.decode(&mut rest)?;
+                count += 1;
+            }
+        }
+        if count != self.count {
+            return Err(damaged(self.number, "has a wrong item count in its footer"));
+        }
+        Ok(())
     }
 
     pub(super) fn number(&self) -> FileNumber {

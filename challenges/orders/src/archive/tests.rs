@@ -131,10 +131,28 @@ fn damaged_record_is_an_error_and_not_a_missing_record() {
     let mut archive = open(&files, &[]).expect("no files");
     add(&mut archive, &[((0, "order/o1".into()), record(1))].into());
     files.damage("n0", |bytes| bytes[10] ^= 1);
-    let archive = open(&files, &archive.segments()).expect("the footer is intact");
-    assert!(archive.get(0, "order/o1").is_err());
-    files.damage("n0", |bytes| *bytes.last_mut().expect("bytes") ^= 1);
     assert!(open(&files, &archive.segments()).is_err());
+    // Damage can also appear after the start, so a look-up checks its bucket again.
+    let contents = files.of("n0").open(1).expect("the file exists");
+    let segment = Segment::open(1, contents).expect("the footer is intact");
+    let hash = segment::hash_of(0, "order/o1");
+    assert!(segment.get(hash, 0, "order/o1").is_err());
+}
+
+#[test]
+fn every_flipped_bit_of_a_segment_is_found_when_it_is_opened() {
+    let files = MemoryFiles::default();
+    let mut archive = open(&files, &[]).expect("no files");
+    // These fill two buckets.
+    let records = (0..17).map(|it| ((0, format!("o{it}")), Record::default()));
+    add(&mut archive, &records.collect());
+    for bit in 0..8 * files.bytes("n0") {
+        let flip = || files.damage("n0", |bytes| bytes[bit / 8] ^= 1 << (bit % 8));
+        flip();
+        assert!(open(&files, &archive.segments()).is_err(), "bit {bit}");
+        flip();
+    }
+    open(&files, &archive.segments()).expect("intact files");
 }
 
 #[test]

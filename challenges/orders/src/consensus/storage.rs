@@ -47,7 +47,7 @@ pub(super) struct Recovered {
 ///
 /// # Errors
 ///
-/// The disk cannot be read, or its contents are damaged.
+/// The disk cannot be read, or its contents are damaged. No file is changed if there is damage.
 pub(super) fn recover(
     cx: &Context,
     disk: impl Disk,
@@ -60,12 +60,20 @@ pub(super) fn recover(
         NodeRecord::Archive(named) => segments = named,
         NodeRecord::Group(shard, record) => groups.entry(shard).or_default().replay(record),
     };
-    let (wal, remark) = Wal::recover_records(Box::new(disk), log_bytes_min, replay)?;
+    let name = disk.name();
+    let failed = |e: io::Error| Error::crash(format!("the archive beside {name}: {e}"));
+    let log = Wal::scan(Box::new(disk), replay)?;
+    // A node writes to its log before it creates an archive file, so these files were not left by a crash.
+    if log.is_empty() && !files.numbers().map_err(failed)?.is_empty() {
+        return Err(Error::crash(format!(
+            "{name} is empty, although archive files exist: refusing to start, since orders may be missing"
+        )));
+    }
+    let archive = Archive::open(Rc::new(files), &segments).map_err(failed)?;
+    let (wal, remark) = log.open(log_bytes_min)?;
     if let Some(remark) = remark {
         cx.log(&remark);
     }
-    let archive = Archive::open(Rc::new(files), &segments);
-    let archive = archive.map_err(|e| Error::crash(format!("the archive cannot be read: {e}")))?;
     Ok(Recovered {
         wal,
         archive,

@@ -7,6 +7,9 @@ use std::path::{Path, PathBuf};
 use std::process;
 use std::sync::Arc;
 
+use glomers::Context;
+
+use super::node_dir::{NodeDir, about};
 use super::{Disk, Written};
 
 /// The environment variable in which Eddy names a directory that survives restarts of a node.
@@ -17,32 +20,62 @@ const TEMPORARY_PREFIX: &str = "glomers-raft-";
 
 /// A real file. Syncing runs on another thread, so the node continues to handle messages.
 pub struct FileDisk {
+    dir: Arc<NodeDir>,
     path: PathBuf,
     file: Arc<File>,
 }
 
 impl FileDisk {
-    /// Opens or creates the log of a node: `<data_dir>/<node>/raft.log`.
+    /// Opens or creates the log of a node: `<data_dir>/<node>/raft.log`. On Unix, the node's directory stays locked until
+    /// the disk is dropped.
     ///
     /// # Errors
     ///
-    /// The directory or the file cannot be created or opened.
+    /// [`ErrorKind::ResourceBusy`] if the directory is still locked after one second, and [`ErrorKind::NotFound`] if it has
+    /// other files but no log. Any other error means that the directory or the log cannot be created or opened.
     pub fn open(data_dir: &Path, node: &str) -> io::Result<Self> {
-        let dir = data_dir.join(file_name(node));
-        create_dir_durably(&dir)?;
-        let path = dir.join("raft.log");
+        let dir = NodeDir::lock(data_dir.join(file_name(node)))?;
+        let path = dir.path().join("raft.log");
+        // The log is the first file that a node creates.
+        if !path.try_exists().map_err(|e| about(&path, &e))?
+            && let Some(other) = dir.any_file()?
+        {
+            let text = format!(
+                "{} is missing, although {} exists: refusing to start, since votes or entries may be missing",
+                path.display(),
+                other.display()
+            );
+            return Err(io::Error::new(ErrorKind::NotFound, text));
+        }
         let file = open(&path)?;
         // The file is durable only if its name in the directory is.
-        sync_dir(&dir)?;
+        dir.sync()?;
         Ok(Self {
+            dir: Arc::new(dir),
             path,
             file: Arc::new(file),
         })
     }
 
+    /// Opens the log of this node in the directory that [`data_dir`] returns for `given`. If another process has locked the
+    /// directory, the node [fails](Context::fail), so that its process exits.
+    ///
+    /// # Errors
+    ///
+    /// Those of [`data_dir`] and [`open`](Self::open).
+    pub fn for_node(cx: &Context, given: Option<PathBuf>) -> glomers::Result<Self> {
+        Self::open(&data_dir(given)?, cx.id()).map_err(|e| {
+            let error = glomers::Error::crash(e.to_string());
+            if e.kind() == ErrorKind::ResourceBusy {
+                cx.fail(error.clone());
+            }
+            error
+        })
+    }
+
     /// Returns the directory of the node, in which it may keep other files beside its log.
     pub fn dir(&self) -> &Path {
-        parent(&self.path)
+        self.dir.path()
     }
 }
 
@@ -57,9 +90,19 @@ impl Disk for FileDisk {
         Ok(bytes)
     }
 
+    fn synced_length(&self) -> io::Result<u64> {
+        match self.dir.synced_length()? {
+            Some(length) => Ok(length),
+            // Without a record, the log may begin with a snapshot, which was synced before it replaced the old log. Counting
+            // its first byte as synced makes recovery insist on the whole first frame.
+            None => Ok(self.file.metadata()?.len().min(1)),
+        }
+    }
+
     fn truncate(&mut self, length: u64) -> io::Result<()> {
         self.file.set_len(length)?;
-        self.file.sync_all()
+        self.file.sync_all()?;
+        self.dir.reset_synced_length(length)
     }
 
     fn append(&mut self, bytes: &[u8]) -> io::Result<()> {
@@ -67,20 +110,28 @@ impl Disk for FileDisk {
     }
 
     fn sync(&mut self) -> Written<'_> {
-        let file = Arc::clone(&self.file);
-        Box::pin(on_a_thread(move || file.sync_data()))
+        let (dir, file) = (Arc::clone(&self.dir), Arc::clone(&self.file));
+        Box::pin(on_a_thread(move || {
+            let length = file.metadata()?.len();
+            file.sync_data()?;
+            dir.raise_synced_length(length)
+        }))
     }
 
     fn replace(&mut self, contents: Vec<u8>) -> Written<'_> {
         Box::pin(async move {
-            let path = self.path.clone();
+            let (dir, path) = (Arc::clone(&self.dir), self.path.clone());
             let replaced = on_a_thread(move || {
                 let new = path.with_extension("new");
                 let mut file = File::create(&new).map_err(|e| about(&new, &e))?;
                 file.write_all(&contents)?;
                 file.sync_all()?;
+                // A crash leaves the old log or the new one, so meanwhile the synced length must hold for both.
+                let length = contents.len() as u64;
+                dir.reset_synced_length(length.min(dir.synced_length()?.unwrap_or(0)))?;
                 fs::rename(&new, &path).map_err(|e| about(&path, &e))?;
-                sync_dir(parent(&path))?;
+                dir.sync()?;
+                dir.raise_synced_length(length)?;
                 open(&path)
             });
             self.file = Arc::new(replaced.await?);
@@ -98,31 +149,6 @@ fn open(path: &Path) -> io::Result<File> {
     options.open(path).map_err(|e| about(path, &e))
 }
 
-/// Creates a directory and the missing ones above it, and makes their names durable. The parent is
-/// synced even if the directory exists, since a crash may have come between creation and sync.
-fn create_dir_durably(dir: &Path) -> io::Result<()> {
-    let parent = parent(dir);
-    if !parent.is_dir() {
-        create_dir_durably(parent)?;
-    }
-    match fs::create_dir(dir) {
-        Err(e) if e.kind() != ErrorKind::AlreadyExists => return Err(about(dir, &e)),
-        _ => {}
-    }
-    sync_dir(parent)
-}
-
-fn sync_dir(dir: &Path) -> io::Result<()> {
-    let synced = File::open(dir).and_then(|dir| dir.sync_all());
-    synced.map_err(|e| about(dir, &e))
-}
-
-/// Returns the directory that contains a path; the current one for a single name.
-fn parent(path: &Path) -> &Path {
-    let parent = path.parent().filter(|parent| *parent != Path::new(""));
-    parent.unwrap_or(Path::new("."))
-}
-
 /// Returns a file name for a node id. Any id is allowed, so all bytes but letters, digits, `-` and
 /// `_` are escaped: an id such as `../x` must not lead out of the data directory.
 fn file_name(node: &str) -> String {
@@ -132,11 +158,6 @@ fn file_name(node: &str) -> String {
         _ => format!("%{byte:02X}"),
     });
     escaped.collect()
-}
-
-/// Adds the path to an error.
-fn about(path: &Path, error: &io::Error) -> io::Error {
-    io::Error::new(error.kind(), format!("{}: {error}", path.display()))
 }
 
 async fn on_a_thread<T: Send + 'static>(

@@ -34,6 +34,8 @@ pub struct Losses {
 #[derive(Debug, Default)]
 struct DiskContents {
     durable: Vec<u8>,
+    /// Number of bytes that the last replacement wrote.
+    replaced: usize,
     /// Appended but not yet synced.
     cached: Vec<u8>,
     opened: bool,
@@ -113,9 +115,18 @@ impl Disk for MemoryDisk {
         Ok(self.contents.borrow().durable.clone())
     }
 
+    /// Counts only what [`replace`](Self::replace) wrote and [`Disks::damage`] has left. A test can therefore still tear the
+    /// last write by shortening the disk, and lose the disk by clearing it.
+    fn synced_length(&self) -> io::Result<u64> {
+        let contents = self.contents.borrow();
+        Ok(contents.replaced.min(contents.durable.len()) as u64)
+    }
+
     fn truncate(&mut self, length: u64) -> io::Result<()> {
         let length = usize::try_from(length).map_err(io::Error::other)?;
-        self.contents.borrow_mut().durable.truncate(length);
+        let mut contents = self.contents.borrow_mut();
+        contents.durable.truncate(length);
+        contents.replaced = contents.replaced.min(length);
         Ok(())
     }
 
@@ -138,6 +149,7 @@ impl Disk for MemoryDisk {
         Box::pin(async move {
             self.fsync_delay().await;
             let mut contents = self.contents.borrow_mut();
+            contents.replaced = new.len();
             contents.durable = new;
             contents.cached.clear();
             Ok(())

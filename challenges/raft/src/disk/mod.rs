@@ -6,6 +6,7 @@
 
 mod file;
 mod memory;
+mod node_dir;
 
 use std::future::Future;
 use std::io;
@@ -25,7 +26,14 @@ pub trait Disk: 'static {
     /// Reads the whole file. Called once, before anything is written.
     fn read(&mut self) -> io::Result<Vec<u8>>;
 
-    /// Shortens the file to `length` bytes, durably.
+    /// Returns a number of bytes at the beginning of the file that are known to have been durable. Recovery refuses a file in
+    /// which any of them is damaged or missing. The default of 0 lets it take any damage at the end for a torn write.
+    fn synced_length(&self) -> io::Result<u64> {
+        Ok(0)
+    }
+
+    /// Shortens the file to `length` bytes, which may be all of them, and makes those durable. Called once, when recovery has
+    /// accepted the contents.
     fn truncate(&mut self, length: u64) -> io::Result<()>;
 
     /// Appends bytes. They are durable after the next [`sync`](Self::sync).

@@ -40,7 +40,7 @@ fn recover(disk: impl Disk) -> Result<Recovered<Op>, Error> {
     Wal::recover(Box::new(disk), 1024)
 }
 
-fn block_on<T>(future: impl Future<Output = T>) -> T {
+pub fn block_on<T>(future: impl Future<Output = T>) -> T {
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_time()
         .build()
@@ -217,6 +217,16 @@ fn log_grows_on_after_rewrite_from_snapshot() {
 }
 
 #[test]
+fn damaged_snapshot_is_refused_although_it_is_the_last_frame() {
+    let disks = Disks::default();
+    let mut wal = reopen(&disks).expect("an empty disk").wal;
+    block_on(wal.rewrite(vec![vote(2)])).expect("memory can be written");
+    disks.damage("n1", |bytes| bytes[20] ^= 1);
+    let error = reopen(&disks).err().expect("damage is refused");
+    assert!(error.text.contains("in a frame that was synced"), "{error}");
+}
+
+#[test]
 fn real_file_keeps_records_and_is_replaced_atomically() {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let open = || recover(FileDisk::open(dir.path(), "n1").expect("a file"));
@@ -225,6 +235,7 @@ fn real_file_keeps_records_and_is_replaced_atomically() {
         wal.write(vec![vote(1), entry(1, 1)])
             .await
             .expect("written");
+        drop(wal);
         let mut recovered = open().expect("an undamaged file");
         assert_eq!(recovered.persistent.records(), [vote(1), entry(1, 1)]);
 
@@ -235,21 +246,13 @@ fn real_file_keeps_records_and_is_replaced_atomically() {
             .write(vec![entry(2, 5)])
             .await
             .expect("written");
+        drop(recovered);
         let recovered = open().expect("an undamaged file");
         assert_eq!(
             recovered.persistent.records(),
             [vote(5), entry(1, 5), entry(2, 5)]
         );
     });
-    let path = dir.path().join("n1/raft.log");
-    let bytes = std::fs::read(&path).expect("the log is a file");
-    std::fs::write(&path, &bytes[..bytes.len() - 3]).expect("it can be torn");
-    let recovered = open().expect("a torn end is not damage");
-    assert_eq!(recovered.persistent.log.last_index(), 1);
-    assert_eq!(
-        std::fs::metadata(&path).expect("the log is a file").len() as usize,
-        *frame_starts(&bytes).last().expect("there are frames")
-    );
 }
 
 /// Returns where frames begin: at their magic, which occurs nowhere else in these tests.

@@ -2,6 +2,7 @@
 
 mod cluster;
 mod disk;
+mod files;
 mod local_snapshots;
 mod quiet;
 mod replica;

@@ -1,0 +1,157 @@
+//! The directory of one node: its lock, and the record of how much of its log is durable.
+//!
+//! A log that was cut short looks like a log whose last write was torn. To tell them apart, the file `raft.synced` holds a
+//! length that the log is known to have reached durably. It is written only after the log has been synced, so it is a lower
+//! bound whichever of its versions survives a crash, and needs no sync of its own.
+
+use std::fs::{self, File, OpenOptions};
+use std::io::{self, ErrorKind, Write};
+use std::path::{Path, PathBuf};
+
+/// The file with the synced length: eight bytes and their CRC-32, both little endian.
+const SYNCED: &str = "raft.synced";
+
+/// A directory that no other process uses while this value exists.
+pub(super) struct NodeDir {
+    path: PathBuf,
+    /// Holds the lock, which the operating system releases when the process ends for any reason.
+    handle: File,
+}
+
+impl NodeDir {
+    /// Creates the directory if it is missing, and locks it.
+    ///
+    /// # Errors
+    ///
+    /// [`ErrorKind::ResourceBusy`] if the directory is locked already.
+    pub(super) fn lock(path: PathBuf) -> io::Result<Self> {
+        create_dir_durably(&path)?;
+        let handle = File::open(&path).map_err(|e| about(&path, &e))?;
+        #[cfg(unix)]
+        lock(&handle).map_err(|e| about(&path, &e))?;
+        Ok(Self { path, handle })
+    }
+
+    pub(super) fn path(&self) -> &Path {
+        &self.path
+    }
+
+    /// Makes the names of the directory's files durable.
+    pub(super) fn sync(&self) -> io::Result<()> {
+        self.handle.sync_all().map_err(|e| about(&self.path, &e))
+    }
+
+    /// Returns the path of one of the directory's files, if it has any.
+    pub(super) fn any_file(&self) -> io::Result<Option<PathBuf>> {
+        for entry in fs::read_dir(&self.path).map_err(|e| about(&self.path, &e))? {
+            let path = entry?.path();
+            if path.is_file() {
+                return Ok(Some(path));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Returns the synced length of the log in bytes, or `None` if its record is missing or damaged. Earlier releases kept
+    /// no record, and a power loss can tear it.
+    pub(super) fn synced_length(&self) -> io::Result<Option<u64>> {
+        let path = self.path.join(SYNCED);
+        match fs::read(&path) {
+            Ok(bytes) => Ok(decode(&bytes)),
+            Err(e) if e.kind() == ErrorKind::NotFound => Ok(None),
+            Err(e) => Err(about(&path, &e)),
+        }
+    }
+
+    /// Records that the first `length` bytes of the log are durable. A power loss may bring back an earlier record, so
+    /// `length` must not be less than the last one.
+    pub(super) fn raise_synced_length(&self, length: u64) -> io::Result<()> {
+        self.write_synced_length(length).map(drop)
+    }
+
+    /// Records any synced length, and makes the record durable.
+    pub(super) fn reset_synced_length(&self, length: u64) -> io::Result<()> {
+        self.write_synced_length(length)?.sync_all()?;
+        self.sync()
+    }
+
+    fn write_synced_length(&self, length: u64) -> io::Result<File> {
+        let path = self.path.join(SYNCED);
+        let write = || {
+            // The record is overwritten in place, so that a kill never leaves the file empty.
+            let mut file = OpenOptions::new()
+                .write(true)
+                .create(true)
+                .truncate(false)
+                .open(&path)?;
+            file.write_all(&encode(length))?;
+            Ok(file)
+        };
+        write().map_err(|e| about(&path, &e))
+    }
+}
+
+fn encode(length: u64) -> Vec<u8> {
+    let length = length.to_le_bytes();
+    [&length[..], &crc32fast::hash(&length).to_le_bytes()].concat()
+}
+
+fn decode(bytes: &[u8]) -> Option<u64> {
+    let length = u64::from_le_bytes(*bytes.first_chunk()?);
+    bytes.starts_with(&encode(length)).then_some(length)
+}
+
+/// Locks the directory itself. A lock file would change a directory that the node then refuses to use.
+#[cfg(unix)]
+fn lock(dir: &File) -> io::Result<()> {
+    use std::time::Duration;
+
+    use rustix::fs::{FlockOperation, flock};
+    use rustix::io::Errno;
+
+    /// A killed process keeps its lock until its last sync has returned. A shorter wait could refuse a node that is
+    /// restarted at once; a longer one delays the error of a second process.
+    const WAIT: Duration = Duration::from_secs(1);
+    const RETRY_INTERVAL: Duration = Duration::from_millis(10);
+
+    let mut waited = Duration::ZERO;
+    loop {
+        match flock(dir, FlockOperation::NonBlockingLockExclusive) {
+            Err(Errno::WOULDBLOCK) if waited < WAIT => {
+                std::thread::sleep(RETRY_INTERVAL);
+                waited += RETRY_INTERVAL;
+            }
+            Err(Errno::WOULDBLOCK) => {
+                let text = "the directory is locked by another process; stop that process, or use another data directory";
+                return Err(io::Error::new(ErrorKind::ResourceBusy, text));
+            }
+            outcome => return Ok(outcome?),
+        }
+    }
+}
+
+/// Creates a directory and the missing ones above it, and makes their names durable. The parent is
+/// synced even if the directory exists, since a crash may have come between creation and sync.
+fn create_dir_durably(dir: &Path) -> io::Result<()> {
+    let parent = parent(dir);
+    if !parent.is_dir() {
+        create_dir_durably(parent)?;
+    }
+    match fs::create_dir(dir) {
+        Err(e) if e.kind() != ErrorKind::AlreadyExists => return Err(about(dir, &e)),
+        _ => {}
+    }
+    let synced = File::open(parent).and_then(|parent| parent.sync_all());
+    synced.map_err(|e| about(parent, &e))
+}
+
+/// Returns the directory that contains a path; the current one for a single name.
+fn parent(path: &Path) -> &Path {
+    let parent = path.parent().filter(|parent| *parent != Path::new(""));
+    parent.unwrap_or(Path::new("."))
+}
+
+/// Adds the path to an error.
+pub(super) fn about(path: &Path, error: &io::Error) -> io::Error {
+    io::Error::new(error.kind(), format!("{}: {error}", path.display()))
+}

@@ -1,0 +1,136 @@
+//! The log in a real directory: what is known to be synced, logs of earlier releases, and the lock.
+
+use std::fs;
+use std::io::ErrorKind;
+use std::path::PathBuf;
+
+use glomers::Error;
+use raft::{FileDisk, Wal};
+use tempfile::TempDir;
+
+use crate::disk::block_on;
+
+/// The directory of a node whose records are numbers.
+struct Dir(TempDir);
+
+impl Dir {
+    fn new() -> Self {
+        Self(tempfile::tempdir().expect("a temporary directory"))
+    }
+
+    /// Creates a log that consists of a snapshot with the record 2.
+    fn with_snapshot() -> Self {
+        let dir = Self::new();
+        let (mut wal, _) = dir.recover().expect("a new directory");
+        block_on(wal.write(vec![1, 1, 1])).expect("it is writable");
+        block_on(wal.rewrite(vec![2])).expect("it is writable");
+        dir
+    }
+
+    fn path(&self, name: &str) -> PathBuf {
+        self.0.path().join("n0").join(name)
+    }
+
+    fn read(&self, name: &str) -> Vec<u8> {
+        fs::read(self.path(name)).expect("the file exists")
+    }
+
+    fn write(&self, name: &str, bytes: &[u8]) {
+        fs::write(self.path(name), bytes).expect("it is writable");
+    }
+
+    fn recover(&self) -> Result<(Wal, Vec<u64>), Error> {
+        let disk = FileDisk::open(self.0.path(), "n0")?;
+        let mut records = Vec::new();
+        let (wal, _) = Wal::recover_records(Box::new(disk), 0, |record| records.push(record))?;
+        Ok((wal, records))
+    }
+
+    /// Asserts that a flip in any byte of the log is refused, and a cut at any length from `shortest` on.
+    fn assert_damage_is_refused(&self, shortest: usize) {
+        let log = self.read("raft.log");
+        let cuts = (shortest..log.len()).map(|length| log[..length].to_vec());
+        let flips = (0..log.len()).map(|at| {
+            let mut flipped = log.clone();
+            flipped[at] ^= 1;
+            flipped
+        });
+        for damaged in cuts.chain(flips) {
+            self.write("raft.log", &damaged);
+            let error = self.recover().err().expect("damage is refused");
+            assert!(error.text.contains("refusing to start"), "{error}");
+            assert_eq!(self.read("raft.log"), damaged);
+        }
+    }
+}
+
+#[test]
+fn damaged_snapshot_is_not_taken_for_a_torn_write() {
+    Dir::with_snapshot().assert_damage_is_refused(0);
+}
+
+/// Without the record, an empty log cannot be told from a new one.
+#[test]
+fn damaged_snapshot_is_refused_without_a_synced_length() {
+    let dir = Dir::with_snapshot();
+    fs::remove_file(dir.path("raft.synced")).expect("the file exists");
+    dir.assert_damage_is_refused(1);
+    assert!(!dir.path("raft.synced").exists());
+}
+
+/// A power loss before a sync returns leaves the earlier synced length, and any prefix of the frame, possibly followed by zeros.
+#[test]
+fn frame_that_was_never_synced_is_dropped() {
+    for (dir, synced_records) in [(Dir::new(), vec![]), (Dir::with_snapshot(), vec![2])] {
+        let (mut wal, _) = dir.recover().expect("an intact directory");
+        let (before, synced) = (dir.read("raft.log"), dir.read("raft.synced"));
+        block_on(wal.write(vec![3])).expect("it is writable");
+        drop(wal);
+        let after = dir.read("raft.log");
+        for kept in before.len()..after.len() {
+            for length in [kept, after.len()] {
+                let mut torn = after[..kept].to_vec();
+                torn.resize(length, 0);
+                dir.write("raft.log", &torn);
+                dir.write("raft.synced", &synced);
+                let (_, records) = dir.recover().expect("a torn write is not damage");
+                assert_eq!(records, synced_records);
+                assert_eq!(dir.read("raft.log"), before);
+            }
+        }
+    }
+}
+
+/// The rename is made to fail, which leaves the files of a crash just before it.
+#[test]
+fn crash_during_a_rewrite_leaves_a_log_that_opens() {
+    let old = vec![1; 10];
+    for new in [vec![2], vec![2; 20]] {
+        let dir = Dir::new();
+        let (mut wal, _) = dir.recover().expect("a new directory");
+        block_on(wal.write(old.clone())).expect("it is writable");
+        let log = dir.read("raft.log");
+        fs::remove_file(dir.path("raft.log")).expect("the file exists");
+        fs::create_dir(dir.path("raft.log")).expect("it is writable");
+        block_on(wal.rewrite(new.clone())).expect_err("a file cannot replace a directory");
+        drop(wal);
+        fs::remove_dir(dir.path("raft.log")).expect("the directory exists");
+        let synced = dir.read("raft.synced");
+        for (log, records) in [(log, &old), (dir.read("raft.new"), &new)] {
+            dir.write("raft.log", &log);
+            dir.write("raft.synced", &synced);
+            assert_eq!(dir.recover().expect("a crash is not damage").1, *records);
+        }
+    }
+}
+
+#[test]
+fn directory_stays_locked_after_a_rewrite() {
+    let dir = Dir::new();
+    let (mut wal, _) = dir.recover().expect("a new directory");
+    block_on(wal.rewrite(vec![1])).expect("it is writable");
+    let error = FileDisk::open(dir.0.path(), "n0").err();
+    assert_eq!(error.map(|e| e.kind()), Some(ErrorKind::ResourceBusy));
+    drop(wal);
+    assert_eq!(dir.recover().expect("the lock is released").1, [1]);
+}

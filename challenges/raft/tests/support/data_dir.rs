@@ -1,0 +1,202 @@
+//! Checks of a program's data directory, on real files: damage, missing files, and a second process.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::io::{BufRead, BufReader, Write};
+use std::path::Path;
+use std::process::{Child, Command, Stdio};
+use std::time::Duration;
+
+use eddy::time_limit::TimeLimit;
+use glomers::{AnyNode, Context, Result};
+use raft::FileDisk;
+use serde_json::{Value, json};
+use tempfile::TempDir;
+
+use super::driven::Driven;
+
+/// Virtual time in which a single node elects itself, or answers a request.
+const SETTLE: Duration = Duration::from_secs(2);
+
+/// Creates a program's node from its disk.
+pub type Make = fn(&Context, FileDisk) -> Result<AnyNode>;
+
+/// The contents of a node's directory, by file name.
+pub type Files = BTreeMap<String, Vec<u8>>;
+
+/// The data directory of a cluster that consists of `n0`.
+pub struct DataDir {
+    temp: TempDir,
+    make: Make,
+}
+
+impl DataDir {
+    /// Creates a data directory without files.
+    pub fn empty(make: Make) -> Self {
+        let temp = tempfile::tempdir().expect("a temporary directory");
+        fs::create_dir(temp.path().join("n0")).expect("it is writable");
+        Self { temp, make }
+    }
+
+    /// Copies the package's `tests/data-0.1.0`, which its program wrote before there was a `raft.synced`.
+    pub fn of_earlier_release(make: Make) -> Self {
+        let dir = Self::empty(make);
+        let stored = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data-0.1.0/n0");
+        dir.set_files(&files_in(&stored));
+        dir
+    }
+
+    pub fn files(&self) -> Files {
+        files_in(&self.temp.path().join("n0"))
+    }
+
+    pub fn set_files(&self, files: &Files) {
+        let dir = self.temp.path().join("n0");
+        for name in self.files().keys() {
+            fs::remove_file(dir.join(name)).expect("it is writable");
+        }
+        for (name, bytes) in files {
+            fs::write(dir.join(name), bytes).expect("it is writable");
+        }
+    }
+
+    /// Starts the node, sends it requests, and kills it. Returns the bodies of the replies.
+    ///
+    /// # Errors
+    ///
+    /// The reason for which the node refused to start.
+    pub fn ask(&self, requests: &[Value]) -> Result<Vec<Value>, String> {
+        let (path, make) = (self.temp.path().to_owned(), self.make);
+        let mut node = Driven::start("n0", &["n0"], move |cx| {
+            make(cx, FileDisk::for_node(cx, Some(path))?)
+        })?;
+        node.run_for(SETTLE);
+        let ask = |request: &Value| {
+            let mut body = request.clone();
+            body["msg_id"] = json!(1);
+            node.send("c1", body);
+            node.run_for(SETTLE);
+            node.next_body().expect("the node answers")
+        };
+        Ok(requests.iter().map(ask).collect())
+    }
+
+    /// Damages the directory in every single way. Asserts that the node either gives the same replies to `reads` as without
+    /// damage, or refuses to start, names the directory, and changes no file. Returns the replies.
+    pub fn assert_damage_loses_nothing(&self, reads: &[Value]) -> Vec<Value> {
+        let intact = self.files();
+        let expected = self.ask(reads).expect("the directory is intact");
+        for (damage, files) in damaged(&intact) {
+            self.set_files(&files);
+            match self.ask(reads) {
+                Ok(replies) => assert_eq!(replies, expected, "{damage}"),
+                Err(error) => {
+                    let path = self.temp.path().display().to_string();
+                    assert!(error.contains(&path), "{damage}: {error}");
+                    assert!(self.files() == files, "{damage}: files were changed");
+                }
+            }
+        }
+        self.set_files(&intact);
+        expected
+    }
+}
+
+fn files_in(dir: &Path) -> Files {
+    let entries = fs::read_dir(dir).expect("the directory exists");
+    entries
+        .map(|entry| {
+            let entry = entry.expect("the directory is readable");
+            let bytes = fs::read(entry.path()).expect("the file is readable");
+            (entry.file_name().to_string_lossy().into_owned(), bytes)
+        })
+        .collect()
+}
+
+/// Returns copies of the files in which one file is missing, is cut at any length, or has a bit flipped in any byte. Each comes
+/// with a description.
+fn damaged(intact: &Files) -> Vec<(String, Files)> {
+    let mut copies = Vec::new();
+    for (name, bytes) in intact {
+        let mut add = |damage: String, contents: Option<Vec<u8>>| {
+            let mut files = intact.clone();
+            files.remove(name);
+            files.extend(contents.map(|contents| (name.clone(), contents)));
+            copies.push((format!("{name} {damage}"), files));
+        };
+        add("is missing".to_owned(), None);
+        for at in 0..bytes.len() {
+            add(format!("is cut at {at}"), Some(bytes[..at].to_vec()));
+            let mut flipped = bytes.clone();
+            flipped[at] ^= 1 << (at % 8);
+            add(format!("is flipped at {at}"), Some(flipped));
+        }
+    }
+    copies
+}
+
+/// Asserts that a second process of the program exits with a message if it has the same directory and node id as the first.
+/// Another node may share the directory, and a kill of the first process releases it.
+pub fn assert_second_process_exits(program: &str) {
+    let temp = tempfile::tempdir().expect("a temporary directory");
+    let start = |id| Process::start(program, temp.path(), id);
+    let mut first = start("n0");
+    assert!(first.is_initialized());
+
+    let mut second = start("n0");
+    assert!(!second.is_initialized());
+    // Its input stays open, so that only the lock can end it.
+    let _input = second.child.stdin.take();
+    assert_eq!(second.child.wait().expect("it ends").code(), Some(1));
+    let stderr = second.child.stderr.take().expect("a pipe");
+    let stderr = std::io::read_to_string(stderr).expect("UTF-8");
+    let message = format!(
+        "{}: the directory is locked by another process",
+        temp.path().join("n0").display()
+    );
+    assert!(stderr.contains(&message), "{stderr}");
+
+    assert!(start("n1").is_initialized());
+    drop(first);
+    assert!(start("n0").is_initialized());
+}
+
+/// A process that has been sent `init`. Dropping the value kills it.
+struct Process {
+    child: Child,
+    _limit: TimeLimit,
+}
+
+impl Process {
+    fn start(program: &str, data_dir: &Path, id: &str) -> Self {
+        let mut child = Command::new(program)
+            .arg("--data-dir")
+            .arg(data_dir)
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .stderr(Stdio::piped())
+            .spawn()
+            .expect("the program starts");
+        let _limit = TimeLimit::of(&child);
+        let body = json!({"type": "init", "msg_id": 1, "node_id": id, "node_ids": [id]});
+        let init = json!({"src": "c0", "dest": id, "body": body});
+        writeln!(child.stdin.as_mut().expect("a pipe"), "{init}").expect("the node reads");
+        Self { child, _limit }
+    }
+
+    fn is_initialized(&mut self) -> bool {
+        let mut reply = String::new();
+        BufReader::new(self.child.stdout.as_mut().expect("a pipe"))
+            .read_line(&mut reply)
+            .expect("UTF-8");
+        reply.contains("init_ok")
+    }
+}
+
+impl Drop for Process {
+    fn drop(&mut self) {
+        // Both calls may fail if the process has ended already.
+        let _ = self.child.kill();
+        let _ = self.child.wait();
+    }
+}

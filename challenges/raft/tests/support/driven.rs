@@ -1,0 +1,109 @@
+//! A node whose messages and clock a test controls.
+
+use std::cell::RefCell;
+use std::rc::Rc;
+use std::time::Duration;
+
+use glomers::{Context, IntoNode, Link, Seams, serve};
+use serde_json::{Value, json};
+use tokio::runtime::{Builder, Runtime};
+use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender};
+use tokio::task::LocalSet;
+
+/// A node on a runtime of its own. Its clock stands still between calls, and during writes to a real disk. Dropping the value
+/// kills the node.
+pub struct Driven {
+    id: String,
+    input: UnboundedSender<Vec<u8>>,
+    output: UnboundedReceiver<String>,
+    /// What the node last passed to `Context::show`, if that has not been taken.
+    state: Rc<RefCell<Option<String>>>,
+    tasks: LocalSet,
+    runtime: Runtime,
+}
+
+impl Driven {
+    /// Starts a node and initializes it.
+    ///
+    /// # Errors
+    ///
+    /// The text of the error with which the node answered `init`.
+    pub fn start<M: IntoNode + 'static>(
+        id: &str,
+        nodes: &[&str],
+        make: impl FnOnce(&Context) -> M + 'static,
+    ) -> Result<Self, String> {
+        let runtime = Builder::new_current_thread()
+            .enable_time()
+            .start_paused(true)
+            .build()
+            .expect("a runtime");
+        let state = Rc::new(RefCell::new(None));
+        let shown = Rc::clone(&state);
+        let log = Rc::new(move |line: &str| {
+            if let Some(state) = line.strip_prefix("state ") {
+                shown.replace(Some(state.to_owned()));
+            }
+        });
+        let (link, input, output) = Link::in_memory();
+        let tasks = LocalSet::new();
+        tasks.spawn_local(async move {
+            let seams = Seams {
+                log,
+                ..Seams::simulated(0)
+            };
+            serve(link, seams, make).await
+        });
+        let mut node = Self {
+            id: id.to_owned(),
+            input,
+            output,
+            state,
+            tasks,
+            runtime,
+        };
+        node.send(
+            "c0",
+            json!({"type": "init", "msg_id": 0, "node_id": id, "node_ids": nodes}),
+        );
+        let reply = node.next_body().expect("the node answers init");
+        match reply["text"].as_str() {
+            Some(error) => Err(error.to_owned()),
+            None => Ok(node),
+        }
+    }
+
+    /// Delivers a message with this body, like [`deliver`](Self::deliver).
+    pub fn send(&self, src: &str, body: Value) {
+        self.deliver(json!({"src": src, "dest": self.id, "body": body}).to_string());
+    }
+
+    /// Delivers a line, and lets the node handle it for one millisecond.
+    pub fn deliver(&self, line: String) {
+        self.input.send(line.into_bytes()).expect("the node runs");
+        self.run_for(Duration::from_millis(1));
+    }
+
+    /// Advances the node's clock.
+    pub fn run_for(&self, time: Duration) {
+        let sleep = async { tokio::time::sleep(time).await };
+        self.tasks.block_on(&self.runtime, sleep);
+    }
+
+    /// Takes the oldest line that the node has sent.
+    pub fn next_line(&mut self) -> Option<String> {
+        self.output.try_recv().ok()
+    }
+
+    /// Takes the oldest message that the node has sent, and returns its body.
+    pub fn next_body(&mut self) -> Option<Value> {
+        let mut message: Value = serde_json::from_str(&self.next_line()?).expect("JSON");
+        Some(message["body"].take())
+    }
+
+    /// Returns the state of a [watched](glomers::watch_states) node as JSON, if it has changed since the last call.
+    #[allow(dead_code, reason = "only tests of invariants watch nodes")]
+    pub fn new_state(&self) -> Option<String> {
+        self.state.take()
+    }
+}
