@@ -209,6 +209,9 @@ impl Copies {
 
     /// Replaces a replica by the state of the primary.
     async fn copy_from(&self, cx: &Context, primary: &NodeId, shard: ShardId) {
+        let Some(asked_at) = self.0.replicas.borrow().get(&shard).map(Replica::version) else {
+            return;
+        };
         let request = Outgoing::Primary(Message::Copy { shard });
         let reply = cx.call_within(COPY_TIMEOUT, primary, &request).await;
         let Ok(PrimaryOk {
@@ -218,7 +221,7 @@ impl Copies {
             return;
         };
         if let Some(replica) = self.0.replicas.borrow_mut().get_mut(&shard) {
-            replica.replace(version, state);
+            replica.replace(asked_at, version, state);
         }
     }
 

@@ -75,10 +75,18 @@ impl Replica {
         self.early.len() < MAX_EARLY
     }
 
-    /// Replaces the state by the primary's, unless it is older.
-    pub(super) fn replace(&mut self, version: Version, state: Shard) {
+    /// Replaces the state by the primary's, unless it is older. `asked_at` is the version that this
+    /// replica had when it asked for the state.
+    pub(super) fn replace(&mut self, asked_at: Version, version: Version, state: Shard) {
         let is_same_epoch = self.version.epoch == version.epoch;
-        if is_same_epoch && self.version.commands >= version.commands {
+        let is_stale = if is_same_epoch {
+            self.version.commands >= version.commands
+        } else {
+            // Epochs have no order. But if this replica has entered one since it asked, as primary or
+            // as follower, the state lacks what was sold in that epoch.
+            self.version.epoch != asked_at.epoch
+        };
+        if is_stale {
             return;
         }
         self.is_primary = false;

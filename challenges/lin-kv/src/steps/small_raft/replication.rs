@@ -53,7 +53,13 @@ impl Server {
                 committed: self.committed.get(),
             });
             let message = Message { term, request };
-            match ask::<Answer>(follower, &message, REPLY_TIMEOUT, cx).await {
+            let answer = ask::<Answer>(follower, &message, REPLY_TIMEOUT, cx).await;
+            // Other messages were handled during the wait. If this node was deposed, the answer is about a log that it may no
+            // longer have, and must not count towards a commit.
+            if !self.is(Role::Leader, term) {
+                return;
+            }
+            match answer {
                 Ok(answer) if answer.term > term => self.observe(answer.term),
                 Ok(answer) if answer.agrees => {
                     equal = end;
