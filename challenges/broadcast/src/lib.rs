@@ -18,3 +18,5 @@ mod values;
 pub use former::{batches, flood};
 pub use steps::rounds::{Broadcast, Reply, Request, Windows};
 pub use strategy::Strategy;
+
+glomers::compile_once!(Broadcast);

@@ -6,24 +6,24 @@ use broadcast::{Broadcast, Strategy, Windows};
 use clap::{Parser, ValueEnum};
 use glomers::run;
 
-/// A node that delivers every value to all nodes.
+/// Challenges 3a to 3e: a node that broadcasts every value to all other nodes.
 #[derive(Parser)]
 struct Arguments {
-    /// How values travel between nodes.
-    #[arg(long, value_enum, default_value = "rounds")]
+    /// The step of the lesson to run. The default is the final solution.
+    #[arg(long, visible_alias = "policy", value_enum, default_value = "rounds")]
     strategy: Strategy,
-    /// Whether the strategy rounds saves messages or time.
+    /// The trade-off between message count and latency. Used by --strategy rounds.
     #[arg(long, value_enum, default_value = "balanced")]
     profile: Profile,
 }
 
 #[derive(Clone, Copy, ValueEnum)]
 enum Profile {
-    /// Fewest messages, within 1.6 s at 100 ms per hop.
+    /// Fewest messages. Meets the 2 s latency limit of challenge 3e at 100 ms per hop.
     Frugal,
-    /// Few messages, within 590 ms at 100 ms per hop.
+    /// Few messages. Meets the 600 ms latency limit of challenge 3d at 100 ms per hop.
     Balanced,
-    /// One hop, at one message per value and node.
+    /// Lowest latency. Sends each value directly to every node.
     Swift,
 }
 

@@ -21,19 +21,19 @@ const BATCH_WINDOW: Duration = Duration::from_millis(200);
 /// How values travel between nodes: the steps of the lesson, in its order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Strategy {
-    /// Send every value to all neighbours, once. Wrong: a lost message is a lost value.
+    /// Gossip each value to all neighbours once. Wrong: a lost message loses the value.
     Flood,
-    /// Repeat every message until it is acknowledged.
+    /// Retry each message until it is acknowledged.
     Retry,
-    /// Send values over a star instead of the grid.
+    /// Use a star topology instead of the grid.
     Star,
-    /// Send values over a tree, a variant of the star.
+    /// Use a tree topology, a variant of the star.
     Tree,
-    /// Collect values for 200 ms and send them together.
+    /// Collect values for 200 ms and send them as a batch.
     Batches,
-    /// Send values so that they arrive just before the hub's next batch leaves.
+    /// Time each batch to arrive just before the hub sends its own.
     Timed,
-    /// Do without acknowledgements, and without a fixed hub.
+    /// Gossip in rounds, without separate acknowledgements or a fixed hub.
     Rounds,
 }
 

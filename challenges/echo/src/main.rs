@@ -5,11 +5,11 @@ use std::process::ExitCode;
 use clap::{Parser, ValueEnum};
 use echo::Echo;
 
-/// Challenge 1: a node that returns what it gets.
+/// Challenge 1: a node that echoes each request.
 #[derive(Parser)]
 struct Args {
-    /// What reads requests and writes replies
-    #[arg(long, value_enum, default_value = "runtime")]
+    /// The step of the lesson to run. The default is the final solution.
+    #[arg(long, visible_alias = "policy", value_enum, default_value = "runtime")]
     strategy: Strategy,
 
     /// Other arguments have no effect.
@@ -20,9 +20,9 @@ struct Args {
 /// The steps of the lesson, in its order.
 #[derive(Clone, Copy, ValueEnum)]
 enum Strategy {
-    /// The program itself. Wrong: requests of other types get no reply.
+    /// Read and write JSON lines by hand. Wrong: requests of other types get no reply.
     ByHand,
-    /// The runtime, which calls the node.
+    /// Use the glomers runtime.
     Runtime,
 }
 

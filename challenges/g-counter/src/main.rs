@@ -6,26 +6,26 @@ use std::time::Duration;
 use clap::{Parser, ValueEnum};
 use g_counter::{Ack, GCounter, Strategy};
 
-/// Challenge 4: a grow-only counter over seq-kv.
+/// Challenge 4: a grow-only counter on top of seq-kv.
 #[derive(Parser)]
 struct Args {
-    /// Where the sum is, and how nodes change and read it
-    #[arg(long, value_enum, default_value = "versions")]
+    /// The step of the lesson to run. The default is the final solution.
+    #[arg(long, visible_alias = "policy", value_enum, default_value = "versions")]
     strategy: Strategy,
-    /// When the strategy versions acknowledges an add
+    /// When to acknowledge an add. Used by --strategy versions.
     #[arg(long, value_enum, default_value_t = AckArg::SeqKv)]
     ack: AckArg,
-    /// Milliseconds after which the strategy versions refreshes the other nodes' shares [default: 1500,
-    /// or 3000 with local acknowledgement]
+    /// Milliseconds between reads of the other nodes' totals. Used by --strategy versions. [default: 1500, or 3000 with
+    /// --ack local]
     #[arg(long, value_name = "MS")]
     period: Option<u64>,
 }
 
 #[derive(Clone, Copy, ValueEnum)]
 enum AckArg {
-    /// After seq-kv has stored it
+    /// After seq-kv has stored the add.
     SeqKv,
-    /// At once: a node that is killed loses adds not stored yet
+    /// Immediately. A killed node loses the adds that it has not stored yet.
     Local,
 }
 

@@ -14,17 +14,17 @@ use crate::{Ack, GCounter};
 /// Where the sum is, and how nodes change and read it: the steps of the lesson, in its order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Strategy {
-    /// Read the sum, and write a greater one. Wrong: adds are lost.
+    /// Read the sum, then write the new sum. Wrong: concurrent adds cause lost updates.
     OneKey,
-    /// Change the sum by compare-and-set. Wrong: reads are old.
+    /// Update the sum with compare-and-set. Wrong: reads can be stale.
     CompareAndSet,
-    /// Change something before each read.
+    /// Write to seq-kv before each read, so that the read is not stale.
     ChangeFirst,
-    /// Give each node a key of its own. Wrong: a restarted node counts from zero.
+    /// Give each node its own key. Wrong: a restarted node counts from zero.
     OwnKey,
-    /// Answer reads from memory. Wrong: a restarted node counts from zero.
+    /// Serve reads from a cache. Wrong: a restarted node counts from zero.
     Memory,
-    /// Give each key a version, which survives restarts, and let adds share requests.
+    /// Version each node's key so that restarts are safe, and batch adds.
     Versions,
 }
 

@@ -7,14 +7,15 @@ use clap::Parser;
 use dissemination::Windows;
 use g_set::{GSet, ROUND, Strategy};
 
-/// A grow-only set without coordination.
+/// A grow-only set, replicated as a CRDT, for Maelstrom's g-set workload.
 #[derive(Parser)]
 struct Args {
-    /// How elements reach the other nodes.
-    #[arg(long, value_enum, default_value = "rounds")]
+    /// The step of the lesson to run. The default is the final solution.
+    #[arg(long, visible_alias = "policy", value_enum, default_value = "rounds")]
     strategy: Strategy,
-    /// Milliseconds between two rounds of the strategy rounds; longer intervals cost fewer messages and deliver later.
-    #[arg(long, value_name = "MS", default_value_t = ROUND.as_millis() as u64)]
+    /// Milliseconds between gossip rounds. A longer interval means fewer messages and higher latency. Used by --strategy
+    /// rounds.
+    #[arg(long, visible_alias = "round-ms", value_name = "MS", default_value_t = ROUND.as_millis() as u64)]
     round: u64,
 }
 

@@ -13,13 +13,13 @@ use crate::{GSet, ROUND};
 /// How elements reach the other nodes: the steps of the lesson, in its order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Strategy {
-    /// Send every element once. Wrong: a lost message is a lost element.
+    /// Send each element once. Wrong: a lost message loses the element.
     Once,
-    /// Repeat every element until it is acknowledged.
+    /// Retry each element until it is acknowledged.
     Retry,
-    /// Send the whole set now and then.
+    /// Gossip the whole set periodically.
     Whole,
-    /// Send only the elements that the receiver lacks, in rounds.
+    /// Gossip in rounds, and send only the elements that the receiver lacks.
     Rounds,
 }
 

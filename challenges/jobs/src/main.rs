@@ -6,11 +6,11 @@ use clap::Parser;
 use jobs::Jobs;
 use jobs::policy::Kind;
 
-/// A node that balances jobs between all nodes.
+/// A load balancer that distributes jobs across all nodes.
 #[derive(Parser)]
 struct Arguments {
-    /// How the worker of a job is chosen.
-    #[arg(long, value_enum, default_value_t = Kind::Best)]
+    /// How to choose the worker for a job.
+    #[arg(long, visible_alias = "strategy", value_enum, default_value_t = Kind::Best)]
     policy: Kind,
 }
 

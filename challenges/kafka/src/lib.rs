@@ -42,3 +42,5 @@ mod wire;
 pub use settings::Settings;
 pub use steps::in_sync::{Kafka, Reply, Request};
 pub use strategy::Strategy;
+
+glomers::compile_once!(Kafka);

@@ -7,16 +7,16 @@ use clap::{Parser, value_parser};
 use glomers::run;
 use kafka::{Kafka, Settings, Strategy};
 
-/// Challenge 5: replicated, partitioned logs with local reads. All nodes need the same options.
+/// Challenges 5a to 5c: a Kafka-style replicated log. Start all nodes with the same options.
 #[derive(Parser)]
 struct Options {
-    /// Where the logs are
-    #[arg(long, value_enum, default_value = "in-sync")]
+    /// The step of the lesson to run. The default is the final solution.
+    #[arg(long, visible_alias = "policy", value_enum, default_value = "in-sync")]
     strategy: Strategy,
-    /// Number of nodes that store a message before it is acknowledged, in the strategy in-sync
+    /// Number of nodes that store a message before it is acknowledged. Used by --strategy in-sync.
     #[arg(long, allow_negative_numbers = true, value_name = "COUNT", default_value_t = 3, value_parser = value_parser!(u32).range(1..))]
     replicas: u32,
-    /// Milliseconds for which a send may wait to share a batch with others, in the strategy in-sync
+    /// Maximum time that a send waits to be batched with others. Used by --strategy in-sync.
     #[arg(long, allow_negative_numbers = true, value_name = "MILLISECONDS", default_value_t = 5, value_parser = value_parser!(u64).range(..=500))]
     budget_ms: u64,
 }

@@ -14,17 +14,17 @@ use crate::{Kafka, Settings};
 /// Where the logs are: the steps of the lesson, in its order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Strategy {
-    /// Keep the logs in memory. Wrong with several nodes: each has logs of its own.
+    /// Keep the logs in memory. Wrong with several nodes: each node has its own logs.
     Memory,
-    /// Keep the logs in lin-kv. Wrong: nodes that write at once overwrite each other's messages.
+    /// Keep the logs in lin-kv. Wrong: concurrent sends cause lost updates.
     ReadWrite,
-    /// Write a log to lin-kv only if it has not changed.
+    /// Append to the logs in lin-kv with compare-and-set.
     CompareAndSet,
     /// Keep each log in the memory of its leader. Wrong: a killed leader loses its logs.
     Leader,
-    /// Copy each message to all nodes. While one is down, none can be sent.
+    /// Replicate each message to all nodes. Sends block while any node is down.
     Copies,
-    /// Replace a leader or a copy that does not answer.
+    /// Replicate to a set of in-sync replicas, and replace leaders and replicas that fail.
     InSync,
 }
 

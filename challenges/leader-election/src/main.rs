@@ -8,24 +8,24 @@ use clap::Parser;
 use leader_election::{Clock, Strategy, Timing};
 use raft::FileDisk;
 
-/// A node that takes part in leader elections.
+/// A node that takes part in leader election.
 #[derive(Parser)]
 struct Arguments {
-    /// How a leader is chosen.
-    #[arg(long, value_enum, default_value = "lease")]
+    /// The step of the lesson to run. The default is the final solution.
+    #[arg(long, visible_alias = "policy", value_enum, default_value = "lease")]
     strategy: Strategy,
 
-    /// Directory for the terms and votes of all nodes, used by the lease strategy. By default
-    /// $EDDY_DATA_DIR, or a temporary directory of the process that starts the nodes.
+    /// Directory for terms and votes, with one subdirectory per node. Defaults to $EDDY_DATA_DIR, or else to a new
+    /// temporary directory, which does not survive a restart. Used by --strategy lease.
     #[arg(long, value_name = "DIR")]
     data_dir: Option<PathBuf>,
 
-    /// Length of a lease. The other times of the lease strategy follow from it.
+    /// Lease duration in milliseconds. The other timeouts are derived from it. Used by --strategy lease.
     #[arg(long, value_name = "MS", default_value_t = 1000, value_parser = clap::value_parser!(u64).range(10..))]
     lease: u64,
 
-    /// Rates of the monotonic clocks of n0, n1, and so on, between 0.1 and 10, to show what happens
-    /// when rates differ by more than 1 %. Nodes without one have a rate of 1.
+    /// Speeds of the monotonic clocks of n0, n1 and so on, from 0.1 to 10. Unlisted nodes run at speed 1. Leases are unsafe
+    /// if the speeds differ by more than 1%.
     #[arg(long, value_name = "RATE,…", value_delimiter = ',', value_parser = clock_rate)]
     clock_rates: Vec<f64>,
 }
@@ -45,12 +45,7 @@ fn main() -> ExitCode {
         let position = cx.nodes().iter().position(|node| **node == *cx.id());
         let rate = position.and_then(|position| arguments.clock_rates.get(position));
         let clock = Clock::at_rate(rate.copied().unwrap_or(1.0));
-        let disk = || {
-            Ok(FileDisk::open(
-                &raft::data_dir(arguments.data_dir)?,
-                cx.id(),
-            )?)
-        };
+        let disk = || FileDisk::for_node(cx, arguments.data_dir);
         arguments.strategy.node(cx, disk, timing, clock)
     })
 }

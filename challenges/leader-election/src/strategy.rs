@@ -9,13 +9,13 @@ use crate::{Clock, LeaderElection, Timing};
 /// How a leader is chosen: the steps of the lesson, in its order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Strategy {
-    /// The first live node of the list leads. Wrong: a partition makes two leaders.
+    /// The first live node in the list leads. Wrong: a partition causes split brain.
     FirstLive,
-    /// The highest id wins. Wrong: a partition makes two leaders.
+    /// The live node with the highest id leads. Wrong: a partition causes split brain.
     Bully,
-    /// The first live node leads if it hears from a majority. Wrong: it may not be heard.
+    /// The first live node leads if it hears from a quorum. Wrong: a one-way partition causes split brain.
     Majority,
-    /// A majority elects a leader for a bounded time.
+    /// A quorum grants the leader a lease.
     Lease,
 }
 

@@ -14,17 +14,17 @@ use crate::steps::successor::Successor;
 /// Who performs operations, and when their outcome is safe: the steps of the lesson, in its order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Strategy {
-    /// Every node, on its own copy. Wrong: reads are old.
+    /// Each node serves requests from its own replica. Wrong: reads can be stale.
     Copies,
-    /// The first node. When it dies, the store is gone.
+    /// The first node serves all requests. The store is lost if that node dies.
     Primary,
-    /// The next node if the primary is silent. Wrong: a partition makes two.
+    /// The next node takes over from a silent primary. Wrong: a partition causes split brain.
     Successor,
-    /// The next node, with the answers of a majority.
+    /// The next node takes over, and every operation needs a quorum.
     Majority,
-    /// An elected leader with a log, in memory.
+    /// A minimal Raft that keeps its log in memory.
     SmallRaft,
-    /// The package raft: a log on disk.
+    /// The raft package, which persists its log on disk.
     Raft,
 }
 

@@ -9,43 +9,42 @@ use orders::archive::Directory;
 use orders::{Options, REQUEST_TIMEOUT, Strategy};
 use raft::FileDisk;
 
-/// A shop that never sells what it does not have.
+/// A sharded order service that never oversells its stock.
 #[derive(Parser)]
 struct Arguments {
-    /// Who has the stock, and how orders are sold.
-    #[arg(long, value_enum, default_value = "sharded")]
+    /// The step of the lesson to run. The default is the final solution.
+    #[arg(long, visible_alias = "policy", value_enum, default_value = "sharded")]
     strategy: Strategy,
 
-    /// Directory for the nodes' logs, used by the strategies with logs. By default EDDY_DATA_DIR, or a new
-    /// temporary directory; a node in a temporary directory loses its log when it is restarted.
+    /// Directory for the Raft logs and order archives, with one subdirectory per node. Defaults to $EDDY_DATA_DIR, or else
+    /// to a new temporary directory, which does not survive a restart. Used by --strategy one-log, parts and sharded.
     #[arg(long, value_name = "DIR")]
     data_dir: Option<PathBuf>,
 
-    /// Number of shards, in the strategies ring, parts and sharded; the others have one. All nodes need the same
-    /// number.
+    /// Number of shards, which must be the same on all nodes and across restarts. Used by --strategy ring, parts and
+    /// sharded.
     #[arg(long, default_value_t = Options::default().shards, value_parser = clap::value_parser!(u32).range(1..=1024))]
     shards: u32,
 
-    /// Number of nodes, the last ones, that hold no shards at first, in the sharded strategy. They join by
-    /// registering, and get a share of the shards. All nodes need the same number.
+    /// Number of nodes, at the end of the node list, that start without shards and join later. It must be the same on all
+    /// nodes. Used by --strategy sharded.
     #[arg(long, value_name = "COUNT", default_value_t = 0)]
     spares: usize,
 
-    /// Time between the registrations of spares. The first one registers after this time, and with 0 all
-    /// of them do as soon as they are up.
+    /// Seconds before the first spare joins, and between later joins. With 0, all spares join as soon as they start.
     #[arg(long, value_name = "SECONDS", default_value = "0", value_parser = seconds)]
     join_interval: Duration,
 
-    /// Time after which another node takes the places of one that does not answer, in the sharded strategy.
-    /// By default a node keeps its places.
+    /// Seconds after which the replicas of an unresponsive node move to other nodes. By default they never move. Used by
+    /// --strategy sharded.
     #[arg(long, value_name = "SECONDS", value_parser = clap::value_parser!(u64).range(1..))]
     replace_after: Option<u64>,
 
-    /// Time after which an order that no request asks for leaves memory, in the sharded strategy.
+    /// Seconds without a request after which an order can move from memory to the archive. Used by --strategy sharded.
     #[arg(long, value_name = "SECONDS", default_value = "10", value_parser = seconds)]
     idle: Duration,
 
-    /// Time after which a request fails.
+    /// Milliseconds after which a request times out.
     #[arg(long, value_name = "MS", default_value_t = REQUEST_TIMEOUT.as_millis() as u64)]
     request_timeout: u64,
 }
@@ -69,7 +68,7 @@ fn main() -> ExitCode {
     };
     glomers::run(move |cx| {
         let storage = || {
-            let disk = FileDisk::open(&raft::data_dir(arguments.data_dir)?, cx.id())?;
+            let disk = FileDisk::for_node(cx, arguments.data_dir)?;
             let files = Directory::new(disk.dir());
             Ok((disk, files))
         };

@@ -10,17 +10,17 @@ use crate::{Options, Orders};
 /// Who has the stock, and how orders are sold: the steps of the lesson, in its order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Strategy {
-    /// One node has the stock. When it dies, the shop is closed.
+    /// One node holds the stock. The shop is unavailable if that node dies.
     OneNode,
-    /// The highest id sells, and the others have copies. Wrong: a partition makes two sellers.
+    /// The node with the highest id is primary, and the others are backups. Wrong: a partition causes split brain.
     Bully,
-    /// The first live node of each list sells, a variant. Wrong: a partition makes two sellers.
+    /// The first live replica of each shard is primary. Wrong: a partition causes split brain.
     Ring,
-    /// Three nodes agree on one log of all orders.
+    /// Three nodes replicate one log of all orders with Raft.
     OneLog,
-    /// A log for each shard, which sells its part of an order. Wrong: half an order is sold.
+    /// Each shard has a Raft log and sells its part of an order. Wrong: an order can be half sold.
     Parts,
-    /// Shards reserve what an order takes, and sell it if all of them could.
+    /// Each shard reserves its part of an order, and sells it only if all reservations succeed.
     Sharded,
 }
 

@@ -14,15 +14,15 @@ use crate::{PnCounter, ROUND};
 /// What nodes tell each other: the steps of the lesson, in its order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Strategy {
-    /// Send every change once. Wrong: a lost message is a lost change.
+    /// Send each delta once. Wrong: a lost message loses the delta.
     Changes,
-    /// Repeat every change until it is acknowledged. Wrong: some changes count twice.
+    /// Retry each delta until it is acknowledged. Wrong: a retry can be counted twice.
     Retry,
-    /// Send the sum of the own clients' changes. Wrong: a restarted node's old total is lost.
+    /// Gossip each node's own total. Wrong: a restarted node loses its old total.
     Totals,
-    /// Give each start of a node a total of its own, and send all totals.
+    /// Keep one total per incarnation of a node, and gossip all totals.
     Merge,
-    /// Send only the totals that the receiver lacks, in rounds.
+    /// Gossip in rounds, and send only the totals that the receiver lacks.
     Rounds,
 }
 

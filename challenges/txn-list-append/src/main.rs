@@ -11,17 +11,16 @@ use txn_list_append::{REQUEST_TIMEOUT, Strategy};
 /// Strictly serializable transactions for Maelstrom's txn-list-append workload.
 #[derive(Parser)]
 struct Arguments {
-    /// Where the lists are, and when a transaction takes effect.
-    #[arg(long, value_enum, default_value = "raft")]
+    /// The step of the lesson to run. The default is the final solution.
+    #[arg(long, visible_alias = "policy", value_enum, default_value = "raft")]
     strategy: Strategy,
 
-    /// Directory for the nodes' logs, each in a subdirectory named after the node. By default
-    /// EDDY_DATA_DIR, or a new temporary directory; a node in a temporary directory loses its log
-    /// when it is restarted.
+    /// Directory for the Raft logs, with one subdirectory per node. Defaults to $EDDY_DATA_DIR, or else to a new temporary
+    /// directory, which does not survive a restart. Used by --strategy raft.
     #[arg(long, value_name = "DIR")]
     data_dir: Option<PathBuf>,
 
-    /// Time after which a transaction fails, for the strategy raft.
+    /// Milliseconds after which a transaction times out. Used by --strategy raft.
     #[arg(long, value_name = "MS", default_value_t = REQUEST_TIMEOUT.as_millis() as u64)]
     request_timeout: u64,
 }
@@ -31,12 +30,7 @@ fn main() -> ExitCode {
     let request_timeout = Duration::from_millis(arguments.request_timeout);
     let options = Options::with_request_timeout(request_timeout);
     glomers::run(move |cx| {
-        let disk = || {
-            Ok(FileDisk::open(
-                &raft::data_dir(arguments.data_dir)?,
-                cx.id(),
-            )?)
-        };
+        let disk = || FileDisk::for_node(cx, arguments.data_dir);
         arguments.strategy.node(cx, disk, options)
     })
 }

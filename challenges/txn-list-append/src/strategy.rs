@@ -12,13 +12,13 @@ use crate::{OnLog, OnRoot};
 /// Where the lists are, and when a transaction takes effect: the steps of the lesson, in its order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Strategy {
-    /// A key in lin-kv for each list. Wrong: clients see transactions that are half done.
+    /// Store each list under its own key in lin-kv. Wrong: clients see partial transactions.
     Keys,
-    /// One key in lin-kv for all lists, replaced by compare-and-set.
+    /// Store all lists under one key in lin-kv, and update it with compare-and-set.
     Whole,
-    /// An immutable tree in lin-kv, whose root is swapped.
+    /// Store an immutable tree in lin-kv, and swap its root with compare-and-set.
     Root,
-    /// A replicated log of transactions.
+    /// Replicate a log of transactions with Raft.
     Raft,
 }
 

@@ -7,14 +7,15 @@ use clap::Parser;
 use glomers::run;
 use txn_rw_register::{ROUND_INTERVAL, Registers, Strategy};
 
-/// Challenges 6a to 6c: transactions over registers that are always available.
+/// Challenges 6a to 6c: totally available transactions over registers.
 #[derive(Parser)]
 struct Options {
-    /// How writes travel between nodes
-    #[arg(long, value_enum, default_value = "rounds")]
+    /// The step of the lesson to run. The default is the final solution.
+    #[arg(long, visible_alias = "policy", value_enum, default_value = "rounds")]
     strategy: Strategy,
-    /// Milliseconds between the rounds of the strategy rounds
-    #[arg(long, default_value_t = ROUND_INTERVAL.as_millis() as u64, value_parser = clap::value_parser!(u64).range(1..))]
+    /// Milliseconds between gossip rounds. A longer interval means fewer messages and higher latency. Used by --strategy
+    /// rounds.
+    #[arg(long, visible_alias = "round", value_name = "MS", default_value_t = ROUND_INTERVAL.as_millis() as u64, value_parser = clap::value_parser!(u64).range(1..))]
     round_ms: u64,
 }
 

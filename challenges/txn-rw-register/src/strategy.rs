@@ -14,17 +14,17 @@ use crate::{ROUND_INTERVAL, Registers};
 /// How writes travel between nodes: the steps of the lesson, in its order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Strategy {
-    /// Send nothing. Wrong with several nodes: none sees what the others write.
+    /// Do not replicate. Wrong with several nodes: no node sees the others' writes.
     Local,
-    /// Send each write by itself. Wrong: nodes see transactions that are half done.
+    /// Replicate each write separately. Wrong: nodes see partial transactions.
     Writes,
-    /// Send all writes of a transaction together. Wrong: nodes end with different values.
+    /// Replicate a transaction's writes together. Wrong: replicas diverge.
     WriteSets,
-    /// Number transactions, and let the highest number win.
+    /// Give each transaction a logical timestamp, and let the highest one win.
     Counters,
-    /// Take the wall clock for the number, so that the later write wins.
+    /// Take timestamps from the wall clock, so that the last write wins.
     Clocks,
-    /// Collect transactions, and send them in rounds.
+    /// Batch transactions, and gossip them in rounds.
     Rounds,
 }
 

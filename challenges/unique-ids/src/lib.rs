@@ -15,3 +15,5 @@ mod strategy;
 pub use node::{Reply, Request};
 pub use steps::incarnation::UniqueIds;
 pub use strategy::Strategy;
+
+glomers::compile_once!(UniqueIds);

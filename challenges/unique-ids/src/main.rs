@@ -3,11 +3,16 @@
 use clap::Parser;
 use unique_ids::Strategy;
 
-/// A node that issues unique ids.
+/// Challenge 2: a node that generates globally unique ids.
 #[derive(Parser)]
 struct Arguments {
-    /// What an id consists of.
-    #[arg(long, value_enum, default_value = "incarnation")]
+    /// The step of the lesson to run. The default is the final solution.
+    #[arg(
+        long,
+        visible_alias = "policy",
+        value_enum,
+        default_value = "incarnation"
+    )]
     strategy: Strategy,
 }
 

@@ -13,15 +13,15 @@ use crate::steps::timestamp::Timestamp;
 /// What an id consists of: the steps of the lesson, in its order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Strategy {
-    /// A count. Wrong: all nodes issue the same ids.
+    /// A counter. Wrong: all nodes generate the same ids.
     Count,
-    /// The node and a count. Wrong: a restarted node begins again.
+    /// The node id and a counter. Wrong: a restarted node repeats its ids.
     NodeCount,
-    /// The node and the time. Wrong: a millisecond is long.
+    /// The node id and the time. Wrong: requests in the same millisecond get the same id.
     Clock,
-    /// The node and a time that always increases. Wrong: a restarted node may have an earlier time.
+    /// The node id and a monotonic timestamp. Wrong: the clock can go back across a restart.
     Timestamp,
-    /// The same, and a random number for each start of a node.
+    /// The node id, a monotonic timestamp, and a random number chosen at each start.
     Incarnation,
 }
 

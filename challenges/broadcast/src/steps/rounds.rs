@@ -51,8 +51,6 @@ impl Broadcast {
     }
 }
 
-glomers::compile_once!(Broadcast);
-
 impl Node for Broadcast {
     type Request = Request;
     type Reply = Option<Reply>;

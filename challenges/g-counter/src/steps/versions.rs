@@ -258,8 +258,6 @@ impl GCounter {
     }
 }
 
-glomers::compile_once!(GCounter);
-
 impl Node for GCounter {
     type Request = Request;
     type Reply = Reply;

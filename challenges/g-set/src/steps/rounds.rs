@@ -17,8 +17,6 @@ pub const ROUND: Duration = Duration::from_millis(400);
 /// One incarnation of a node that holds a set.
 pub type GSet = StepNode<Rounds>;
 
-glomers::compile_once!(GSet);
-
 impl GSet {
     /// Creates a node with an empty set.
     pub fn new(cx: &Context, windows: Windows) -> Self {

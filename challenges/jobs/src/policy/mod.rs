@@ -151,19 +151,19 @@ pub trait Policy {
 /// The names of the policies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub enum Kind {
-    /// Any worker.
+    /// Choose a worker at random.
     Random,
-    /// One worker after the other.
+    /// Choose the workers in turn.
     RoundRobin,
-    /// One after the other, in proportion to their slots.
+    /// Choose the workers in turn, in proportion to their slots.
     WeightedRoundRobin,
-    /// The worker with the fewest unanswered jobs of this node.
+    /// Choose the worker with the fewest outstanding jobs from this node.
     LeastConnections,
-    /// The worker that answered fastest of late.
+    /// Choose the worker with the lowest recent response time.
     LeastResponseTime,
-    /// The less loaded of two random workers.
+    /// Choose the less loaded of two random workers.
     TwoChoices,
-    /// Jobs wait at their entry, the short ones first, until a slot is free.
+    /// Queue jobs at the node that received them until a slot is free, short jobs first.
     Best,
 }
 

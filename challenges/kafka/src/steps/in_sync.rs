@@ -224,8 +224,6 @@ impl Kafka {
     }
 }
 
-glomers::compile_once!(Kafka);
-
 impl Node for Kafka {
     type Request = Request;
     /// Brokers do not reply to each other: the next batch carries what is owed.

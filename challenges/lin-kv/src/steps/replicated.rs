@@ -67,8 +67,6 @@ impl LinKv {
     }
 }
 
-glomers::compile_once!(LinKv);
-
 impl Node for LinKv {
     type Request = Request;
     type Reply = Option<Reply>;

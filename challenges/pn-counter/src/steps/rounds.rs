@@ -36,8 +36,6 @@ pub const ROUND: Duration = Duration::from_millis(400);
 /// One incarnation of a node that counts.
 pub type PnCounter = StepNode<Rounds>;
 
-glomers::compile_once!(PnCounter);
-
 impl PnCounter {
     /// Creates a node that counts from 0.
     pub fn new(cx: &Context, windows: Windows) -> Self {

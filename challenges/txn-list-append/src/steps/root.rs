@@ -60,8 +60,6 @@ struct Waiting {
     client: oneshot::Sender<Result<Transaction>>,
 }
 
-glomers::compile_once!(OnRoot);
-
 impl Node for OnRoot {
     type Request = Request;
     type Reply = Reply;

@@ -119,8 +119,6 @@ impl Registers {
     }
 }
 
-glomers::compile_once!(Registers);
-
 impl Node for Registers {
     type Request = Request;
     type Reply = Option<Reply>;

@@ -59,8 +59,6 @@ impl UniqueIds {
     }
 }
 
-glomers::compile_once!(UniqueIds);
-
 impl Node for UniqueIds {
     type Request = Request;
     type Reply = Reply;
