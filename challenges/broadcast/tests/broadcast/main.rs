@@ -5,6 +5,7 @@ mod challenges;
 mod delivery;
 mod every_order;
 mod faults;
+mod former;
 mod rig;
 mod steps;
 mod swarm;

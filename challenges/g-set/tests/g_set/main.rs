@@ -2,6 +2,7 @@
 
 mod every_order;
 mod limit;
+mod options;
 mod steps;
 mod swarm;
 

@@ -3,6 +3,7 @@
 mod cluster;
 mod cost;
 mod every_order;
+mod options;
 mod policies;
 mod steps;
 mod swarm;

@@ -3,7 +3,10 @@
 mod clocks;
 mod cluster;
 mod cost;
+mod data_dir;
 mod every_order;
 mod lease;
 mod steps;
+#[path = "../../../raft/tests/support/mod.rs"]
+mod support;
 mod swarm;

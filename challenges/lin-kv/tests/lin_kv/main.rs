@@ -2,11 +2,15 @@
 
 mod cluster;
 mod cost;
+mod data_dir;
 mod disk;
 mod every_order;
 mod faults;
+mod invariants;
 mod official;
 mod process;
 mod steps;
+#[path = "../../../raft/tests/support/mod.rs"]
+mod support;
 mod swarm;
 mod wire;

@@ -2,11 +2,15 @@
 
 mod cluster;
 mod cost;
+mod data_dir;
 mod elastic;
 mod every_order;
 mod idle;
+mod late_reply;
 mod on_disk;
 mod restart;
 mod sharded;
 mod steps;
+#[path = "../../../raft/tests/support/mod.rs"]
+mod support;
 mod swarm;

@@ -1,6 +1,7 @@
 //! The specification of the counter that goes up and down.
 
 mod every_order;
+mod options;
 mod steps;
 mod sums;
 mod swarm;

@@ -1,8 +1,11 @@
 //! Specification of both implementations of txn-list-append: strict serializability under faults, and
 //! the cost of transactions.
 
+mod data_dir;
 mod every_order;
 mod steps;
+#[path = "../../../raft/tests/support/mod.rs"]
+mod support;
 mod swarm;
 mod wire;
 

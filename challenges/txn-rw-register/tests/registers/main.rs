@@ -8,6 +8,7 @@ mod faults;
 mod load;
 mod mutants;
 mod official;
+mod options;
 mod steps;
 mod swarm;
 mod transaction;

@@ -1,0 +1,14 @@
+//! The options of the binary.
+
+use std::process::Command;
+
+use eddy::time_limit;
+
+#[test]
+fn option_names_of_other_challenges_are_accepted() {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_jobs"));
+    command.args(["--strategy", "round-robin"]);
+    // Without input the node exits at once.
+    let output = time_limit::output(&mut command).expect("the binary starts");
+    assert!(output.status.success(), "{output:?}");
+}

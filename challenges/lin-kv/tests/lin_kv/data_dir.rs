@@ -1,0 +1,37 @@
+//! The data directory: damage, earlier releases, and the lock.
+
+use glomers::{AnyNode, Context, Result};
+use lin_kv::Strategy;
+use raft::FileDisk;
+use serde_json::json;
+
+use crate::cluster::options;
+use crate::support::data_dir::{DataDir, assert_second_process_exits};
+
+fn node(cx: &Context, disk: FileDisk) -> Result<AnyNode> {
+    Strategy::Raft.node(cx, || Ok(disk), options())
+}
+
+#[test]
+fn damage_loses_no_acknowledged_write() {
+    let dir = DataDir::empty(node);
+    let writes = [1, 2].map(|key| json!({"type": "write", "key": key, "value": 10 * key}));
+    dir.ask(&writes).expect("a new directory");
+    let reads = [1, 2].map(|key| json!({"type": "read", "key": key}));
+    let replies = dir.assert_damage_loses_nothing(&reads);
+    assert_eq!([&replies[0]["value"], &replies[1]["value"]], [10, 20]);
+}
+
+/// The stored log consists of a snapshot.
+#[test]
+fn directory_of_earlier_release_opens_and_is_then_protected() {
+    let dir = DataDir::of_earlier_release(node);
+    let reads = [json!({"type": "read", "key": 1})];
+    assert_eq!(dir.ask(&reads).expect("it opens")[0]["value"], "kept");
+    assert_eq!(dir.assert_damage_loses_nothing(&reads)[0]["value"], "kept");
+}
+
+#[test]
+fn second_process_on_one_directory_exits() {
+    assert_second_process_exits(env!("CARGO_BIN_EXE_lin-kv"));
+}

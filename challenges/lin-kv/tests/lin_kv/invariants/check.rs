@@ -1,0 +1,118 @@
+//! Raft's safety properties (Figure 3 of the paper), as assertions on the states that nodes show.
+
+use std::collections::BTreeMap;
+
+use serde::Deserialize;
+use serde_json::Value;
+
+/// What a node shows. Both Rafts use these names.
+#[derive(Clone, Debug, Default, PartialEq, Deserialize)]
+pub struct State {
+    role: String,
+    term: u64,
+    /// The end of the log. Every write has a value of its own, so equal entries are the same entry.
+    log: Vec<Value>,
+    /// Number of entries before `log`.
+    before: usize,
+    committed: usize,
+}
+
+impl State {
+    pub fn is_leader(&self) -> bool {
+        self.role == "leader"
+    }
+}
+
+/// An entry that some node has considered committed.
+struct Committed {
+    entry: Value,
+    /// The term of the first such node at that moment.
+    term: u64,
+}
+
+/// The states of all nodes, and what earlier states have established.
+pub struct Invariants {
+    states: Vec<State>,
+    leaders: BTreeMap<u64, usize>,
+    committed: Vec<Committed>,
+    /// Whether any node has removed entries from its log.
+    pub has_truncations: bool,
+}
+
+impl Invariants {
+    pub fn new(node_count: usize) -> Self {
+        Self {
+            states: vec![State::default(); node_count],
+            leaders: BTreeMap::new(),
+            committed: Vec::new(),
+            has_truncations: false,
+        }
+    }
+
+    pub fn states(&self) -> &[State] {
+        &self.states
+    }
+
+    pub fn have_same_log(&self, a: usize, b: usize) -> bool {
+        self.states[a].log == self.states[b].log
+    }
+
+    pub fn has_commits(&self) -> bool {
+        !self.committed.is_empty()
+    }
+
+    /// Takes the new state of a node.
+    ///
+    /// # Panics
+    ///
+    /// If the cluster now violates a property.
+    pub fn observe(&mut self, node: usize, state: State) {
+        assert_eq!(state.before, 0, "the log is too long to be shown whole");
+        self.has_truncations |= !state.log.starts_with(&self.states[node].log);
+        if state.is_leader() {
+            self.leaders.entry(state.term).or_insert(node);
+        }
+        for entry in state.log[..state.committed]
+            .iter()
+            .skip(self.committed.len())
+        {
+            self.committed.push(Committed {
+                entry: entry.clone(),
+                term: state.term,
+            });
+        }
+        self.states[node] = state;
+        if let Some(violation) = self.violation(node) {
+            let states = self.states.iter().enumerate();
+            let states: Vec<_> = states
+                .map(|(n, state)| format!("n{n}: {state:?}"))
+                .collect();
+            panic!("{violation}\n{}", states.join("\n"));
+        }
+    }
+
+    fn violation(&self, node: usize) -> Option<String> {
+        let state = &self.states[node];
+        if state.is_leader() && self.leaders[&state.term] != node {
+            return Some(format!("term {} has two leaders", state.term));
+        }
+        for (index, Committed { entry, term }) in self.committed.iter().enumerate() {
+            let has_entry = |state: &State| state.log.get(index) == Some(entry);
+            let holders = self.states.iter().filter(|state| has_entry(state)).count();
+            if holders <= self.states.len() / 2 {
+                return Some(format!(
+                    "{entry} is committed, but only {holders} nodes have it"
+                ));
+            }
+            if index < state.committed && !has_entry(state) {
+                return Some(format!(
+                    "n{node} has committed another entry instead of {entry}"
+                ));
+            }
+            if state.is_leader() && state.term >= *term && !has_entry(state) {
+                return Some(format!("n{node} leads without the committed entry {entry}"));
+            }
+        }
+        None
+    }
+}

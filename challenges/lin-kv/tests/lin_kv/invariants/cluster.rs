@@ -1,0 +1,163 @@
+//! Five nodes in which nothing happens unless a turn says so. Each node has its own clock, so a late reply need not time out.
+
+use eddy::simulation::ms;
+use lin_kv::Strategy;
+use raft::{Config, Disks, Options};
+use serde::Deserialize;
+use serde_json::json;
+
+use super::check::Invariants;
+use super::{Reach, Turn};
+use crate::support::driven::Driven;
+
+/// With three nodes, a leader and any follower are a quorum, which hides wrong counts.
+const NODES: [&str; 5] = ["n0", "n1", "n2", "n3", "n4"];
+
+/// The followers that complete the quorums of the two rivals, n0 and n1.
+const QUORUMS: [[usize; 2]; 2] = [[2, 3], [3, 4]];
+
+/// A message between two nodes.
+struct Message {
+    src: usize,
+    dest: usize,
+    line: String,
+}
+
+pub struct Cluster {
+    strategy: Strategy,
+    nodes: Vec<Driven>,
+    pub invariants: Invariants,
+    /// The rival whose turn it is.
+    rival: usize,
+    /// Undelivered messages of this turn, the oldest first.
+    in_flight: Vec<Message>,
+    /// Undelivered messages of the turn before.
+    delayed: Vec<Message>,
+    writes: usize,
+}
+
+impl Cluster {
+    pub fn new(strategy: Strategy) -> Self {
+        let start = |id: &&str| {
+            let node = Driven::start(id, &NODES, move |cx| {
+                let disk = || Ok(Disks::default().open(cx.id(), &mut cx.rng()));
+                // Writes time out within their turn. Otherwise the package would propose them again to every new leader, and the
+                // logs would outgrow what a node shows.
+                strategy.node(cx, disk, Options::with_request_timeout(ms(100)))
+            });
+            node.expect("the node starts")
+        };
+        glomers::watch_states(true);
+        let nodes = NODES.iter().map(start).collect();
+        glomers::watch_states(false);
+        Self {
+            strategy,
+            nodes,
+            invariants: Invariants::new(NODES.len()),
+            rival: 0,
+            in_flight: Vec::new(),
+            delayed: Vec::new(),
+            writes: 0,
+        }
+    }
+
+    /// Lets the next rival hold an election that reaches all nodes. Returns whether it wins.
+    pub fn elect(&mut self) -> bool {
+        if self.strategy == Strategy::Raft {
+            // The package denies pre-votes for an election timeout after it has heard from a leader.
+            for node in 0..NODES.len() {
+                self.nodes[node].run_for(Config::default().election_timeout.start);
+                self.observe(node);
+            }
+        }
+        self.in_flight.clear();
+        self.time_out(self.rival);
+        while !self.in_flight.is_empty() {
+            self.deliver_at(0);
+            if self.invariants.states()[self.rival].is_leader() {
+                return true;
+            }
+        }
+        false
+    }
+
+    /// Plays the turn of the rival that has just been elected, and then delivers what is left of the turn before.
+    pub fn play(&mut self, turn: Turn) {
+        let (leader, other) = (self.rival, 1 - self.rival);
+        for _ in 0..turn.writes {
+            self.writes += 1;
+            let number = self.writes;
+            let write = json!({"type": "write", "msg_id": number, "key": 0, "value": number});
+            self.nodes[leader].send("c1", write);
+            self.observe(leader);
+        }
+        let followers: &[usize] = match turn.reach {
+            Reach::Nobody => &[],
+            Reach::Rival => &[other],
+            Reach::Quorum | Reach::QuorumWithLateAcks => &QUORUMS[leader],
+        };
+        for &follower in followers {
+            while let Some(next) = self.next_between(leader, follower) {
+                self.deliver_at(next);
+                if turn.reach == Reach::QuorumWithLateAcks
+                    && self.invariants.have_same_log(leader, follower)
+                {
+                    break;
+                }
+            }
+        }
+        let late = std::mem::replace(&mut self.delayed, std::mem::take(&mut self.in_flight));
+        for message in late {
+            self.deliver(message);
+        }
+        self.rival = other;
+    }
+
+    /// Returns the position of the oldest message between two nodes, in either direction.
+    fn next_between(&self, a: usize, b: usize) -> Option<usize> {
+        self.in_flight
+            .iter()
+            .position(|message| [(a, b), (b, a)].contains(&(message.src, message.dest)))
+    }
+
+    fn deliver_at(&mut self, position: usize) {
+        let message = self.in_flight.remove(position);
+        self.deliver(message);
+    }
+
+    fn deliver(&mut self, message: Message) {
+        self.nodes[message.dest].deliver(message.line);
+        self.observe(message.dest);
+    }
+
+    /// Advances the clock of a node until the node sends something.
+    fn time_out(&mut self, node: usize) {
+        for _ in 0..20 {
+            self.nodes[node].run_for(ms(100));
+            self.observe(node);
+            if !self.in_flight.is_empty() {
+                return;
+            }
+        }
+        panic!("n{node} has been silent for two seconds");
+    }
+
+    /// Takes the messages that a node has sent to other nodes, and checks its state.
+    fn observe(&mut self, src: usize) {
+        #[derive(Deserialize)]
+        struct Envelope<'a> {
+            dest: &'a str,
+        }
+
+        while let Some(line) = self.nodes[src].next_line() {
+            let envelope: Envelope = serde_json::from_str(&line).expect("a message");
+            if let Some(dest) = NODES.iter().position(|id| *id == envelope.dest) {
+                self.in_flight.push(Message { src, dest, line });
+            }
+        }
+        if let Some(state) = self.nodes[src].new_state() {
+            let state = serde_json::from_str(&state).expect("the state of a Raft node");
+            self.invariants.observe(src, state);
+        }
+    }
+}

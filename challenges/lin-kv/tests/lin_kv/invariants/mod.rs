@@ -1,0 +1,112 @@
+//! An exhaustive search of short terms, with Raft's invariants checked on the nodes' states after every message.
+//!
+//! Runs under a nemesis rarely reach the hard cases of Raft. There, a leader always has writes of its own term, replies arrive
+//! long before the next election ends, and a wrong commit counts only if a client later reads it. Here, two rivals among five
+//! nodes take turns as leader, and every sequence of turns is tried. What is not delivered in one turn arrives at the end of
+//! the next, in a later term.
+
+mod check;
+mod cluster;
+
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
+
+use lin_kv::Strategy;
+
+use self::check::State;
+use self::cluster::Cluster;
+
+/// What a leader does in its term.
+#[derive(Clone, Copy, Debug)]
+struct Turn {
+    /// Number of writes that it accepts. With zero to two, a term can add no entry, or fewer or more than the rival's.
+    writes: usize,
+    reach: Reach,
+}
+
+/// The followers to which a leader replicates its log.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Reach {
+    Nobody,
+    Rival,
+    Quorum,
+    /// The followers store the log, but their acknowledgements are delayed.
+    QuorumWithLateAcks,
+}
+
+struct Search {
+    strategy: Strategy,
+    /// Maximum number of turns in a run.
+    depth: usize,
+    /// The situations whose continuations have been tried: the nodes' states, and whether acknowledgements are delayed.
+    seen: Vec<(Vec<State>, bool)>,
+    runs: usize,
+    runs_with_commits: usize,
+    runs_with_truncations: usize,
+}
+
+impl Search {
+    /// Plays these turns, and every continuation in which each rival wins its election.
+    fn explore(&mut self, turns: &[Turn]) {
+        let mut cluster = Cluster::new(self.strategy);
+        let play = || {
+            for turn in turns {
+                assert!(cluster.elect(), "a run is deterministic");
+                cluster.play(*turn);
+            }
+            turns.len() < self.depth && cluster.elect()
+        };
+        let continues = catch_unwind(AssertUnwindSafe(play)).unwrap_or_else(|panic| {
+            eprintln!("n0 and n1 took these turns: {turns:?}");
+            resume_unwind(panic)
+        });
+        let invariants = cluster.invariants;
+        self.runs += 1;
+        self.runs_with_commits += usize::from(invariants.has_commits());
+        self.runs_with_truncations += usize::from(invariants.has_truncations);
+        let has_late_acks = turns
+            .last()
+            .is_some_and(|turn| turn.reach == Reach::QuorumWithLateAcks);
+        let situation = (invariants.states().to_vec(), has_late_acks);
+        if !continues || self.seen.contains(&situation) {
+            return;
+        }
+        self.seen.push(situation);
+        for writes in 0..=2 {
+            for reach in [
+                Reach::Nobody,
+                Reach::Rival,
+                Reach::Quorum,
+                Reach::QuorumWithLateAcks,
+            ] {
+                self.explore(&[turns, &[Turn { writes, reach }]].concat());
+            }
+        }
+    }
+}
+
+fn assert_invariants_hold(strategy: Strategy, depth: usize) {
+    let mut search = Search {
+        strategy,
+        depth,
+        seen: Vec::new(),
+        runs: 0,
+        runs_with_commits: 0,
+        runs_with_truncations: 0,
+    };
+    search.explore(&[]);
+    eprintln!("{strategy:?}: {} runs", search.runs);
+    assert!(search.runs_with_commits > 0, "no entry was committed");
+    assert!(search.runs_with_truncations > 0, "no entry was replaced");
+}
+
+#[test]
+fn small_raft_keeps_the_invariants_in_every_sequence_of_turns() {
+    assert_invariants_hold(Strategy::SmallRaft, 4);
+}
+
+#[test]
+fn raft_package_keeps_the_invariants_in_every_sequence_of_turns() {
+    // Four turns of the package take three times as long as those of the small Raft, so they are left to `make sim`.
+    let in_sim = std::env::var_os("EDDY_SIM_REPORT").is_some();
+    assert_invariants_hold(Strategy::Raft, if in_sim { 4 } else { 3 });
+}

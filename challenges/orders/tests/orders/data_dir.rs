@@ -1,0 +1,70 @@
+//! The data directory with its archive: damage, earlier releases, and the lock.
+//!
+//! The stored directory has a log that consists of a snapshot, and an archive. It has seen a restock of 10 pieces of `p`, and
+//! the order `o1` for one piece, which is in the archive.
+
+use glomers::{AnyNode, Context, Node, Result};
+use orders::archive::Directory;
+use orders::{Options, Orders};
+use raft::FileDisk;
+use serde_json::{Value, json};
+
+use crate::support::data_dir::{DataDir, assert_second_process_exits};
+
+fn node(cx: &Context, disk: FileDisk) -> Result<AnyNode> {
+    let options = Options {
+        shards: 1,
+        ..Options::default()
+    };
+    let files = Directory::new(disk.dir());
+    Ok(Orders::sharded(cx, disk, files, &options)?.into_any())
+}
+
+fn reads() -> [Value; 2] {
+    [
+        json!({"type": "status", "order": "o1"}),
+        json!({"type": "stock", "product": "p"}),
+    ]
+}
+
+#[test]
+fn damage_to_a_directory_of_an_earlier_release_loses_no_order() {
+    let replies = DataDir::of_earlier_release(node).assert_damage_loses_nothing(&reads());
+    assert_eq!(replies[0]["status"], "accepted");
+    assert_eq!(replies[1]["stock"], 9);
+}
+
+#[test]
+fn damage_loses_nothing_that_was_written_after_the_snapshot() {
+    let dir = DataDir::of_earlier_release(node);
+    let restock = json!({"type": "restock", "restock": "r2", "product": "p", "quantity": 5});
+    dir.ask(&[restock]).expect("it opens");
+    let replies = dir.assert_damage_loses_nothing(&reads());
+    assert_eq!(replies[0]["status"], "accepted");
+    assert_eq!(replies[1]["stock"], 14);
+}
+
+#[test]
+fn remains_of_a_crash_are_removed_only_if_the_node_starts() {
+    let dir = DataDir::of_earlier_release(node);
+    let mut crashed = dir.files();
+    crashed.insert("archive-99".to_owned(), b"half".to_vec());
+    crashed.get_mut("raft.log").expect("a log").extend(b"RAF");
+
+    let mut damaged = crashed.clone();
+    damaged.get_mut("archive-1").expect("an archive")[0] ^= 1;
+    dir.set_files(&damaged);
+    let error = dir.ask(&[]).expect_err("the archive is damaged");
+    assert!(error.contains("archive file 1"), "{error}");
+    assert_eq!(dir.files(), damaged);
+
+    dir.set_files(&crashed);
+    let replies = dir.ask(&reads()).expect("a crash is not damage");
+    assert_eq!(replies[0]["status"], "accepted");
+    assert!(!dir.files().contains_key("archive-99"));
+}
+
+#[test]
+fn second_process_on_one_directory_exits() {
+    assert_second_process_exits(env!("CARGO_BIN_EXE_orders"));
+}

@@ -1,0 +1,53 @@
+//! A reply that arrives after its receiver has changed its role.
+
+use eddy::simulation::ms;
+use orders::shop::Shard;
+use orders::{Options, Orders};
+use serde_json::{Value, json};
+
+use crate::support::driven::Driven;
+
+/// Returns the body of the next message for which `is_wanted` is true, and drops the messages before it.
+fn next(node: &mut Driven, is_wanted: impl Fn(&Value) -> bool) -> Value {
+    node.run_for(ms(1));
+    std::iter::from_fn(|| node.next_body())
+        .find(is_wanted)
+        .expect("the node sends such a message")
+}
+
+fn reply(request: &Value, answer: Value) -> Value {
+    json!({"type": "primary_ok", "in_reply_to": request["msg_id"], "answer": answer})
+}
+
+/// The test plays n0, which is primary while n1 restarts. There is no partition, so this is not the flaw of the step.
+#[test]
+fn late_state_of_the_old_primary_does_not_undo_what_the_new_one_acknowledged() {
+    let make = |cx: &_| Orders::bully(cx, &Options::default());
+    let mut n1 = Driven::start("n1", &["n0", "n1"], make).expect("the node starts");
+    let version = json!({"epoch": 7, "commands": 1});
+    let state = json!({"state": [version, Shard::new(0)]});
+
+    // n1 asks for the state when it starts, and again when it gets a command of an unknown epoch.
+    let first = next(&mut n1, |body| body["primary"] == "copy");
+    let command = json!({"restock": {"restock": "r0", "product": "q", "quantity": 0}});
+    n1.send(
+        "n0",
+        json!({"type": "primary", "primary": "execute", "shard": 0, "version": version, "command": command}),
+    );
+    let second = next(&mut n1, |body| body["primary"] == "copy");
+
+    // The first reply lets n1 take over, since it has the highest id.
+    n1.send("n0", reply(&first, state.clone()));
+    n1.run_for(ms(5));
+    n1.send(
+        "c1",
+        json!({"type": "restock", "msg_id": 1, "restock": "r1", "product": "p", "quantity": 5}),
+    );
+    let replicated = next(&mut n1, |body| body["primary"] == "execute");
+    n1.send("n0", reply(&replicated, json!("executed")));
+    next(&mut n1, |body| body["type"] == "restock_ok");
+
+    n1.send("n0", reply(&second, state));
+    n1.send("c1", json!({"type": "stock", "msg_id": 2, "product": "p"}));
+    assert_eq!(next(&mut n1, |body| body["type"] == "stock_ok")["stock"], 5);
+}

@@ -1,0 +1,29 @@
+//! The data directory: damage, earlier releases, and the lock.
+
+use glomers::{AnyNode, Context, Result};
+use raft::{FileDisk, Options};
+use serde_json::json;
+use txn_list_append::{REQUEST_TIMEOUT, Strategy};
+
+use crate::support::data_dir::{DataDir, assert_second_process_exits};
+
+fn node(cx: &Context, disk: FileDisk) -> Result<AnyNode> {
+    let options = Options::with_request_timeout(REQUEST_TIMEOUT);
+    Strategy::Raft.node(cx, || Ok(disk), options)
+}
+
+/// The stored log appends 10 to list 1.
+#[test]
+fn damage_loses_no_append_of_this_or_an_earlier_release() {
+    let dir = DataDir::of_earlier_release(node);
+    let append = json!({"type": "txn", "txn": [["append", 1, 20]]});
+    dir.ask(&[append]).expect("it opens");
+    let read = json!({"type": "txn", "txn": [["r", 1, null]]});
+    let replies = dir.assert_damage_loses_nothing(&[read]);
+    assert_eq!(replies[0]["txn"], json!([["r", 1, [10, 20]]]));
+}
+
+#[test]
+fn second_process_on_one_directory_exits() {
+    assert_second_process_exits(env!("CARGO_BIN_EXE_txn-list-append"));
+}
