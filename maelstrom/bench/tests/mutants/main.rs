@@ -2,9 +2,9 @@
 //! anomalies that they show.
 
 mod every_seed;
+mod headlines;
 mod interruption;
 mod smallest;
-mod snapshot;
 mod specimens;
 mod table;
 mod witness;

@@ -32,10 +32,7 @@ pub enum World {
 impl World {
     /// Adds the latency and the faults of this world to a simulation.
     pub fn around(self, simulation: Simulation) -> Simulation {
-        let mut simulation = simulation.latency(self.latency());
-        if std::env::var_os(crate::snapshot::DIRECTORY).is_some() {
-            simulation = simulation.record_all_messages();
-        }
+        let simulation = simulation.latency(self.latency()).record_all_messages();
         self.faults()
             .into_iter()
             .fold(simulation, Simulation::nemesis)

@@ -1,0 +1,33 @@
+//! What Eddy says about each mutant, pinned in `headlines.txt` beside the mutant's flaw.
+//!
+//! After a change to the explanations, run the test with `UPDATE_EXPECT=1` and check every changed headline against
+//! the flaw above it. A headline may omit the cause, but it must not state a false one.
+
+use std::fmt::Write;
+
+use eddy_bench::seed::Seed;
+use eddy_bench::story::Story;
+use expect_test::expect_file;
+
+use crate::table::ALL;
+
+#[test]
+fn headline_of_each_mutant_is_the_reviewed_one() {
+    let mut text = String::new();
+    for specimens in ALL {
+        writeln!(text, "# {}\n", specimens.workload.name()).unwrap();
+        for (mutant, needed) in specimens.mutants.iter().zip(specimens.seeds_needed()) {
+            let seed = Seed(needed.as_ref().expect("the mutant is rejected") - 1);
+            let run = (mutant.run)(mutant.world, seed);
+            let story = Story::of(run.results(), run.history(), Some(&run.message_table()));
+            let headline = story.map_or("(no anomaly)".to_owned(), |story| story.headline());
+            writeln!(
+                text,
+                "Nodes that {} [{}]\n  {headline}\n",
+                mutant.flaw, mutant.world
+            )
+            .unwrap();
+        }
+    }
+    expect_file!["headlines.txt"].assert_eq(&text);
+}
