@@ -106,6 +106,10 @@ pub struct TestOptions {
     #[arg(long, value_name = "N", default_value = "1", allow_negative_numbers = true, value_parser = positive)]
     pub test_count: u64,
 
+    /// Exit with code 1 if a valid run has warnings
+    #[arg(long)]
+    pub deny_warnings: bool,
+
     /// If a run is invalid, look for the smallest test that still fails in the same way
     #[arg(long, conflicts_with = "json")]
     pub shrink: bool,

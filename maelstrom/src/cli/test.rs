@@ -4,13 +4,13 @@ use anyhow::Result;
 use jiff::Zoned;
 
 use super::console;
-use super::junit::{self, Case};
+use super::junit::{self, Case, CaseOutcome};
 use super::options::{Output, TestOptions, TestPlan};
 use super::perform::{Finished, Judged, judge_run};
 use super::shrink::shrink;
 use super::summary::Summary;
 use super::targets;
-use super::warnings::by_kind;
+use super::warnings::{by_kind, denial};
 use super::{EXIT_CRASH, usage};
 use crate::Workbench;
 use crate::check::Verdict;
@@ -39,8 +39,15 @@ pub(super) fn run(options: TestOptions, bench: &Workbench) -> Result<u8> {
         let (case, code) = match judge_run(&plan, seed, plan.options.verbosity(), None) {
             Ok(judged) => {
                 let finished = conclude(judged, plan.options.output());
-                let case = Case::of_run(&name, &finished);
-                (case, judge(&plan, seed, finished, &interrupts, bench))
+                if let Some(denial) = denial(&finished).filter(|_| plan.options.deny_warnings) {
+                    say(format_args!("eddy: {denial}"));
+                    let case =
+                        Case::new(&name, finished.history.end(), CaseOutcome::Failed(denial));
+                    (case, Verdict::Invalid.exit_code())
+                } else {
+                    let case = Case::of_run(&name, &finished);
+                    (case, judge(&plan, seed, finished, &interrupts, bench))
+                }
             }
             Err(failure) => {
                 let failure = format!("{failure:#}");

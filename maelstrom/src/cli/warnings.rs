@@ -4,15 +4,30 @@ use std::collections::BTreeMap;
 
 use eddy_bench::runner::{Warning, WarningKind};
 
+use super::finished::Finished;
+use crate::check::Verdict;
+
 /// The most nodes that a warning names.
 const NODES_MAX: usize = 3;
 
+/// Returns why `--deny-warnings` fails a run; `None` if the run has no warning, or fails by its verdict anyway.
+pub(super) fn denial(finished: &Finished) -> Option<String> {
+    let warnings = [by_kind(&finished.warnings), finished.results.remarks()].concat();
+    (finished.results.verdict() == Verdict::Valid && !warnings.is_empty()).then(|| {
+        format!(
+            "the run is valid, but --deny-warnings fails it:\n{}",
+            warnings.join("\n")
+        )
+    })
+}
+
 /// Returns a line for each kind of warning, with its count over all nodes and the first example. Kinds
-/// that violate the protocol come first: they may be the cause of what the checkers found.
+/// that disprove the solution or violate the protocol come first: they may be the cause of what the checkers found.
 pub(super) fn by_kind(warnings: &[Warning]) -> Vec<String> {
     let mut kinds: BTreeMap<(bool, WarningKind), Vec<&Warning>> = BTreeMap::new();
     for warning in warnings {
-        let key = (!warning.kind.is_violation(), warning.kind);
+        let is_grave = warning.kind.disproves_solution() || warning.kind.is_violation();
+        let key = (!is_grave, warning.kind);
         kinds.entry(key).or_default().push(warning);
     }
     let lines = kinds.into_iter().map(|((_, kind), warnings)| {

@@ -9,6 +9,7 @@
 //! too long, let the nemesis and the generator act, and wait on the host until something happens.
 //! Whether time is real or virtual is up to the host alone.
 
+mod audit;
 mod calls;
 mod diagnosis;
 mod handling;
@@ -47,6 +48,7 @@ use crate::steering::Command;
 use crate::trace::NodeState;
 use crate::workload::{FinalPhase, Phases, Rules};
 
+use audit::{Audit, Ended, Route};
 use calls::Calls;
 use handling::Handling;
 use steered::Steered;
@@ -115,6 +117,7 @@ struct Run<'a> {
     origin: Duration,
     next_client: usize,
     warnings: Warnings,
+    audit: Audit,
     /// The names of all nodes as JSON, once it is known.
     node_ids: Option<String>,
     /// The first things that each node did wrong since it was started.
@@ -176,6 +179,7 @@ impl<'a> Run<'a> {
             origin: Duration::ZERO,
             next_client: 0,
             warnings: Warnings::default(),
+            audit: Audit::new(&plan.settings),
             node_ids: None,
             problems: vec![Vec::new(); node_count],
             last_delivered: vec![None; node_count],
@@ -258,6 +262,15 @@ impl<'a> Run<'a> {
         }
         let faults = self.net.faults();
         let fault_counts = faults.borrow().counts();
+        let mut findings = self.audit.violations(nodes);
+        if failure.is_none() {
+            let run = Ended::new(&self.history, &self.plan.settings, fault_counts, ended_at);
+            findings.extend(self.audit.omissions(&run));
+        }
+        for found in findings {
+            self.warnings
+                .add_many(found.kind, found.node, found.count, &found.text);
+        }
         let decisions = DecisionCounts {
             operations: self.operations_drawn,
             faults: self.plan.nemesis.start_count(),
@@ -296,6 +309,10 @@ impl<'a> Run<'a> {
                     let (src, dest) = (self.net.name(message.src), self.net.name(receiver));
                     let text = format!("received {src} → {dest} {}", message.body);
                     self.observer.milestone(&text);
+                }
+                if let Some(route) = Route::of(&self.net, message.src, receiver) {
+                    self.audit
+                        .delivered(now.saturating_sub(self.origin), route, &message.body);
                 }
                 self.deliver(receiver, message)?;
             }
@@ -346,6 +363,8 @@ impl<'a> Run<'a> {
     fn note_states(&mut self) {
         for said in self.host.take_states() {
             let [at, origin] = [said.at, self.origin].map(|time| time.as_micros() as i64);
+            self.audit
+                .state(said.at.saturating_sub(self.origin), said.node, &said.state);
             let state = NodeState {
                 at_us: at - origin,
                 node: self.plan.settings.nodes[said.node].clone(),
@@ -418,6 +437,10 @@ impl<'a> Run<'a> {
                 .milestone(&format!("sent {src} → {dest} {body}"));
         }
         let now = self.host.now();
+        if let Some(route) = Route::of(&self.net, src, dest) {
+            self.audit
+                .sent(now.saturating_sub(self.origin), route, &body);
+        }
         let id = self.net.send_for(operation, now, src, dest, body);
         if let Some(handling) = &mut self.handling
             && [src, dest]

@@ -309,6 +309,7 @@ impl Run<'_> {
     /// Notes that a node no longer runs.
     pub(super) fn take_down(&mut self, node: usize) {
         self.down[node] = true;
+        self.audit.killed(node);
         self.abandon_init(node);
         self.net.take_down(EndpointId::of_node(node));
     }

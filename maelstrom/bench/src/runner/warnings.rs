@@ -44,11 +44,29 @@ pub enum WarningKind {
     IneffectiveFault,
     /// A node that ended by itself while a person played with the cluster.
     NodeExited,
+    /// Two nodes whose `state` lines say that they lead the same term.
+    TwoLeaders,
+    /// A log entry that changed after a `state` line had reported it as committed.
+    CommittedEntryChanged,
+    /// A committed offset that its node later listed as lower, or not at all.
+    CommittedOffsetLost,
+    /// Acknowledged writes of transactions that never became readable on a node.
+    UnreadableWrites,
+    /// Nodes that wait for each other's replies while their clients time out.
+    Deadlock,
+    /// A message that a node kept retrying until the run ended, although it arrived.
+    EndlessRetry,
+    /// A partition or message loss that dropped no message.
+    UntestedFault,
+    /// A simulated run that its replay did not reproduce.
+    ReplayDiffers,
+    /// Messages or states that did not fit into the record of the run.
+    TruncatedRecord,
 }
 
 impl WarningKind {
     /// Every kind.
-    pub const ALL: [WarningKind; 18] = [
+    pub const ALL: [WarningKind; 27] = [
         WarningKind::ErrorReply,
         WarningKind::StackTrace,
         WarningKind::SilentNode,
@@ -67,7 +85,23 @@ impl WarningKind {
         WarningKind::UnloggedOutput,
         WarningKind::IneffectiveFault,
         WarningKind::NodeExited,
+        WarningKind::TwoLeaders,
+        WarningKind::CommittedEntryChanged,
+        WarningKind::CommittedOffsetLost,
+        WarningKind::UnreadableWrites,
+        WarningKind::Deadlock,
+        WarningKind::EndlessRetry,
+        WarningKind::UntestedFault,
+        WarningKind::ReplayDiffers,
+        WarningKind::TruncatedRecord,
     ];
+
+    /// Returns the kind with this [name](WarningKind::name), as `results.json` has it.
+    pub fn from_name(name: &str) -> Option<WarningKind> {
+        WarningKind::ALL
+            .into_iter()
+            .find(|kind| kind.name() == name)
+    }
 
     /// Returns the name for programs, such as `malformed-line`.
     pub fn name(self) -> &'static str {
@@ -115,7 +149,31 @@ impl WarningKind {
             UnloggedOutput => ("unlogged-output", "bytes of stderr left out of the log"),
             IneffectiveFault => ("ineffective-fault", "faults without effect"),
             NodeExited => ("node-exited", "nodes that ended by themselves"),
+            TwoLeaders => ("two-leaders", "terms with two leaders"),
+            CommittedEntryChanged => ("committed-entry-changed", "committed entries that changed"),
+            CommittedOffsetLost => (
+                "committed-offset-lost",
+                "committed offsets that went back or disappeared",
+            ),
+            UnreadableWrites => ("unreadable-writes", "reads that missed old writes"),
+            Deadlock => ("deadlock", "deadlocks"),
+            EndlessRetry => ("endless-retry", "messages retried forever"),
+            UntestedFault => ("untested-fault", "faults that dropped nothing"),
+            ReplayDiffers => ("replay-differs", "replays that differ"),
+            TruncatedRecord => ("truncated-record", "lines left out of the record"),
         }
+    }
+
+    /// Returns whether it shows that the nodes do not solve their challenge, even if the verdict is valid.
+    pub fn disproves_solution(self) -> bool {
+        matches!(
+            self,
+            WarningKind::TwoLeaders
+                | WarningKind::CommittedEntryChanged
+                | WarningKind::CommittedOffsetLost
+                | WarningKind::UnreadableWrites
+                | WarningKind::Deadlock
+        )
     }
 
     /// Whether upstream ignores every later line of the node, so that a run that is valid here would

@@ -35,6 +35,7 @@ use serde_json::{Value as Json, json};
 pub use fields::{Facts, ValueFields, element, entry};
 pub use phrases::value_in_words;
 pub use picture::{Cell, Grid, GridRow, Mark, Part, Picture, Shape, Timeline, Tone, Transaction};
+pub(crate) use said::LEADING;
 pub use spread::{Receipt, Spread};
 
 use self::case::Case;

@@ -10,7 +10,7 @@ use crate::sort::Sort;
 use crate::trace::NodeState;
 
 /// The roles that decide; see `docs/states.md`.
-const LEADING: [&str; 3] = ["leader", "primary", "coordinator"];
+pub(crate) const LEADING: [&str; 3] = ["leader", "primary", "coordinator"];
 
 impl Story {
     /// Adds to the picture what nodes said of themselves: whether a set has the value that is missing, or who led when

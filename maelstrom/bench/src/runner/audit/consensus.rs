@@ -1,0 +1,137 @@
+//! Two safety rules of consensus, checked against `state` lines: a term has one leader, and a committed entry never
+//! changes.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use serde_json::Value as Json;
+
+use super::{Finding, WarningKind, quoted, seconds};
+use crate::story::LEADING;
+
+/// A log entry that a node reported as committed.
+#[derive(Clone)]
+struct Committed {
+    at: Duration,
+    node: usize,
+    entry: Json,
+}
+
+/// Two different entries that were reported as committed at one index.
+struct Change {
+    index: u64,
+    old: Committed,
+    new: Committed,
+}
+
+#[derive(Default)]
+pub(super) struct Consensus {
+    /// The leaders of each term, each with the time of its first claim, in order of time.
+    leaders: BTreeMap<u64, Vec<(usize, Duration)>>,
+    /// The first report of each committed entry, by log and index. Nodes that report a term replicate one log, which is
+    /// `None`. Any other node may have a log of its own.
+    committed: BTreeMap<(Option<usize>, u64), Committed>,
+    changed_indices: BTreeSet<u64>,
+    first_change: Option<Change>,
+    longest_log: usize,
+    /// Whether a node reports only the end of its log and omits `before`, so that indices are unknown.
+    has_unknown_indices: bool,
+}
+
+impl Consensus {
+    pub fn reported(&mut self, at: Duration, node: usize, state: &str) {
+        if !state.contains("\"term\"") && !state.contains("\"committed\"") {
+            return;
+        }
+        let state: Json = serde_json::from_str(state).unwrap_or_default();
+        let term = state["term"].as_u64();
+        let leads = state["role"]
+            .as_str()
+            .is_some_and(|role| LEADING.contains(&role));
+        if let Some(term) = term.filter(|_| leads) {
+            let leaders = self.leaders.entry(term).or_default();
+            if leaders.iter().all(|(leader, _)| *leader != node) {
+                leaders.push((node, at));
+            }
+        }
+        let (Some(log), Some(committed)) = (state["log"].as_array(), state["committed"].as_u64())
+        else {
+            return;
+        };
+        let before = state["before"].as_u64();
+        self.longest_log = self.longest_log.max(log.len());
+        self.has_unknown_indices |=
+            before.is_none() && committed > log.len() as u64 && log.len() == self.longest_log;
+        let owner = term.is_none().then_some(node);
+        for (index, entry) in (before.unwrap_or(0)..committed).zip(log) {
+            let report = || Committed {
+                at,
+                node,
+                entry: entry.clone(),
+            };
+            let old = self.committed.entry((owner, index)).or_insert_with(report);
+            if differ(&old.entry, entry) {
+                self.changed_indices.insert(index);
+                self.first_change.get_or_insert_with(|| Change {
+                    index,
+                    old: old.clone(),
+                    new: report(),
+                });
+            }
+        }
+    }
+
+    pub fn findings(&self, nodes: &[String]) -> impl Iterator<Item = Finding> {
+        self.two_leaders(nodes)
+            .into_iter()
+            .chain(self.changed_entry(nodes))
+    }
+
+    fn two_leaders(&self, nodes: &[String]) -> Option<Finding> {
+        let contested = self.leaders.iter().filter(|(_, leaders)| leaders.len() > 1);
+        let (term, leaders) = contested.clone().next()?;
+        let [a, b] = [0, 1].map(|rank| {
+            let (node, at) = leaders[rank];
+            format!("{} (at {})", nodes[node], seconds(at))
+        });
+        Some(Finding {
+            kind: WarningKind::TwoLeaders,
+            node: None,
+            count: contested.count() as u64,
+            text: format!("{a} and {b} both reported that they lead term {term}"),
+        })
+    }
+
+    fn changed_entry(&self, nodes: &[String]) -> Option<Finding> {
+        let change = self
+            .first_change
+            .as_ref()
+            .filter(|_| !self.has_unknown_indices)?;
+        let [old, new] = [&change.old, &change.new].map(|report| {
+            let entry = quoted(&report.entry.to_string());
+            format!(
+                "{entry} on {} at {}",
+                nodes[report.node],
+                seconds(report.at)
+            )
+        });
+        Some(Finding {
+            kind: WarningKind::CommittedEntryChanged,
+            node: None,
+            count: self.changed_indices.len() as u64,
+            text: format!(
+                "committed log entry {} was {old}, and {new}",
+                change.index + 1
+            ),
+        })
+    }
+}
+
+/// Returns whether two reports are of different entries. An index and a term identify an entry, so other fields, such
+/// as whether it was applied, may vary.
+fn differ(a: &Json, b: &Json) -> bool {
+    match (a.get("term"), b.get("term")) {
+        (Some(a), Some(b)) => a != b,
+        _ => a != b,
+    }
+}

@@ -1,0 +1,140 @@
+//! Nodes that wait for each other's replies, while their clients wait for them.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::time::Duration;
+
+use super::{Ended, Finding, Link, WarningKind, quoted, seconds};
+use crate::check::silence::is_answered;
+use crate::check::stats::NEVER_OK;
+use crate::history::Process;
+use crate::net::Body;
+
+/// The shortest wait that counts. Elections and lease expiries, which correct nodes wait for, are shorter.
+const WAIT_MIN: Duration = Duration::from_secs(3);
+
+/// The most unanswered requests that are kept for a link. Only the oldest one is reported.
+const REQUESTS_MAX: usize = 32;
+
+/// A request that arrived and has no reply.
+struct Request {
+    id: u64,
+    at: Duration,
+    body: Body,
+}
+
+/// For each link, the requests that arrived after the last one that was answered.
+#[derive(Default)]
+pub(super) struct Waits(BTreeMap<Link, VecDeque<Request>>);
+
+impl Waits {
+    pub fn delivered(&mut self, at: Duration, link: Link, id: u64, body: &Body) {
+        let requests = self.0.entry(link).or_default();
+        if requests.len() < REQUESTS_MAX {
+            requests.push_back(Request {
+                id,
+                at,
+                body: body.clone(),
+            });
+        }
+    }
+
+    pub fn answered(&mut self, link: Link, id: u64) {
+        let Some(requests) = self.0.get_mut(&link) else {
+            return;
+        };
+        match requests.iter().position(|request| request.id == id) {
+            Some(position) => drop(requests.drain(..=position)),
+            // The reply may be to a later request, for which there was no room.
+            None if requests.len() == REQUESTS_MAX => requests.clear(),
+            None => {}
+        }
+    }
+
+    pub fn forget(&mut self, node: usize) {
+        self.0.retain(|link, _| !link.contains(&node));
+    }
+
+    /// Returns the shortest cycle of nodes in which each waits for the next.
+    pub fn finding(&self, run: &Ended<'_>) -> Option<Finding> {
+        let oldest = self
+            .0
+            .iter()
+            .filter_map(|(link, requests)| Some((*link, requests.front()?)));
+        let mut waits: BTreeMap<Link, &Request> = oldest
+            .filter(|(_, request)| request.at + WAIT_MIN <= run.at)
+            .collect();
+        if waits.is_empty() {
+            return None;
+        }
+        let stuck = stuck_nodes(run);
+        waits.retain(|[from, _], _| stuck.contains(from));
+        let cycles = stuck
+            .iter()
+            .filter_map(|&node| shortest_cycle(&waits, node));
+        let cycle = cycles.min_by_key(Vec::len)?;
+        let steps = cycle.iter().map(|link| {
+            let (request, [from, to]) = (waits[link], link.map(|node| &run.settings.nodes[node]));
+            format!(
+                "{from} has waited since {} for {to} to answer {}",
+                seconds(request.at),
+                quoted(&request.body)
+            )
+        });
+        Some(Finding {
+            kind: WarningKind::Deadlock,
+            node: None,
+            count: 1,
+            text: steps.collect::<Vec<_>>().join(", and "),
+        })
+    }
+}
+
+/// Returns the nodes that stopped answering one kind of client request after the last fault had ended.
+fn stuck_nodes(run: &Ended<'_>) -> BTreeSet<usize> {
+    let calm_from = run
+        .faults
+        .iter()
+        .map(|fault| fault.to)
+        .max()
+        .unwrap_or_default();
+    // For each node and function, the time since which no request was answered, and when the last one timed out.
+    let mut unanswered: BTreeMap<(&str, &str), (Duration, Duration)> = BTreeMap::new();
+    for (invocation, completion) in run.history.pairs() {
+        let Process::Client(process) = invocation.process else {
+            continue;
+        };
+        let Some((node, completion)) = run.settings.node_of(process).zip(completion) else {
+            continue;
+        };
+        if is_answered(completion) {
+            unanswered.remove(&(node, &*invocation.f));
+        } else if invocation.time >= calm_from && !NEVER_OK.contains(&&*invocation.f) {
+            let span = unanswered.entry((node, &*invocation.f));
+            span.or_insert((invocation.time, completion.time)).1 = completion.time;
+        }
+    }
+    unanswered.retain(|_, (from, to)| *from + WAIT_MIN <= *to);
+    let position = |name: &str| run.settings.nodes.iter().position(|node| node == name);
+    unanswered
+        .keys()
+        .filter_map(|(node, _)| position(node))
+        .collect()
+}
+
+/// Returns the links of the shortest cycle through a node, by breadth-first search.
+fn shortest_cycle(waits: &BTreeMap<Link, &Request>, start: usize) -> Option<Vec<Link>> {
+    let mut visited = BTreeSet::new();
+    let mut paths = VecDeque::from([(start, Vec::new())]);
+    while let Some((node, path)) = paths.pop_front() {
+        for (&link, _) in waits.range([node, 0]..=[node, usize::MAX]) {
+            if visited.insert(link[1]) {
+                let longer = [&path[..], &[link]].concat();
+                if link[1] == start {
+                    return Some(longer);
+                }
+                paths.push_back((link[1], longer));
+            }
+        }
+    }
+    None
+}

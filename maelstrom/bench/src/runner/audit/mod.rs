@@ -1,0 +1,214 @@
+//! Mistakes that Maelstrom's checkers miss. They become warnings, and leave the verdict unchanged.
+//!
+//! The audit watches messages and states while the run goes on, so it works on every host and needs no stored
+//! record. `docs/explanations.md` states the rule behind each warning.
+
+mod consensus;
+mod deadlock;
+mod faults;
+mod offsets;
+mod retries;
+mod writes;
+
+#[cfg(test)]
+mod tests;
+
+use std::time::Duration;
+
+use super::WarningKind;
+use crate::history::History;
+use crate::net::{Body, EndpointId, FaultCounts, Net, Role};
+use crate::trace::{FaultInterval, fault_intervals};
+use crate::workload::Settings;
+
+/// A warning of the audit.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Finding {
+    pub kind: WarningKind,
+    /// The number of the node that it concerns, if it concerns one.
+    pub node: Option<usize>,
+    pub count: u64,
+    /// The first example, as a sentence without its full stop.
+    pub text: String,
+}
+
+/// The two ends of a message. Nodes are given by number, and clients by endpoint.
+#[derive(Clone, Copy)]
+pub(super) enum Route {
+    Peers { from: usize, to: usize },
+    Request { client: usize, node: usize },
+    Reply { node: usize, client: usize },
+}
+
+impl Route {
+    /// Returns the route of a message; `None` if a service is one of its ends.
+    pub fn of(net: &Net, src: EndpointId, dest: EndpointId) -> Option<Route> {
+        let (from, to) = (src.index(), dest.index());
+        match (net.role(src), net.role(dest)) {
+            (Role::Node, Role::Node) => Some(Route::Peers { from, to }),
+            (Role::Client, Role::Node) => Some(Route::Request {
+                client: from,
+                node: to,
+            }),
+            (Role::Node, Role::Client) => Some(Route::Reply {
+                node: from,
+                client: to,
+            }),
+            _ => None,
+        }
+    }
+}
+
+/// A run that came to its end.
+pub(super) struct Ended<'a> {
+    history: &'a History,
+    settings: &'a Settings,
+    faults: Vec<FaultInterval>,
+    fault_counts: FaultCounts,
+    at: Duration,
+}
+
+impl<'a> Ended<'a> {
+    pub fn new(
+        history: &'a History,
+        settings: &'a Settings,
+        fault_counts: FaultCounts,
+        at: Duration,
+    ) -> Self {
+        let faults = fault_intervals(history);
+        Ended {
+            history,
+            settings,
+            faults,
+            fault_counts,
+            at,
+        }
+    }
+}
+
+/// What the audit has seen so far. All times count from the start of the history.
+pub(super) struct Audit {
+    consensus: consensus::Consensus,
+    offsets: offsets::Offsets,
+    retries: retries::Retries,
+    waits: deadlock::Waits,
+    /// Whether any node sent a message to another node.
+    has_peer_traffic: bool,
+}
+
+impl Audit {
+    pub fn new(settings: &Settings) -> Audit {
+        Audit {
+            consensus: consensus::Consensus::default(),
+            offsets: offsets::Offsets::new(settings),
+            retries: retries::Retries::default(),
+            waits: deadlock::Waits::default(),
+            has_peer_traffic: false,
+        }
+    }
+
+    /// Sees a message that enters the network.
+    pub fn sent(&mut self, at: Duration, route: Route, body: &Body) {
+        match route {
+            Route::Peers { from, to } if from != to => {
+                self.has_peer_traffic = true;
+                if let Some(id) = Id::find(body, IN_REPLY_TO) {
+                    self.retries.answered([to, from], id.value);
+                    self.waits.answered([to, from], id.value);
+                }
+            }
+            Route::Peers { .. } => {}
+            Route::Request { client, node } => self.offsets.requested(at, client, node, body),
+            Route::Reply { node, client } => {
+                self.retries.replied_to_client(node, body);
+                self.offsets.replied(at, client, body);
+            }
+        }
+    }
+
+    /// Sees a message that arrives.
+    pub fn delivered(&mut self, at: Duration, route: Route, body: &Body) {
+        if let Route::Peers { from, to } = route
+            && from != to
+            && !body.contains(IN_REPLY_TO)
+        {
+            let id = Id::find(body, MSG_ID);
+            self.retries.delivered(at, [from, to], id.as_ref(), body);
+            if let Some(id) = id {
+                self.waits.delivered(at, [from, to], id.value, body);
+            }
+        }
+    }
+
+    /// Sees a `state` line of a node.
+    pub fn state(&mut self, at: Duration, node: usize, state: &str) {
+        self.consensus.reported(at, node, state);
+    }
+
+    /// Sees that a node lost its memory.
+    pub fn killed(&mut self, node: usize) {
+        self.offsets.forget(node);
+        self.waits.forget(node);
+    }
+
+    /// Returns the findings that hold however the run ends.
+    pub fn violations(&self, nodes: &[String]) -> Vec<Finding> {
+        let consensus = self.consensus.findings(nodes);
+        consensus.chain(self.offsets.findings(nodes)).collect()
+    }
+
+    /// Returns the findings about what never happened, which only a complete run can show.
+    pub fn omissions(&self, run: &Ended<'_>) -> Vec<Finding> {
+        let mut findings = writes::findings(run);
+        match self.waits.finding(run) {
+            // Nodes in a deadlock retry in vain, which needs no second warning.
+            Some(deadlock) => findings.push(deadlock),
+            None => findings.extend(self.retries.findings(run)),
+        }
+        // A fault between nodes cannot affect nodes that do not talk to each other, whatever the seed is.
+        if self.has_peer_traffic {
+            findings.extend(faults::findings(run));
+        }
+        findings
+    }
+}
+
+/// The sender and the receiver of a request, by node number.
+type Link = [usize; 2];
+
+const MSG_ID: &str = "\"msg_id\"";
+const IN_REPLY_TO: &str = "\"in_reply_to\"";
+
+/// The number in a field such as `msg_id`, and the text of the body around it.
+struct Id<'a> {
+    value: u64,
+    around: [&'a str; 2],
+}
+
+impl<'a> Id<'a> {
+    /// Finds a field by its quoted name. Parsing every body would slow simulations down severalfold, so this searches
+    /// the text, and gives up on a body that has the name twice because it wraps another message.
+    fn find(body: &'a str, name: &str) -> Option<Id<'a>> {
+        if !body.contains(name) {
+            return None;
+        }
+        let (before, rest) = body.split_once(name)?;
+        let rest = rest.trim_start().strip_prefix(':')?.trim_start();
+        let (digits, after) = rest.split_at(rest.find(|c: char| !c.is_ascii_digit())?);
+        let value = digits.parse().ok()?;
+        (!after.contains(name)).then_some(Id {
+            value,
+            around: [before, after],
+        })
+    }
+}
+
+/// Returns a time as warnings print it: `1.204 s`.
+fn seconds(at: Duration) -> String {
+    format!("{:.3} s", at.as_secs_f64())
+}
+
+/// Returns the start of a message body or a log entry, short enough for a one-line warning.
+fn quoted(text: &str) -> String {
+    crate::trace::shortened(text, 70)
+}

@@ -1,0 +1,199 @@
+//! Committed offsets of the kafka workload that go back or disappear. Maelstrom's client ignores the listed offsets,
+//! so they are not in the history.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use serde::Deserialize;
+
+use super::{Finding, WarningKind, seconds};
+use crate::net::Body;
+use crate::workload::Settings;
+
+/// In a cluster, a node may acknowledge a commit and then hand it to the key's owner. It gets this long, plus two round
+/// trips. Keys retire within about a second at the official rate, so a much longer time would leave nothing to check.
+const HANDOVER: Duration = Duration::from_millis(100);
+
+/// A commit on one node may overwrite a commit on another node that is up to this much newer, because replication
+/// takes time.
+const REPLICATION: Duration = Duration::from_secs(1);
+
+#[derive(Deserialize)]
+#[serde(tag = "type", rename_all = "snake_case")]
+enum Message {
+    CommitOffsets {
+        offsets: BTreeMap<String, i64>,
+        msg_id: u64,
+    },
+    CommitOffsetsOk {
+        in_reply_to: u64,
+    },
+    ListCommittedOffsets {
+        keys: Vec<String>,
+        msg_id: u64,
+    },
+    ListCommittedOffsetsOk {
+        offsets: BTreeMap<String, i64>,
+        in_reply_to: u64,
+    },
+}
+
+impl Message {
+    fn parse(body: &str) -> Option<Message> {
+        body.contains("_offsets")
+            .then(|| serde_json::from_str(body).ok())?
+    }
+}
+
+/// The endpoint of a client, and the `msg_id` of its request.
+type Call = (usize, u64);
+
+/// A request that has no reply yet.
+struct Pending {
+    at: Duration,
+    node: usize,
+    keys: Vec<String>,
+}
+
+/// A request to commit the offset of one key.
+#[derive(Clone)]
+struct Commit {
+    call: Call,
+    /// The node that was asked; `None` once it has been killed.
+    node: Option<usize>,
+    offset: i64,
+    requested: Duration,
+    acknowledged: Option<Duration>,
+}
+
+/// A listed offset that contradicts a commit.
+struct Regression {
+    key: String,
+    commit: Commit,
+    listed: Option<i64>,
+    at: Duration,
+}
+
+pub(super) struct Offsets {
+    /// How long after its acknowledgement a commit must be listed.
+    grace: Duration,
+    /// How much older a commit may be than one that it overwrites.
+    reordering: Duration,
+    pending: BTreeMap<Call, Pending>,
+    commits: BTreeMap<String, Vec<Commit>>,
+    /// The number of regressions of each node, and the first one.
+    regressions: BTreeMap<usize, (u64, Regression)>,
+}
+
+impl Offsets {
+    pub fn new(settings: &Settings) -> Offsets {
+        let in_cluster = |time: Duration| match settings.nodes.len() {
+            1 => Duration::ZERO,
+            _ => time.saturating_add(settings.latency.saturating_mul(4)),
+        };
+        Offsets {
+            grace: in_cluster(HANDOVER),
+            reordering: in_cluster(REPLICATION),
+            pending: BTreeMap::new(),
+            commits: BTreeMap::new(),
+            regressions: BTreeMap::new(),
+        }
+    }
+
+    pub fn requested(&mut self, at: Duration, client: usize, node: usize, body: &Body) {
+        let (keys, msg_id) = match Message::parse(body) {
+            Some(Message::CommitOffsets { offsets, msg_id }) => {
+                for (key, &offset) in &offsets {
+                    self.commits.entry(key.clone()).or_default().push(Commit {
+                        call: (client, msg_id),
+                        node: Some(node),
+                        offset,
+                        requested: at,
+                        acknowledged: None,
+                    });
+                }
+                (offsets.into_keys().collect(), msg_id)
+            }
+            Some(Message::ListCommittedOffsets { keys, msg_id }) => (keys, msg_id),
+            _ => return,
+        };
+        self.pending
+            .insert((client, msg_id), Pending { at, node, keys });
+    }
+
+    pub fn replied(&mut self, at: Duration, client: usize, body: &Body) {
+        let (id, listed) = match Message::parse(body) {
+            Some(Message::CommitOffsetsOk { in_reply_to }) => (in_reply_to, None),
+            Some(Message::ListCommittedOffsetsOk {
+                offsets,
+                in_reply_to,
+            }) => (in_reply_to, Some(offsets)),
+            _ => return,
+        };
+        let Some(request) = self.pending.remove(&(client, id)) else {
+            return;
+        };
+        for key in &request.keys {
+            if let Some(listed) = &listed {
+                if let Some(regression) = self.regression(&request, key, listed.get(key).copied()) {
+                    self.regressions
+                        .entry(request.node)
+                        .or_insert((0, regression))
+                        .0 += 1;
+                }
+            } else if let Some(commits) = self.commits.get_mut(key)
+                && let Some(commit) = commits
+                    .iter_mut()
+                    .rfind(|commit| commit.call == (client, id))
+            {
+                commit.acknowledged = Some(at);
+            }
+        }
+    }
+
+    /// Compares a listed offset with the last commit that the same node had acknowledged.
+    fn regression(&self, list: &Pending, key: &str, listed: Option<i64>) -> Option<Regression> {
+        let commits = self.commits.get(key)?;
+        let commit = commits.iter().rfind(|commit| {
+            let is_due = |at: Duration| at.saturating_add(self.grace) < list.at;
+            commit.node == Some(list.node) && commit.acknowledged.is_some_and(is_due)
+        })?;
+        // Clients may commit a lower offset, and a node may keep either the highest one or the last one.
+        let may_be_last = |other: &Commit| {
+            let is_recent = |at: Duration| at.saturating_add(self.reordering) >= commit.requested;
+            Some(other.offset) == listed && other.acknowledged.is_none_or(is_recent)
+        };
+        (listed < Some(commit.offset) && !commits.iter().any(may_be_last)).then(|| Regression {
+            key: key.to_owned(),
+            commit: commit.clone(),
+            listed,
+            at: list.at,
+        })
+    }
+
+    /// Excuses a node that was killed: no challenge requires committed offsets to be durable.
+    pub fn forget(&mut self, node: usize) {
+        for commit in self.commits.values_mut().flatten() {
+            commit.node = commit.node.filter(|asked| *asked != node);
+        }
+    }
+
+    pub fn findings(&self, nodes: &[String]) -> impl Iterator<Item = Finding> {
+        self.regressions.iter().map(|(&node, (count, regression))| {
+            let Regression { key, commit, listed, at } = regression;
+            let listed = listed.map_or("no offset".to_owned(), |offset| format!("offset {offset}"));
+            Finding {
+                kind: WarningKind::CommittedOffsetLost,
+                node: Some(node),
+                count: *count,
+                text: format!(
+                    "{} acknowledged the commit of offset {} for key {key} at {}, but listed {listed} at {}",
+                    nodes[node],
+                    commit.offset,
+                    seconds(commit.acknowledged.unwrap_or_default()),
+                    seconds(*at)
+                ),
+            }
+        })
+    }
+}

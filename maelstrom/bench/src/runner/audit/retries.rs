@@ -1,0 +1,152 @@
+//! Messages that a node keeps sending until the run ends, although they arrive.
+//!
+//! Heartbeats and periodic gossip repeat too. A retry differs from them in one of two ways: it asks for a reply that
+//! never comes, or it piles up with other retries, whereas gossip replaces its previous content.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::hash::BuildHasher;
+use std::time::Duration;
+
+use foldhash::fast::FixedState;
+
+use super::{Ended, Finding, Id, Link, MSG_ID, WarningKind, quoted, seconds};
+use crate::net::Body;
+
+/// The fewest deliveries of an endless retry. Duplication and slow replies explain two or three.
+const DELIVERIES_MIN: u32 = 5;
+
+/// The shortest time from its first delivery to its last. A burst of equal messages, such as the same increment from
+/// several clients, is shorter.
+const DURATION_MIN: Duration = Duration::from_secs(3);
+
+/// A message that was not delivered again for this long counts as given up.
+const PAUSE_MAX: Duration = Duration::from_secs(5);
+
+/// The fewest different messages on one link that count as piled up. Heartbeats for a handful of shards are fewer.
+const PILE_MIN: usize = 16;
+
+/// The size of the table below which it is not pruned.
+const PRUNE_FROM: usize = 1024;
+
+/// A link, and the hash of a body without its `msg_id`.
+type Content = (Link, u64);
+
+/// The deliveries of one message.
+struct Deliveries {
+    count: u32,
+    first: Duration,
+    last: Duration,
+    /// The body, kept from the second delivery on.
+    body: Option<Body>,
+    has_id: bool,
+    is_answered: bool,
+}
+
+#[derive(Default)]
+pub(super) struct Retries {
+    seen: foldhash::HashMap<Content, Deliveries>,
+    /// The repeated requests that may still get a reply, by link and `msg_id`.
+    open: foldhash::HashMap<(Link, u64), Content>,
+    size_after_pruning: usize,
+    /// The nodes that give even their replies a `msg_id`, so that a `msg_id` of theirs does not ask for a reply.
+    numbering_everything: BTreeSet<usize>,
+}
+
+impl Retries {
+    pub fn delivered(&mut self, at: Duration, link: Link, id: Option<&Id<'_>>, body: &Body) {
+        let content = (
+            link,
+            FixedState::default().hash_one(id.map_or([&**body, ""], |id| id.around)),
+        );
+        let new = || Deliveries {
+            count: 0,
+            first: at,
+            last: at,
+            body: None,
+            has_id: id.is_some(),
+            is_answered: false,
+        };
+        let deliveries = self.seen.entry(content).or_insert_with(new);
+        if at.saturating_sub(deliveries.last) > PAUSE_MAX {
+            *deliveries = new();
+        }
+        deliveries.count += 1;
+        deliveries.last = at;
+        if deliveries.count > 1 {
+            deliveries.body.get_or_insert_with(|| body.clone());
+            if let Some(id) = id.filter(|_| !deliveries.is_answered) {
+                self.open.insert((link, id.value), content);
+            }
+        }
+        if self.seen.len() > PRUNE_FROM.max(2 * self.size_after_pruning) {
+            self.seen
+                .retain(|_, deliveries| at.saturating_sub(deliveries.last) <= PAUSE_MAX);
+            self.open
+                .retain(|_, content| self.seen.contains_key(content));
+            self.size_after_pruning = self.seen.len();
+        }
+    }
+
+    pub fn answered(&mut self, link: Link, id: u64) {
+        if let Some(content) = self.open.remove(&(link, id))
+            && let Some(deliveries) = self.seen.get_mut(&content)
+        {
+            deliveries.is_answered = true;
+        }
+    }
+
+    pub fn replied_to_client(&mut self, node: usize, body: &Body) {
+        if body.contains(MSG_ID) {
+            self.numbering_everything.insert(node);
+        }
+    }
+
+    pub fn findings(&self, run: &Ended<'_>) -> Vec<Finding> {
+        let nodes = &run.settings.nodes;
+        let mut by_link: BTreeMap<Link, Vec<&Deliveries>> = BTreeMap::new();
+        for ((link, _), deliveries) in &self.seen {
+            // A paused node receives messages and cannot answer them.
+            let was_paused = run.faults.iter().any(|fault| {
+                fault.name == "pause" && fault.hits(&nodes[link[1]]) && fault.to >= deliveries.last
+            });
+            if deliveries.lasts_until(run.at) && !was_paused {
+                by_link.entry(*link).or_default().push(deliveries);
+            }
+        }
+        let findings = by_link.into_iter().filter_map(|([from, to], mut repeated)| {
+            if repeated.len() < PILE_MIN {
+                let expects_replies = !self.numbering_everything.contains(&from);
+                repeated.retain(|message| expects_replies && message.has_id && !message.is_answered);
+            }
+            let oldest = repeated.iter().min_by_key(|message| (message.first, &message.body))?;
+            let (sender, receiver) = (&nodes[from], &nodes[to]);
+            let outcome = match (oldest.has_id, oldest.is_answered) {
+                (true, true) => format!(", although {receiver} replied"),
+                (true, false) => format!(", and {receiver} never replied"),
+                (false, _) => String::new(),
+            };
+            Some(Finding {
+                kind: WarningKind::EndlessRetry,
+                node: Some(from),
+                count: repeated.len() as u64,
+                text: format!(
+                    "{sender} delivered {} to {receiver} {} times from {} until the end of the run{outcome}",
+                    quoted(oldest.body.as_deref()?),
+                    oldest.count,
+                    seconds(oldest.first)
+                ),
+            })
+        });
+        findings.collect()
+    }
+}
+
+impl Deliveries {
+    /// Returns whether the message was repeated often, and was still being repeated when the run ended.
+    fn lasts_until(&self, end: Duration) -> bool {
+        let duration = self.last.saturating_sub(self.first);
+        self.count >= DELIVERIES_MIN
+            && duration >= DURATION_MIN
+            && end.saturating_sub(self.last) <= 3 * duration / (self.count - 1)
+    }
+}

@@ -1,0 +1,241 @@
+//! Each warning with a small run that earns it, and a near twin that does not.
+
+use eddy_judge::notation::history;
+
+use super::*;
+use crate::simulation::{ms, secs};
+use crate::workload::GSet;
+
+fn settings(nodes: usize) -> Settings {
+    Settings::new(&GSet, (0..nodes).map(|node| format!("n{node}")).collect())
+}
+
+fn texts(findings: Vec<Finding>) -> Vec<String> {
+    findings
+        .into_iter()
+        .map(|found| format!("{}: {}", found.kind, found.text))
+        .collect()
+}
+
+/// Returns the omissions of a run on two nodes whose history has an entry every `step`.
+fn omissions(audit: &Audit, text: &str, step: Duration, end: Duration) -> Vec<String> {
+    let entries = history(text);
+    let history = History::new(entries.iter().cloned().map(|mut entry| {
+        entry.time = step * entry.index as u32;
+        entry
+    }));
+    texts(audit.omissions(&Ended::new(
+        &history,
+        &settings(2),
+        FaultCounts::default(),
+        end,
+    )))
+}
+
+fn of_states(states: &[(usize, &str)]) -> Vec<String> {
+    let mut audit = Audit::new(&settings(2));
+    for (second, (node, state)) in (0..).zip(states) {
+        audit.state(secs(second), *node, state);
+    }
+    texts(audit.violations(&settings(2).nodes))
+}
+
+#[test]
+fn two_leaders_are_reported_only_within_one_term() {
+    let first = (0, r#"{"role":"leader","term":2}"#);
+    assert_eq!(
+        of_states(&[first, (1, first.1)]),
+        ["two-leaders: n0 (at 0.000 s) and n1 (at 1.000 s) both reported that they lead term 2"]
+    );
+    assert_eq!(
+        of_states(&[first, first, (1, r#"{"role":"leader","term":3}"#)]),
+        [""; 0]
+    );
+}
+
+#[test]
+fn replaced_entry_is_reported_only_if_it_was_committed() {
+    let first = (
+        0,
+        r#"{"term":1,"log":[{"term":1},{"term":1}],"committed":2}"#,
+    );
+    assert_eq!(
+        of_states(&[
+            first,
+            (
+                1,
+                r#"{"term":2,"log":[{"term":2}],"before":1,"committed":2}"#
+            )
+        ]),
+        [
+            r#"committed-entry-changed: committed log entry 2 was {"term":1} on n0 at 0.000 s, and {"term":2} on n1 at 1.000 s"#
+        ]
+    );
+    assert_eq!(
+        of_states(&[
+            first,
+            (
+                1,
+                r#"{"term":2,"log":[{"term":2}],"before":1,"committed":1}"#
+            )
+        ]),
+        [""; 0]
+    );
+}
+
+#[test]
+fn sliding_window_without_before_is_not_a_changed_entry() {
+    let states = [
+        (0, r#"{"log":["a","b"],"committed":2}"#),
+        (0, r#"{"log":["b","c"],"committed":3}"#),
+    ];
+    assert_eq!(of_states(&states), [""; 0]);
+}
+
+fn listed_after(commits: &[i64], listed: &str) -> Vec<String> {
+    let mut audit = Audit::new(&settings(1));
+    let mut call = |id: u64, request: String, reply: String| {
+        let (client, node) = (9, 0);
+        audit.sent(
+            secs(id),
+            Route::Request { client, node },
+            &format!(r#"{{{request},"msg_id":{id}}}"#).into(),
+        );
+        audit.sent(
+            secs(id),
+            Route::Reply { node, client },
+            &format!(r#"{{{reply},"in_reply_to":{id}}}"#).into(),
+        );
+    };
+    for (id, offset) in (1..).zip(commits) {
+        let request = format!(r#""type":"commit_offsets","offsets":{{"k":{offset}}}"#);
+        call(id, request, r#""type":"commit_offsets_ok""#.to_owned());
+    }
+    let reply = format!(r#""type":"list_committed_offsets_ok","offsets":{listed}"#);
+    call(
+        9,
+        r#""type":"list_committed_offsets","keys":["k"]"#.to_owned(),
+        reply,
+    );
+    texts(audit.violations(&settings(1).nodes))
+}
+
+#[test]
+fn committed_offset_must_be_the_highest_or_the_last() {
+    assert_eq!(
+        listed_after(&[3], "{}"),
+        [
+            "committed-offset-lost: n0 acknowledged the commit of offset 3 for key k at 1.000 s, but listed no offset at 9.000 s"
+        ]
+    );
+    assert_eq!(listed_after(&[3, 5], r#"{"k":3}"#).len(), 1);
+    assert_eq!(listed_after(&[5, 3], r#"{"k":3}"#), [""; 0]);
+    assert_eq!(listed_after(&[5, 3], r#"{"k":5}"#), [""; 0]);
+}
+
+/// Delivers a message from n0 to n1 every second for 10 s.
+fn repeated(body: impl Fn(u64) -> String, is_answered: bool, end: u64) -> Vec<String> {
+    let mut audit = Audit::new(&settings(2));
+    for id in 0..10 {
+        audit.delivered(secs(id), Route::Peers { from: 0, to: 1 }, &body(id).into());
+        if is_answered {
+            audit.sent(
+                secs(id),
+                Route::Peers { from: 1, to: 0 },
+                &format!(r#"{{"in_reply_to": {id}}}"#).into(),
+            );
+        }
+    }
+    omissions(&audit, "", ms(1), secs(end))
+}
+
+#[test]
+fn unanswered_request_is_an_endless_retry_but_a_heartbeat_is_not() {
+    let request = |id| format!(r#"{{"value": 7, "msg_id": {id}}}"#);
+    assert_eq!(
+        repeated(request, false, 10),
+        [
+            r#"endless-retry: n0 delivered {"value": 7, "msg_id": 1} to n1 10 times from 0.000 s until the end of the run, and n1 never replied"#
+        ]
+    );
+    assert_eq!(repeated(request, true, 10), [""; 0]);
+    assert_eq!(repeated(request, false, 20), [""; 0]);
+    assert_eq!(
+        repeated(|_| r#"{"type":"heartbeat"}"#.to_owned(), false, 10),
+        [""; 0]
+    );
+}
+
+#[test]
+fn retries_that_pile_up_are_endless_even_without_ids() {
+    let mut audit = Audit::new(&settings(2));
+    for (second, value) in (0..10).flat_map(|second| (0..20).map(move |value| (second, value))) {
+        audit.delivered(
+            secs(second),
+            Route::Peers { from: 0, to: 1 },
+            &format!(r#"{{"value":{value}}}"#).into(),
+        );
+    }
+    assert_eq!(
+        omissions(&audit, "", ms(1), secs(10)),
+        [
+            r#"endless-retry: n0 delivered {"value":0} to n1 10 times from 0.000 s until the end of the run"#
+        ]
+    );
+}
+
+#[test]
+fn mutual_requests_are_a_deadlock_only_if_clients_wait_too() {
+    let mut audit = Audit::new(&settings(2));
+    for (from, to) in [(0, 1), (1, 0)] {
+        audit.delivered(
+            secs(1),
+            Route::Peers { from, to },
+            &r#"{"msg_id":1}"#.into(),
+        );
+    }
+    let found = |end: &str| {
+        let text =
+            format!("0 invoke add 1\n1 invoke add 2\n0 info add 1 :error :net-timeout\n1 {end}");
+        omissions(&audit, &text, secs(2), secs(10))
+    };
+    assert_eq!(
+        found("info add 2 :error :net-timeout"),
+        [
+            r#"deadlock: n0 has waited since 1.000 s for n1 to answer {"msg_id":1}, and n1 has waited since 1.000 s for n0 to answer {"msg_id":1}"#
+        ]
+    );
+    assert_eq!(found("ok add 2"), [""; 0]);
+}
+
+#[test]
+fn writes_must_become_readable_on_their_node_and_on_others() {
+    let found = |reader: usize, value: &str| {
+        let read = format!("{reader} invoke txn [[:r 1 nil]]\n{reader} ok txn [[:r 1 {value}]]\n");
+        let text = format!(
+            "0 invoke txn [[:w 1 7]]\n0 ok txn [[:w 1 7]]\n{}",
+            read.repeat(20)
+        );
+        omissions(&Audit::new(&settings(2)), &text, ms(200), secs(9)).concat()
+    };
+    assert_eq!(
+        found(0, "nil"),
+        "unreadable-writes: no read on n0 ever saw a write of another transaction: n0 acknowledged the write of 7 to \
+         key 1 at 0.200 s, and a read on n0 at 0.400 s did not see it"
+    );
+    assert!(found(1, "nil").contains("no read on n1 ever saw a write from another node"));
+    assert_eq!([found(0, "7"), found(1, "7")], ["", ""]);
+}
+
+#[test]
+fn partition_that_drops_nothing_is_reported_if_nodes_talk() {
+    let partition = "nemesis info start-partition :one\nnemesis info start-partition [:isolated {\"n1\" #{\"n0\"}}]";
+    let mut audit = Audit::new(&settings(2));
+    assert_eq!(omissions(&audit, partition, ms(1), secs(1)), [""; 0]);
+    audit.sent(ms(9), Route::Peers { from: 0, to: 1 }, &"{}".into());
+    let found = omissions(&audit, partition, ms(1), secs(1)).concat();
+    assert!(
+        found.starts_with("untested-fault: no message was dropped by partition"),
+        "{found}"
+    );
+}

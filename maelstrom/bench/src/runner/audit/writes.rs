@@ -1,0 +1,207 @@
+//! Writes of transactions that never become readable. Weak consistency models allow a read to return nothing, so a
+//! node that stores or replicates nothing satisfies them.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use super::{Ended, Finding, WarningKind, seconds};
+use crate::edn::Value;
+use crate::history::{Kind, Operation, Process};
+
+/// The fewest reads by which a node counts as never showing writes. With fewer, concurrent writes may have hidden them.
+const READS_MIN: u64 = 10;
+
+/// The fault-free time after which a write should be readable on other nodes. It is twice the gossip interval of
+/// typical solutions.
+const REPLICATION: Duration = Duration::from_secs(2);
+
+/// The fault-free time after which even one read that finds a written key empty counts.
+const CONVERGENCE: Duration = Duration::from_secs(10);
+
+/// An acknowledged write.
+#[derive(Clone, Copy)]
+struct Write<'a> {
+    node: &'a str,
+    value: &'a Value,
+    at: Duration,
+}
+
+/// Reads that should have found something, with the first as an example.
+#[derive(Default)]
+struct Misses {
+    count: u64,
+    first: String,
+}
+
+impl Misses {
+    fn add(&mut self, key: &Value, write: Write<'_>, reader: &str, read_at: Duration) {
+        if self.count == 0 {
+            self.first = format!(
+                "{} acknowledged the write of {} to key {} at {}, and a read on {reader} at {} did not see it",
+                write.node,
+                write.value.words(),
+                key.words(),
+                seconds(write.at),
+                seconds(read_at)
+            );
+        }
+        self.count += 1;
+    }
+}
+
+/// What the reads on one node returned.
+#[derive(Default)]
+struct Reader {
+    saw_any_write: bool,
+    saw_remote_write: bool,
+    /// Reads of keys that were written on this node.
+    local: Misses,
+    /// Reads of keys that were written on another node long enough ago.
+    remote: Misses,
+    /// Reads that found a key empty long after it was written.
+    overdue: Misses,
+}
+
+/// One read or write of a transaction.
+struct Step<'a> {
+    is_read: bool,
+    key: &'a Value,
+    value: &'a Value,
+}
+
+fn steps(transaction: &Operation) -> impl Iterator<Item = Step<'_>> + Clone {
+    let steps = transaction.value.as_seq().unwrap_or_default().iter();
+    steps.filter_map(|step| match step.as_seq()? {
+        [name, key, value] => Some(Step {
+            is_read: name.as_keyword()? == "r",
+            key,
+            value,
+        }),
+        _ => None,
+    })
+}
+
+/// Returns the values that a read returned: the elements of a list, or the value of a register.
+fn returned(value: &Value) -> &[Value] {
+    match value {
+        Value::Nil => &[],
+        _ => value.as_seq().unwrap_or(std::slice::from_ref(value)),
+    }
+}
+
+pub(super) fn findings(run: &Ended<'_>) -> Vec<Finding> {
+    let readers = readers(run);
+    let nodes = run.settings.nodes.iter().enumerate();
+    let findings = nodes.filter_map(|(node, name)| {
+        let reader = readers.get(name.as_str())?;
+        let (misses, summary) = if !reader.saw_any_write && reader.local.count >= READS_MIN {
+            (
+                &reader.local,
+                format!("no read on {name} ever saw a write of another transaction"),
+            )
+        } else if !reader.saw_remote_write && reader.remote.count >= READS_MIN {
+            (
+                &reader.remote,
+                format!("no read on {name} ever saw a write from another node"),
+            )
+        } else if reader.overdue.count > 0 {
+            (
+                &reader.overdue,
+                format!("a key was still empty on {name} long after a write"),
+            )
+        } else {
+            return None;
+        };
+        Some(Finding {
+            kind: WarningKind::UnreadableWrites,
+            node: Some(node),
+            count: misses.count,
+            text: format!("{summary}: {}", misses.first),
+        })
+    });
+    findings.collect()
+}
+
+fn readers<'a>(run: &Ended<'a>) -> BTreeMap<&'a str, Reader> {
+    let mut readers: BTreeMap<&str, Reader> = BTreeMap::new();
+    // The node of each write that was requested, by key and value; and each node's first acknowledged write of a key.
+    let mut origins: BTreeMap<(&Value, &Value), &str> = BTreeMap::new();
+    let mut first_writes: BTreeMap<&Value, Vec<Write<'_>>> = BTreeMap::new();
+    for transaction in run.history.clients().filter(|op| op.f == "txn") {
+        let Process::Client(process) = transaction.process else {
+            continue;
+        };
+        let Some(node) = run.settings.node_of(process) else {
+            continue;
+        };
+        let writes = steps(transaction).filter(|step| !step.is_read);
+        let Some(invocation) = run.history.invocation(transaction) else {
+            origins.extend(writes.map(|step| ((step.key, step.value), node)));
+            continue;
+        };
+        if transaction.kind != Kind::Ok {
+            continue;
+        }
+        let reader = readers.entry(node).or_default();
+        for read in steps(transaction).filter(|step| step.is_read) {
+            // A transaction's own write may hide those of others.
+            if writes.clone().any(|write| write.key == read.key) {
+                continue;
+            }
+            let values = returned(read.value);
+            reader.saw_any_write |= !values.is_empty();
+            reader.saw_remote_write = reader.saw_remote_write
+                || values.iter().any(|value| {
+                    origins
+                        .get(&(read.key, value))
+                        .is_some_and(|origin| *origin != node)
+                });
+            let at = invocation.time;
+            let earlier = first_writes.get(read.key).into_iter().flatten();
+            let older_than = |age: Duration| {
+                earlier
+                    .clone()
+                    .filter(move |write| has_settled(run, write.at, at, age))
+            };
+            if let Some(write) = older_than(Duration::ZERO).find(|write| write.node == node) {
+                reader.local.add(read.key, *write, node, at);
+            }
+            if let Some(write) = older_than(REPLICATION).find(|write| write.node != node) {
+                reader.remote.add(read.key, *write, node, at);
+            }
+            if let Some(write) = older_than(CONVERGENCE).find(|_| values.is_empty()) {
+                reader.overdue.add(read.key, *write, node, at);
+            }
+        }
+        for step in writes {
+            let known = first_writes.entry(step.key).or_default();
+            if known.iter().all(|write| write.node != node) {
+                known.push(Write {
+                    node,
+                    value: step.value,
+                    at: transaction.time,
+                });
+            }
+        }
+    }
+    readers
+}
+
+/// Returns whether a write had `age` and two round trips without a fault to spread before a read. A kill may erase it.
+fn has_settled(run: &Ended<'_>, written: Duration, read: Duration, age: Duration) -> bool {
+    let Some(calm_from) =
+        read.checked_sub(age.saturating_add(run.settings.latency.saturating_mul(4)))
+    else {
+        return false;
+    };
+    written < calm_from
+        && !run.faults.iter().any(|fault| {
+            let from = if fault.name == "kill" {
+                written
+            } else {
+                calm_from
+            };
+            // Only a kill keeps a node from reading its own writes, which need no time to spread.
+            fault.is_between(from, read) && (fault.name == "kill" || !age.is_zero())
+        })
+}
