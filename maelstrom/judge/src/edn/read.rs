@@ -8,8 +8,9 @@ use std::fmt;
 use super::atom::{any_spelling, looks_numeric, number};
 use super::{Cell, Cells, Float, Instant, Map, Value};
 
-/// The deepest nesting that the reader accepts. It recurses, and its stack is finite.
-const MAX_DEPTH: usize = 512;
+/// The deepest nesting of values that the readers of EDN and JSON accept. Each `#_` in a row counts as a level. The
+/// reader recurses, so deeper input is an error instead of a stack overflow.
+pub const MAX_DEPTH: usize = 512;
 
 /// From this number on, not every whole one is a float.
 const MAX_WHOLE: f64 = 9_007_199_254_740_992.0;
@@ -178,7 +179,9 @@ impl<'t> Reader<'t> {
                 }
                 b'#' if rest.starts_with("#_") && self.notation == Notation::Edn => {
                     self.place.at += 2;
+                    self.descend()?;
                     self.value(&mut Cells::default())?;
+                    self.depth -= 1;
                     continue;
                 }
                 _ => match rest.chars().next() {
@@ -213,11 +216,16 @@ impl<'t> Reader<'t> {
         Ok(cell)
     }
 
-    fn other_value(&mut self, byte: u8, cells: &mut Cells) -> Result<Cell, ParseError> {
+    fn descend(&mut self) -> Result<(), ParseError> {
         self.depth += 1;
         if self.depth > MAX_DEPTH {
             return Err(self.error(format!("values nested more than {MAX_DEPTH} deep")));
         }
+        Ok(())
+    }
+
+    fn other_value(&mut self, byte: u8, cells: &mut Cells) -> Result<Cell, ParseError> {
+        self.descend()?;
         let value = match (byte, self.notation) {
             (b'"', _) => self.string(cells),
             (b'[', _) | (b'(', Notation::Edn) => self.list(cells, byte == b'['),

@@ -25,7 +25,7 @@ use sharing::Recent;
 pub use latencies::{Latencies, quantile};
 pub use read::{read_bytes, read_edn, read_file, read_jsonl};
 pub(crate) use transcript::{Answers, Besides, Entry, Field, Said, option};
-pub use transcript::{Dialect, Transcript, read_text};
+pub use transcript::{Dialect, MAX_ENTRY_BYTES, MAX_TEXT_BYTES, Transcript, read_text};
 pub use well_formed::NotWellFormed;
 
 /// The process that performed an operation.

@@ -7,7 +7,7 @@ use std::io::{self, Cursor, Read};
 use std::path::Path;
 use std::str::Utf8Error;
 
-use anyhow::{Context, Error, Result, anyhow, bail};
+use anyhow::{Error, Result, anyhow, bail, ensure};
 
 use super::format::no_history;
 
@@ -23,14 +23,27 @@ const COMPRESSED: [(&[u8], &str, &str); 5] = [
 /// The number of bytes that tell an encoding.
 const MARK: u64 = 8;
 
+/// The longest text that [`read_text`] returns, in bytes. Suites, schedules and lists of nodes are far shorter.
+pub const MAX_TEXT_BYTES: usize = 64 << 20;
+
+/// The number of bytes of UTF-16 that are decoded at a time.
+const UTF16_PIECE: u64 = 1 << 16;
+
 /// Returns the text of a file in UTF-8 or UTF-16, with or without a byte order mark, plain or gzipped.
 ///
 /// # Errors
 ///
-/// The file cannot be read, or is in another encoding.
+/// The file cannot be read, is in another encoding, or is longer than [`MAX_TEXT_BYTES`].
 pub fn read_text(path: &Path) -> Result<String> {
     let mut bytes = Vec::new();
-    stream(File::open(path)?)?.read_to_end(&mut bytes)?;
+    stream(File::open(path)?)?
+        .take(MAX_TEXT_BYTES as u64 + 1)
+        .read_to_end(&mut bytes)?;
+    ensure!(
+        bytes.len() <= MAX_TEXT_BYTES,
+        "the file is longer than the limit of {} MiB",
+        MAX_TEXT_BYTES >> 20
+    );
     String::from_utf8(bytes).map_err(|error| invalid(error.as_bytes(), error.utf8_error(), 0))
 }
 
@@ -67,13 +80,45 @@ pub(super) fn stream<'a>(mut from: impl Read + 'a) -> Result<Box<dyn Read + 'a>>
         }
         _ => return Ok(Box::new(Cursor::new(start).chain(from))),
     };
-    from.read_to_end(&mut start)?;
-    let bytes = &start[skipped..];
-    let units = bytes.chunks_exact(2).map(|pair| units([pair[0], pair[1]]));
-    let text: Result<String, _> = char::decode_utf16(units).collect();
-    let text = text.ok().filter(|_| bytes.len().is_multiple_of(2));
-    let text = text.context("the file is in UTF-16, and damaged or cut off")?;
-    Ok(Box::new(Cursor::new(text.into_bytes())))
+    Ok(Box::new(Utf16 {
+        source: from,
+        unit: units,
+        undecoded: start[skipped..].to_vec(),
+        decoded: Cursor::default(),
+    }))
+}
+
+/// Decodes UTF-16 piece by piece, so that the limits on entries and texts apply to it too.
+struct Utf16<R> {
+    source: R,
+    unit: fn([u8; 2]) -> u16,
+    undecoded: Vec<u8>,
+    decoded: Cursor<Vec<u8>>,
+}
+
+impl<R: Read> Read for Utf16<R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let count = self.decoded.read(buffer)?;
+        if count > 0 || buffer.is_empty() {
+            return Ok(count);
+        }
+        let mut piece = self.source.by_ref().take(UTF16_PIECE);
+        let is_last = (piece.read_to_end(&mut self.undecoded)? as u64) < UTF16_PIECE;
+        let mut units: Vec<u16> = self
+            .undecoded
+            .chunks_exact(2)
+            .map(|pair| (self.unit)([pair[0], pair[1]]))
+            .collect();
+        // The second half of a surrogate pair may be in the next piece.
+        units.pop_if(|unit| !is_last && (0xd800..0xdc00).contains(unit));
+        self.undecoded.drain(..2 * units.len());
+        let text = String::from_utf16(&units)
+            .ok()
+            .filter(|_| !is_last || self.undecoded.is_empty())
+            .ok_or_else(|| io::Error::other("the file is in UTF-16, and damaged or cut off"))?;
+        self.decoded = Cursor::new(text.into_bytes());
+        self.decoded.read(buffer)
+    }
 }
 
 /// A gzipped file, which says so if it is damaged.

@@ -33,7 +33,8 @@ use crate::edn::{Cell, Cells};
 use field::Named;
 
 pub use dialect::Dialect;
-pub use encoding::read_text;
+pub use encoding::{MAX_TEXT_BYTES, read_text};
+pub use source::MAX_ENTRY_BYTES;
 pub(crate) use {
     answer::Said,
     answers::{Answers, Besides},

@@ -10,10 +10,14 @@ use super::draft::Draft;
 use super::halves::{self, LONG};
 use super::scan::{FieldNames, Position, START, Scanner};
 use super::{Dialect, Transcript, encoding, format};
-use crate::edn::Notation;
+use crate::edn::{Notation, ParseError};
 
 /// The number of bytes that are read at a time: they fit into the processor's cache.
 const PIECE: usize = 1 << 19;
+
+/// The longest entry of a history, in bytes: one map or object, with the comments before it. An entry is parsed in
+/// memory, where it can take twenty times its size. 64 MiB holds a read of several million elements.
+pub const MAX_ENTRY_BYTES: usize = 64 << 20;
 
 impl Transcript {
     /// Reads a file; see [`Transcript::read`].
@@ -101,7 +105,8 @@ impl Pieces {
 
     /// Reads on: twice as much as is left, if that is a large entry.
     fn more(&mut self, source: &mut dyn Read) -> Result<()> {
-        let wanted = PIECE.max(self.bytes.len());
+        let wanted = self.bytes.len().min(MAX_ENTRY_BYTES - self.bytes.len());
+        let wanted = wanted.max(PIECE);
         self.bytes.reserve_exact(wanted);
         let read = source.take(wanted as u64).read_to_end(&mut self.bytes)?;
         self.is_complete = read < wanted;
@@ -164,9 +169,25 @@ impl Pieces {
             // What could not be understood may go on in the next piece.
             self.bytes.drain(..place.at);
             place.at = 0;
+            if self.bytes.len() >= MAX_ENTRY_BYTES {
+                return Err(too_long(&self.bytes, place.line, end.err()));
+            }
             self.more(source)?;
         }
     }
+}
+
+/// The error for an entry that has not ended after [`MAX_ENTRY_BYTES`]. A syntax error in a long file looks the same
+/// to the reader, so the message includes what the parser reported.
+fn too_long(bytes: &[u8], line: u32, fault: Option<ParseError>) -> anyhow::Error {
+    let blank = bytes.len() - bytes.trim_ascii_start().len();
+    let limit = MAX_ENTRY_BYTES >> 20;
+    let mut message = format!("no entry ends within {limit} MiB, which is the limit for one entry");
+    if let Some(fault) = fault {
+        let reported: String = fault.message.chars().take(100).collect();
+        message += &format!(" ({reported})");
+    }
+    at_line(line + encoding::lines(&bytes[..blank]), message)
 }
 
 /// An error with its line.

@@ -393,3 +393,41 @@ fn entry_that_is_longer_than_a_piece_is_read_whole() {
     let length = |at| history.get(at).unwrap().value.as_seq().map(<[Value]>::len);
     assert_eq!([length(0), length(1)], [Some(1 << 20); 2]);
 }
+
+#[test]
+fn endless_entry_is_refused_at_the_limit() {
+    let start = format!("{EDN}{{:value [1 2}} ");
+    let endless = std::io::Read::chain(start.as_bytes(), std::io::repeat(b'x'));
+    let error = format!("{:#}", super::Transcript::read(endless).unwrap_err());
+    assert!(
+        error.starts_with("line 3: no entry ends within 64 MiB") && error.contains("closing bracket"),
+        "{error}"
+    );
+}
+
+#[test]
+fn deep_nesting_and_runs_of_discards_are_refused() {
+    for unit in ["#_", "#_ [", "[", "{:a ", "#tag "] {
+        let value = unit.repeat(100_000);
+        // Unoptimised frames are large, and test threads have small stacks.
+        let reader = std::thread::Builder::new().stack_size(64 << 20);
+        let errors = reader.spawn(move || {
+            [
+                complaint(&format!("{EDN}{{:f :read :value {value}")),
+                crate::edn::parse(&value).unwrap_err().to_string(),
+            ]
+        });
+        for error in errors.unwrap().join().unwrap() {
+            assert!(error.contains("nested more than 512 deep"), "{unit}: {error}");
+        }
+    }
+}
+
+#[test]
+fn utf16_is_decoded_across_pieces() {
+    let value = "a😀".repeat(40_000);
+    let text = format!("{{:type :ok, :process 0, :f :read, :value \"{value}\"}}");
+    let bytes = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
+    let history = read_bytes(bytes).unwrap();
+    assert_eq!(history.get(0).unwrap().value.as_str(), Some(&*value));
+}
