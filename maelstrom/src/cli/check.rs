@@ -185,6 +185,8 @@ Exit codes: 0 valid, 1 invalid, 2 unknown, 254 bad arguments or no history.";
 enum Report {
     /// The verdict on a key of the current history.
     Key(String, Verdict),
+    /// The current history shows no anomaly, and a long search for its order begins.
+    Searching,
     /// The current history is judged.
     Done(Judged),
 }
@@ -235,8 +237,9 @@ impl CheckOptions {
             // Nobody listens once the time is over.
             let report = |report| drop(reports.send((number, report)));
             let on_key = |key: &Value, verdict| report(Report::Key(key.to_string(), verdict));
+            let on_search = || report(Report::Searching);
             report(Report::Done(match &self.read(file) {
-                Ok(transcript) => self.judge(transcript, &on_key),
+                Ok(transcript) => self.judge(transcript, &on_key, &on_search),
                 Err(error) => Judged::without_results(None, format!("{error:#}")),
             }));
         }
@@ -258,7 +261,12 @@ impl CheckOptions {
         }
     }
 
-    fn judge(&self, transcript: &Transcript, on_key: &dyn Fn(&Value, Verdict)) -> Judged {
+    fn judge(
+        &self,
+        transcript: &Transcript,
+        on_key: &dyn Fn(&Value, Verdict),
+        on_search: &dyn Fn(),
+    ) -> Judged {
         let mut options = Options::default();
         options.consistency = self.consistency.clone();
         options.strict_nil = self.strict_nil;
@@ -274,6 +282,7 @@ impl CheckOptions {
         options.total = self.total;
         options.verdicts_only = !self.json;
         options.on_key = Some(on_key);
+        options.on_search = Some(on_search);
         let analysis = self.model.check_transcript(transcript, &options);
         // A single register has no key that a user would know.
         let explanation = analysis
@@ -301,13 +310,22 @@ fn next(
     start: Instant,
     limit: Duration,
 ) -> Judged {
-    let (mut decided, mut invalid) = (0, None);
+    let (mut decided, mut invalid, mut is_searching) = (0, None, false);
     loop {
         match reports.recv_timeout(limit.saturating_sub(start.elapsed())) {
             Ok((earlier, _)) if earlier < number => {}
             Ok((_, Report::Done(judged))) => return judged,
             Ok((_, Report::Key(key, Verdict::Invalid))) => invalid = Some(key),
             Ok((_, Report::Key(_, verdict))) => decided += usize::from(verdict == Verdict::Valid),
+            Ok((_, Report::Searching)) => is_searching = true,
+            Err(RecvTimeoutError::Timeout) if is_searching => {
+                return Judged {
+                    verdict: Some(Verdict::Valid),
+                    remarks: vec![models::NOT_RULED_OUT.to_owned()],
+                    findings: json!([]),
+                    ..Judged::default()
+                };
+            }
             Err(RecvTimeoutError::Disconnected) => {
                 let text = "the checker failed; the message above says where".to_owned();
                 return Judged::without_results(Some(Verdict::Unknown), text);

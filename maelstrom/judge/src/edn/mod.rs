@@ -31,8 +31,8 @@ pub use json::write_fields;
 pub(crate) use json::write_json_text;
 pub use json::{is_json_integer, json_text, parse_json};
 pub use map::Map;
-pub(crate) use read::{Notation, Place, Reader};
 pub use read::{MAX_DEPTH, ParseError, parse, parse_all};
+pub(crate) use read::{Notation, Place, Reader};
 pub(crate) use words::{look_up, plain};
 pub use write::InOrder;
 

@@ -142,7 +142,9 @@ pub static MODELS: [NamedModel; 13] = [
             function("put", Role::Change, "write set w"),
             function("append", Role::Change, "concat"),
         ],
-        judge: Judge::Objects(|object, _| object::judge(&sequential::Strings, object)),
+        judge: Judge::Objects(|object, settings| {
+            object::judge(&sequential::Strings::new(&settings.initial), object)
+        }),
     },
     NamedModel {
         name: "bank",

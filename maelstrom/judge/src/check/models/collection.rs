@@ -9,9 +9,9 @@ use super::judged::Judged;
 use super::object::{Sequential, judge_steps};
 use super::objects::Object;
 use super::operations::Attempt;
-use super::{queue, stack};
-use crate::check::Analysis;
+use super::{drain, queue, stack};
 use crate::check::object::Model;
+use crate::check::{Analysis, Verdict};
 use crate::edn::Value;
 
 /// A collection, by the element that it hands out next.
@@ -47,10 +47,14 @@ impl Collection {
         let attempts = object.attempts();
         let judged = self.steps(&attempts).map(|steps| {
             let name = format!("the {}", self.name());
-            self.patterns(&steps)
-                .unwrap_or_else(|| judge_steps(&self, &steps, &name))
+            let judged = self.patterns(&steps);
+            let judged = judged.unwrap_or_else(|| judge_steps(&self, &steps, &name));
+            if judged.verdict == Verdict::Valid && attempts.iter().any(|it| it.f == "drain") {
+                return drain::check_order(self, &steps, &name);
+            }
+            Box::new(judged)
         });
-        Box::new(judged.unwrap_or_else(|refused| refused))
+        judged.unwrap_or_else(|refused| Box::new(refused))
     }
 
     /// Takes operations apart: a drain takes out one element after the other, until there is none.

@@ -4,6 +4,7 @@ use super::Settings;
 use super::judged::Judged;
 use super::object::{self, Sequential};
 use super::objects::Object;
+use super::operations::Attempt;
 use crate::check::object::Model;
 use crate::check::{Analysis, counter};
 use crate::edn::Value;
@@ -20,19 +21,31 @@ pub(super) fn judge(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysi
             )));
         }
     };
-    match settings.is_eventual() {
-        true => Box::new(counter::check(&with_final_reads(
-            &object.history(),
-            initial,
-        ))),
-        false => object::judge(&Counter { initial }, object),
+    let model = Counter { initial };
+    if !settings.is_eventual {
+        return object::judge(&model, object);
     }
+    let is_malformed = |it: &Attempt| {
+        model
+            .operation(it.f, &it.argument, it.result.as_ref())
+            .is_none()
+    };
+    if object.attempts().iter().any(is_malformed) {
+        return object::judge(&model, object);
+    }
+    let analysis = counter::check(&with_final_reads(&object.history(), initial));
+    if analysis.final_reads.is_empty() {
+        return Box::new(Judged::unknown(
+            "no read began after the last addition, so nothing was tested",
+        ));
+    }
+    Box::new(analysis)
 }
 
 /// The history with additions only, from 0, and with the reads flagged as final that began after everything was added.
 fn with_final_reads(history: &History, initial: i128) -> History {
     let changes = history.clients().filter(|op| op.f != "read");
-    let last = changes.map(|op| op.index).max().unwrap_or(0);
+    let last = changes.map(|op| op.index).max();
     let mut flagged = History::default();
     for operation in history.iter() {
         let mut operation = operation.clone();
@@ -44,7 +57,7 @@ fn with_final_reads(history: &History, initial: i128) -> History {
         } else if let Value::Int(sum) = operation.value {
             operation.value = Value::from(sum.get() - initial);
         }
-        if operation.f == "read" && begun > last {
+        if operation.f == "read" && Some(begun) > last && !operation.value.is_nil() {
             operation.extra.push(("final?".into(), true.into()));
         }
         flagged.push_numbered(operation);

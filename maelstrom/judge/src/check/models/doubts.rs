@@ -51,6 +51,7 @@ pub(super) fn doubted(
     let quietly = Options {
         verdicts_only: true,
         on_key: None,
+        on_search: None,
         ..options.clone()
     };
     let (verdict, (counterparts, _)) = (analysis.verdict(), transcript.pairs());

@@ -6,8 +6,8 @@ use std::sync::mpsc;
 use std::thread;
 
 use super::objects::Objects;
-use super::{JudgeObject, Options, Settings};
-use crate::check::{Analysis, Finding, Verdict};
+use super::{JudgeObject, Settings};
+use crate::check::{Analysis, Finding, OnKey, Verdict};
 use crate::edn::Value;
 use crate::sort::Sort;
 
@@ -26,18 +26,18 @@ type Judged = Box<dyn Analysis + Send>;
 pub(super) fn judge_all(
     objects: &Objects<'_>,
     judge: JudgeObject,
-    options: &Options<'_>,
+    settings: &Settings,
+    on_key: Option<OnKey<'_>>,
 ) -> Vec<(usize, Judged)> {
     let threads = match objects.transcript.len() < SHARED_FROM {
         true => 1,
         false => thread::available_parallelism().map_or(1, usize::from),
     };
-    let settings = Settings::from(options);
     let next = AtomicUsize::new(0);
     let (sender, results) = mpsc::channel();
     thread::scope(|scope| {
         for _ in 0..threads.min(THREADS).min(objects.len()) {
-            let (sender, settings, next) = (sender.clone(), &settings, &next);
+            let (sender, next) = (sender.clone(), &next);
             let work = move || {
                 let numbers = || Some(next.fetch_add(1, Ordering::Relaxed));
                 let numbers = std::iter::from_fn(numbers).take_while(|next| *next < objects.len());
@@ -53,7 +53,7 @@ pub(super) fn judge_all(
         }
         drop(sender);
         let report = |(number, judged): &(usize, Judged)| {
-            if let (Some(on_key), Some(key)) = (options.on_key, objects.get(*number).key()) {
+            if let (Some(on_key), Some(key)) = (on_key, objects.get(*number).key()) {
                 on_key(&key, judged.verdict());
             }
         };

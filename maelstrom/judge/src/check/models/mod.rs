@@ -18,8 +18,10 @@ mod bank;
 mod canonical;
 mod catalogue;
 mod collection;
+mod consistency;
 mod counter;
 mod doubts;
+mod drain;
 mod elements;
 mod judged;
 mod keyed;
@@ -49,6 +51,7 @@ use crate::edn::Value;
 use crate::history::{History, Kind, Transcript};
 
 pub use self::catalogue::{MODELS, find};
+pub use self::transactions::NOT_RULED_OUT;
 
 /// A model that a history can be held against.
 pub struct NamedModel {
@@ -65,7 +68,7 @@ pub struct NamedModel {
 
 type JudgeObject = fn(&Object<'_>, &Settings) -> Box<dyn Analysis + Send>;
 
-type JudgeWhole = fn(&History, &Settings) -> Box<dyn Analysis>;
+type JudgeWhole = fn(&History, &Options<'_>) -> Box<dyn Analysis>;
 
 /// How a model judges.
 enum Judge {
@@ -92,8 +95,8 @@ pub enum Keys {
 #[derive(Clone, Default)]
 #[non_exhaustive]
 pub struct Options<'a> {
-    /// The consistency models that transactions must satisfy; strict serializability if there are none. For sets
-    /// and counters, `eventual` asks only that the last reads are right.
+    /// The consistency models that must all hold. The default is strict serializability for transactions, and
+    /// linearizability for objects. For sets and counters, `eventual` requires only that the final reads are right.
     pub consistency: Vec<String>,
     /// Whether a register without a value reads as `nil`. Otherwise such a read fits every state.
     pub strict_nil: bool,
@@ -111,11 +114,15 @@ pub struct Options<'a> {
     pub verdicts_only: bool,
     /// Is told the verdict on each key, of models that have keys, as soon as it is known.
     pub on_key: Option<OnKey<'a>>,
+    /// Is called when transactions show no anomaly and a long search for their order begins. A caller that stops
+    /// waiting after that can report [`NOT_RULED_OUT`].
+    pub on_search: Option<&'a dyn Fn()>,
 }
 
 /// What a model leaves open: the options that threads can share.
 struct Settings {
-    consistency: Vec<String>,
+    /// Whether only the final reads have to be right.
+    is_eventual: bool,
     strict_nil: bool,
     initial: Value,
     total: Option<i128>,
@@ -123,10 +130,10 @@ struct Settings {
     verdicts_only: bool,
 }
 
-impl From<&Options<'_>> for Settings {
-    fn from(options: &Options<'_>) -> Settings {
+impl Settings {
+    fn new(model: &NamedModel, options: &Options<'_>) -> Settings {
         Settings {
-            consistency: options.consistency.clone(),
+            is_eventual: consistency::is_eventual(model, options),
             strict_nil: options.strict_nil,
             initial: options.initial.clone(),
             total: options.total,
@@ -136,19 +143,15 @@ impl From<&Options<'_>> for Settings {
     }
 }
 
-impl Settings {
-    /// Whether only the last reads have to be right.
-    fn is_eventual(&self) -> bool {
-        self.consistency.iter().any(|name| name == "eventual")
-    }
-}
-
 impl NamedModel {
     /// Judges a history by this model alone.
     ///
     /// The verdict is unknown if the history is not well-formed, or has operations that the model does not know:
     /// the explanation names the first one.
     pub fn check(&self, history: &History, options: &Options<'_>) -> Box<dyn Analysis> {
+        if let Some(reason) = consistency::unsupported(self, options) {
+            return Box::new(Judged::unknown(reason));
+        }
         match self.judge {
             Judge::Whole(judge) => whole(history, judge, options),
             Judge::Transactions(write, judge) => {
@@ -167,6 +170,9 @@ impl NamedModel {
         transcript: &Transcript,
         options: &Options<'_>,
     ) -> Box<dyn Analysis> {
+        if let Some(reason) = consistency::unsupported(self, options) {
+            return Box::new(Judged::unknown(reason));
+        }
         let analysis = self.judge_with_ties(transcript, options);
         doubts::doubted(analysis, self, transcript, options)
     }
@@ -179,6 +185,7 @@ impl NamedModel {
         // A key that is invalid only because of a guess is not reported.
         let options = Options {
             on_key: None,
+            on_search: None,
             ..options.clone()
         };
         let judged = self.judge_transcript(transcript, &options);
@@ -239,26 +246,45 @@ impl NamedModel {
         if objects.len() == 0 && objects.without_key.is_none() {
             return Box::new(nothing());
         }
-        let mut judged = judge_all(&objects, judge, options);
-        if objects.len() == 1 && objects.get(0).key().is_none() {
-            return judged.remove(0).1;
+        let settings = Settings::new(self, options);
+        if !consistency::is_weaker(self, options) {
+            return each_object(&objects, judge, &settings, options.on_key);
         }
-        let unchecked = objects.without_key.map(|operation| {
-            format!("operation {operation} names no key, as others do, so it was not checked")
-        });
-        let keys = judged.into_iter().map(|(number, analysis)| {
-            let key = objects.get(number).key();
-            (key.unwrap_or_default(), analysis)
-        });
-        Box::new(Keyed::new(keys.collect(), unchecked))
+        // Linearizability implies every other model.
+        let linearizable = each_object(&objects, judge, &settings, None);
+        if linearizable.verdict() == Verdict::Valid {
+            return linearizable;
+        }
+        consistency::check_weaker(&objects, options, &*linearizable)
     }
+}
+
+/// Checks each object on its own.
+fn each_object(
+    objects: &Objects<'_>,
+    judge: JudgeObject,
+    settings: &Settings,
+    on_key: Option<OnKey<'_>>,
+) -> Box<dyn Analysis> {
+    let mut judged = judge_all(objects, judge, settings, on_key);
+    if objects.len() == 1 && objects.get(0).key().is_none() {
+        return judged.remove(0).1;
+    }
+    let unchecked = objects.without_key.map(|operation| {
+        format!("operation {operation} names no key, as others do, so it was not checked")
+    });
+    let keys = judged.into_iter().map(|(number, analysis)| {
+        let key = objects.get(number).key();
+        (key.unwrap_or_default(), analysis)
+    });
+    Box::new(Keyed::new(keys.collect(), unchecked))
 }
 
 const WITHOUT_REAL_TIME: &str = "the history has completions only, so it was judged without real time; if its entries say when \
      operations began and ended, name these fields with --field start=NAME and --field end=NAME or duration=NAME";
 
 /// Judges logs. A message that no poll returned counts as lost, which takes for granted that the last polls read everything.
-fn logs(history: &History, _: &Settings) -> Box<dyn Analysis> {
+fn logs(history: &History, _: &Options<'_>) -> Box<dyn Analysis> {
     let analysis = Box::new(log::check(history));
     let errors = analysis.errors().keys().filter(|error| error.invalidates());
     let note = "the history was taken to end with polls that read each log to its end, as in Jepsen; nothing else is wrong";
@@ -285,7 +311,7 @@ fn whole(history: &History, judge: JudgeWhole, options: &Options<'_>) -> Box<dyn
     {
         return Box::new(not_well_formed);
     }
-    let analysis = judge(history, &options.into());
+    let analysis = judge(history, options);
     match has_times {
         true => analysis,
         false => Box::new(Noted(vec![WITHOUT_REAL_TIME.to_owned()], analysis)),

@@ -13,6 +13,9 @@ use crate::edn::Value;
 /// states, a few hundred megabytes.
 const BUDGET: usize = 2_000_000;
 
+/// The budget for each call of a history that is too long for [`BUDGET`].
+const SITUATIONS_PER_CALL: usize = 10;
+
 /// The longest text about the states of an object that an explanation shows, in characters.
 const STATES_SHOWN: usize = 200;
 
@@ -58,13 +61,14 @@ pub(super) fn judge_steps<M: Sequential>(
         returned: attempt.result.is_some().then_some(attempt.returned),
     });
     let calls: Vec<Call<M::Op>> = calls.collect();
-    match search(model, &calls, &mut |looked_at| looked_at < BUDGET) {
+    let budget = BUDGET.max(SITUATIONS_PER_CALL * calls.len());
+    match search(model, &calls, &mut |looked_at| looked_at < budget) {
         Answer::Order(order) => Judged {
             order: order.iter().map(|call| calls[*call].invoked).collect(),
             ..Judged::default()
         },
         Answer::Stopped { placed } => Judged::unknown(format!(
-            "{name} is undecided: the search for an order of its {} operations stopped after {BUDGET} situations, \
+            "{name} is undecided: the search for an order of its {} operations stopped after {budget} situations, \
              with {placed} in order",
             calls.len()
         )),

@@ -140,7 +140,7 @@ impl<'t> Objects<'t> {
         let survey = Survey::of(
             &transcript,
             &pairing,
-            keys.or(options.keys),
+            options.keys.or(keys),
             options,
             &mut notes,
         );

@@ -47,14 +47,32 @@ pub(super) enum Edit {
 }
 
 /// One key of a store of strings.
-pub(super) struct Strings;
+pub(super) struct Strings {
+    initial: String,
+}
+
+impl Strings {
+    pub fn new(initial: &Value) -> Strings {
+        Strings {
+            initial: text(initial),
+        }
+    }
+}
+
+fn text(value: &Value) -> String {
+    match value {
+        Value::Nil => String::new(),
+        Value::Str(text) => text.to_string(),
+        other => other.to_string(),
+    }
+}
 
 impl Model for Strings {
     type State = String;
     type Op = Edit;
 
     fn initial(&self) -> String {
-        String::new()
+        self.initial.clone()
     }
 
     fn step(&self, state: &String, op: &Edit) -> Vec<String> {
@@ -81,11 +99,6 @@ impl Model for Strings {
 
 impl Sequential for Strings {
     fn operation(&self, f: &str, argument: &Value, result: Option<&Value>) -> Option<Edit> {
-        let text = |value: &Value| match value {
-            Value::Nil => String::new(),
-            Value::Str(text) => text.to_string(),
-            other => other.to_string(),
-        };
         Some(match f {
             "put" => Edit::Put(text(argument)),
             "append" => Edit::Append(text(argument)),

@@ -17,10 +17,42 @@ use crate::sort::Sort;
 
 /// Judges a history of `add` and `read`. The consistency `eventual` asks only that nothing is lost in the end.
 pub(super) fn judge(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysis + Send> {
-    match settings.is_eventual() {
-        true => Box::new(set_full::check(&object.history(), "add")),
-        false => Box::new(linearizable(&object.attempts())),
+    let attempts = object.attempts();
+    if !settings.is_eventual {
+        return Box::new(linearizable(&attempts));
     }
+    if let Some(judged) = unexpected_element(&attempts) {
+        return Box::new(judged);
+    }
+    // That checker reads lists only.
+    let history = object.history_with(|value| match value {
+        Value::Set(elements) => Value::vector(*elements),
+        other => other,
+    });
+    Box::new(set_full::check(&history, "add"))
+}
+
+/// Finds a read of an element that no client had begun to add.
+fn unexpected_element(attempts: &[Attempt]) -> Option<Judged> {
+    let mut added: BTreeMap<&Value, usize> = BTreeMap::new();
+    for add in attempts.iter().filter(|attempt| attempt.f == "add") {
+        added.entry(&add.argument).or_insert(add.invoked);
+    }
+    attempts
+        .iter()
+        .filter(|it| it.f == "read")
+        .find_map(|read| {
+            let is_added =
+                |element: &Value| added.get(element).is_some_and(|at| *at < read.returned);
+            let shown = elements(read.result.as_ref()?)?;
+            let element = shown.into_iter().find(|element| !is_added(element))?;
+            let what = format!("a read shows {element}, which had not been added");
+            Some(Judged::shown(
+                "unexpected-element",
+                &what,
+                &[(read, read.returned)],
+            ))
+        })
 }
 
 /// An element by its number, in the order of first appearance.

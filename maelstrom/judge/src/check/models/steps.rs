@@ -134,6 +134,8 @@ fn steps(operation: &Operation, write: &str) -> Option<Vec<Value>> {
     let key = operation.extra.iter().find(|(name, _)| name == "key");
     let step = match (key, value.as_seq()) {
         (Some((_, key)), _) => [name, key.clone(), value.clone()],
+        // A list in a list is a step that was not understood, and not a key.
+        (None, Some([key, ..])) if key.as_seq().is_some_and(|step| step.len() == 3) => return None,
         (None, Some([key, value])) => [name, key.clone(), value.clone()],
         (None, Some([key])) => [name, key.clone(), Value::Nil],
         _ => return None,
@@ -163,7 +165,7 @@ fn usual_step(step: &Value, write: &str) -> Option<Value> {
 }
 
 fn step_name<'a>(name: &str, write: &'a str) -> Option<&'a str> {
-    match name.to_lowercase().as_str() {
+    match name.trim().trim_start_matches(':').to_lowercase().as_str() {
         "r" | "read" | "get" => Some("r"),
         "append" if write == "append" => Some(write),
         "w" | "write" | "put" | "set" if write == "w" => Some(write),

@@ -1,26 +1,153 @@
-//! Transactions over lists and registers, held to consistency models.
+//! Transactions over lists and registers, checked against consistency models.
+//!
+//! The search for a commit order decides. Elle's method names the anomaly where it can, and finds cycles in histories
+//! that are too hard for the search.
 
-use super::Settings;
-use crate::check::{Analysis, txn};
-use crate::history::History;
+use super::Options;
+use super::judged::{Judged, Noted};
+use crate::check::txn::exact::{Decision, Level, Search};
+use crate::check::txn::{self, DataType, TxnAnalysis};
+use crate::check::{Analysis, Verdict};
+use crate::edn::Value;
+use crate::history::{History, Kind};
 
 /// The consistency model by default: that of a single copy of the data that executes one transaction at a time.
 const DEFAULT: &str = "strict-serializable";
 
-pub(super) fn list_append(history: &History, settings: &Settings) -> Box<dyn Analysis> {
-    Box::new(txn::list_append::check(history, &models(settings)))
+/// The steps per entry of the history that the search takes before Elle's method runs. A valid history from a real
+/// database needs fewer, and then Elle's method is skipped.
+const QUICK_STEPS: usize = 200;
+
+/// The further steps that the search takes before it gives up. They take about a second, and at most 200 MB.
+const FURTHER_STEPS: usize = 100_000_000;
+
+/// The note on a history in which no anomaly was found before the search had to stop.
+pub const NOT_RULED_OUT: &str = "no anomaly was found, but none was ruled out: the search for an order stopped before it finished";
+
+pub(super) fn list_append(history: &History, options: &Options<'_>) -> Box<dyn Analysis> {
+    check(history, DataType::List, options)
 }
 
-pub(super) fn rw_register(history: &History, settings: &Settings) -> Box<dyn Analysis> {
-    Box::new(txn::rw_register::check_in_real_time(
+pub(super) fn rw_register(history: &History, options: &Options<'_>) -> Box<dyn Analysis> {
+    check(history, DataType::Register, options)
+}
+
+fn check(history: &History, data: DataType, options: &Options<'_>) -> Box<dyn Analysis> {
+    if !history.clients().any(|entry| entry.kind == Kind::Ok) {
+        return Box::new(Judged::unknown(
+            "no transaction succeeded, so nothing was tested",
+        ));
+    }
+    let mut names: Vec<&str> = options.consistency.iter().map(String::as_str).collect();
+    if names.is_empty() {
+        names.push(DEFAULT);
+    }
+    let mut checker = Checker {
         history,
-        &models(settings),
-    ))
+        data,
+        initial: &options.initial,
+        levels: names.iter().filter_map(|name| Level::named(name)).collect(),
+        cycles: None,
+    };
+    let mut unknown = names
+        .iter()
+        .find(|name| Level::named(name).is_none())
+        .map(|name| format!("--consistency {name} is not defined for transactions"));
+    let mut is_proven = true;
+    for level in checker.levels.clone() {
+        match checker.decide(level, options.on_search) {
+            Ok(Decision::Holds) => {}
+            Ok(Decision::OutOfSteps) => is_proven = false,
+            Ok(Decision::Unknown(reason)) => unknown = unknown.or(Some(reason)),
+            Ok(Decision::Violated(finding)) => {
+                return Box::new(Judged::invalid(
+                    &finding.anomaly,
+                    finding.text,
+                    finding.operations,
+                ));
+            }
+            Err(anomalies) => return anomalies,
+        }
+    }
+    match unknown {
+        Some(reason) => Box::new(Judged::unknown(reason)),
+        None if is_proven => Box::new(Valid(data)),
+        None => Box::new(Noted(vec![NOT_RULED_OUT.to_owned()], Box::new(Valid(data)))),
+    }
 }
 
-fn models(settings: &Settings) -> Vec<String> {
-    match settings.consistency.is_empty() {
-        true => vec![DEFAULT.to_owned()],
-        false => settings.consistency.clone(),
+struct Checker<'a> {
+    history: &'a History,
+    data: DataType,
+    initial: &'a Value,
+    levels: Vec<Level>,
+    /// The result of Elle's method for all levels, once it has run.
+    cycles: Option<TxnAnalysis>,
+}
+
+impl Checker<'_> {
+    /// Decides one level, or returns the anomalies that Elle's method finds.
+    fn decide(
+        &mut self,
+        level: Level,
+        on_search: Option<&dyn Fn()>,
+    ) -> Result<Decision, Box<TxnAnalysis>> {
+        let mut search = match Search::new(self.history, self.data, level, self.initial) {
+            Ok(search) => search,
+            Err(Decision::Violated(finding)) => {
+                self.require_no_anomaly()?;
+                return Ok(Decision::Violated(finding));
+            }
+            Err(decision) => return Ok(decision),
+        };
+        let quick = QUICK_STEPS * self.history.len();
+        let decision = search.run(quick);
+        if search.has_unique_writes()
+            && matches!(decision, Decision::Violated(_) | Decision::OutOfSteps)
+        {
+            self.require_no_anomaly()?;
+        }
+        if !matches!(decision, Decision::OutOfSteps) {
+            return Ok(decision);
+        }
+        if let Some(on_search) = on_search.filter(|_| search.has_unique_writes()) {
+            on_search();
+        }
+        Ok(search.run(quick + FURTHER_STEPS))
+    }
+
+    fn require_no_anomaly(&mut self) -> Result<(), Box<TxnAnalysis>> {
+        let cycles = self.cycles.take().unwrap_or_else(|| {
+            let levels = self.levels.iter();
+            let names: Vec<String> = levels.map(|level| level.implied.to_owned()).collect();
+            match self.data {
+                DataType::List => txn::list_append::check(self.history, &names),
+                DataType::Register => txn::rw_register::check_in_real_time(self.history, &names),
+            }
+        });
+        if cycles.proves_anomaly() {
+            return Err(Box::new(cycles));
+        }
+        self.cycles = Some(cycles);
+        Ok(())
+    }
+}
+
+/// A valid history, with the results that Maelstrom prints for one.
+#[derive(Debug)]
+struct Valid(DataType);
+
+impl Analysis for Valid {
+    fn verdict(&self) -> Verdict {
+        Verdict::Valid
+    }
+
+    fn to_edn(&self) -> Value {
+        let mut entries = vec![("valid?", Verdict::Valid.to_edn())];
+        if self.0 == DataType::Register {
+            let none = Value::list(Vec::<Value>::new());
+            entries.extend([("anomaly-types", none), ("anomalies", Value::Nil)]);
+        }
+        Value::map(entries)
     }
 }

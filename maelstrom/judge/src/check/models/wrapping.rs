@@ -108,10 +108,10 @@ fn find(
         return None;
     };
     let first = maps().next()?;
+    if found.1 && options.keys == Some(Keys::None) {
+        return is_asked.then_some((found.0, false)).filter(|_| has_fields);
+    }
     if !is_asked {
-        if options.keys == Some(Keys::None) {
-            return None;
-        }
         notes.push(format!(
             "values such as {first} were taken for keys with values; if there is one object, say --keys none"
         ));

@@ -19,6 +19,8 @@ pub(super) struct Layout {
     pending: Vec<Vec<u32>>,
     /// The unanswered calls that could explain an answer, in the order of their invocations.
     pub unanswered: Vec<Unanswered>,
+    /// The indices into `unanswered` of each group of equal calls.
+    pub groups: Vec<Vec<u32>>,
     /// For each layer, how many of the unanswered calls were invoked before it returned.
     available: Vec<u32>,
 }
@@ -27,8 +29,9 @@ pub(super) struct Layout {
 #[derive(Debug)]
 pub(super) struct Unanswered {
     pub call: usize,
-    /// The equal one that is used before this one: only how many of them were used makes a difference.
-    pub after: Option<u32>,
+    /// Its group of equal calls, and the number of earlier calls in that group. They take effect in that order.
+    pub group: u32,
+    pub rank: u32,
 }
 
 impl Layout {
@@ -41,7 +44,7 @@ impl Layout {
             .filter(|&call| calls[call].returned.is_some())
             .collect();
         answered.order_by_key(|&call| calls[call].returned);
-        let unanswered = explaining(model, calls, &answered, equal);
+        let (unanswered, groups) = grouped(&explaining(model, calls, &answered), calls, equal);
         let available = answered.iter().map(|&call| {
             let is_invoked =
                 |next: &Unanswered| Some(calls[next.call].invoked) < calls[call].returned;
@@ -66,6 +69,7 @@ impl Layout {
             available: available.collect(),
             answered,
             unanswered,
+            groups,
         }
     }
 
@@ -83,21 +87,10 @@ impl Layout {
     pub(super) fn available(&self, layer: u32) -> u32 {
         self.available[layer as usize]
     }
-
-    /// Whether an unanswered call may be next after these ones.
-    pub(super) fn is_next(&self, call: u32, used: &[u32]) -> bool {
-        let is_used = |call: u32| used.binary_search(&call).is_ok();
-        !is_used(call) && self.unanswered[call as usize].after.is_none_or(is_used)
-    }
 }
 
 /// The unanswered calls that could explain an answer, directly or through another of them.
-fn explaining<M: Model>(
-    model: &M,
-    calls: &[Call<&M::Op>],
-    answered: &[usize],
-    equal: Equal<'_, M::Op>,
-) -> Vec<Unanswered> {
+fn explaining<M: Model>(model: &M, calls: &[Call<&M::Op>], answered: &[usize]) -> Vec<usize> {
     let op = |call: usize| calls[call].op;
     let mut left: Vec<usize> = (0..calls.len())
         .filter(|&call| calls[call].returned.is_none() && !model.is_read(op(call)))
@@ -111,7 +104,7 @@ fn explaining<M: Model>(
                     .returned
                     .is_none_or(|at| calls[*call].invoked < at)
             };
-            let mut others = explained.iter().filter(before);
+            let mut others = explained.iter().rev().filter(before);
             others.any(|&other| model.may_explain(op(*call), op(other)))
         };
         let (new, rest) = left.iter().copied().partition(|call| explains(call));
@@ -119,13 +112,30 @@ fn explaining<M: Model>(
         kept.extend(&explained);
     }
     kept.order_by_key(|&call| (calls[call].invoked, call));
-    let equal_before = |place: usize| {
-        let mut before = kept[..place].iter();
-        before.rposition(|&other| equal(op(other), op(kept[place])))
-    };
-    let unanswered = kept.iter().enumerate().map(|(place, &call)| Unanswered {
-        call,
-        after: equal_before(place).map(|at| at as u32),
-    });
-    unanswered.collect()
+    kept
+}
+
+/// Sorts unanswered calls into groups of equal ones.
+fn grouped<Op>(
+    positions: &[usize],
+    calls: &[Call<&Op>],
+    equal: Equal<'_, Op>,
+) -> (Vec<Unanswered>, Vec<Vec<u32>>) {
+    let mut unanswered = Vec::with_capacity(positions.len());
+    let mut groups: Vec<Vec<u32>> = Vec::new();
+    for (index, &call) in (0..).zip(positions) {
+        let is_equal =
+            |group: &Vec<u32>| equal(calls[positions[group[0] as usize]].op, calls[call].op);
+        let group = groups.iter().position(is_equal).unwrap_or(groups.len());
+        if group == groups.len() {
+            groups.push(Vec::new());
+        }
+        unanswered.push(Unanswered {
+            call,
+            group: group as u32,
+            rank: groups[group].len() as u32,
+        });
+        groups[group].push(index);
+    }
+    (unanswered, groups)
 }

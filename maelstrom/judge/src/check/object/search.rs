@@ -10,15 +10,16 @@
 //!   call, and only then any number.
 
 mod detours;
+mod used;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use self::detours::Detours;
+use self::used::Used;
 use super::habits::Habits;
 use super::layout::{Equal, Layout};
 use super::{Call, Model};
-use crate::check::numbers::contains;
 
 /// How a search ended.
 #[derive(Debug)]
@@ -34,6 +35,9 @@ pub(super) enum Found<S> {
 
 /// The numbers of unanswered calls that may take effect in a row, one attempt after the other.
 const DETOURS: [usize; 4] = [0, 1, 3, usize::MAX];
+
+/// The number of frames at the end of the path that keep their moves. A search rarely backtracks further.
+const RECENT_FRAMES: usize = 256;
 
 /// Searches for an order, as long as `may_go_on` accepts the number of situations looked at.
 pub(super) fn search<M: Model>(
@@ -97,8 +101,8 @@ struct Situation<S> {
     state: Rc<S>,
     /// The answered calls beyond the layer that have a place already, ascending.
     placed: Vec<u32>,
-    /// The unanswered calls that have taken effect, ascending.
-    used: Vec<u32>,
+    /// The unanswered calls that have taken effect.
+    used: Used,
     /// The calls that were placed to get here from the situation before, in order.
     steps: Vec<usize>,
 }
@@ -108,11 +112,14 @@ struct Frame<S> {
     at: Situation<S>,
     /// The ways on that are left, the most promising last.
     moves: Vec<Situation<S>>,
-    detours: Detours<S>,
+    /// The number of moves that were dropped to save memory. They are computed again if the search comes back.
+    dropped: usize,
+    /// The ways on through unanswered calls, once the others have failed.
+    detours: Option<Box<Detours<S>>>,
 }
 
 /// Situations that lead nowhere, by layer, placed calls and state; each with the unanswered calls used.
-type Dead<S> = BTreeMap<(u32, Vec<u32>, Rc<S>), Vec<Vec<u32>>>;
+type Dead<S> = BTreeMap<(u32, Vec<u32>, Rc<S>), Vec<Used>>;
 
 struct Search<'a, M: Model> {
     model: &'a M,
@@ -141,7 +148,7 @@ impl<M: Model> Search<'_, M> {
             layer: 0,
             state: Rc::new(self.model.initial()),
             placed: Vec::new(),
-            used: Vec::new(),
+            used: Used::default(),
             steps: Vec::new(),
         };
         let mut next = Some(self.settled(root));
@@ -175,8 +182,16 @@ impl<M: Model> Search<'_, M> {
             self.frontier.1.insert(at.state.clone());
         }
         let moves = self.moves(&at);
-        let detours = Detours::from(&at);
-        self.path.push(Frame { at, moves, detours });
+        self.path.push(Frame {
+            at,
+            moves,
+            dropped: 0,
+            detours: None,
+        });
+        let old = self.path.iter_mut().nth_back(RECENT_FRAMES);
+        if let Some(old) = old.filter(|old| old.detours.is_none()) {
+            old.dropped += std::mem::take(&mut old.moves).len();
+        }
     }
 
     /// The next way to try, going back as far as necessary; `None` if there is none, or if it was stopped.
@@ -185,6 +200,10 @@ impl<M: Model> Search<'_, M> {
         may_go_on: &mut dyn FnMut(usize) -> bool,
     ) -> Option<Situation<M::State>> {
         while let Some(mut frame) = self.path.pop() {
+            if frame.dropped > 0 {
+                frame.moves = self.moves(&frame.at);
+                frame.moves.truncate(std::mem::take(&mut frame.dropped));
+            }
             while frame.moves.is_empty() && self.lengthen(&mut frame, may_go_on) {}
             if self.is_stopped {
                 return None;
@@ -250,7 +269,7 @@ impl<M: Model> Search<'_, M> {
         let known = self
             .dead
             .get(&(at.layer, at.placed.clone(), at.state.clone()));
-        known.is_some_and(|known| known.iter().any(|used| contains(&at.used, used)))
+        known.is_some_and(|known| known.iter().any(|used| at.used.includes(used)))
     }
 
     fn learn(&mut self, at: Situation<M::State>) {
@@ -258,7 +277,7 @@ impl<M: Model> Search<'_, M> {
             .dead
             .entry((at.layer, at.placed, at.state))
             .or_default();
-        known.retain(|used| !contains(used, &at.used));
+        known.retain(|used| !used.includes(&at.used));
         known.push(at.used);
     }
 }

@@ -1,5 +1,7 @@
 //! Findings in words and as results: what was seen, and for a cycle why each of its links exists.
 
+use std::time::Duration;
+
 use super::anomaly::Anomaly;
 use super::graph::{Dependencies, Link, Node, Relation};
 use super::search::Cycle;
@@ -198,11 +200,12 @@ impl<'h> Explainer<'_, 'h> {
             }
             Relation::Realtime => {
                 let (end, begin) = (before.operation, after.beginning());
-                dependency.reason = format!(
-                    "{a} had ended at {:.3} s, before {b} began at {:.3} s",
-                    end.time.as_secs_f64(),
-                    begin.time.as_secs_f64(),
-                );
+                dependency.reason = match distinct_seconds(end.time, begin.time) {
+                    Some([end, begin]) => {
+                        format!("{a} had ended at {end} s, before {b} began at {begin} s")
+                    }
+                    None => format!("{a} had ended before {b} began"),
+                };
                 step.extend([("a'", end.to_edn()), ("b", begin.to_edn())]);
             }
             Relation::Ww | Relation::Wr | Relation::Rw => {
@@ -265,4 +268,12 @@ impl<'h> Explainer<'_, 'h> {
             }
         }
     }
+}
+
+/// Returns two times in seconds, with as many decimals as it takes to tell them apart; `None` unless the first is earlier.
+fn distinct_seconds(first: Duration, second: Duration) -> Option<[String; 2]> {
+    [3, 6, 9]
+        .into_iter()
+        .map(|decimals| [first, second].map(|time| format!("{:.decimals$}", time.as_secs_f64())))
+        .find(|[a, b]| first < second && a != b)
 }

@@ -21,6 +21,7 @@
 mod analysis;
 mod anomaly;
 pub(super) mod components;
+pub(super) mod exact;
 mod explain;
 pub(super) mod graph;
 pub mod list_append;
@@ -35,6 +36,7 @@ mod transaction;
 mod words;
 
 pub use analysis::TxnAnalysis;
+pub(super) use explain::DataType;
 pub use explain::Dependency;
 pub use model::{Boundary, is_model, model_names};
 pub use words::step_in_words;

@@ -24,7 +24,7 @@ const COMPRESSED: [(&[u8], &str, &str); 5] = [
 const MARK: u64 = 8;
 
 /// The longest text that [`read_text`] returns, in bytes. Suites, schedules and lists of nodes are far shorter.
-pub const MAX_TEXT_BYTES: usize = 64 << 20;
+pub const MAX_TEXT_BYTES: usize = 16 << 20;
 
 /// The number of bytes of UTF-16 that are decoded at a time.
 const UTF16_PIECE: u64 = 1 << 16;

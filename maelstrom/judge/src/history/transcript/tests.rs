@@ -400,7 +400,8 @@ fn endless_entry_is_refused_at_the_limit() {
     let endless = std::io::Read::chain(start.as_bytes(), std::io::repeat(b'x'));
     let error = format!("{:#}", super::Transcript::read(endless).unwrap_err());
     assert!(
-        error.starts_with("line 3: no entry ends within 64 MiB") && error.contains("closing bracket"),
+        error.starts_with("line 3: no entry ends within 64 MiB")
+            && error.contains("closing bracket"),
         "{error}"
     );
 }
@@ -418,7 +419,10 @@ fn deep_nesting_and_runs_of_discards_are_refused() {
             ]
         });
         for error in errors.unwrap().join().unwrap() {
-            assert!(error.contains("nested more than 512 deep"), "{unit}: {error}");
+            assert!(
+                error.contains("nested more than 512 deep"),
+                "{unit}: {error}"
+            );
         }
     }
 }

@@ -1,6 +1,7 @@
 //! Each model catches what it does not allow, and accepts a near twin.
 
 mod forms;
+mod oracle;
 mod random;
 
 use super::*;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use super::{Frame, Search, Situation};
+use super::{Frame, Search, Situation, Used};
 use crate::check::object::Model;
 
 /// So many steps through unanswered calls, most of which lead to known states, cost as much as one situation.
@@ -15,7 +15,7 @@ pub(super) struct Detours<S> {
     /// The sequences of this length.
     latest: Vec<Situation<S>>,
     /// What was used to reach each state.
-    known: BTreeMap<Rc<S>, Vec<Vec<u32>>>,
+    known: BTreeMap<Rc<S>, Vec<Used>>,
 }
 
 impl<S: Clone + Ord> Detours<S> {
@@ -39,19 +39,23 @@ impl<M: Model> Search<'_, M> {
         frame: &mut Frame<M::State>,
         may_go_on: &mut dyn FnMut(usize) -> bool,
     ) -> bool {
-        let detours = &mut frame.detours;
+        let detours = frame
+            .detours
+            .get_or_insert_with(|| Box::new(Detours::from(&frame.at)));
         let shorter = std::mem::take(&mut detours.latest);
         for at in &shorter {
             let promising = match detours.length {
                 0 => None,
                 _ => self.exceptions(at.layer, [&at.state, &frame.at.state]),
             };
-            let promising =
-                promising.unwrap_or_else(|| (0..self.layout.available(at.layer)).collect());
+            let promising = match promising {
+                Some(calls) => calls,
+                None => at.used.candidates(self.layout, at.layer),
+            };
             for call in promising {
-                if !self.layout.is_next(call, &at.used) {
+                let Some(used) = at.used.with(&self.layout.unanswered[call as usize]) else {
                     continue;
-                }
+                };
                 let position = self.layout.unanswered[call as usize].call;
                 let op = self.calls[position].op;
                 if self.open(at).any(|other| (self.equal)(self.op(other), op)) {
@@ -67,10 +71,7 @@ impl<M: Model> Search<'_, M> {
                         }
                     }
                     let known = detours.known.get(&state);
-                    let is_used =
-                        |other: &u32| *other == call || at.used.binary_search(other).is_ok();
-                    if known.is_some_and(|known| known.iter().any(|used| used.iter().all(is_used)))
-                    {
+                    if known.is_some_and(|known| known.iter().any(|other| used.includes(other))) {
                         continue;
                     }
                     if detours.length == self.longest {
@@ -79,8 +80,7 @@ impl<M: Model> Search<'_, M> {
                     }
                     self.looked_at += 1;
                     let mut to = at.clone();
-                    let place = to.used.partition_point(|&other| other < call);
-                    to.used.insert(place, call);
+                    to.used = used.clone();
                     to.state = Rc::new(state);
                     detours
                         .known

@@ -1,0 +1,103 @@
+//! A drain is a sequence of dequeues that ends with an empty one. The other checks of a queue treat those dequeues as
+//! concurrent. This one adds their order.
+
+use std::collections::BTreeMap;
+
+use super::NOT_RULED_OUT;
+use super::collection::{Access, Collection};
+use super::elements::{Elements, Step, invalid};
+use super::judged::{Judged, Noted};
+use super::object::{Sequential, judge_steps};
+use crate::check::object::Model;
+use crate::check::{Analysis, Verdict};
+use crate::edn::Value;
+
+/// The most steps that are searched for an order. Each state of the search holds a copy of the queue.
+const SEARCHED_STEPS: usize = 60;
+
+/// Checks a history that is valid if the elements of each drain may come in any order.
+pub(super) fn check_order(
+    collection: Collection,
+    steps: &[Step<'_>],
+    name: &str,
+) -> Box<dyn Analysis + Send> {
+    let reordered = reordered(steps).filter(|_| collection == Collection::Queue);
+    let judged = reordered.or_else(|| {
+        let mut numbered = Vec::new();
+        for steps in steps.chunk_by(|a, b| a.1.invoked == b.1.invoked) {
+            numbered.extend((0..).zip(steps).map(|(rank, (access, attempt))| {
+                let turn = (steps.len() > 1).then_some((attempt.invoked, rank));
+                ((access.clone(), turn), *attempt)
+            }));
+        }
+        (steps.len() <= SEARCHED_STEPS).then(|| judge_steps(&InOrder(collection), &numbered, name))
+    });
+    match judged.filter(|judged| judged.verdict != Verdict::Unknown) {
+        Some(judged) => Box::new(judged),
+        None => {
+            let note =
+                format!("the order within each drain was checked only in part, so {NOT_RULED_OUT}");
+            Box::new(Noted(vec![note], Box::new(Judged::default())))
+        }
+    }
+}
+
+/// Finds a drain that returned an element before one that was enqueued earlier.
+fn reordered(steps: &[Step<'_>]) -> Option<Judged> {
+    let all = Elements::of(steps).ok()??.all;
+    let elements: BTreeMap<&Value, _> = all.into_iter().map(|it| (it.value, it)).collect();
+    for drain in steps.chunk_by(|a, b| a.1.invoked == b.1.invoked) {
+        let mut drained = drain.iter().filter_map(|(access, _)| match access {
+            Access::Take(Some(value)) => elements.get(value).copied(),
+            _ => None,
+        });
+        let Some(mut newest) = drained.next() else {
+            continue;
+        };
+        for element in drained {
+            if element.put.returned < newest.put.invoked {
+                let (first, second) = (element.value, newest.value);
+                let what = format!("{first} was enqueued before {second}, but drained after it");
+                return Some(invalid("reordered", what, None, [element, newest]));
+            }
+            if element.put.invoked > newest.put.invoked {
+                newest = element;
+            }
+        }
+    }
+    None
+}
+
+/// A collection that also counts the steps that each drain has taken.
+struct InOrder(Collection);
+
+impl Model for InOrder {
+    type State = (Vec<Value>, BTreeMap<usize, usize>);
+    /// An access, and for a drain its invocation and the number of its earlier steps.
+    type Op = (Access, Option<(usize, usize)>);
+
+    fn initial(&self) -> Self::State {
+        Default::default()
+    }
+
+    fn step(&self, (held, taken): &Self::State, (access, turn): &Self::Op) -> Vec<Self::State> {
+        let mut taken = taken.clone();
+        if let Some((drain, rank)) = *turn
+            && taken.insert(drain, rank + 1).unwrap_or(0) != rank
+        {
+            return Vec::new();
+        }
+        let states = self.0.step(held, access).into_iter();
+        states.map(|held| (held, taken.clone())).collect()
+    }
+}
+
+impl Sequential for InOrder {
+    fn operation(&self, f: &str, argument: &Value, result: Option<&Value>) -> Option<Self::Op> {
+        Some((self.0.operation(f, argument, result)?, None))
+    }
+
+    fn describe(&self, (held, _): &Self::State) -> String {
+        self.0.describe(held)
+    }
+}

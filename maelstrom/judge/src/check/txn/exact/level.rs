@@ -1,0 +1,138 @@
+//! The definition of each consistency model, as a rule for reads and an order that commits must respect.
+
+use crate::check::txn::anomaly::Order::{self, Data, Process, Realtime};
+use crate::check::txn::model;
+
+/// Which transactions a read must see. A read sees a transaction if it returns that transaction's write to the key, or a
+/// write that is later in the commit order. Every rule but the first also requires reads of committed, final writes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Rule {
+    /// None, and a read may return uncommitted data.
+    Uncommitted,
+    /// None.
+    Committed,
+    /// All earlier writers of the key, if the reader goes on to write it.
+    CursorStability,
+    /// Those that earlier reads of the transaction read from.
+    MonotonicAtomicView,
+    /// Those that earlier steps of the transaction depend on, through any chain of reads and overwrites.
+    MonotonicView,
+    /// The commit order up to the last transaction that an earlier read of the transaction read from.
+    MonotonicSnapshot,
+    /// Those that any read of the transaction reads from.
+    ReadAtomic,
+    /// The same, and the earlier writers of every key that the transaction writes.
+    UpdateAtomic,
+    /// Those that reach the transaction through any chain of reads, and of session order if the model has sessions.
+    Causal,
+    /// Those that reach the transaction through any chain of reads and overwrites.
+    ParallelSnapshot,
+    /// The commit order up to the last transaction that the transaction reads from.
+    Prefix,
+    /// The commit order up to the last transaction that the transaction reads from, overwrites or has to follow.
+    Snapshot,
+    /// All earlier ones, if the transaction writes. Otherwise, the writers that it depends on in any way.
+    UpdateSerial,
+    /// All earlier ones.
+    Serial,
+    /// The earlier ones of the same session.
+    ReadYourWrites,
+    /// Those that earlier transactions of the session read from.
+    MonotonicReads,
+    /// Those that precede, in its session, a transaction that the reader reads from.
+    MonotonicWrites,
+    /// Those that a session had read from when it wrote something that the reader reads, and so on.
+    WritesFollowReads,
+    /// Read your writes, monotonic reads and monotonic writes together.
+    Pram,
+}
+
+impl Rule {
+    /// Returns whether all reads of a transaction come from one snapshot, so that they are repeatable.
+    pub(super) fn has_snapshots(self) -> bool {
+        use Rule::*;
+        matches!(
+            self,
+            ReadAtomic | UpdateAtomic | Causal | ParallelSnapshot | Prefix | Snapshot | Serial
+        )
+    }
+}
+
+/// A consistency model.
+#[derive(Clone, Copy, Debug)]
+pub(in crate::check) struct Level {
+    /// The name that explanations use.
+    pub name: &'static str,
+    /// The strongest model of Elle that this one implies. Its anomalies violate this one too.
+    pub implied: &'static str,
+    pub(super) rule: Rule,
+    pub(super) order: Order,
+}
+
+impl Level {
+    /// Returns the model with this name or alias.
+    pub fn named(name: &str) -> Option<Level> {
+        let name = model::named(name)?.name;
+        let implied = match name {
+            "linearizable" => "strong-serializable",
+            "sequential" | "session-serializable" => "strong-session-serializable",
+            "view-serializable" | "1SR" => "serializable",
+            "causal" => "causal-cerone",
+            "PRAM"
+            | "monotonic-reads"
+            | "monotonic-writes"
+            | "read-your-writes"
+            | "writes-follow-reads" => "strong-session-read-committed",
+            name => name,
+        };
+        let (rule, order) = match name {
+            "read-uncommitted" => (Rule::Uncommitted, Data),
+            "strong-session-read-uncommitted" => (Rule::Uncommitted, Process),
+            "strong-read-uncommitted" => (Rule::Uncommitted, Realtime),
+            "read-committed" => (Rule::Committed, Data),
+            "strong-session-read-committed" => (Rule::Committed, Process),
+            "strong-read-committed" => (Rule::Committed, Realtime),
+            "cursor-stability" => (Rule::CursorStability, Data),
+            "monotonic-atomic-view" => (Rule::MonotonicAtomicView, Data),
+            "monotonic-view" => (Rule::MonotonicView, Data),
+            "monotonic-snapshot-read" => (Rule::MonotonicSnapshot, Data),
+            "read-atomic" => (Rule::ReadAtomic, Data),
+            "update-atomic" => (Rule::UpdateAtomic, Data),
+            "causal-cerone" => (Rule::Causal, Data),
+            "causal" => (Rule::Causal, Process),
+            "parallel-snapshot-isolation" | "consistent-view" | "forward-consistent-view" => {
+                (Rule::ParallelSnapshot, Data)
+            }
+            "prefix" => (Rule::Prefix, Data),
+            "snapshot-isolation" => (Rule::Snapshot, Data),
+            "strong-session-snapshot-isolation" => (Rule::Snapshot, Process),
+            "strong-snapshot-isolation" => (Rule::Snapshot, Realtime),
+            "update-serializable" => (Rule::UpdateSerial, Data),
+            // Repeatable read differs from serializability only in predicate reads, which these histories lack.
+            "repeatable-read" | "serializable" | "view-serializable" | "1SR" => {
+                (Rule::Serial, Data)
+            }
+            "strong-session-serializable" | "session-serializable" | "sequential" => {
+                (Rule::Serial, Process)
+            }
+            "strong-serializable" | "linearizable" => (Rule::Serial, Realtime),
+            "read-your-writes" => (Rule::ReadYourWrites, Process),
+            "monotonic-reads" => (Rule::MonotonicReads, Process),
+            "monotonic-writes" => (Rule::MonotonicWrites, Process),
+            "writes-follow-reads" => (Rule::WritesFollowReads, Process),
+            "PRAM" => (Rule::Pram, Process),
+            _ => return None,
+        };
+        Some(Level {
+            name,
+            implied,
+            rule,
+            order,
+        })
+    }
+
+    /// Returns whether the model is linearizability when every transaction is a single operation.
+    pub fn is_linearizable(self) -> bool {
+        (self.rule, self.order) == (Rule::Serial, Realtime)
+    }
+}

@@ -1,0 +1,192 @@
+//! Resolves the reads of lists. Each list has one order of elements, and every read must return a prefix of it.
+
+use std::borrow::Cow;
+use std::collections::BTreeSet;
+
+use super::level::Rule;
+use super::observed::{Observed, Obstacle, Read, Write, Writes};
+use crate::check::txn::graph::Node;
+use crate::check::txn::transaction::{Key, Mop};
+use crate::edn::Value;
+
+/// The longest read of a list.
+#[derive(Clone, Default)]
+struct Longest<'h> {
+    reader: Node,
+    elements: Cow<'h, [Value]>,
+    /// The append of each element, with the number of transactions that have appended up to it.
+    appends: Vec<(Write, u32)>,
+}
+
+struct Lists<'a, 'h> {
+    writes: &'a Writes<'a, 'h>,
+    initial: &'a [Value],
+    /// Whether reads of each key may show the appends of failed transactions.
+    may_be_dirty: Vec<bool>,
+}
+
+/// Fills in the reads and versions of `observed`.
+pub(super) fn read(
+    observed: &mut Observed,
+    writes: &Writes<'_, '_>,
+    rule: Rule,
+    initial: &Value,
+) -> Result<(), Obstacle> {
+    let txns = writes.txns;
+    let mut lists = Lists {
+        writes,
+        initial: as_list(initial).ok_or_else(|| {
+            Obstacle::Malformed(format!("--initial must be a list here, not {initial}"))
+        })?,
+        may_be_dirty: vec![false; txns.keys.len()],
+    };
+    if rule == Rule::Uncommitted {
+        let failed = txns.all.iter().filter(|txn| txn.is_failed());
+        for (_, append) in failed.flat_map(|txn| txn.writes()) {
+            lists.may_be_dirty[append.key as usize] = true;
+        }
+    }
+    let repeated = writes.repeated().min();
+    observed.ambiguity = repeated.map(|(key, element)| writes.ambiguity(key, element));
+    let skipped: BTreeSet<Key> = writes.repeated().map(|(key, _)| key).collect();
+
+    let mut longest = vec![Longest::default(); txns.keys.len()];
+    for (reader, txn) in txns.ok() {
+        for (_, mop) in txn.reads().filter(|(_, mop)| !skipped.contains(&mop.key)) {
+            let elements = lists.elements(reader, mop)?;
+            let longest = &mut longest[mop.key as usize];
+            if elements.iter().zip(&*longest.elements).any(|(a, b)| a != b) {
+                let other = txns.all[longest.reader].operation.index;
+                let what = format!("and disagrees with operation {other} about the order");
+                return Err(writes.anomaly("incompatible-order", reader, mop.key, &what));
+            }
+            if elements.len() > longest.elements.len() {
+                (longest.reader, longest.elements) = (reader, elements);
+            }
+        }
+    }
+    for (key, longest) in (0..).zip(&mut longest) {
+        let versions = lists.resolve(key, longest)?;
+        for writer in &versions {
+            observed.is_committed[*writer] = true;
+        }
+        observed.versions[key as usize] = versions;
+    }
+
+    // For each key, the last transaction that appended to it, and how often it has so far.
+    let mut own: Vec<Option<(Node, u32)>> = vec![None; txns.keys.len()];
+    let mut reads = Vec::new();
+    for (node, txn) in txns.all.iter().enumerate() {
+        let is_constrained = txn.is_ok() && rule != Rule::Uncommitted;
+        for (step, mop) in (0..).zip(&txn.mops).filter(|_| is_constrained) {
+            let own = &mut own[mop.key as usize];
+            let appended = own.filter(|(txn, _)| *txn == node).map_or(0, |own| own.1);
+            if !mop.is_read {
+                *own = Some((node, appended + 1));
+            } else if !skipped.contains(&mop.key) {
+                let length = as_list(mop.value).map_or(0, <[_]>::len) - lists.initial.len();
+                let shown = &longest[mop.key as usize].appends[..length];
+                let base = lists.base(node, mop.key, shown, appended)?;
+                reads.push(Read {
+                    key: mop.key,
+                    step,
+                    source: base.map(|(append, _)| append.txn),
+                    versions: base.map_or(0, |(_, versions)| versions),
+                });
+            }
+        }
+        observed.reads.push(reads.drain(..));
+    }
+    Ok(())
+}
+
+fn as_list(value: &Value) -> Option<&[Value]> {
+    value.as_seq().or(value.is_nil().then_some(&[]))
+}
+
+impl<'h> Lists<'_, 'h> {
+    /// Returns the elements of a read, without the initial ones and without dirty ones that the model allows.
+    fn elements(&self, reader: Node, read: &Mop<'h>) -> Result<Cow<'h, [Value]>, Obstacle> {
+        let (writes, key) = (self.writes, read.key);
+        let Some(elements) = as_list(read.value) else {
+            let index = writes.txns.all[reader].operation.index;
+            let reason = format!("operation {index} read {}, which is not a list", read.value);
+            return Err(Obstacle::Malformed(reason));
+        };
+        let Some(elements) = elements.strip_prefix(self.initial) else {
+            let what = "and did not see its initial elements";
+            return Err(writes.anomaly("incompatible-order", reader, key, what));
+        };
+        if !self.may_be_dirty[key as usize] {
+            return Ok(elements.into());
+        }
+        let (mut committed, mut dirty) = (Vec::new(), BTreeSet::new());
+        for element in elements {
+            let append = writes.of(key, element);
+            if !append.is_some_and(|append| writes.has_failed(append)) {
+                committed.push(element.clone());
+            } else if !dirty.insert(element) {
+                return Err(self.duplicate(reader, key, element));
+            }
+        }
+        Ok(committed.into())
+    }
+
+    /// Finds the append of each element, and returns the transactions in the order of their appends.
+    fn resolve(&self, key: Key, longest: &mut Longest<'_>) -> Result<Vec<Node>, Obstacle> {
+        let (writes, reader) = (self.writes, longest.reader);
+        let (mut versions, mut seen) = (Vec::new(), BTreeSet::new());
+        for element in &*longest.elements {
+            let Some(append) = writes.of(key, element) else {
+                return Err(writes.unwritten(reader, key, element));
+            };
+            if writes.has_failed(append) {
+                writes.require_installed(reader, key, append)?;
+            }
+            if !seen.insert((append.txn, append.ordinal)) {
+                return Err(self.duplicate(reader, key, element));
+            }
+            let is_next = match longest.appends.last() {
+                Some((last, _)) if !last.is_final => {
+                    (append.txn, append.ordinal) == (last.txn, last.ordinal + 1)
+                }
+                _ => append.ordinal == 0,
+            };
+            if !is_next {
+                let what = format!(
+                    "and saw {element} out of place: the appends of a transaction must be adjacent and in order"
+                );
+                return Err(writes.anomaly("G0", reader, key, &what));
+            }
+            versions.extend((append.ordinal == 0).then_some(append.txn));
+            longest.appends.push((append, versions.len() as u32));
+        }
+        Ok(versions)
+    }
+
+    /// Returns the last append of another transaction that a read shows. The reader has `appended` elements of its own.
+    fn base(
+        &self,
+        reader: Node,
+        key: Key,
+        shown: &[(Write, u32)],
+        appended: u32,
+    ) -> Result<Option<(Write, u32)>, Obstacle> {
+        let is_own = |(last, _): &(Write, u32)| (last.txn, last.ordinal + 1) == (reader, appended);
+        if appended > 0 && !shown.last().is_some_and(is_own) {
+            let what = "and did not see its own appends at the end";
+            return Err(self.writes.anomaly("internal", reader, key, what));
+        }
+        let base = shown[..shown.len() - appended as usize].last().copied();
+        if let Some((append, _)) = base {
+            self.writes.require_installed(reader, key, append)?;
+        }
+        Ok(base)
+    }
+
+    fn duplicate(&self, reader: Node, key: Key, element: &Value) -> Obstacle {
+        let what = format!("and saw {element} twice");
+        self.writes
+            .anomaly("duplicate-elements", reader, key, &what)
+    }
+}

@@ -1,0 +1,192 @@
+//! Decides whether transactions satisfy the definition of a consistency model.
+//!
+//! Elle's method, in the rest of [`txn`](super), finds cycles among the dependencies that it can infer. A history
+//! without such a cycle can still violate the model, because the order of blind writes is not observed. This module
+//! looks for a witness instead: a commit order in which every read is allowed.
+//!
+//! - `level` maps each model to a rule that says which writes a read must see.
+//! - `observed` resolves each read to the transaction that wrote its value.
+//! - `rules` checks one transaction against the order before it. A violation is a set of pairs of transactions, of
+//!   which at least one must be swapped.
+//! - `precedence` maintains the order, chooses pairs to swap, and backtracks.
+//!
+//! For read committed, read atomic, causal consistency and the session guarantees, a violation has at most one pair.
+//! Nothing is chosen, and the search takes polynomial time. The stronger models are NP-complete (Biswas and Enea, "On
+//! the Complexity of Checking Transactional Consistency", OOPSLA 2019). The search starts from the order of
+//! completions, which is close to the commit order of a real database.
+
+mod level;
+mod lists;
+mod observed;
+mod precedence;
+mod rules;
+
+use std::collections::BTreeSet;
+
+use self::observed::{Observed, Obstacle};
+use self::precedence::{Precedence, Refutation};
+use self::rules::{Prefix, Violation};
+use super::anomaly::Order;
+use super::explain::DataType;
+use super::graph::Node;
+use super::transaction::Transactions;
+use super::words::in_words;
+use crate::check::Finding;
+use crate::check::findings::indented;
+use crate::edn::Value;
+use crate::history::History;
+
+pub(in crate::check) use self::level::Level;
+
+/// The number of transactions, and of reads, that an explanation lists.
+const LISTED: usize = 12;
+
+/// The result of a search.
+#[derive(Debug)]
+pub(in crate::check) enum Decision {
+    /// There is an order that satisfies the model.
+    Holds,
+    /// There is no such order.
+    Violated(Finding),
+    /// The history cannot be checked, for this reason.
+    Unknown(String),
+    /// The search used up its steps.
+    OutOfSteps,
+}
+
+/// A search for a commit order, which can be continued after it runs out of steps.
+pub(in crate::check) struct Search<'h> {
+    txns: Transactions<'h>,
+    level: Level,
+    observed: Observed,
+    precedence: Precedence,
+    prefix: Prefix,
+    /// Every violation so far. The reasons in `precedence` are indices into this list.
+    violations: Vec<Violation>,
+}
+
+impl<'h> Search<'h> {
+    /// Prepares a search. Every key starts with the value `initial`.
+    ///
+    /// # Errors
+    ///
+    /// Returns the decision if it needs no search.
+    pub fn new(
+        history: &'h History,
+        data: DataType,
+        mut level: Level,
+        initial: &Value,
+    ) -> Result<Search<'h>, Decision> {
+        let write = match data {
+            DataType::List => "append",
+            DataType::Register => "w",
+        };
+        let txns = Transactions::parse(history, write).map_err(Decision::Unknown)?;
+        if level.order == Order::Realtime && !txns.have_invocations() {
+            level.order = Order::Process;
+        }
+        let observed = Observed::of(&txns, data, level, initial).map_err(|why| match why {
+            Obstacle::Malformed(reason) => Decision::Unknown(reason),
+            Obstacle::Anomaly(finding) => Decision::Violated(finding),
+        })?;
+        let precedence = Precedence::new(observed.nodes(), &observed.fixed_edges(level))
+            .map_err(|cycle| Decision::Violated(no_order(&txns, level, cycle, &[])))?;
+        Ok(Search {
+            prefix: Prefix::new(&observed),
+            txns,
+            level,
+            observed,
+            precedence,
+            violations: Vec::new(),
+        })
+    }
+
+    /// Returns whether each value identifies its write, which Elle's method assumes.
+    pub fn has_unique_writes(&self) -> bool {
+        self.observed.has_unique_writes
+    }
+
+    /// Continues the search until it has taken `steps` steps in all. A step visits one edge or one read.
+    pub fn run(&mut self, steps: usize) -> Decision {
+        while let Some(node) = self.precedence.at(self.prefix.len()) {
+            if self.precedence.steps + self.prefix.steps > steps {
+                return self.unless_ambiguous(Decision::OutOfSteps);
+            }
+            let Some(violation) = self.prefix.violation(node, &self.observed, self.level.rule)
+            else {
+                self.prefix.push(node, &self.observed);
+                continue;
+            };
+            let swapped = self
+                .precedence
+                .swap_one(&violation.pairs, self.violations.len());
+            self.violations.push(violation);
+            if let Err(refutation) = swapped {
+                return Decision::Violated(self.explain(refutation));
+            }
+            let unchanged = self.precedence.take_unchanged();
+            self.prefix.truncate(unchanged, &self.observed);
+        }
+        self.unless_ambiguous(Decision::Holds)
+    }
+
+    /// The search leaves out ambiguous reads. It can then refute a history, but not confirm it.
+    fn unless_ambiguous(&self, decision: Decision) -> Decision {
+        let ambiguity = self.observed.ambiguity.clone();
+        ambiguity.map_or(decision, Decision::Unknown)
+    }
+
+    fn explain(&self, refutation: Refutation) -> Finding {
+        let index = |node: Node| self.txns.all[node].operation.index;
+        let (mut nodes, mut reads) = (refutation.nodes, Vec::new());
+        for violation in refutation.reasons.iter().map(|at| &self.violations[*at]) {
+            let Violation {
+                reader,
+                read,
+                missed,
+                ..
+            } = *violation;
+            nodes.extend([reader, missed]);
+            nodes.extend(read.source);
+            nodes.extend(&violation.through);
+            let source = match read.source {
+                Some(writer) => format!("as operation {} wrote it", index(writer)),
+                None => "in its initial state".to_owned(),
+            };
+            let text = format!(
+                "operation {} read key {} {source}, and did not see operation {} write it",
+                index(reader),
+                self.txns.keys[read.key as usize].words(),
+                index(missed),
+            );
+            if reads.len() < LISTED && !reads.contains(&text) {
+                reads.push(text);
+            }
+        }
+        no_order(&self.txns, self.level, nodes, &reads)
+    }
+}
+
+/// Describes transactions that have no valid order, with the reads that rule each order out.
+fn no_order(txns: &Transactions<'_>, level: Level, nodes: Vec<Node>, reads: &[String]) -> Finding {
+    let operations: Vec<_> = BTreeSet::from_iter(nodes)
+        .into_iter()
+        .filter_map(|node| Some(txns.all.get(node)?.operation))
+        .collect();
+    let lines = operations.iter().map(|operation| {
+        let steps = in_words(&operation.value);
+        let (index, process) = (operation.index, operation.process);
+        format!("operation {index} (process {process}): {steps}")
+    });
+    let mut text = format!(
+        "no order of these transactions satisfies {}:{}",
+        level.name,
+        indented(lines, LISTED)
+    );
+    if !reads.is_empty() {
+        text += "\nEvery order contradicts one of these reads:";
+        text += &indented(reads.iter(), LISTED);
+    }
+    let indices: Vec<usize> = operations.iter().map(|operation| operation.index).collect();
+    Finding::new("no-valid-order", text, indices)
+}

@@ -1,0 +1,380 @@
+//! Checks the reads of a transaction against the transactions that precede it in a candidate commit order.
+
+use foldhash::HashSet;
+
+use super::level::Rule;
+use super::observed::{Observed, Read};
+use crate::check::txn::explain::DataType;
+use crate::check::txn::graph::Node;
+use crate::check::txn::transaction::Key;
+
+/// A read that misses a write which it must see.
+pub(super) struct Violation {
+    pub reader: Node,
+    pub read: Read,
+    pub missed: Node,
+    /// The transactions through which the reader depends on the missed one.
+    pub through: Vec<Node>,
+    /// The violation remains as long as all of these pairs are in this order.
+    pub pairs: Vec<(Node, Node)>,
+}
+
+/// How one transaction depends on an earlier one.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Dependency {
+    /// It read what the earlier one wrote.
+    Read,
+    /// It is the next one of the same session.
+    Session,
+    /// It overwrote what the earlier one wrote.
+    Write,
+    /// It overwrote what the earlier one read.
+    Anti,
+}
+
+/// The progress along a chain of dependencies that leads backwards from a reader.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+enum Chain {
+    /// At the reader.
+    Start,
+    /// At a transaction that the reader need not see.
+    Passing,
+    /// At an earlier transaction of the reader's session, which it must see.
+    OwnSession,
+    /// At another transaction that the reader must see.
+    Seen,
+}
+
+/// Returns where a dependency leads from a point of a chain; `None` if the rule does not follow it.
+fn follow(rule: Rule, chain: Chain, dependency: Dependency) -> Option<Chain> {
+    use {Chain::*, Dependency::*, Rule::*};
+    Some(match (rule, chain, dependency) {
+        (ReadAtomic | MonotonicAtomicView, Start, Read)
+        | (UpdateAtomic, Start, Read | Write)
+        | (Causal, _, Read | Session)
+        | (ParallelSnapshot | MonotonicView, _, Read | Write)
+        | (UpdateSerial, _, Read | Write | Anti)
+        | (ReadYourWrites, _, Session)
+        | (MonotonicReads, Passing, Read)
+        | (MonotonicWrites | Pram, Passing | Seen, Session)
+        | (WritesFollowReads, Passing | Seen, Read)
+        | (Pram, OwnSession, Read) => Seen,
+        (MonotonicReads, Start | Passing, Session)
+        | (MonotonicWrites | WritesFollowReads | Pram, Start, Read)
+        | (WritesFollowReads, Passing | Seen, Session) => Passing,
+        (Pram, Start | OwnSession, Session) => OwnSession,
+        _ => return None,
+    })
+}
+
+/// A transaction that a chain has reached.
+#[derive(Clone, Copy)]
+struct Link {
+    node: Node,
+    chain: Chain,
+    /// The index of the previous link.
+    from: usize,
+    /// The pair whose order this dependency rests on, if the search can change it.
+    pair: Option<(Node, Node)>,
+}
+
+/// The beginning of a candidate order, in which every read is allowed.
+pub(super) struct Prefix {
+    nodes: Vec<Node>,
+    /// The position of each node of the prefix.
+    positions: Vec<u32>,
+    /// The writers of each key, in order.
+    writers: Vec<Vec<Node>>,
+    /// The transactions that write anything and read each key, in order, with the source of the read.
+    readers: Vec<Vec<(Node, Option<Node>)>>,
+    /// For each moment, the last transaction in the order of those that had ended by then.
+    latest: Vec<Node>,
+    /// The work so far, in reads and dependencies visited.
+    pub steps: usize,
+}
+
+impl Prefix {
+    pub fn new(observed: &Observed) -> Prefix {
+        Prefix {
+            nodes: Vec::new(),
+            positions: vec![0; observed.nodes()],
+            writers: vec![Vec::new(); observed.versions.len()],
+            readers: vec![Vec::new(); observed.versions.len()],
+            latest: vec![0; observed.time.moments()],
+            steps: 0,
+        }
+    }
+
+    pub fn len(&self) -> usize {
+        self.nodes.len()
+    }
+
+    pub fn push(&mut self, node: Node, observed: &Observed) {
+        self.positions[node] = self.nodes.len() as u32;
+        self.nodes.push(node);
+        let updates = observed.updates(node);
+        self.steps += 1 + updates.len();
+        for update in updates {
+            self.writers[update.key as usize].push(node);
+        }
+        for read in observed
+            .reads
+            .of(node)
+            .iter()
+            .filter(|_| !updates.is_empty())
+        {
+            self.readers[read.key as usize].push((node, read.source));
+        }
+        if let Some(moment) = node.checked_sub(observed.is_committed.len()) {
+            let earlier = moment.checked_sub(1).map(|moment| self.latest[moment]);
+            let ended = observed.time.ended_at(moment);
+            self.latest[moment] = self
+                .last(earlier.into_iter().chain([ended]))
+                .unwrap_or(ended);
+        }
+    }
+
+    pub fn truncate(&mut self, length: usize, observed: &Observed) {
+        for node in self.nodes.drain(length.min(self.nodes.len())..) {
+            let updates = observed.updates(node);
+            for update in updates {
+                self.writers[update.key as usize].pop();
+            }
+            for read in observed
+                .reads
+                .of(node)
+                .iter()
+                .filter(|_| !updates.is_empty())
+            {
+                self.readers[read.key as usize].pop();
+            }
+        }
+    }
+
+    /// Returns a read that the rule does not allow if `reader` comes next.
+    pub fn violation(
+        &mut self,
+        reader: Node,
+        observed: &Observed,
+        rule: Rule,
+    ) -> Option<Violation> {
+        if matches!(rule, Rule::Uncommitted | Rule::Committed) {
+            return None;
+        }
+        self.positions[reader] = self.nodes.len() as u32;
+        for &read in observed.reads.of(reader) {
+            self.steps += 1;
+            let writers = &self.writers[read.key as usize];
+            if writers.last().copied() == read.source {
+                continue;
+            }
+            let next = read.source.map_or(0, |source| {
+                writers.partition_point(|writer| self.positions[*writer] <= self.positions[source])
+            });
+            let stale = Violation {
+                reader,
+                read,
+                missed: writers[next],
+                through: Vec::new(),
+                pairs: Vec::new(),
+            };
+            let Some(mut violation) = self.forbid(stale, observed, rule) else {
+                continue;
+            };
+            // A list shows which of two writes came first. For a register, the search can swap them.
+            if let (Some(source), DataType::Register) = (read.source, observed.data) {
+                violation.pairs.push((source, violation.missed));
+            }
+            return Some(violation);
+        }
+        None
+    }
+
+    /// Decides whether the rule forbids a stale read, which misses the next write of its key and all later ones.
+    fn forbid(
+        &mut self,
+        mut stale: Violation,
+        observed: &Observed,
+        rule: Rule,
+    ) -> Option<Violation> {
+        let Violation { reader, read, .. } = stale;
+        let sees_all = match rule {
+            Rule::Serial => true,
+            Rule::UpdateSerial if !observed.updates(reader).is_empty() => true,
+            Rule::CursorStability => observed.update(reader, read.key)?.last > read.step,
+            Rule::Prefix | Rule::MonotonicSnapshot | Rule::Snapshot => {
+                return self.forbid_in_snapshot(stale, observed, rule);
+            }
+            _ => return self.forbid_by_chain(stale, observed, rule),
+        };
+        stale.pairs.push((stale.missed, reader));
+        sees_all.then_some(stale)
+    }
+
+    /// Forbids a stale read if the reader's snapshot must extend to the missed write.
+    fn forbid_in_snapshot(
+        &mut self,
+        mut stale: Violation,
+        observed: &Observed,
+        rule: Rule,
+    ) -> Option<Violation> {
+        let Violation { reader, missed, .. } = stale;
+        let (reads, updates) = (observed.reads.of(reader), observed.updates(reader));
+        self.steps += reads.len() + updates.len();
+        let sources = reads
+            .iter()
+            .filter(|read| rule != Rule::MonotonicSnapshot || read.step < stale.read.step)
+            .filter_map(|read| read.source);
+        let ended = observed.time.moment_before(reader);
+        let required = sources
+            .chain(observed.session_predecessor(reader))
+            .chain(ended.map(|moment| self.latest[moment]));
+        let includes_missed = |end: &Node| self.positions[*end] >= self.positions[missed];
+        let end = match self.last(required).filter(includes_missed) {
+            Some(end) => end,
+            None if rule == Rule::Snapshot => {
+                let overwritten = updates
+                    .iter()
+                    .filter_map(|update| self.writers[update.key as usize].last().copied());
+                let end = self.last(overwritten).filter(includes_missed)?;
+                stale.pairs.push((end, reader));
+                end
+            }
+            None => return None,
+        };
+        stale.pairs.extend((end != missed).then_some((missed, end)));
+        stale.through.push(end);
+        Some(stale)
+    }
+
+    /// Forbids a stale read if a chain of dependencies leads from the reader back to a write that it missed.
+    fn forbid_by_chain(
+        &mut self,
+        mut stale: Violation,
+        observed: &Observed,
+        rule: Rule,
+    ) -> Option<Violation> {
+        let start = self.positions[stale.missed];
+        let mut links = vec![Link {
+            node: stale.reader,
+            chain: Chain::Start,
+            from: 0,
+            pair: None,
+        }];
+        let mut seen = HashSet::default();
+        let mut at = 0;
+        while let Some(&Link { node, chain, .. }) = links.get(at) {
+            let must_be_seen = matches!(chain, Chain::Seen | Chain::OwnSession);
+            if must_be_seen && observed.update(node, stale.read.key).is_some() {
+                stale.missed = node;
+                while at > 0 {
+                    stale.through.push(links[at].node);
+                    stale.pairs.extend(links[at].pair);
+                    at = links[at].from;
+                }
+                return Some(stale);
+            }
+            let is_monotonic = matches!(rule, Rule::MonotonicAtomicView | Rule::MonotonicView);
+            let window = Window {
+                start,
+                steps: if at == 0 && is_monotonic {
+                    stale.read.step
+                } else {
+                    u32::MAX
+                },
+            };
+            let mut steps = 1 + observed.reads.of(node).len() + observed.updates(node).len();
+            use Dependency::*;
+            for dependency in [Read, Session, Write, Anti] {
+                let Some(chain) = follow(rule, chain, dependency) else {
+                    continue;
+                };
+                let mut add = |node: Node, pair| {
+                    steps += 4;
+                    if self.positions[node] >= start && seen.insert((node, chain)) {
+                        links.push(Link {
+                            node,
+                            chain,
+                            from: at,
+                            pair,
+                        });
+                    }
+                };
+                self.each_dependency(node, dependency, window, observed, &mut add);
+            }
+            self.steps += steps;
+            at += 1;
+        }
+        None
+    }
+
+    /// Yields the transactions that `node` depends on in one way, each with the pair whose order that rests on.
+    fn each_dependency(
+        &self,
+        node: Node,
+        dependency: Dependency,
+        window: Window,
+        observed: &Observed,
+        add: &mut impl FnMut(Node, Option<(Node, Node)>),
+    ) {
+        let is_inside = |node: &Node| self.positions[*node] >= window.start;
+        let updates = observed.updates(node).iter();
+        let updated = updates.filter_map(|it| (it.first < window.steps).then_some(it.key));
+        match dependency {
+            Dependency::Read => {
+                let reads = observed.reads.of(node).iter();
+                for read in reads.take_while(|read| read.step < window.steps) {
+                    // A list shows every transaction that appended to it, not just the last one.
+                    let shown = &observed.versions[read.key as usize][..read.versions as usize];
+                    let sources = read
+                        .source
+                        .into_iter()
+                        .chain(shown.iter().rev().skip(1).copied());
+                    sources.take_while(is_inside).for_each(|it| add(it, None));
+                }
+            }
+            Dependency::Session => {
+                let previous = observed.session_predecessor(node);
+                previous.into_iter().for_each(|it| add(it, None));
+            }
+            Dependency::Write => {
+                for key in updated {
+                    let earlier = self.writers_before(key, node).iter().rev().copied();
+                    for writer in earlier.take_while(is_inside) {
+                        add(writer, Some((writer, node)));
+                    }
+                }
+            }
+            Dependency::Anti => {
+                for key in updated {
+                    let readers = &self.readers[key as usize];
+                    let end =
+                        readers.partition_point(|it| self.positions[it.0] < self.positions[node]);
+                    let earlier = readers[..end].iter().rev();
+                    for &(reader, source) in earlier.take_while(|it| is_inside(&it.0)) {
+                        add(reader, source.map(|source| (source, node)));
+                    }
+                }
+            }
+        }
+    }
+
+    fn writers_before(&self, key: Key, node: Node) -> &[Node] {
+        let writers = &self.writers[key as usize];
+        &writers[..writers.partition_point(|writer| self.positions[*writer] < self.positions[node])]
+    }
+
+    /// Returns the node that comes last in the order.
+    fn last(&self, nodes: impl Iterator<Item = Node>) -> Option<Node> {
+        nodes.max_by_key(|node| self.positions[*node])
+    }
+}
+
+/// The dependencies that can matter to a read.
+#[derive(Clone, Copy)]
+struct Window {
+    /// The position of the first write that the read missed.
+    start: u32,
+    /// The number of steps of the depending transaction that count.
+    steps: u32,
+}
