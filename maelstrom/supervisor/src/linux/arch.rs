@@ -3,6 +3,8 @@
 use seccompiler::TargetArch;
 use syscalls::Sysno;
 
+use super::{clock, shortcuts};
+
 pub const SECCOMP_ARCH: TargetArch = TargetArch::x86_64;
 
 /// The address of the shared memory in every guest process, below where linkers place programs.
@@ -27,11 +29,22 @@ pub const VDSO_FUNCTIONS: [&str; 5] = [
     "__vdso_getrandom",
 ];
 
+/// The ends of Go's `runtime.futex` and `runtime.usleep`: the last argument, `mov eax, number` and
+/// `syscall`. Their shortcuts follow the vDSO functions in [`shared_code`].
+#[rustfmt::skip]
+const GO_CALL_SITES: [&[u8]; 2] = [
+    &[0x44, 0x8b, 0x4c, 0x24, 0x28, 0xb8, 202, 0, 0, 0, 0x0f, 0x05],
+    &[0x48, 0x89, 0xe7, 0xbe, 0, 0, 0, 0, 0xb8, 35, 0, 0, 0, 0x0f, 0x05],
+];
+
+/// The bytes of code that [`shortcut`] needs.
+pub const CALL_SITE_SIZE: usize = 16;
+
 /// The distance between the functions of [`shared_code`], in bytes.
 const FUNCTION_SIZE: usize = 128;
-const CODE_SIZE: usize = FUNCTION_SIZE * VDSO_FUNCTIONS.len();
+const CODE_SIZE: usize = FUNCTION_SIZE * (VDSO_FUNCTIONS.len() + GO_CALL_SITES.len());
 
-// The replacement for the vDSO. It is data here, and runs only in guests.
+// The replacement for the vDSO, and the shortcuts. The code is data here, and runs only in guests.
 std::arch::global_asm!(
     ".pushsection .rodata",
     ".p2align 7",
@@ -76,14 +89,37 @@ std::arch::global_asm!(
     // getrandom fails with ENOSYS, so that its callers use the system call.
     "mov rax, -38; ret",
     ".p2align 7",
+    // The shortcuts are called in place of `mov eax, number`. They return to the `syscall`, or
+    // past it. This one records a private FUTEX_WAKE of one thread.
+    "cmp esi, 129; jne 2f",
+    "cmp edx, 1; jne 2f",
+    "mov rax, qword ptr [{wake_count}]; cmp rax, {max_wakes}; jae 2f",
+    "mov qword ptr [8 * rax + {wakes}], rdi; inc qword ptr [{wake_count}]",
+    "xor eax, eax; add qword ptr [rsp], 2; ret",
+    "2: mov eax, 202; ret",
+    ".p2align 7",
+    // This one skips a short nanosleep, unless the thread has woken another one.
+    "cmp qword ptr [{wake_count}], 0; jne 2f",
+    "cmp qword ptr [rdi], 0; jne 2f",
+    "mov rax, [rdi + 8]; cmp rax, {short_sleep}; ja 2f",
+    "dec qword ptr [{sleeps_left}]; js 2f",
+    "add qword ptr [{wall}], rax; add qword ptr [{monotonic}], rax",
+    "xor eax, eax; add qword ptr [rsp], 2; ret",
+    "2: mov eax, 35; ret",
+    ".p2align 7",
     ".popsection",
-    wall = const SHARED_ADDRESS + super::clock::WALL as u64,
-    monotonic = const SHARED_ADDRESS + super::clock::MONOTONIC as u64,
-    reads_left = const SHARED_ADDRESS + super::clock::READS_LEFT as u64,
-    wall_tick = const super::clock::WALL_TICK,
+    sleeps_left = const SHARED_ADDRESS + shortcuts::SLEEPS_LEFT as u64,
+    wake_count = const SHARED_ADDRESS + shortcuts::WAKE_COUNT as u64,
+    wakes = const SHARED_ADDRESS + shortcuts::WAKES as u64,
+    max_wakes = const shortcuts::MAX_WAKES,
+    short_sleep = const shortcuts::SHORT_SLEEP,
+    wall = const SHARED_ADDRESS + clock::WALL as u64,
+    monotonic = const SHARED_ADDRESS + clock::MONOTONIC as u64,
+    reads_left = const SHARED_ADDRESS + clock::READS_LEFT as u64,
+    wall_tick = const clock::WALL_TICK,
 );
 
-// SAFETY: the assembly above defines the symbol as five read-only blocks of 128 bytes.
+// SAFETY: the assembly above defines the symbol as seven read-only blocks of 128 bytes.
 unsafe extern "C" {
     safe static eddy_supervisor_code: [u8; CODE_SIZE];
 }
@@ -98,6 +134,17 @@ pub fn jump_to_shared(index: usize) -> [u8; 7] {
     let address = SHARED_ADDRESS as usize + index * FUNCTION_SIZE;
     let [a, b, c, d] = (address as u32).to_le_bytes();
     [0xb8, a, b, c, d, 0xff, 0xe0]
+}
+
+/// Returns the address and the bytes of a patch that calls a shortcut, if the `code` that ends at
+/// the address `end` has one. Position-independent programs are too far away for the call.
+pub fn shortcut(code: &[u8], end: u64) -> Option<(u64, [u8; 5])> {
+    let index = GO_CALL_SITES.iter().position(|site| code.ends_with(site))?;
+    let target = SHARED_ADDRESS as usize + (VDSO_FUNCTIONS.len() + index) * FUNCTION_SIZE;
+    let syscall = end - 2;
+    let distance = i32::try_from(target as i64 - syscall as i64).ok()?;
+    let [a, b, c, d] = distance.to_le_bytes();
+    Some((syscall - 5, [0xe8, a, b, c, d]))
 }
 
 /// The registers of a stopped thread, in the layout of `PTRACE_GETREGS`.

@@ -1,5 +1,6 @@
 //! Creates and ends threads and processes.
 
+use std::collections::BTreeSet;
 use std::io;
 use std::process::ExitStatus;
 use std::time::Duration;
@@ -30,6 +31,7 @@ impl Guest {
             parent,
             group,
             status: None,
+            examined_calls: BTreeSet::new(),
         };
         self.processes.insert(id, process);
         Ok(())
@@ -103,6 +105,9 @@ impl Guest {
         self.threads.retain(|_, thread| thread.process != process);
         self.threads.insert(process, Thread::new(leader, process));
         self.timers.remove_posix_timers(process);
+        if let Some(process) = self.processes.get_mut(&process) {
+            process.examined_calls.clear();
+        }
         self.finish_call(leader)?;
         self.prepare_program(leader)?;
         self.wake_where(|_, event| matches!(event, Event::VforkDone(child) if *child == process));

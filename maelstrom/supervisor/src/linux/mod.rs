@@ -14,6 +14,7 @@ mod guest;
 mod kernel;
 mod lifecycle;
 mod scheduler;
+mod shortcuts;
 mod streams;
 mod thread;
 mod watchdog;

@@ -62,6 +62,7 @@ impl Guest {
                     self.schedule.random_ratio(1, PREEMPTION_ODDS),
                 ),
             };
+            self.allow_shortcuts(runnable.len() == 1);
             self.run_thread(id, resume, preempts)?;
         }
         Ok(())
@@ -167,7 +168,9 @@ impl Guest {
                 tracee.resume(signal)?;
             }
             signal = 0;
-            match self.next_stop(tracee)? {
+            let stop = self.next_stop(tracee)?;
+            self.apply_recorded_wakes(id);
+            match stop {
                 Stop::Seccomp => {
                     self.thread(id).registers = tracee.registers()?;
                     return self.handle_call(id);

@@ -1,5 +1,6 @@
 //! The threads and processes of a guest, and what a thread can wait for.
 
+use std::collections::BTreeSet;
 use std::io;
 use std::os::fd::OwnedFd;
 use std::process::ExitStatus;
@@ -24,6 +25,8 @@ pub struct Process {
     pub group: Id,
     /// Set from the end of the process until its parent has waited for it.
     pub status: Option<ExitStatus>,
+    /// The addresses of the system calls that were checked for a shortcut.
+    pub examined_calls: BTreeSet<u64>,
 }
 
 pub struct Thread {

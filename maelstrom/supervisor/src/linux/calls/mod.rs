@@ -23,6 +23,9 @@ impl Guest {
             let number = registers.call_number();
             return Err(unsupported(format!("the unknown system call {number}")).into());
         };
+        if matches!(call, futex | nanosleep) {
+            self.install_shortcut(id)?;
+        }
         match call {
             futex => self.futex(id),
             sched_yield => self.yield_now(id, Resume::Return(0)),

@@ -1,0 +1,71 @@
+//! Lets Go's runtime wake a thread and take a very short sleep without a stop.
+//!
+//! For each message, Go's monitor thread is woken, sleeps twice for 20 µs, and then wakes another
+//! thread to run the handler. Those four calls are half of a Go node's stops. The first time that
+//! the runtime makes one of them, the supervisor redirects it to code in the shared memory.
+
+use std::io;
+
+use super::arch;
+use super::clock::READS_LEFT;
+use super::guest::Guest;
+use super::thread::Id;
+
+// Offsets in the shared memory, after the clocks.
+/// The number of short sleeps that the running thread may still skip by advancing its clocks.
+pub const SLEEPS_LEFT: usize = READS_LEFT + 8;
+/// The number of futexes that the running thread has woken since its last stop, and their addresses.
+pub const WAKE_COUNT: usize = SLEEPS_LEFT + 8;
+pub const WAKES: usize = WAKE_COUNT + 8;
+
+pub const MAX_WAKES: usize = 8;
+
+/// The longest sleep that is skipped, in nanoseconds. It is the monitor thread's shortest.
+pub const SHORT_SLEEP: u32 = 20_000;
+
+/// The sleeps that a thread may skip in one turn. The monitor thread needs two, and each one puts
+/// the guest's clocks ahead of virtual time.
+const FREE_SLEEPS: i64 = 2;
+
+impl Guest {
+    /// Redirects the thread's current system call instruction, if it is one of Go's two.
+    pub(super) fn install_shortcut(&mut self, id: Id) -> io::Result<()> {
+        let thread = &self.threads[&id];
+        let end = thread.registers.instruction_pointer();
+        let process = self.processes.get_mut(&thread.process);
+        if !process.is_some_and(|process| process.examined_calls.insert(end)) {
+            return Ok(());
+        }
+        let mut code = [0; arch::CALL_SITE_SIZE];
+        if thread
+            .tracee
+            .read(end - code.len() as u64, &mut code)
+            .is_ok()
+            && let Some((address, patch)) = arch::shortcut(&code, end)
+        {
+            thread.tracee.patch(address, &patch)?;
+        }
+        Ok(())
+    }
+
+    /// Begins a thread's turn. It may skip sleeps only if no other thread could run during them.
+    pub(super) fn allow_shortcuts(&self, is_alone: bool) {
+        let sleeps = if is_alone { FREE_SLEEPS } else { 0 };
+        self.clock.memory.store(SLEEPS_LEFT, sleeps);
+        self.clock.memory.store(WAKE_COUNT, 0);
+    }
+
+    /// Performs the wake-ups that a thread has recorded since its last stop.
+    pub(super) fn apply_recorded_wakes(&mut self, id: Id) {
+        let count = (self.clock.memory.load(WAKE_COUNT) as usize).min(MAX_WAKES);
+        if count == 0 {
+            return;
+        }
+        let process = self.thread(id).process;
+        for index in 0..count {
+            let address = self.clock.memory.load(WAKES + 8 * index) as u64;
+            self.wake_futex(process, address, u32::MAX, 1);
+        }
+        self.allow_shortcuts(false);
+    }
+}

@@ -1,0 +1,125 @@
+//! The caller's side: input, clocks, endings and errors.
+
+use std::io::ErrorKind;
+use std::os::unix::process::ExitStatusExt;
+use std::path::Path;
+use std::process::Command;
+use std::time::Duration;
+
+use eddy_supervisor::{Error, Supervisor};
+
+use crate::{case, finish, output, shell, start};
+
+#[test]
+fn probe_succeeds() {
+    eddy_supervisor::probe().unwrap();
+}
+
+#[test]
+fn missing_program_is_a_spawn_error() {
+    let supervisor = Supervisor::new().unwrap();
+    let result = supervisor.start(Command::new("/no/such/program"), 0, Duration::ZERO);
+    assert!(matches!(result, Err(Error::Spawn(error)) if error.kind() == ErrorKind::NotFound));
+}
+
+#[test]
+fn input_larger_than_the_pipe_arrives() {
+    let input = "a line of input\n".repeat(50_000);
+    let mut guest = start(Command::new("cat"), 0);
+    guest.write_stdin(input.as_bytes());
+    assert!(finish(&mut guest).unwrap() == input);
+    assert_eq!(guest.exit_status(), None);
+}
+
+#[test]
+fn clock_offset_moves_the_wall_clock_back() {
+    let mut guest = start(shell("date +%s; read line; date +%s"), 0);
+    assert_eq!(finish(&mut guest).unwrap(), "1800000000\n");
+    guest.set_clock_offset(-5000);
+    guest.write_stdin(b"\n");
+    assert_eq!(finish(&mut guest).unwrap(), "1799999995\n");
+}
+
+#[test]
+fn crash_of_a_threaded_process_is_reported() {
+    let mut guest = start(case("crash"), 0);
+    finish(&mut guest).unwrap();
+    assert_eq!(guest.exit_status().unwrap().signal(), Some(6));
+}
+
+#[test]
+fn endless_output_lets_time_pass() {
+    let mut guest = start(case("flood"), 0);
+    guest.run(Duration::ZERO).unwrap();
+    assert!(guest.take_stdout().len() > 1 << 20);
+    assert!(guest.next_wake().unwrap() > Duration::ZERO);
+}
+
+#[test]
+fn spinning_thread_is_an_error() {
+    let result = finish(&mut start(case("spin"), 0));
+    assert!(matches!(result, Err(Error::Spin { .. })), "{result:?}");
+}
+
+#[test]
+fn unsupported_call_is_named() {
+    let error = finish(&mut start(case("unsupported"), 0)).unwrap_err();
+    assert_eq!(
+        error.to_string(),
+        "it uses the system call msgget, which cannot be simulated"
+    );
+}
+
+#[test]
+fn refused_call_is_recorded() {
+    let mut guest = start(case("refused"), 0);
+    finish(&mut guest).unwrap();
+    assert_eq!(guest.exit_status().unwrap().code(), Some(3));
+    assert_eq!(guest.refused_calls(), ["io_uring_setup"]);
+}
+
+/// Prints the real id of a grandchild in its own session, which then waits for input.
+const DETACHED: &str = "setsid sh -c 'read id rest < /proc/self/stat; echo $id; read line'; true";
+
+fn is_running(id: &str) -> bool {
+    let stat = std::fs::read_to_string(Path::new("/proc").join(id.trim()).join("stat"));
+    stat.is_ok_and(|stat| !stat.contains(") Z") && !stat.contains(") X"))
+}
+
+#[test]
+fn dropping_a_guest_kills_its_descendants() {
+    let mut guest = start(shell(DETACHED), 0);
+    let id = finish(&mut guest).unwrap();
+    assert!(is_running(&id));
+    drop(guest);
+    assert!(!is_running(&id));
+}
+
+#[test]
+fn guest_dies_with_its_supervisor_even_without_a_drop() {
+    let supervise = || {
+        let mut guest = start(shell(DETACHED), 0);
+        let id = finish(&mut guest).unwrap();
+        assert!(is_running(&id));
+        std::mem::forget(guest);
+        id
+    };
+    let id = std::thread::spawn(supervise).join().unwrap();
+    let has_ended = (0..3000).any(|_| {
+        std::thread::sleep(Duration::from_millis(10));
+        !is_running(&id)
+    });
+    assert!(has_ended);
+}
+
+#[test]
+fn supervisors_on_several_threads_agree() {
+    let script = "for i in 1 2 3; do echo $$ $i | cat & done; wait; date +%N";
+    let replay = || Vec::from_iter((0..5).map(|seed| output(shell(script), seed)));
+    let expected = replay();
+    std::thread::scope(|scope| {
+        for _ in 0..4 {
+            scope.spawn(|| assert_eq!(replay(), expected));
+        }
+    });
+}

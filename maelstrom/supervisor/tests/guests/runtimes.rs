@@ -1,0 +1,65 @@
+//! Language runtimes replay exactly, and differ between seeds.
+
+use std::process::Command;
+
+use crate::{compile, output, source};
+
+fn is_installed(tool: &str) -> bool {
+    let is_installed = Command::new(tool).arg("--help").output().is_ok();
+    if !is_installed {
+        eddy_bench::skip::skipped(&format!("{tool} is not installed"));
+    }
+    is_installed
+}
+
+fn assert_seed_decides(command: impl Fn() -> Command) {
+    let [first, replay, other] = [1, 1, 2].map(|seed| output(command(), seed));
+    assert_eq!(first, replay);
+    assert_ne!(first, other);
+}
+
+fn assert_seed_decides_script(tool: &str, arguments: &[&str]) {
+    if is_installed(tool) {
+        assert_seed_decides(|| {
+            let mut command = Command::new(tool);
+            command.args(arguments);
+            command
+        });
+    }
+}
+
+#[test]
+fn go_replays() {
+    if is_installed("go") {
+        let program = compile(&["go", "build"], "threads.go");
+        assert_seed_decides(|| Command::new(&program));
+    }
+}
+
+#[test]
+fn cpp_random_device_replays() {
+    if is_installed("g++") {
+        let program = compile(&["g++"], "random.cpp");
+        assert_seed_decides(|| Command::new(&program));
+    }
+}
+
+#[test]
+fn python_replays() {
+    assert_seed_decides_script("python3", &[source("threads.py").to_str().unwrap()]);
+}
+
+#[test]
+fn ruby_replays() {
+    let script =
+        "4.times.map { |i| Thread.new { sleep 60; p [i, rand, Time.now.nsec] } }.each(&:join)";
+    assert_seed_decides_script("ruby", &["-e", script]);
+}
+
+#[test]
+fn node_replays() {
+    let script =
+        "setTimeout(() => console.log(Math.random(), crypto.randomUUID(), Date.now()), 60000)";
+    let script = format!("const crypto = require('crypto'); {script}");
+    assert_seed_decides_script("node", &["-e", &script]);
+}
