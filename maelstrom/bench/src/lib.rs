@@ -25,6 +25,8 @@ pub mod generator;
 #[doc(hidden)]
 pub mod host;
 #[doc(hidden)]
+pub mod limits;
+#[doc(hidden)]
 pub mod metrics;
 #[doc(hidden)]
 pub mod names;
@@ -48,6 +50,8 @@ pub mod store;
 pub mod story;
 #[doc(hidden)]
 pub mod svg;
+#[doc(hidden)]
+pub mod terminal;
 #[doc(hidden)]
 pub mod time_limit;
 #[doc(hidden)]

@@ -4,8 +4,10 @@
 use std::fmt;
 use std::io::Write;
 
-/// Prints a line to standard error, if that is still open.
+use crate::terminal::escaped;
+
+/// Prints a line to standard error, if that is still open. Control characters are [`escaped`].
 pub fn say(line: impl fmt::Display) {
     // One write, so that lines of several threads do not mix.
-    let _ = std::io::stderr().write_all(format!("{line}\n").as_bytes());
+    let _ = std::io::stderr().write_all(escaped(&format!("{line}\n")).as_bytes());
 }

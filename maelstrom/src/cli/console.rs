@@ -1,6 +1,6 @@
 //! What the user sees while a run goes on.
 
-use std::io::{self, IsTerminal, Write};
+use std::io::{self, IsTerminal};
 use std::path::Path;
 use std::time::Duration;
 
@@ -13,6 +13,8 @@ use crate::history::{Kind, Operation};
 use crate::report::LineStream;
 use eddy_bench::runner::Observer;
 use eddy_bench::stderr::say;
+use eddy_bench::terminal::escaped;
+pub(crate) use eddy_bench::terminal::print;
 use eddy_bench::trace::{Faults, counted};
 
 /// The interval at which the spinner of the last phases moves.
@@ -20,11 +22,6 @@ const TICK_INTERVAL: Duration = Duration::from_millis(120);
 
 /// The number of entries from which on a history takes seconds to judge and to write.
 const LARGE_HISTORY: usize = 200_000;
-
-/// Prints to standard output, which may be closed.
-pub(crate) fn print(text: &str) {
-    let _ = writeln!(io::stdout(), "{text}");
-}
 
 /// Returns what to do where there is no store.
 pub(super) fn no_store(path: &Path) -> String {
@@ -100,7 +97,7 @@ impl Console {
         let bar = self.bar.get_or_insert_with(ProgressBar::new_spinner);
         let style = ProgressStyle::with_template("{prefix}{spinner} {msg} {elapsed}");
         bar.set_style(style.expect("the template is well-formed"));
-        bar.set_message(text);
+        bar.set_message(escaped(&text).into_owned());
         bar.reset_elapsed();
         bar.enable_steady_tick(TICK_INTERVAL);
     }
@@ -191,7 +188,7 @@ impl Observer for Console {
             let style = style.expect("the template is well-formed");
             let bar = ProgressBar::new(total.as_secs()).with_style(style);
             match &self.verbosity {
-                Verbosity::Progress(title) => bar.with_prefix(title.clone()),
+                Verbosity::Progress(title) => bar.with_prefix(escaped(title).into_owned()),
                 _ => bar,
             }
         });

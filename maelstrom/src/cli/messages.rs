@@ -1,12 +1,13 @@
 //! `eddy messages`: the messages of a past run, filtered.
 
-use std::io::{self, BufWriter, Write};
+use std::iter;
 use std::path::{Path, PathBuf};
 
 use anyhow::Result;
 use clap::Args;
 use serde_json::json;
 
+use eddy_bench::terminal::print_lines;
 use eddy_bench::trace::NodeState;
 
 use super::usage;
@@ -74,26 +75,22 @@ pub(super) fn run(options: &MessagesOptions) -> Result<u8> {
         )));
     }
     let table = read_table(&path)?;
-    let mut out = BufWriter::new(io::stdout().lock());
-    let matching = table.rows.iter().filter(|row| options.accepts(&table, row));
+    let mut rows = (table.rows.iter())
+        .filter(|row| options.accepts(&table, row))
+        .take(options.limit.unwrap_or(usize::MAX))
+        .peekable();
     let mut states = options.read_states(&path)?.into_iter().peekable();
-    for row in matching.take(options.limit.unwrap_or(usize::MAX)) {
-        while let Some(state) = states.next_if(|state| state.at_us <= row.sent_us) {
-            let _ = writeln!(out, "{}", state_line(&state, options.json));
-        }
-        let line = match options.json {
-            true => json_line(&table, row),
-            false => text_line(&table, row),
+    print_lines(iter::from_fn(|| {
+        let is_due = |state: &NodeState| match rows.peek() {
+            Some(row) => state.at_us <= row.sent_us,
+            None => options.limit.is_none(),
         };
-        // A reader that has seen enough closes the pipe.
-        if writeln!(out, "{line}").is_err() {
-            return Ok(0);
+        if let Some(state) = states.next_if(is_due) {
+            return Some(state_line(&state, options.json));
         }
-    }
-    for state in states.filter(|_| options.limit.is_none()) {
-        let _ = writeln!(out, "{}", state_line(&state, options.json));
-    }
-    let _ = out.flush();
+        let line = if options.json { json_line } else { text_line };
+        rows.next().map(|row| line(&table, row))
+    }));
     Ok(0)
 }
 

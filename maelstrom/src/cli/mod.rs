@@ -44,6 +44,7 @@ pub use options::TestOptions;
 
 use crate::Workbench;
 use eddy_bench::stderr::say;
+use eddy_bench::terminal;
 use workload_args::{given, with_options};
 
 /// The exit code for bad arguments.
@@ -164,15 +165,33 @@ is judged. What you did is in schedule.jsonl of the run, which `eddy test --sche
 
 /// Parses the arguments and executes the command.
 pub(crate) fn run(arguments: impl IntoIterator<Item = OsString>, bench: &Workbench) -> ExitCode {
-    let cli = match parse(arguments, bench) {
-        Ok(cli) => cli,
-        Err(error) => {
-            let asked_for = !error.use_stderr();
-            // There is no other place to report that this cannot be printed.
-            let _ = error.print();
-            return ExitCode::from(if asked_for { 0 } else { EXIT_USAGE });
-        }
+    let code = match parse(arguments, bench) {
+        Ok(cli) => execute(cli, bench),
+        Err(error) => print_help_or_error(&error),
     };
+    match terminal::failure() {
+        None => code,
+        Some(error) => {
+            say(format_args!(
+                "eddy: cannot write to standard output: {error}"
+            ));
+            ExitCode::from(EXIT_CRASH)
+        }
+    }
+}
+
+/// Prints the help that was asked for, or what is wrong with the arguments.
+fn print_help_or_error(error: &clap::Error) -> ExitCode {
+    if error.use_stderr() {
+        // Without styles, because the text quotes an argument, which must be escaped.
+        say(error.to_string().trim_end());
+        return ExitCode::from(EXIT_USAGE);
+    }
+    terminal::note_write(error.print());
+    ExitCode::SUCCESS
+}
+
+fn execute(cli: Cli, bench: &Workbench) -> ExitCode {
     let outcome = match cli.command {
         Command::Test(options) => test::run(*options, bench),
         Command::Live(options) => live::run(*options, bench),

@@ -1,7 +1,6 @@
 //! The end of a run on one screen: what was run, its figures, the verdict and its cause, and where to
 //! look next.
 
-use std::io::{self, IsTerminal};
 use std::path::{Path, PathBuf};
 
 use super::command_line::this_program;
@@ -10,6 +9,7 @@ use super::options::Output;
 use crate::check::{Availability, Results, Verdict};
 use crate::report::{MESSAGES_FILE, RunSummary};
 use eddy_bench::store::{stable_latency, value_at};
+use eddy_bench::terminal::{Colour, print_in};
 use eddy_bench::trace::{self, counted, cut_off};
 use serde_json::Value as Json;
 
@@ -43,15 +43,21 @@ impl Summary<'_> {
             Output::Verbose => print(&format!("{:#}\n", self.results)),
             Output::Summary => {}
         }
-        let colour = io::stdout().is_terminal() && std::env::var_os("NO_COLOR").is_none();
-        print(&self.lines(colour).join("\n"));
+        let verdict = self.results.verdict();
+        for line in self.lines() {
+            if line == verdict.name().to_uppercase() {
+                print_in(colour(verdict), &line);
+            } else {
+                print(&line);
+            }
+        }
     }
 
-    fn lines(&self, colour: bool) -> Vec<String> {
+    fn lines(&self) -> Vec<String> {
         let verdict = self.results.verdict();
         let mut lines = vec![self.run.description.to_owned(), self.figures()];
         lines.extend(self.results.targets().iter().cloned());
-        lines.push(paint(verdict, colour));
+        lines.push(verdict.name().to_uppercase());
         let tail = self.tail(verdict);
         let room = LINES_MAX - lines.len() - tail.len();
         lines.extend(self.cause(room));
@@ -168,15 +174,12 @@ pub(super) fn verdict_line(verdict: Verdict) -> &'static str {
     }
 }
 
-fn paint(verdict: Verdict, colour: bool) -> String {
-    let name = verdict.name().to_uppercase();
-    let code = match verdict {
-        _ if !colour => return name,
-        Verdict::Valid => 32,
-        Verdict::Invalid => 31,
-        Verdict::Unknown => 33,
-    };
-    format!("\u{1b}[1;{code}m{name}\u{1b}[0m")
+fn colour(verdict: Verdict) -> Colour {
+    match verdict {
+        Verdict::Valid => Colour::Green,
+        Verdict::Invalid => Colour::Red,
+        Verdict::Unknown => Colour::Yellow,
+    }
 }
 
 fn shortened(line: &str) -> String {
@@ -212,7 +215,7 @@ mod tests {
             page: Some("store/index.html".into()),
             directory: Some(Path::new("store")),
         };
-        summary.lines(false)
+        summary.lines()
     }
 
     #[test]

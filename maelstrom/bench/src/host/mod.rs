@@ -6,6 +6,8 @@
 
 mod file_name;
 #[cfg(unix)]
+mod output;
+#[cfg(unix)]
 mod process;
 mod simulated;
 

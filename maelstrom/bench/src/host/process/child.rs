@@ -1,19 +1,16 @@
 //! One node process and its pipes.
 
-use std::collections::VecDeque;
-use std::io::{ErrorKind, Write};
+use std::io::{ErrorKind, Read, Write};
 use std::os::fd::AsFd;
-use std::os::unix::process::{CommandExt, ExitStatusExt};
+use std::os::unix::process::CommandExt;
 use std::path::Path;
-use std::process::{Child, ChildStderr, ChildStdin, ChildStdout, ExitStatus, Stdio};
+use std::process::{Child, ChildStderr, ChildStdin, ChildStdout, Stdio};
 
 use anyhow::{Context, Result};
 use rustix::event::{PollFd, PollFlags};
 use rustix::process::{Pid, Signal};
 
 use super::command::{Command, SHELL};
-use super::lines::{Lines, State};
-use super::log::{NodeLog, remember};
 
 /// The environment variable with the path of a node's own data directory, which exists and is empty
 /// when the run begins. A restarted node finds there the files of its previous incarnation.
@@ -22,12 +19,6 @@ const DATA_DIR: &str = "EDDY_DATA_DIR";
 
 /// The environment variable that asks a node to say its state; see [`NodeState`](crate::trace::NodeState).
 const STATE: &str = "EDDY_STATE";
-
-/// The longest line of standard error that is kept in one piece, in bytes.
-const MAX_STDERR_LINE: usize = 1 << 20;
-
-/// The maximum number of chunks that are read from the standard error of a killed node.
-const MAX_FINAL_CHUNKS: usize = 64;
 
 /// A pipe of a process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -47,10 +38,6 @@ pub(super) struct Process {
     /// The lines for the node, of which it has read the first `written` bytes.
     outgoing: Vec<u8>,
     written: usize,
-    pub(super) out_lines: Lines,
-    err_lines: Lines,
-    /// The last lines of standard output, oldest first.
-    pub(super) last_out: VecDeque<String>,
     /// Whether a shell runs the program, which has no `#!` line.
     in_shell: bool,
 }
@@ -102,9 +89,6 @@ impl Process {
             stderr: Some(stderr),
             outgoing: Vec::new(),
             written: 0,
-            out_lines: Lines::default(),
-            err_lines: Lines::default(),
-            last_out: VecDeque::new(),
             in_shell,
         })
     }
@@ -141,6 +125,11 @@ impl Process {
         self.outgoing.push(b'\n');
     }
 
+    /// Returns the number of bytes of the node's input that did not fit into its pipe yet.
+    pub(super) fn unread_bytes(&self) -> usize {
+        self.outgoing.len() - self.written
+    }
+
     /// Writes as much of the node's input as its pipe has room for.
     pub(super) fn flush(&mut self) {
         while self.written < self.outgoing.len() {
@@ -155,79 +144,54 @@ impl Process {
         if self.written == self.outgoing.len() {
             self.outgoing.clear();
             self.written = 0;
-        } else if self.written > 1 << 20 {
+        } else if self.written > self.unread_bytes().max(1 << 20) {
+            // Only when most of it is written, or a long backlog would be moved again and again.
             self.outgoing.drain(..self.written);
             self.written = 0;
         }
     }
 
-    /// Returns the complete lines of one chunk of standard output, and whether there may be more.
-    pub(super) fn read_stdout(&mut self, chunk: &mut [u8]) -> (Vec<String>, State) {
-        let Some(stdout) = &mut self.stdout else {
-            return (Vec::new(), State::Closed);
-        };
-        let (lines, state) = self.out_lines.read(stdout, chunk);
-        if state == State::Closed {
-            self.stdout = None;
+    /// Reads one chunk of an output without blocking.
+    pub(super) fn read<'a>(&mut self, pipe: Pipe, buffer: &'a mut [u8]) -> Chunk<'a> {
+        match pipe {
+            Pipe::Stdin => Chunk::Nothing,
+            Pipe::Stdout => read_chunk(&mut self.stdout, buffer),
+            Pipe::Stderr => read_chunk(&mut self.stderr, buffer),
         }
-        remember(&mut self.last_out, &lines);
-        (lines, state)
     }
 
-    /// Copies one chunk of standard error into the log. Returns the complete lines, and whether
-    /// there may be more.
-    pub(super) fn read_stderr(
-        &mut self,
-        log: &mut NodeLog,
-        chunk: &mut [u8],
-    ) -> (Vec<String>, State) {
-        let Some(stderr) = &mut self.stderr else {
-            return (Vec::new(), State::Closed);
-        };
-        let (mut lines, state) = self.err_lines.read(stderr, chunk);
-        lines.extend(self.err_lines.break_after(MAX_STDERR_LINE));
-        if state == State::Closed {
-            self.stderr = None;
-        }
-        log.append(&lines);
-        (lines, state)
+    /// Returns advice for the report about this process's exit, if there is any.
+    pub(super) fn exit_hint(&self) -> Option<&'static str> {
+        self.in_shell.then_some(
+            "Its program has no #! line, so /bin/sh ran it: if it is written in another language, begin it \
+             with a line such as #!/usr/bin/env python3.",
+        )
     }
+}
 
-    /// Copies the rest of standard error into the log, up to [`MAX_FINAL_CHUNKS`]. A killed process
-    /// may have written more that was not read yet. Returns its lines.
-    pub(super) fn drain_stderr(&mut self, log: &mut NodeLog, chunk: &mut [u8]) -> Vec<String> {
-        let mut lines = Vec::new();
-        for _ in 0..MAX_FINAL_CHUNKS {
-            let (more, state) = self.read_stderr(log, chunk);
-            lines.extend(more);
-            if state != State::More {
-                break;
-            }
-        }
-        lines
-    }
+/// The result of one read from a pipe.
+pub(super) enum Chunk<'a> {
+    /// These bytes were read, and there may be more.
+    Bytes(&'a [u8]),
+    /// Nothing can be read now.
+    Nothing,
+    /// The process has just closed the pipe.
+    End,
+}
 
-    /// Describes how the process ended, and its last output.
-    pub(super) fn exit_report(&self, name: &str, status: ExitStatus, log: &NodeLog) -> String {
-        let how = match (status.code(), status.signal()) {
-            (Some(code), _) => format!("exited with status {code}"),
-            (None, Some(signal)) => format!("was ended by signal {signal}"),
-            (None, None) => "ended".to_owned(),
-        };
-        let mut report = format!("Node {name} {how} before the test was over.");
-        if self.in_shell {
-            report += "\nIts program has no #! line, so /bin/sh ran it: if it is written in another \
-                       language, begin it with a line such as #!/usr/bin/env python3.";
+/// Reads from a pipe, and drops the pipe at its end.
+fn read_chunk<'a>(pipe: &mut Option<impl Read>, buffer: &'a mut [u8]) -> Chunk<'a> {
+    let Some(open) = pipe else {
+        return Chunk::Nothing;
+    };
+    match open.read(buffer) {
+        Ok(count @ 1..) => Chunk::Bytes(&buffer[..count]),
+        Err(error) if error.kind() == ErrorKind::WouldBlock => Chunk::Nothing,
+        Err(error) if error.kind() == ErrorKind::Interrupted => Chunk::Bytes(&[]),
+        Ok(0) | Err(_) => {
+            *pipe = None;
+            Chunk::End
         }
-        for (stream, lines) in [("stdout", &self.last_out), ("stderr", &log.last)] {
-            if lines.is_empty() {
-                report += &format!("\nIt wrote nothing to {stream}.");
-            } else {
-                report += &format!("\nIts last lines on {stream}:");
-                report.extend(lines.iter().map(|line| format!("\n  {line}")));
-            }
-        }
-        report + &format!("\nIts log is {}.", log.path.display())
     }
 }
 

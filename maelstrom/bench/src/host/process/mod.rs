@@ -7,28 +7,24 @@
 mod child;
 mod command;
 mod guard;
-mod lines;
-mod log;
+mod memory;
 mod signals;
-mod traces;
 mod waker;
 
 use std::collections::VecDeque;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, bail};
 use rustix::event::{PollFd, PollFlags, Timespec};
 use rustix::process::{Resource, Signal};
 
+use super::output::Outputs;
 use super::{Event, Host, Interrupted, RecentOutput, SaidState, file_names};
 use crate::clock::Clock;
-use crate::stderr::say;
-use crate::trace::NodeState;
-use child::{Pipe, Process};
+use crate::limits::BACKLOG_BYTES;
+use child::{Chunk, Pipe, Process};
 use guard::Guard;
-use lines::{Chunk, State};
-use log::NodeLog;
 use waker::Wakes;
 
 pub use command::{Command, on_path};
@@ -40,6 +36,13 @@ const EXIT_CHECK_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The number of events after which lines for the nodes are flushed, even if more events wait.
 const EVENTS_PER_FLUSH: usize = 256;
+
+/// The number of bytes read from a pipe at a time. One chunk per turn, so that a node that writes without end does not
+/// delay the others.
+const CHUNK_BYTES: usize = 1 << 16;
+
+/// The number of chunks that are read from each pipe of a node that has ended. A child of the node may still write.
+const MAX_FINAL_CHUNKS: usize = 64;
 
 /// The longest wait for killed processes when the host ends.
 const REAP_TIMEOUT: Duration = Duration::from_secs(5);
@@ -63,20 +66,22 @@ pub struct ProcessHost {
     events: VecDeque<Event>,
     events_since_flush: usize,
     next_exit_check: Instant,
-    chunk: Chunk,
+    buffer: Box<[u8]>,
+    outputs: Outputs,
+    /// The input that nodes had not read at the last flush, and all input since then, in bytes.
+    unread_bytes: usize,
+    /// Whether a line was not delivered because of [`BACKLOG_BYTES`]. The next wait ends the run.
+    is_overloaded: bool,
     interrupts: Interrupts,
     /// `None` if no other thread can wake the host.
     wakes: Option<Wakes>,
     guard: Option<Guard>,
-    echo_stderr: bool,
     /// Whether nodes are asked to say their state.
     watches_states: bool,
-    states: Vec<SaidState>,
 }
 
 struct Node {
     name: String,
-    log: NodeLog,
     data: PathBuf,
     process: Option<Process>,
 }
@@ -92,20 +97,19 @@ impl ProcessHost {
     #[expect(clippy::disallowed_methods, reason = "real processes run in real time")]
     pub fn new(command: Command, names: &[String], log_dir: &Path) -> Result<ProcessHost> {
         let shown = |path: &Path| path.display().to_string();
-        std::fs::create_dir_all(log_dir).with_context(|| shown(log_dir))?;
+        raise_file_limit(names.len());
+        let outputs = Outputs::create(names, log_dir)?;
         let data_dir = std::path::absolute(log_dir.with_file_name("node-data"))?;
         let node = |(name, file_name): (&String, String)| -> Result<Node> {
             let data = data_dir.join(&file_name);
             std::fs::create_dir_all(&data).with_context(|| shown(&data))?;
             Ok(Node {
                 name: name.clone(),
-                log: NodeLog::create(log_dir.join(file_name + ".log"))?,
                 data,
                 process: None,
             })
         };
         let nodes = names.iter().zip(file_names(names));
-        raise_file_limit(names.len());
         Ok(ProcessHost {
             command,
             origin: Instant::now(),
@@ -115,19 +119,20 @@ impl ProcessHost {
             events: VecDeque::new(),
             events_since_flush: 0,
             next_exit_check: Instant::now(),
-            chunk: lines::chunk(),
+            buffer: vec![0; CHUNK_BYTES].into(),
+            outputs,
+            unread_bytes: 0,
+            is_overloaded: false,
             interrupts: Interrupts::watch()?,
             wakes: None,
             guard: Guard::start(),
-            echo_stderr: false,
             watches_states: false,
-            states: Vec::new(),
         })
     }
 
     /// Sets whether standard error of the nodes is copied to that of this process.
     pub fn echo_stderr(mut self, echo_stderr: bool) -> ProcessHost {
-        self.echo_stderr = echo_stderr;
+        self.outputs.echoes_stderr = echo_stderr;
         self
     }
 
@@ -135,22 +140,6 @@ impl ProcessHost {
     pub fn watch_states(mut self, watches_states: bool) -> ProcessHost {
         self.watches_states = watches_states;
         self
-    }
-
-    /// Keeps the states among these lines of a node's log, and ends the wait for them.
-    fn note_states(&mut self, node: usize, lines: &[String]) {
-        let at = self.now();
-        let said = lines.iter().filter_map(|line| NodeState::in_log_line(line));
-        let said = said.map(|state| SaidState {
-            node,
-            at,
-            state: state.to_owned(),
-        });
-        let before = self.states.len();
-        self.states.extend(said);
-        if self.states.len() > before {
-            self.events.push_back(Event::Woken);
-        }
     }
 
     /// Lets other threads end a wait of this host.
@@ -180,7 +169,26 @@ impl ProcessHost {
             .nodes
             .iter_mut()
             .filter_map(|node| node.process.as_mut());
-        processes.for_each(Process::flush);
+        self.unread_bytes = 0;
+        for process in processes {
+            process.flush();
+            self.unread_bytes += process.unread_bytes();
+        }
+    }
+
+    /// Fails if the nodes have left more input unread than the limit allows.
+    fn check_backlog(&self) -> Result<()> {
+        let unread = |node: &&Node| node.process.as_ref().map(Process::unread_bytes);
+        if self.is_overloaded
+            && let Some(worst) = self.nodes.iter().max_by_key(unread)
+        {
+            bail!(
+                "The nodes left more than the limit of {BACKLOG_BYTES} of messages unread, {} the most: does \
+                 it read its stdin, and does a node send messages in a loop?",
+                worst.name
+            );
+        }
+        Ok(())
     }
 
     /// Waits for pipes until `until`, and reads those that are ready.
@@ -218,7 +226,7 @@ impl ProcessHost {
         let is_woken = is_ready.len() > pipes.len() && is_ready[pipes.len()];
         for ((node, pipe), is_ready) in pipes.into_iter().zip(is_ready) {
             if is_ready {
-                self.read(node, pipe);
+                self.read(node, pipe)?;
             }
         }
         if let (true, Some(wakes)) = (is_woken, &self.wakes) {
@@ -232,46 +240,54 @@ impl ProcessHost {
     }
 
     /// Reads one chunk from a pipe. Returns whether there may be more.
-    fn read(&mut self, number: usize, pipe: Pipe) -> State {
-        let Node {
-            name, log, process, ..
-        } = &mut self.nodes[number];
-        let Some(process) = process else {
-            return State::Closed;
+    fn read(&mut self, node: usize, pipe: Pipe) -> Result<bool> {
+        let now = self.now();
+        let Some(process) = &mut self.nodes[node].process else {
+            return Ok(false);
         };
-        match pipe {
+        let chunk = process.read(pipe, &mut self.buffer);
+        let event = |line| Event::Line { node, line };
+        match (pipe, &chunk) {
             // The node's input is flushed with every wait.
-            Pipe::Stdin => State::Empty,
-            Pipe::Stdout => {
-                let (lines, state) = process.read_stdout(&mut self.chunk);
-                let event = |line| Event::Line { node: number, line };
+            (Pipe::Stdin, _) | (_, Chunk::Nothing) => {}
+            (Pipe::Stdout, Chunk::Bytes(bytes)) => {
+                let lines = self.outputs.stdout(node, bytes)?;
                 self.events.extend(lines.into_iter().map(event));
-                state
             }
-            Pipe::Stderr => {
-                let (lines, state) = process.read_stderr(log, &mut self.chunk);
-                if self.echo_stderr {
-                    lines
-                        .iter()
-                        .for_each(|line| say(format_args!("{name}: {line}")));
-                }
-                self.note_states(number, &lines);
-                state
+            (Pipe::Stdout, Chunk::End) => {
+                self.events.extend(self.outputs.end_stdout(node).map(event))
+            }
+            (Pipe::Stderr, Chunk::Bytes(bytes)) => self.outputs.stderr(node, bytes, now)?,
+            (Pipe::Stderr, Chunk::End) => self.outputs.end_stderr(node, now),
+        }
+        if pipe == Pipe::Stderr && self.outputs.has_states() {
+            self.events.push_back(Event::Woken);
+        }
+        Ok(matches!(chunk, Chunk::Bytes(_)))
+    }
+
+    /// Reads what is left in a pipe of a node that has ended.
+    fn drain(&mut self, node: usize, pipe: Pipe) -> Result<()> {
+        for _ in 0..MAX_FINAL_CHUNKS {
+            if !self.read(node, pipe)? {
+                break;
             }
         }
+        Ok(())
     }
 
     /// Notices processes that ended by themselves, and forgets those that were killed.
     #[expect(clippy::disallowed_methods, reason = "real processes run in real time")]
-    fn check_exits(&mut self) {
+    fn check_exits(&mut self) -> Result<()> {
         let now = Instant::now();
         let closed = |node: &Node| {
             let process = node.process.as_ref();
             process.is_some_and(|process| process.stdout.is_none())
         };
         if now < self.next_exit_check && !self.nodes.iter().any(closed) {
-            return;
+            return Ok(());
         }
+        memory::check()?;
         self.next_exit_check = now + EXIT_CHECK_INTERVAL;
         self.reap();
         for number in 0..self.nodes.len() {
@@ -280,12 +296,12 @@ impl ProcessHost {
             };
             if let Ok(Some(status)) = process.child.try_wait() {
                 // The pipes still hold its last output.
-                for pipe in [Pipe::Stdout, Pipe::Stderr] {
-                    while self.read(number, pipe) == State::More {}
-                }
+                self.drain(number, Pipe::Stdout)?;
+                self.drain(number, Pipe::Stderr)?;
                 self.report_exit(number, status);
             }
         }
+        Ok(())
     }
 
     fn report_exit(&mut self, number: usize, status: std::process::ExitStatus) {
@@ -293,7 +309,10 @@ impl ProcessHost {
         let Some(process) = node.process.take() else {
             return;
         };
-        let report = process.exit_report(&node.name, status, &node.log);
+        self.outputs.end_stderr(number, self.now());
+        let report = self
+            .outputs
+            .exit_report(number, status, process.exit_hint());
         if let Some(guard) = &mut self.guard {
             guard.remove(process.group());
         }
@@ -326,10 +345,13 @@ impl Host for ProcessHost {
     }
 
     fn start(&mut self, node: usize) -> Result<()> {
+        // Thousands of nodes take a while to start. A live cluster handles interrupts only while it waits.
+        if self.interrupts.arrived() && self.wakes.is_none() {
+            return Err(Interrupted.into());
+        }
+        self.outputs.begin(node);
         let node = &mut self.nodes[node];
         assert!(node.process.is_none(), "{} runs already", node.name);
-        // The end of the previous incarnation was reported.
-        node.log.last.clear();
         let process = Process::spawn(&self.command, &node.data, self.watches_states)?;
         if let Some(guard) = &mut self.guard {
             guard.add(process.group());
@@ -341,11 +363,16 @@ impl Host for ProcessHost {
     fn deliver(&mut self, node: usize, line: Vec<u8>) {
         // A node that has ended receives nothing more, as upstream.
         if let Some(process) = &mut self.nodes[node].process {
-            process.write_line(&line);
+            self.unread_bytes += line.len();
+            self.is_overloaded |= BACKLOG_BYTES.is_exceeded_by(self.unread_bytes);
+            if !self.is_overloaded {
+                process.write_line(&line);
+            }
         }
     }
 
     fn wait(&mut self, until: Option<Duration>) -> Result<Event> {
+        self.check_backlog()?;
         loop {
             if self.events.is_empty() || self.events_since_flush >= EVENTS_PER_FLUSH {
                 self.flush();
@@ -354,7 +381,7 @@ impl Host for ProcessHost {
                 self.events_since_flush += 1;
                 return Ok(event);
             }
-            self.check_exits();
+            self.check_exits()?;
             if self.events.is_empty() {
                 if until.is_some_and(|until| until <= self.now()) {
                     // Read even in a run that is always late.
@@ -368,15 +395,16 @@ impl Host for ProcessHost {
 
     fn kill(&mut self, number: usize) -> Result<()> {
         let node = &mut self.nodes[number];
-        let process = node.process.take();
-        let mut process = process.with_context(|| format!("{} is not running", node.name))?;
-        process.kill();
+        let process = node.process.as_mut();
+        process
+            .with_context(|| format!("{} is not running", node.name))?
+            .kill();
         // Read its log to the end. Standard output that was not read is lost, like messages in the
         // buffers of a machine that loses power.
-        let lines = process.drain_stderr(&mut node.log, &mut self.chunk);
-        self.dying.push(process);
-        self.note_states(number, &lines);
-        Ok(())
+        let drained = self.drain(number, Pipe::Stderr);
+        self.outputs.end_stderr(number, self.now());
+        self.dying.extend(self.nodes[number].process.take());
+        drained
     }
 
     fn pause(&mut self, node: usize) -> Result<()> {
@@ -392,38 +420,28 @@ impl Host for ProcessHost {
     }
 
     fn recent_output(&self, node: usize) -> RecentOutput {
-        let Node { log, process, .. } = &self.nodes[node];
-        let process = process.as_ref();
-        let stdout = process.map(|process| process.last_out.iter().cloned().collect());
-        RecentOutput {
-            stdout: stdout.unwrap_or_default(),
-            unfinished: process.map_or_else(String::new, |process| process.out_lines.unfinished()),
-            stderr: log.last.iter().cloned().collect(),
-        }
+        self.outputs.recent(node)
     }
 
     fn take_states(&mut self) -> Vec<SaidState> {
-        std::mem::take(&mut self.states)
+        self.outputs.take_states()
     }
 
     fn stack_traces(&self, node: usize) -> Option<(u64, String)> {
-        self.nodes[node].log.traces.found.clone()
+        self.outputs.stack_traces(node)
     }
 
     fn unlogged_bytes(&self, node: usize) -> u64 {
-        self.nodes[node].log.dropped
+        self.outputs.unlogged_bytes(node)
     }
 }
 
 impl Drop for ProcessHost {
     #[expect(clippy::disallowed_methods, reason = "real processes run in real time")]
     fn drop(&mut self) {
-        for node in &mut self.nodes {
-            if let Some(mut process) = node.process.take() {
-                process.kill();
-                process.drain_stderr(&mut node.log, &mut self.chunk);
-                self.dying.push(process);
-            }
+        for node in 0..self.nodes.len() {
+            // The run is over, so neither a node that is down nor a limit matters.
+            let _ = self.kill(node);
         }
         let deadline = Instant::now() + REAP_TIMEOUT;
         self.reap();

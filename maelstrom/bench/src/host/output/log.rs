@@ -8,13 +8,14 @@ use std::path::PathBuf;
 use anyhow::{Context, Result};
 
 use super::traces::Traces;
+use crate::limits::NODE_LOG_BYTES;
+use crate::trace::cut_off;
 
-/// The maximum size of a node's log in bytes: enough for any log that people read, and too little
-/// to fill a disk.
-const MAX_LOG_BYTES: u64 = 32 << 20;
+/// The number of characters that are kept of each of the last lines.
+const LAST_LINE_CHARS: usize = 500;
 
 /// The number of last lines of a stream that are shown when a node fails.
-pub(super) const LAST_LINES: usize = 32;
+const LAST_LINES: usize = 32;
 
 /// The log of one node, over all its incarnations.
 pub(super) struct NodeLog {
@@ -47,6 +48,12 @@ impl NodeLog {
         })
     }
 
+    /// Forgets the last lines of the node's previous process.
+    pub(super) fn begin(&mut self) {
+        self.last.clear();
+        self.traces.forget_latest();
+    }
+
     /// Appends lines until the log is full, and counts the bytes that do not fit.
     pub(super) fn append(&mut self, lines: &[String]) {
         remember(&mut self.last, lines);
@@ -54,7 +61,7 @@ impl NodeLog {
         let mut text = String::new();
         for line in lines {
             let length = line.len() as u64 + 1;
-            if self.dropped == 0 && self.logged + length <= MAX_LOG_BYTES {
+            if self.dropped == 0 && self.logged + length <= NODE_LOG_BYTES.get() {
                 self.logged += length;
                 text += line;
                 text.push('\n');
@@ -82,12 +89,12 @@ impl Drop for NodeLog {
     }
 }
 
-/// Keeps the last [`LAST_LINES`] lines.
+/// Keeps the beginnings of the last [`LAST_LINES`] lines.
 pub(super) fn remember(last: &mut VecDeque<String>, lines: &[String]) {
     let new = &lines[lines.len().saturating_sub(LAST_LINES)..];
     let excess = (last.len() + new.len()).saturating_sub(LAST_LINES);
     last.drain(..excess);
-    last.extend(new.iter().cloned());
+    last.extend(new.iter().map(|line| cut_off(line, LAST_LINE_CHARS)));
 }
 
 #[cfg(test)]

@@ -21,9 +21,11 @@ const HEADS: [&str; 9] = [
 pub(super) struct Traces {
     /// The number of traces, and the first line of the first with what follows it in words; `None` if there are none.
     pub(super) found: Option<(u64, String)>,
-    /// Whether the line with the message of the first trace is still to come.
+    /// The first line of the latest trace with its message.
+    latest: Option<String>,
+    /// Whether the line with the message of the latest trace is still to come.
     awaits_message: bool,
-    /// The last line, which is the message if a line of a stack follows.
+    /// The last line that is neither indented, nor empty, nor a state. It is the message if a line of a stack follows.
     last: String,
     is_in_stack: bool,
 }
@@ -39,14 +41,15 @@ impl Traces {
         let is_head = is_rust || HEADS.iter().any(|head| line.starts_with(head));
         if self.awaits_message && !is_indented && !line.trim().is_empty() {
             self.awaits_message = false;
-            if let Some((_, first)) = &mut self.found {
-                *first += " ";
-                *first += &shortened(line);
+            let first = self.found.as_mut().filter(|(count, _)| *count == 1);
+            let first = first.map(|(_, first)| first);
+            for trace in first.into_iter().chain(&mut self.latest) {
+                *trace += " ";
+                *trace += &shortened(line);
             }
         } else if is_head {
             self.begin(line);
-            let is_first = matches!(self.found, Some((1, _)));
-            self.awaits_message = is_first && (is_rust || line.starts_with("Traceback"));
+            self.awaits_message = is_rust || line.starts_with("Traceback");
             // The stack that follows belongs to it.
             self.is_in_stack = true;
         } else if is_of_stack && !self.is_in_stack {
@@ -56,15 +59,33 @@ impl Traces {
         } else if !is_indented {
             self.is_in_stack = false;
         }
-        if !is_indented {
-            self.last.clear();
-            self.last += &shortened(line);
+        if !is_indented && !line.is_empty() && !line.starts_with("state {") {
+            self.last = shortened(line);
         }
+    }
+
+    /// Returns the latest trace in one line.
+    pub(super) fn latest(&self) -> Option<&str> {
+        self.latest.as_deref()
+    }
+
+    /// Returns the last line that is neither indented, nor empty, nor a state.
+    pub(super) fn last_unindented(&self) -> Option<&str> {
+        Some(self.last.as_str()).filter(|line| !line.is_empty())
+    }
+
+    /// Keeps only the count and the first trace, when the node starts again.
+    pub(super) fn forget_latest(&mut self) {
+        *self = Traces {
+            found: self.found.take(),
+            ..Traces::default()
+        };
     }
 
     fn begin(&mut self, line: &str) {
         let (count, _) = self.found.get_or_insert_with(|| (0, shortened(line)));
         *count += 1;
+        self.latest = Some(shortened(line));
     }
 }
 

@@ -1,0 +1,107 @@
+//! Splits the output of a program into lines.
+
+/// The capacity that the buffer keeps after a long line, in bytes.
+const KEPT_CAPACITY: usize = 1 << 17;
+
+/// Assembles lines from the pieces in which they arrive.
+///
+/// As in Java's `readLine`, which upstream uses, a line ends with a line feed, a carriage return,
+/// or both.
+#[derive(Default)]
+pub(super) struct Lines {
+    /// The bytes after the last line end.
+    buffer: Vec<u8>,
+    /// The number of bytes at the start of the buffer that are known to hold no line end.
+    searched: usize,
+    /// Whether the last line ended with a carriage return, to which a line feed may belong.
+    after_return: bool,
+}
+
+impl Lines {
+    /// Adds bytes, and returns the lines that they complete.
+    pub(super) fn push(&mut self, bytes: &[u8]) -> Vec<String> {
+        self.buffer.extend_from_slice(bytes);
+        self.split()
+    }
+
+    /// Returns the bytes after the last line end.
+    pub(super) fn unfinished(&self) -> &[u8] {
+        &self.buffer
+    }
+
+    /// Ends the unfinished line and returns it, if there is one.
+    pub(super) fn take_unfinished(&mut self) -> Option<String> {
+        self.searched = 0;
+        let line = std::mem::take(&mut self.buffer);
+        (!line.is_empty()).then(|| text(&line))
+    }
+
+    /// Takes all complete lines out of the buffer.
+    fn split(&mut self) -> Vec<String> {
+        let mut lines = Vec::new();
+        let mut start = 0;
+        while let Some(length) = self.buffer[self.searched..]
+            .iter()
+            .position(|byte| matches!(byte, b'\n' | b'\r'))
+        {
+            let end = self.searched + length;
+            let is_feed = self.buffer[end] == b'\n';
+            // The second half of a line end that began with a carriage return.
+            if !(is_feed && self.after_return && end == start) {
+                lines.push(text(&self.buffer[start..end]));
+            }
+            self.after_return = !is_feed;
+            start = end + 1;
+            self.searched = start;
+        }
+        if start < self.buffer.len() {
+            self.after_return = false;
+        }
+        if start > 0 {
+            self.buffer.drain(..start);
+            self.buffer.shrink_to(KEPT_CAPACITY);
+        }
+        self.searched = self.buffer.len();
+        lines
+    }
+}
+
+fn text(bytes: &[u8]) -> String {
+    String::from_utf8_lossy(bytes).into_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns all lines of a stream that arrives in these pieces.
+    fn lines(pieces: &[&str]) -> Vec<String> {
+        let mut reader = Lines::default();
+        let mut all = Vec::new();
+        for piece in pieces {
+            all.extend(reader.push(piece.as_bytes()));
+        }
+        all.extend(reader.take_unfinished());
+        all
+    }
+
+    #[test]
+    fn line_ends_with_a_line_feed_a_carriage_return_or_both() {
+        let expected = ["a", "b", "c", "", "d"];
+        assert_eq!(lines(&["a\nb\rc\r\n\nd"]), expected);
+        assert_eq!(lines(&["a\nb\rc\r", "\n\nd\r"]), expected);
+        assert_eq!(
+            lines(&["a", "\n", "b", "\r", "c\r\n", "\n", "d\r\n"]),
+            expected
+        );
+    }
+
+    #[test]
+    fn unfinished_line_is_kept_until_it_ends() {
+        let mut reader = Lines::default();
+        assert_eq!(reader.push(b"a\nbc"), ["a"]);
+        assert_eq!(reader.unfinished(), b"bc");
+        assert_eq!(reader.take_unfinished().as_deref(), Some("bc"));
+        assert_eq!(reader.take_unfinished(), None);
+    }
+}

@@ -1,0 +1,231 @@
+//! What node programs write: messages on stdout, and logs and states on stderr.
+//!
+//! A host that runs programs passes their bytes to [`Outputs`], which splits them into lines, writes the logs and
+//! enforces the [limits](crate::limits).
+
+mod lines;
+mod log;
+mod report;
+#[cfg(test)]
+mod tests;
+mod traces;
+
+use std::collections::VecDeque;
+use std::path::Path;
+use std::process::ExitStatus;
+use std::time::Duration;
+
+use anyhow::{Context, Result, bail};
+
+use super::{RecentOutput, SaidState, file_names};
+use crate::limits::{BACKLOG_BYTES, LINE_BYTES, Quota, STDERR_LINE_BYTES};
+use crate::stderr::say;
+use crate::trace::{NodeState, cut_off};
+use lines::Lines;
+use log::{NodeLog, remember};
+
+/// The number of characters that an error shows of a line that is too long.
+const EXCERPT_CHARS: usize = 60;
+
+/// The output of all nodes of a run, over all their restarts.
+pub(super) struct Outputs {
+    nodes: Vec<Output>,
+    /// Whether the nodes' stderr is copied to that of this process.
+    pub(super) echoes_stderr: bool,
+    /// The total size of all lines that have not ended yet.
+    unfinished_bytes: usize,
+    /// The states that the runner has not taken yet.
+    states: Vec<SaidState>,
+    /// Bounds `states`: the runner takes none until every node has answered `init`.
+    state_quota: Quota,
+}
+
+/// The output of one node.
+struct Output {
+    name: String,
+    stdout: Lines,
+    stderr: Lines,
+    /// The last lines of stdout since the node was started, oldest first.
+    last_stdout: VecDeque<String>,
+    log: NodeLog,
+}
+
+impl Output {
+    fn unfinished_bytes(&self) -> usize {
+        self.stdout.unfinished().len() + self.stderr.unfinished().len()
+    }
+}
+
+impl Outputs {
+    /// Creates an empty log `<log_dir>/<node>.log` for each node; see [`file_names`].
+    ///
+    /// # Errors
+    ///
+    /// The directory or a log cannot be created.
+    pub(super) fn create(names: &[String], log_dir: &Path) -> Result<Outputs> {
+        std::fs::create_dir_all(log_dir).with_context(|| log_dir.display().to_string())?;
+        let output = |(name, file_name): (&String, String)| {
+            Ok(Output {
+                name: name.clone(),
+                stdout: Lines::default(),
+                stderr: Lines::default(),
+                last_stdout: VecDeque::new(),
+                log: NodeLog::create(log_dir.join(file_name + ".log"))?,
+            })
+        };
+        let nodes = names.iter().zip(file_names(names)).map(output);
+        Ok(Outputs {
+            nodes: nodes.collect::<Result<_>>()?,
+            echoes_stderr: false,
+            unfinished_bytes: 0,
+            states: Vec::new(),
+            state_quota: Quota::STATES,
+        })
+    }
+
+    /// Forgets the unfinished and the last lines of a node's previous process. Call it whenever a node starts.
+    pub(super) fn begin(&mut self, node: usize) {
+        self.change(node, |output| {
+            output.stdout = Lines::default();
+            output.stderr = Lines::default();
+            output.last_stdout.clear();
+            output.log.begin();
+        });
+    }
+
+    /// Takes bytes of a node's stdout, and returns the lines that they complete.
+    ///
+    /// # Errors
+    ///
+    /// A line is longer than [`LINE_BYTES`], or the unfinished lines of all nodes exceed [`BACKLOG_BYTES`]. The run
+    /// cannot continue.
+    pub(super) fn stdout(&mut self, node: usize, bytes: &[u8]) -> Result<Vec<String>> {
+        let lines = self.change(node, |output| output.stdout.push(bytes));
+        let output = &mut self.nodes[node];
+        let too_long = (lines.iter().map(String::as_bytes))
+            .chain([output.stdout.unfinished()])
+            .find(|line| LINE_BYTES.is_exceeded_by(line.len()));
+        if let Some(line) = too_long {
+            let start = String::from_utf8_lossy(&line[..4 * EXCERPT_CHARS]);
+            bail!(
+                "Node {} wrote a line longer than the limit of {LINE_BYTES} to stdout: each message must end \
+                 with a line break. The line begins with:\n  {}",
+                output.name,
+                cut_off(&start, EXCERPT_CHARS)
+            );
+        }
+        remember(&mut output.last_stdout, &lines);
+        self.check_backlog()?;
+        Ok(lines)
+    }
+
+    /// Returns the last line of a stdout that was closed without a line break.
+    pub(super) fn end_stdout(&mut self, node: usize) -> Option<String> {
+        let line = self.change(node, |output| output.stdout.take_unfinished());
+        remember(&mut self.nodes[node].last_stdout, line.as_slice());
+        line
+    }
+
+    /// Takes bytes that a node wrote to stderr at a time of the host's clock.
+    ///
+    /// # Errors
+    ///
+    /// The unfinished lines of all nodes exceed [`BACKLOG_BYTES`]. The run cannot continue.
+    pub(super) fn stderr(&mut self, node: usize, bytes: &[u8], at: Duration) -> Result<()> {
+        let lines = self.change(node, |output| {
+            let mut lines = output.stderr.push(bytes);
+            if STDERR_LINE_BYTES.is_exceeded_by(output.stderr.unfinished().len()) {
+                lines.extend(output.stderr.take_unfinished());
+            }
+            lines
+        });
+        self.log(node, &lines, at);
+        self.check_backlog()
+    }
+
+    /// Logs the last line of a stderr that was closed without a line break.
+    pub(super) fn end_stderr(&mut self, node: usize, at: Duration) {
+        let line = self.change(node, |output| output.stderr.take_unfinished());
+        self.log(node, line.as_slice(), at);
+    }
+
+    /// Returns whether there are states to [take](Outputs::take_states).
+    pub(super) fn has_states(&self) -> bool {
+        !self.states.is_empty()
+    }
+
+    /// Implements [`Host::take_states`](super::Host::take_states).
+    pub(super) fn take_states(&mut self) -> Vec<SaidState> {
+        self.state_quota = Quota::STATES;
+        std::mem::take(&mut self.states)
+    }
+
+    /// Implements [`Host::recent_output`](super::Host::recent_output).
+    pub(super) fn recent(&self, node: usize) -> RecentOutput {
+        let output = &self.nodes[node];
+        RecentOutput {
+            stdout: output.last_stdout.iter().cloned().collect(),
+            unfinished: String::from_utf8_lossy(output.stdout.unfinished()).into_owned(),
+            stderr: output.log.last.iter().cloned().collect(),
+        }
+    }
+
+    /// Implements [`Host::stack_traces`](super::Host::stack_traces).
+    pub(super) fn stack_traces(&self, node: usize) -> Option<(u64, String)> {
+        self.nodes[node].log.traces.found.clone()
+    }
+
+    /// Implements [`Host::unlogged_bytes`](super::Host::unlogged_bytes).
+    pub(super) fn unlogged_bytes(&self, node: usize) -> u64 {
+        self.nodes[node].log.dropped
+    }
+
+    /// Describes how a node ended: the likely reason, a `hint` of the host, and the last lines of both streams. Call
+    /// [`end_stdout`](Outputs::end_stdout) and [`end_stderr`](Outputs::end_stderr) first.
+    pub(super) fn exit_report(
+        &self,
+        node: usize,
+        status: ExitStatus,
+        hint: Option<&str>,
+    ) -> String {
+        report::exit_report(&self.nodes[node], status, hint)
+    }
+
+    /// Changes a node's output, and keeps `unfinished_bytes` up to date.
+    fn change<T>(&mut self, node: usize, change: impl FnOnce(&mut Output) -> T) -> T {
+        let output = &mut self.nodes[node];
+        self.unfinished_bytes -= output.unfinished_bytes();
+        let result = change(output);
+        self.unfinished_bytes += output.unfinished_bytes();
+        result
+    }
+
+    fn check_backlog(&self) -> Result<()> {
+        if BACKLOG_BYTES.is_exceeded_by(self.unfinished_bytes)
+            && let Some(worst) = self.nodes.iter().max_by_key(|node| node.unfinished_bytes())
+        {
+            bail!(
+                "The nodes wrote more than the limit of {BACKLOG_BYTES} without a line break, {} the most: each \
+                 message must end with a line break.",
+                worst.name
+            );
+        }
+        Ok(())
+    }
+
+    fn log(&mut self, node: usize, lines: &[String], at: Duration) {
+        let Output { name, log, .. } = &mut self.nodes[node];
+        log.append(lines);
+        for line in lines {
+            if self.echoes_stderr {
+                say(format_args!("{name}: {line}"));
+            }
+            if let Some(state) = NodeState::in_log_line(line)
+                && self.state_quota.admit(state.len())
+            {
+                let state = state.to_owned();
+                self.states.push(SaidState { node, at, state });
+            }
+        }
+    }
+}

@@ -1,0 +1,33 @@
+//! The memory of this process, where `ulimit -v` limits it.
+//!
+//! The history of a run is kept in memory and has no limit of its own, because machines differ. A failed allocation
+//! would abort Eddy without a report, so the run ends before that.
+
+use anyhow::{Result, bail};
+use rustix::process::{Resource, getrlimit};
+
+/// The run may use one part in this many of the address space. The rest is for checking the history and drawing the
+/// pages, and for what the allocator reserves but does not use.
+const PARTS: u64 = 4;
+
+/// Fails if the run has used its share of a limited address space. It never fails without `/proc`.
+pub(super) fn check() -> Result<()> {
+    if let Some(limit) = getrlimit(Resource::As).current
+        && let Some(resident) = resident_bytes()
+        && resident > limit / PARTS
+    {
+        bail!(
+            "The run takes {} MiB of memory, and the rest of the limit of {} MiB (ulimit -v) is needed to \
+             check it: lower --rate or --time-limit, or raise the limit.",
+            resident >> 20,
+            limit >> 20
+        );
+    }
+    Ok(())
+}
+
+fn resident_bytes() -> Option<u64> {
+    let sizes = std::fs::read_to_string("/proc/self/statm").ok()?;
+    let pages: u64 = sizes.split(' ').nth(1)?.parse().ok()?;
+    Some(pages * rustix::param::page_size() as u64)
+}

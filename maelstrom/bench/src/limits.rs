@@ -1,0 +1,188 @@
+//! The limits on what Eddy accepts from nodes, options and files. A test keeps `docs/limits.md` equal to them.
+//!
+//! Each limit is far above what the official challenges need, and low enough that Eddy reaches it within an address
+//! space of 2 GB.
+
+use std::fmt;
+use std::io::{self, BufRead, Read};
+
+const MIB: u64 = 1 << 20;
+
+/// The longest line on a node's stdout. A reply of this size holds four million values, and takes about 15 times
+/// as much memory once it is parsed.
+pub const LINE_BYTES: Limit = Limit::Bytes(32 * MIB);
+
+/// The longest line on a node's stderr. A longer line is split.
+pub const STDERR_LINE_BYTES: Limit = Limit::Bytes(MIB);
+
+/// The size of a node's log: enough for any log that people read, and too little to fill a disk.
+pub const NODE_LOG_BYTES: Limit = Limit::Bytes(32 * MIB);
+
+/// The data that may wait in each of three places: in the network, in front of the nodes' stdin, and in lines that
+/// nodes have not finished.
+pub const BACKLOG_BYTES: Limit = Limit::Bytes(256 * MIB);
+
+/// The number of messages in `messages.jsonl`. The busiest official test sends a tenth of that, and the pages
+/// of a run need about 300 bytes of memory per message.
+pub const RECORDED_MESSAGES: Limit = Limit::Count(2_000_000);
+
+/// The size of `messages.jsonl` from which on no further message is recorded.
+pub const RECORDED_MESSAGE_BYTES: Limit = Limit::Bytes(256 * MIB);
+
+/// The number of states in `states.jsonl`.
+pub const RECORDED_STATES: Limit = Limit::Count(500_000);
+
+/// The total size of the states in `states.jsonl`.
+pub const RECORDED_STATE_BYTES: Limit = Limit::Bytes(64 * MIB);
+
+/// The size of `eddy.log` without the results at its end. Only logged messages and operations can fill it.
+pub const RUN_LOG_BYTES: Limit = Limit::Bytes(256 * MIB);
+
+/// The size of `test.json`, `results.json`, `results.edn` and `failure.txt` when a stored run is read.
+pub const STORED_FILE_BYTES: Limit = Limit::Bytes(64 * MIB);
+
+/// The number of nodes on the command line. Every node receives the names of all nodes, and the topology `total`
+/// lists them once more for each node, so memory grows with the square of this number.
+pub const NODES: Limit = Limit::Count(2_000);
+
+/// The number of client threads on the command line, over all nodes.
+pub const CLIENTS: Limit = Limit::Count(100_000);
+
+/// Times in seconds, and numbers of repetitions. A larger time overflows when it is counted in microseconds.
+pub const SECONDS_OR_RUNS: Limit = Limit::Count(1_000_000_000_000);
+
+/// Latencies and delays in milliseconds: more than eleven days.
+pub const MILLISECONDS: Limit = Limit::Count(1_000_000_000);
+
+/// The value of `--key-count`. Every active key takes memory from the start.
+pub const KEYS: Limit = Limit::Count(1_000_000);
+
+/// The value of `--max-writes-per-key`. No run has that many writes, so the limit means that keys are never replaced.
+pub const WRITES_PER_KEY: Limit = Limit::Count(1_000_000_000);
+
+/// The number of steps in one request: `--max-txn-length` and `--max-lines`.
+pub const STEPS: Limit = Limit::Count(10_000);
+
+/// The value of `--products`. The final phase asks every node about every product.
+pub const PRODUCTS: Limit = Limit::Count(10_000);
+
+/// The number of slots of one node in `--capacities`.
+pub const SLOTS: Limit = Limit::Count(10_000);
+
+/// The number of jobs that arrive per second. Jobs arrive whether or not a client is free, and wait in memory.
+pub const JOBS_PER_SECOND: Limit = Limit::Count(100_000);
+
+/// The largest value that is accepted. It prints as the manual states it: `32 MiB`, `2,000`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Limit {
+    /// A size, which is a whole number of mebibytes.
+    Bytes(u64),
+    /// A number of things.
+    Count(u64),
+}
+
+impl Limit {
+    /// Returns the largest value that is accepted.
+    pub const fn get(self) -> u64 {
+        match self {
+            Limit::Bytes(most) | Limit::Count(most) => most,
+        }
+    }
+
+    /// Returns whether a size or a number is above the limit.
+    pub const fn is_exceeded_by(self, value: usize) -> bool {
+        value as u64 > self.get()
+    }
+}
+
+impl fmt::Display for Limit {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match *self {
+            Limit::Bytes(bytes) => write!(f, "{} MiB", bytes / MIB),
+            Limit::Count(count @ ..1000) => write!(f, "{count}"),
+            Limit::Count(count) => write!(f, "{},{:03}", Limit::Count(count / 1000), count % 1000),
+        }
+    }
+}
+
+/// What is left of the limits of a record. Its writer and its readers count alike, so a reader can tell that a record
+/// was truncated.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Quota {
+    entries: u64,
+    bytes: u64,
+}
+
+impl Quota {
+    /// The quota of `messages.jsonl`.
+    pub const MESSAGES: Quota = Quota::new(RECORDED_MESSAGES.get(), RECORDED_MESSAGE_BYTES.get());
+
+    /// The quota of `states.jsonl`.
+    pub const STATES: Quota = Quota::new(RECORDED_STATES.get(), RECORDED_STATE_BYTES.get());
+
+    pub const fn new(entries: u64, bytes: u64) -> Quota {
+        Quota { entries, bytes }
+    }
+
+    pub fn is_used_up(self) -> bool {
+        self.entries == 0 || self.bytes == 0
+    }
+
+    /// Counts an entry of this size, and returns `true`, unless the quota was already used up.
+    pub fn admit(&mut self, bytes: usize) -> bool {
+        if self.is_used_up() {
+            return false;
+        }
+        self.entries -= 1;
+        self.bytes = self.bytes.saturating_sub(bytes as u64);
+        true
+    }
+}
+
+/// Replaces `line` with the next line of a record, including its line break. Returns `false` at the end of the
+/// record. A character that a full disk cut in two is replaced.
+///
+/// # Errors
+///
+/// The record cannot be read, or the line is longer than any that Eddy writes.
+pub(crate) fn read_record_line(record: &mut impl BufRead, line: &mut String) -> io::Result<bool> {
+    // A line of a record adds a time and names to what a node wrote.
+    let longest = Limit::Bytes(2 * LINE_BYTES.get());
+    let mut bytes = std::mem::take(line).into_bytes();
+    bytes.clear();
+    let length = record
+        .take(longest.get() + 1)
+        .read_until(b'\n', &mut bytes)?;
+    if longest.is_exceeded_by(length) {
+        return Err(io::Error::other(format!("a line is longer than {longest}")));
+    }
+    *line = String::from_utf8(bytes)
+        .unwrap_or_else(|error| String::from_utf8_lossy(error.as_bytes()).into_owned());
+    Ok(length > 0)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn limit_prints_with_its_unit_or_with_separators() {
+        assert_eq!(Limit::Bytes(32 * MIB).to_string(), "32 MiB");
+        assert_eq!(Limit::Count(999).to_string(), "999");
+        assert_eq!(Limit::Count(2_000_050).to_string(), "2,000,050");
+    }
+
+    #[test]
+    fn quota_ends_at_the_first_of_its_two_limits() {
+        let admitted = |mut quota: Quota| (0..9).take_while(|_| quota.admit(10)).count();
+        assert_eq!(admitted(Quota::new(2, 1000)), 2);
+        assert_eq!(admitted(Quota::new(1000, 25)), 3);
+    }
+
+    #[test]
+    fn endless_line_of_a_record_is_an_error() {
+        let mut record = io::BufReader::new(io::repeat(0));
+        let error = read_record_line(&mut record, &mut String::new()).unwrap_err();
+        assert_eq!(error.to_string(), "a line is longer than 64 MiB");
+    }
+}

@@ -1,0 +1,110 @@
+//! Standard output, and the escaping of all text that Eddy prints.
+//!
+//! Replies, logs and files can contain control characters that move the cursor, set the window title or write to the
+//! clipboard. Everything that this module and [`say`](crate::stderr::say) print is [`escaped`], so callers need not
+//! know where a text came from.
+
+use std::borrow::Cow;
+use std::fmt::Write as _;
+use std::io::{self, BufWriter, ErrorKind, IsTerminal, Write};
+use std::sync::OnceLock;
+
+/// The first error of a write to standard output.
+static FAILURE: OnceLock<io::Error> = OnceLock::new();
+
+/// The colour of a line, as its ANSI code.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Colour {
+    /// For a failure.
+    Red = 31,
+    /// For a success.
+    Green = 32,
+    /// For an undecided result.
+    Yellow = 33,
+}
+
+/// Replaces the characters that a terminal would act on with escapes such as `\u001b`. Line breaks and tabs are kept.
+///
+/// JSON and EDN strings use the same escapes, so a JSON or EDN document keeps its meaning.
+pub fn escaped(text: &str) -> Cow<'_, str> {
+    if !text.contains(is_active) {
+        return Cow::Borrowed(text);
+    }
+    let mut result = String::with_capacity(text.len());
+    for c in text.chars() {
+        if is_active(c) {
+            write!(result, "\\u{:04x}", u32::from(c)).expect("writing to a string cannot fail");
+        } else {
+            result.push(c);
+        }
+    }
+    Cow::Owned(result)
+}
+
+/// Returns whether a character is a control character, or changes the direction of the text after it.
+fn is_active(c: char) -> bool {
+    let changes_direction = matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
+    (c.is_control() && c != '\n' && c != '\t') || changes_direction
+}
+
+/// Prints a text and a line break to standard output.
+pub fn print(text: &str) {
+    print_lines([text]);
+}
+
+/// Prints lines to standard output with few system calls. It takes no more lines after a write has failed.
+pub fn print_lines(lines: impl IntoIterator<Item = impl AsRef<str>>) {
+    let mut out = BufWriter::new(io::stdout().lock());
+    let written = lines
+        .into_iter()
+        .try_for_each(|line| writeln!(out, "{}", escaped(line.as_ref())));
+    note_write(written.and_then(|()| out.flush()));
+}
+
+/// Prints a line in bold and in colour if standard output is a terminal and `NO_COLOR` is not set.
+pub fn print_in(colour: Colour, text: &str) {
+    if !io::stdout().is_terminal() || std::env::var_os("NO_COLOR").is_some() {
+        return print(text);
+    }
+    let (code, text) = (colour as u8, escaped(text));
+    note_write(writeln!(io::stdout(), "\u{1b}[1;{code}m{text}\u{1b}[0m"));
+}
+
+/// Records the result of a write to standard output. Call it for output that a library prints itself.
+pub fn note_write(written: io::Result<()>) {
+    // A reader that has seen enough closes the pipe, as `head` does.
+    if let Err(error) = written
+        && error.kind() != ErrorKind::BrokenPipe
+    {
+        FAILURE.get_or_init(|| error);
+    }
+}
+
+/// Returns why output was lost, if any was. A command continues after such a failure, so that a run is still checked
+/// and stored, and the program reports the failure when it ends.
+pub fn failure() -> Option<&'static io::Error> {
+    FAILURE.get()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn control_characters_are_escaped_and_other_text_is_kept() {
+        assert_eq!(
+            escaped("a\u{1b}[2J\r\u{7}\u{7f}\u{9b}\u{202e}"),
+            r"a\u001b[2J\u000d\u0007\u007f\u009b\u202e"
+        );
+        let plain = "Łódź\tヽ(‘ー`)ノ\n→";
+        assert_eq!(escaped(plain), plain);
+    }
+
+    #[test]
+    fn escaped_json_has_the_same_value() {
+        let value = serde_json::json!({ "text": "\u{1b}\u{7f}\u{9b}\\\u{9b}\u{202e}" });
+        let text = format!("{value:#}");
+        let read: serde_json::Value = serde_json::from_str(&escaped(&text)).unwrap();
+        assert_eq!(read, value);
+    }
+}
