@@ -26,8 +26,8 @@ pub const BACKLOG_BYTES: Limit = Limit::Bytes(256 * MIB);
 /// of a run need about 300 bytes of memory per message.
 pub const RECORDED_MESSAGES: Limit = Limit::Count(2_000_000);
 
-/// The size of `messages.jsonl` from which on no further message is recorded.
-pub const RECORDED_MESSAGE_BYTES: Limit = Limit::Bytes(256 * MIB);
+/// The total size of the bodies in `messages.jsonl`.
+pub const RECORDED_MESSAGE_BYTES: Limit = Limit::Bytes(128 * MIB);
 
 /// The number of states in `states.jsonl`.
 pub const RECORDED_STATES: Limit = Limit::Count(500_000);

@@ -7,6 +7,7 @@ use anyhow::Result;
 use clap::Args;
 use serde_json::json;
 
+use eddy_bench::stderr::say;
 use eddy_bench::terminal::print_lines;
 use eddy_bench::trace::NodeState;
 
@@ -75,6 +76,12 @@ pub(super) fn run(options: &MessagesOptions) -> Result<u8> {
         )));
     }
     let table = read_table(&path)?;
+    if table.is_truncated() {
+        let path = path.display();
+        say(format_args!(
+            "warning: {path} is truncated, so later messages are missing"
+        ));
+    }
     let mut rows = (table.rows.iter())
         .filter(|row| options.accepts(&table, row))
         .take(options.limit.unwrap_or(usize::MAX))

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use super::options::TestOptions;
 use crate::history::read_text;
+use eddy_bench::limits::NODES;
 
 /// The longest name of a node, in bytes: names are also names of files.
 const NAME_BYTES_MAX: usize = 64;
@@ -19,6 +20,9 @@ pub(super) fn node_names(options: &TestOptions) -> Result<Vec<String>, String> {
         Some(count) => (0..count).map(|node| format!("n{node}")).collect(),
         None => named(options)?,
     };
+    if NODES.is_exceeded_by(names.len()) {
+        return Err(format!("{} nodes exceed the limit of {NODES}", names.len()));
+    }
     let mut known = BTreeSet::new();
     if let Some(twice) = names.iter().find(|name| !known.insert(*name)) {
         return Err(format!("node {twice:?} is named twice"));

@@ -246,6 +246,7 @@ impl TestOptions {
             .into_iter()
             .for_each(|spec| faults.add(spec));
         self.schedules(&faults)?;
+        super::values::check_clients(&settings)?;
         workload.validate(&settings)?;
         let commands = match &self.schedule {
             Some(path) => Some(read_commands(path, &settings)?),
@@ -383,8 +384,8 @@ mod tests {
             ("--seed abc", "whole number"),
             ("--time-limit -1", "positive"),
             ("--node-count -3", "positive"),
-            ("--node-count 99999999999", "up to a million"),
-            ("--concurrency 99999999999n", "up to a million"),
+            ("--node-count 99999999999", "up to 2,000"),
+            ("--concurrency 99999999999n", "up to 100,000"),
             ("--nodes ../x", "cannot be called"),
             ("--nodes 5", "did you mean --node-count 5?"),
             ("--nodes-file /dev/null", "names no nodes"),

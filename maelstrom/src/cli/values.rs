@@ -3,6 +3,9 @@
 use std::str::FromStr;
 use std::time::Duration;
 
+use crate::workload::Settings;
+use eddy_bench::limits::{CLIENTS, Limit, MILLISECONDS, NODES, SECONDS_OR_RUNS};
+
 /// The number of client threads, in total or per node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Concurrency {
@@ -20,14 +23,30 @@ fn parse<T: FromStr>(
     value.ok_or_else(|| format!("must be {expected}"))
 }
 
-pub(super) fn positive(text: &str) -> Result<u64, String> {
-    parse(text, |&n| n > 0, "a positive integer")
+fn positive_up_to(limit: Limit, text: &str) -> Result<u64, String> {
+    let accepts = |n: &u64| (1..=limit.get()).contains(n);
+    parse(text, accepts, &format!("a positive integer up to {limit}"))
 }
 
-/// Parses a number of nodes or clients, each of which takes memory from the beginning.
+/// Parses a time in whole seconds, or a number of runs.
+pub(super) fn positive(text: &str) -> Result<u64, String> {
+    positive_up_to(SECONDS_OR_RUNS, text)
+}
+
+/// Parses a number of nodes.
 pub(super) fn count(text: &str) -> Result<u64, String> {
-    let accepts = |n: &u64| (1..=1_000_000).contains(n);
-    parse(text, accepts, "a positive integer up to a million")
+    positive_up_to(NODES, text)
+}
+
+/// Refuses more client threads than the limit. Their number depends on the nodes and the workload.
+pub(super) fn check_clients(settings: &Settings) -> Result<(), String> {
+    let (clients, nodes) = (settings.concurrency, settings.nodes.len());
+    if CLIENTS.is_exceeded_by(clients) {
+        return Err(format!(
+            "{clients} client threads for {nodes} nodes exceed the limit of {CLIENTS}: give a lower --concurrency"
+        ));
+    }
+    Ok(())
 }
 
 pub(super) fn parse_rate(text: &str) -> Result<f64, String> {
@@ -36,7 +55,8 @@ pub(super) fn parse_rate(text: &str) -> Result<f64, String> {
 }
 
 pub(super) fn parse_milliseconds(text: &str) -> Result<u64, String> {
-    parse(text, |_| true, "a whole number of milliseconds, 0 or more")
+    let expected = format!("a whole number of milliseconds from 0 to {MILLISECONDS}");
+    parse(text, |&ms| ms <= MILLISECONDS.get(), &expected)
 }
 
 pub(super) fn parse_seed(text: &str) -> Result<u64, String> {
@@ -61,7 +81,7 @@ pub(super) fn parse_concurrency(text: &str) -> Result<Concurrency, String> {
         None => (text, false),
     };
     let explain = |expected| format!("{expected}, optionally followed by n: 10, or 2n");
-    let count = count(digits).map_err(explain)? as usize;
+    let count = positive_up_to(CLIENTS, digits).map_err(explain)? as usize;
     Ok(Concurrency { count, per_node })
 }
 

@@ -185,10 +185,12 @@ pub fn explain(
         false => summary.journal.map(MessageTable::of_journal),
     };
     if let Some(results) = results {
-        results.tell_story(summary.history, messages.as_ref());
+        // A cause such as "it was never sent again" cannot be read from a part of the messages.
+        let whole = messages.as_ref().filter(|table| !table.is_truncated());
+        results.tell_story(summary.history, whole);
         // Drawing warns if they cannot be read.
         results.show_states(&read_states(directory).unwrap_or_default());
-        if let Some(table) = &messages {
+        if let Some(table) = whole {
             let values = results.workload().values_to_trace();
             for path in paths(summary.history, table, &values) {
                 results.explain_further(Some(path));

@@ -10,6 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::time::Duration;
 
+use super::backlog::queued_bytes;
 use super::message::Message;
 
 /// The messages between servers that are on their way. Clones share them.
@@ -70,6 +71,13 @@ impl InFlight {
         listed
             .map(|(&number, on_the_way)| (number, on_the_way.message.clone()))
             .collect()
+    }
+
+    /// Returns the memory that the messages take, in bytes.
+    pub(super) fn bytes(&self) -> usize {
+        let messages = self.0.borrow();
+        let on_the_way = messages.by_number.values();
+        on_the_way.map(|it| queued_bytes(&it.message.body)).sum()
     }
 
     /// Lets the message arrive at once that was sent first. Returns false if none is on its way.

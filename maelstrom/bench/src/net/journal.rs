@@ -153,6 +153,12 @@ impl Journal {
         }
     }
 
+    /// Returns the number of messages that were left out of the log because it was full.
+    pub(crate) fn omitted_from_log(&self) -> u64 {
+        let first = self.log.as_ref().and_then(MessageLog::first_omitted);
+        first.map_or(0, |first| self.all().sent - first)
+    }
+
     /// Completes the log of messages, if there is one. Returns why it is incomplete, if it is.
     pub fn close_log(&mut self) -> Option<std::io::Error> {
         let log = self.log.take()?;

@@ -14,6 +14,9 @@
 //! its fate follows. Times are in microseconds since the network started; `origin` is the time at which the
 //! history began. A run that is killed leaves a log that is complete up to the last fraction of a second.
 //!
+//! The log ends with the message that reaches [`RECORDED_MESSAGES`](crate::limits::RECORDED_MESSAGES) or
+//! [`RECORDED_MESSAGE_BYTES`](crate::limits::RECORDED_MESSAGE_BYTES). Only the fates of recorded messages follow.
+//!
 //! Lines are arrays because a saturated run writes some 50 MB a second: named fields were almost half of
 //! it. `eddy messages --json` prints objects.
 
@@ -27,6 +30,7 @@ use std::time::Duration;
 use serde_json::Value as Json;
 
 use super::message::Message;
+use crate::limits::Quota;
 
 /// The period at which the log is handed to the operating system.
 const FLUSH_INTERVAL: Duration = Duration::from_millis(500);
@@ -80,6 +84,9 @@ pub struct MessageLog {
     /// The names of all endpoints as JSON strings.
     names: Vec<String>,
     failure: Option<io::Error>,
+    quota: Quota,
+    /// The number of the first message that did not fit into the quota.
+    first_omitted: Option<u64>,
 }
 
 impl fmt::Debug for MessageLog {
@@ -101,6 +108,8 @@ impl MessageLog {
             flush_interval: FLUSH_INTERVAL,
             names: Vec::new(),
             failure: None,
+            quota: Quota::MESSAGES,
+            first_omitted: None,
         }
     }
 
@@ -120,6 +129,11 @@ impl MessageLog {
         self.failure.take().map_or(Ok(()), Err)
     }
 
+    /// Returns the number of the first message that was left out because the log was full.
+    pub(super) fn first_omitted(&self) -> Option<u64> {
+        self.first_omitted
+    }
+
     pub(super) fn introduce(&mut self, name: &str) {
         self.names.push(Json::from(name).to_string());
     }
@@ -134,6 +148,10 @@ impl MessageLog {
 
     /// Writes that a message was sent, by the operation of this index in the history, if it was one.
     pub(super) fn sent(&mut self, at: Duration, message: &Message, operation: Option<usize>) {
+        if !self.quota.admit(message.body.len()) {
+            self.first_omitted.get_or_insert(message.id);
+            return;
+        }
         self.begin(at, message.id);
         for end in [message.src, message.dest] {
             self.text(",");
@@ -153,6 +171,9 @@ impl MessageLog {
 
     /// Writes what became of a message.
     pub(super) fn ended(&mut self, at: Duration, id: u64, fate: Fate) {
+        if self.first_omitted.is_some_and(|first| id >= first) {
+            return;
+        }
         self.begin(at, id);
         if fate != Fate::Received {
             self.text(",\"");

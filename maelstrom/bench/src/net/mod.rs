@@ -13,6 +13,7 @@
 //! every order can occur. See [`InFlight`].
 
 mod adopted;
+mod backlog;
 mod endpoint;
 mod faults;
 mod in_flight;
@@ -73,6 +74,8 @@ pub struct Net {
     arrived: VecDeque<(EndpointId, Message)>,
     /// The messages between servers, if each arrives by itself.
     in_flight: Option<InFlight>,
+    /// The bytes that were sent since the backlog was last measured.
+    unmeasured_bytes: usize,
 }
 
 impl Net {
@@ -92,6 +95,7 @@ impl Net {
             wakes: BinaryHeap::new(),
             arrived: VecDeque::new(),
             in_flight: None,
+            unmeasured_bytes: 0,
         }
     }
 
@@ -173,6 +177,11 @@ impl Net {
         self.journal
     }
 
+    /// Returns what was sent and received so far.
+    pub(crate) fn journal(&self) -> &Journal {
+        &self.journal
+    }
+
     /// Writes all messages to a log from now on. Must precede the registration of endpoints.
     pub fn keep_messages(&mut self, log: MessageLog) {
         assert!(self.endpoints.is_empty(), "a log knows all endpoints");
@@ -196,6 +205,7 @@ impl Net {
         dest: EndpointId,
         body: Body,
     ) -> u64 {
+        self.unmeasured_bytes += backlog::queued_bytes(&body);
         let id = self.next_id;
         let message = Message {
             id,

@@ -19,6 +19,7 @@ mod past;
 mod phases;
 mod plan;
 mod steered;
+mod truncation;
 mod warnings;
 
 #[cfg(test)]
@@ -40,6 +41,7 @@ use crate::edn::Value;
 use crate::generator::{Generator, Threads};
 use crate::history::{History, Kind, Operation, Process};
 use crate::host::{Event, Host, Interrupted};
+use crate::limits::Quota;
 use crate::nemesis::{FaultContext, FaultRecord, Nemesis, crash};
 use crate::net::{Body, EndpointId, Message, Net, Role};
 use crate::seed::ChaCha8Rng;
@@ -113,6 +115,9 @@ struct Run<'a> {
     history: History,
     /// What nodes said of their state, if the plan keeps it.
     states: Vec<NodeState>,
+    state_quota: Quota,
+    /// The number of states that did not fit into the quota.
+    omitted_states: u64,
     /// Host time at which history time begins.
     origin: Duration,
     next_client: usize,
@@ -176,6 +181,8 @@ impl<'a> Run<'a> {
             generator: None,
             history: History::default(),
             states: Vec::new(),
+            state_quota: Quota::STATES,
+            omitted_states: 0,
             origin: Duration::ZERO,
             next_client: 0,
             warnings: Warnings::default(),
@@ -241,6 +248,7 @@ impl<'a> Run<'a> {
     fn finish(mut self, failure: Option<anyhow::Error>) -> Outcome {
         let ended_at = self.now();
         self.note_states();
+        self.warn_of_truncation();
         let nodes = &self.plan.settings.nodes;
         for (node, name) in nodes.iter().enumerate() {
             let dropped = self.host.unlogged_bytes(node);
@@ -346,7 +354,7 @@ impl<'a> Run<'a> {
         match event {
             Event::Line { node, line } => {
                 self.handle_line(node, &line);
-                Ok(())
+                self.net.check_backlog()
             }
             Event::Exited { node, report } if self.is_interactive() => {
                 self.lose_node(node, &report);
@@ -365,6 +373,10 @@ impl<'a> Run<'a> {
             let [at, origin] = [said.at, self.origin].map(|time| time.as_micros() as i64);
             self.audit
                 .state(said.at.saturating_sub(self.origin), said.node, &said.state);
+            if !self.state_quota.admit(said.state.len()) {
+                self.omitted_states += 1;
+                continue;
+            }
             let state = NodeState {
                 at_us: at - origin,
                 node: self.plan.settings.nodes[said.node].clone(),

@@ -18,6 +18,7 @@ mod source;
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
+use crate::limits::MILLISECONDS;
 use crate::service;
 
 pub use schedule::{Schedule, ScheduledCommand};
@@ -187,9 +188,12 @@ impl Command {
                     "a cut needs two groups of nodes or more".to_owned(),
                 )
             }
-            Command::Lose { share }
-            | Command::Duplicate { share }
-            | Command::Delay { share, .. } => part("share", *share),
+            Command::Lose { share } | Command::Duplicate { share } => part("share", *share),
+            Command::Delay { share, up_to_ms } => {
+                let problem = format!("up_to_ms must be at most {MILLISECONDS}, not {up_to_ms}");
+                demand(*up_to_ms <= MILLISECONDS.get(), problem)?;
+                part("share", *share)
+            }
             Command::Traffic { rate } => {
                 let problem = format!("rate must be a number from 0 on, not {rate}");
                 demand(rate.is_finite() && *rate >= 0.0, problem)

@@ -6,6 +6,7 @@ use std::time::Duration;
 use serde_json::Value as Json;
 
 use super::{Command, Given, Steering};
+use crate::limits::SECONDS_OR_RUNS;
 use crate::sort::Sort;
 
 /// A command and the time at which it is given, counted from the beginning of the history.
@@ -32,8 +33,13 @@ impl ScheduledCommand {
         let at = fields.remove("at").unwrap_or_default();
         let at = at
             .as_f64()
+            .filter(|at| *at <= SECONDS_OR_RUNS.get() as f64)
             .and_then(|at| Duration::try_from_secs_f64(at).ok());
-        let at = at.ok_or("\"at\" must be the time in seconds, such as 3.2")?;
+        let at = at.ok_or_else(|| {
+            format!(
+                "\"at\" must be the time in seconds, such as 3.2, and at most {SECONDS_OR_RUNS}"
+            )
+        })?;
         let command = serde_json::from_value(entry).map_err(|error| error.to_string())?;
         Ok(ScheduledCommand { at, command })
     }
@@ -162,6 +168,11 @@ mod tests {
             ("[1]", "an object"),
             (r#"{"do":"heal"}"#, "\"at\" must be the time"),
             (r#"{"at":-1,"do":"heal"}"#, "\"at\" must be the time"),
+            (r#"{"at":1e19,"do":"heal"}"#, "at most 1,000,000,000,000"),
+            (
+                r#"{"at":1,"do":"delay","share":1,"up_to_ms":18446744073709551615}"#,
+                "up_to_ms must be at most",
+            ),
             (r#"{"at":1,"do":"explode"}"#, "explode"),
             (r#"{"at":1,"do":"kill"}"#, "node"),
             (r#"{"at":1,"do":"kill","node":"n1","x":1}"#, "`x`"),

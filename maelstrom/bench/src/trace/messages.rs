@@ -18,6 +18,7 @@ use serde_json::{Map, Value as Json};
 use super::events::MessageEvent;
 use super::text::floor_char_boundary;
 use crate::history::{History, Process};
+use crate::limits::{Quota, read_record_line};
 use crate::net::{EventKind, Fate, Journal};
 use crate::service;
 use crate::sort::Sort;
@@ -76,6 +77,7 @@ pub struct MessageTable {
     /// rows.
     first_id: u64,
     origin_us: i64,
+    is_truncated: bool,
 }
 
 /// The fields of a body that a table needs.
@@ -90,7 +92,8 @@ struct Head<'a> {
 }
 
 impl MessageTable {
-    /// Reads the log of a run. An incomplete last line, as a killed run leaves it, is ignored.
+    /// Reads the log of a run. An incomplete last line, as a killed run leaves it, is ignored, and so are
+    /// messages beyond the limits of a log.
     ///
     /// # Errors
     ///
@@ -99,15 +102,17 @@ impl MessageTable {
         let mut table = MessageTable::default();
         let mut line = String::new();
         let mut number = 0;
-        while log.read_line(&mut line).context("reading the messages")? > 0 {
+        let mut quota = Quota::MESSAGES;
+        while read_record_line(&mut log, &mut line).context("reading the messages")? {
             number += 1;
-            match table.add(&line) {
-                Ok(()) => {}
-                Err(_) if !line.ends_with('\n') => break,
+            match MessageEvent::parse(&line) {
+                Ok(Some(MessageEvent::Sent { body, .. })) if !quota.admit(body.len()) => break,
+                Ok(event) => table.add_event(event),
+                Err(_) if !line.ends_with('\n') => table.is_truncated = true,
                 Err(error) => return Err(error).with_context(|| format!("line {number}")),
             }
-            line.clear();
         }
+        table.is_truncated |= quota.is_used_up();
         // No answer will come.
         table.requests = Requests::default();
         Ok(table)
@@ -139,7 +144,18 @@ impl MessageTable {
     ///
     /// The line has another format.
     pub fn add(&mut self, line: &str) -> serde_json::Result<()> {
-        match MessageEvent::parse(line)? {
+        self.add_event(MessageEvent::parse(line)?);
+        Ok(())
+    }
+
+    /// Returns whether the log lacks later messages, because it reached its limits or ends within a line. That a
+    /// message is not in such a table does not show that it was never sent.
+    pub fn is_truncated(&self) -> bool {
+        self.is_truncated
+    }
+
+    fn add_event(&mut self, event: Option<MessageEvent<'_>>) {
+        match event {
             Some(MessageEvent::HistoryBegan(origin)) => self.begin_history(origin),
             Some(MessageEvent::Sent {
                 at,
@@ -152,7 +168,6 @@ impl MessageTable {
             Some(MessageEvent::Ended { at, id, fate }) => self.add_fate(at, id, fate),
             None => {}
         }
-        Ok(())
     }
 
     fn add_sent(
@@ -366,6 +381,7 @@ mod tests {
     #[test]
     fn log_becomes_a_table_with_fates_and_operations() {
         let table = MessageTable::read(LOG.as_bytes()).unwrap();
+        assert!(table.is_truncated(), "the last line is incomplete");
         assert_eq!(table.endpoints, ["c0", "n1", "c3", "lin-kv", "n10"]);
         let found: Vec<_> = table
             .rows

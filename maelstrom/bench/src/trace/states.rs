@@ -14,6 +14,8 @@ use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::value::RawValue;
 
+use crate::limits::{Quota, read_record_line};
+
 /// The version of the format that this file writes.
 const VERSION: u64 = 1;
 
@@ -56,7 +58,7 @@ impl NodeState {
     }
 
     /// Reads the states of a run, in the order of time. An incomplete last line, as a killed run leaves it, is
-    /// ignored.
+    /// ignored, and so are states beyond the limits of the file.
     ///
     /// # Errors
     ///
@@ -65,7 +67,10 @@ impl NodeState {
         let mut line = String::new();
         let mut states = Vec::new();
         let mut number = 0;
-        while file.read_line(&mut line).context("reading the states")? > 0 {
+        let mut quota = Quota::STATES;
+        while !quota.is_used_up()
+            && read_record_line(&mut file, &mut line).context("reading the states")?
+        {
             number += 1;
             let read = match number {
                 1 => serde_json::from_str(&line).map(|Header { version }| {
@@ -73,6 +78,7 @@ impl NodeState {
                 }),
                 _ => serde_json::from_str(&line).map(|Line(at_us, node, state)| {
                     let state = state.get().to_owned();
+                    quota.admit(state.len());
                     states.push(NodeState { at_us, node, state });
                     None
                 }),
@@ -83,7 +89,6 @@ impl NodeState {
                 Err(_) if !line.ends_with('\n') => break,
                 Err(error) => return Err(error).with_context(|| format!("line {number}")),
             }
-            line.clear();
         }
         Ok(states)
     }

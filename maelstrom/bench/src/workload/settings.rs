@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use super::Workload;
 use crate::check::Availability;
+use crate::limits::Limit;
 
 /// What a workload's generators, clients and checker know about a run.
 #[derive(Clone, Debug)]
@@ -81,6 +82,8 @@ pub struct OptionSpec {
     /// One line of help.
     pub help: Cow<'static, str>,
     accepts: fn(&str) -> Result<(), String>,
+    /// The largest value of a whole number.
+    limit: Option<Limit>,
 }
 
 impl OptionSpec {
@@ -98,6 +101,7 @@ impl OptionSpec {
             default: default.to_string(),
             help: help.into(),
             accepts,
+            limit: None,
         }
     }
 
@@ -111,6 +115,14 @@ impl OptionSpec {
             Ok(number) if number > 0 => Ok(()),
             _ => Err("must be a positive whole number".to_owned()),
         })
+    }
+
+    /// Refuses whole numbers above a limit.
+    pub(crate) fn up_to(self, limit: Limit) -> OptionSpec {
+        OptionSpec {
+            limit: Some(limit),
+            ..self
+        }
     }
 
     /// A number from 0 to 1.
@@ -147,7 +159,13 @@ impl OptionSpec {
     ///
     /// The option does not take this value; the text says what it takes.
     pub fn accept(&self, value: &str) -> Result<(), String> {
-        (self.accepts)(value)
+        (self.accepts)(value)?;
+        match (self.limit, value.parse::<u64>()) {
+            (Some(limit), Ok(number)) if number > limit.get() => {
+                Err(format!("must be at most {limit}"))
+            }
+            _ => Ok(()),
+        }
     }
 }
 

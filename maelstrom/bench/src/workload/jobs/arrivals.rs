@@ -9,6 +9,7 @@ use serde_json::{Value as Json, json};
 
 use crate::edn::Value;
 use crate::generator::{Generator, Invocation, Next, Turn};
+use crate::limits::{SECONDS_OR_RUNS, SLOTS};
 use crate::seed::ChaCha8Rng;
 use crate::workload::Settings;
 
@@ -44,8 +45,12 @@ impl Capacity {
     /// The list is empty, or not of positive whole numbers.
     pub(super) fn parse_slots(text: &str) -> Result<Vec<u64>, String> {
         let slots = text.split(',').map(|slots| slots.trim().parse().ok());
-        let slots: Option<Vec<u64>> = slots.map(|slots| slots.filter(|&n: &u64| n > 0)).collect();
-        slots.ok_or_else(|| "must be positive whole numbers, separated by commas: 1,4".to_owned())
+        let slots: Option<Vec<u64>> = slots
+            .map(|slots| slots.filter(|n| (1..=SLOTS.get()).contains(n)))
+            .collect();
+        slots.ok_or_else(|| {
+            format!("must be positive whole numbers up to {SLOTS}, separated by commas: 1,4")
+        })
     }
 
     /// The request that tells a node its capacity.
@@ -82,13 +87,7 @@ pub(super) struct Arrivals {
 
 impl Arrivals {
     pub fn new(settings: &Settings) -> Arrivals {
-        let slots: u64 = (0..settings.nodes.len())
-            .map(|node| Capacity::of_node(node, settings).slots)
-            .sum();
-        let ms_per_unit: u64 = settings.options.get("ms-per-unit");
-        let load: f64 = settings.options.get("load");
-        let units_per_second = slots as f64 * 1000.0 / ms_per_unit as f64;
-        let rate = load * units_per_second / mean_units();
+        let rate = jobs_per_second(settings);
         Arrivals {
             nodes: settings.nodes.clone(),
             skew: settings.options.get("skew"),
@@ -115,11 +114,24 @@ impl Arrivals {
                 units: draw_units(rng),
             });
             self.next_job += 1;
-            next_at += Duration::from_secs_f64(gap.sample(rng));
+            // At a tiny load the gap would overflow.
+            let gap = gap.sample(rng).min(SECONDS_OR_RUNS.get() as f64);
+            next_at += Duration::from_secs_f64(gap);
         }
         self.next_at = Some(next_at);
         self.next_at
     }
+}
+
+/// Returns the mean rate at which jobs arrive.
+pub(super) fn jobs_per_second(settings: &Settings) -> f64 {
+    let slots: u64 = (0..settings.nodes.len())
+        .map(|node| Capacity::of_node(node, settings).slots)
+        .sum();
+    let ms_per_unit: u64 = settings.options.get("ms-per-unit");
+    let load: f64 = settings.options.get("load");
+    let units_per_second = slots as f64 * 1000.0 / ms_per_unit as f64;
+    load * units_per_second / mean_units()
 }
 
 /// A size from the bounded Pareto distribution, by inversion, rounded up to whole units.

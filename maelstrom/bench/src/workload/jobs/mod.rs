@@ -21,6 +21,7 @@ use crate::check::Analysis;
 use crate::edn::Value;
 use crate::generator::{EachNode, Invocation};
 use crate::history::History;
+use crate::limits::{JOBS_PER_SECOND, MILLISECONDS};
 use crate::nemesis::FaultSpec;
 use arrivals::Arrivals;
 
@@ -66,12 +67,16 @@ impl Workload for Jobs {
 
     fn options(&self) -> Vec<OptionSpec> {
         vec![
-            OptionSpec::fraction("skew", 0.8, "Share of jobs that arrive at the first node"),
+            OptionSpec::fraction(
+                "skew",
+                0.8,
+                "Fraction of jobs that arrive at the first node",
+            ),
             OptionSpec::new(
                 "load",
                 "X",
                 0.7,
-                "Work that arrives, as a share of the cluster's capacity; --rate has no effect",
+                "Offered load, as a fraction of the cluster's capacity; --rate has no effect",
                 |text| match text.parse::<f64>() {
                     Ok(load) if load > 0.0 && load.is_finite() => Ok(()),
                     _ => Err("must be a number above 0".to_owned()),
@@ -81,14 +86,26 @@ impl Workload for Jobs {
                 "capacities",
                 "LIST",
                 "1,4",
-                "Slots of the nodes in turn, separated by commas",
+                "Job slots per node, separated by commas; the list repeats for further nodes",
                 |text| Capacity::parse_slots(text).map(drop),
             ),
-            OptionSpec::count("ms-per-unit", 5, "Milliseconds that a unit of work takes"),
+            OptionSpec::count(
+                "ms-per-unit",
+                5,
+                "Duration of one unit of work, in milliseconds",
+            )
+            .up_to(MILLISECONDS),
         ]
     }
 
     fn validate(&self, settings: &Settings) -> Result<(), String> {
+        let rate = arrivals::jobs_per_second(settings);
+        if rate > JOBS_PER_SECOND.get() as f64 {
+            return Err(format!(
+                "--load, --capacities and --ms-per-unit give {rate:.3e} jobs per second, more than the limit of \
+                 {JOBS_PER_SECOND}"
+            ));
+        }
         settings.require_all_nodes("jobs asks every node", THREADS_PER_NODE)
     }
 

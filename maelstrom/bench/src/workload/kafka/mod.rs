@@ -20,6 +20,7 @@ use crate::check::{Analysis, log};
 use crate::edn::Value;
 use crate::generator::{Invocation, Stagger};
 use crate::history::History;
+use crate::limits::{KEYS, WRITES_PER_KEY};
 use client::KafkaClient;
 use finale::Finale;
 use offsets::{Key, Offsets};
@@ -55,8 +56,13 @@ impl Workload for Kafka {
 
     fn options(&self) -> Vec<OptionSpec> {
         vec![
-            OptionSpec::count("key-count", 10, "Active keys at a time"),
-            OptionSpec::count("max-writes-per-key", 16, "Writes per key, at most"),
+            OptionSpec::count("key-count", 10, "Number of keys in use at a time").up_to(KEYS),
+            OptionSpec::count(
+                "max-writes-per-key",
+                16,
+                "Number of writes after which a key is replaced",
+            )
+            .up_to(WRITES_PER_KEY),
         ]
     }
 

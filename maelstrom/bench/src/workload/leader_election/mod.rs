@@ -53,7 +53,7 @@ impl Workload for LeaderElection {
     fn options(&self) -> Vec<OptionSpec> {
         vec![OptionSpec::flag(
             "allow-split-brain",
-            "Report the time in which two nodes led, but accept it",
+            "Report split brain (two leaders at once), but do not fail the run",
         )]
     }
 

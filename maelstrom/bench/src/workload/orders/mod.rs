@@ -21,6 +21,7 @@ use crate::check::Analysis;
 use crate::edn::Value;
 use crate::generator::{Invocation, Stagger};
 use crate::history::History;
+use crate::limits::{PRODUCTS, STEPS};
 use finale::Finale;
 use generator::{Shared, Traffic};
 
@@ -60,8 +61,13 @@ impl Workload for Orders {
 
     fn options(&self) -> Vec<OptionSpec> {
         vec![
-            OptionSpec::count("products", 10, "Number of products, popular by Zipf's law"),
-            OptionSpec::count("max-lines", 3, "Lines per order, at most"),
+            OptionSpec::count(
+                "products",
+                10,
+                "Number of products, chosen with a Zipf distribution",
+            )
+            .up_to(PRODUCTS),
+            OptionSpec::count("max-lines", 3, "Maximum number of lines per order").up_to(STEPS),
         ]
     }
 

@@ -16,6 +16,7 @@ use crate::check::{Analysis, txn};
 use crate::edn::Value;
 use crate::generator::{Access, AnyThread, Invocation, KeyPool, Stagger};
 use crate::history::History;
+use crate::limits::{KEYS, STEPS, WRITES_PER_KEY};
 use crate::seed::ChaCha8Rng;
 use models::{accept_models, parse_models};
 
@@ -50,9 +51,19 @@ impl Workload for TxnListAppend {
 
     fn options(&self) -> Vec<OptionSpec> {
         vec![
-            OptionSpec::count("key-count", 10, "Active keys at a time"),
-            OptionSpec::count("max-writes-per-key", 16, "Writes per key, at most"),
-            OptionSpec::count("max-txn-length", 4, "Operations per transaction, at most"),
+            OptionSpec::count("key-count", 10, "Number of keys in use at a time").up_to(KEYS),
+            OptionSpec::count(
+                "max-writes-per-key",
+                16,
+                "Number of writes after which a key is replaced",
+            )
+            .up_to(WRITES_PER_KEY),
+            OptionSpec::count(
+                "max-txn-length",
+                4,
+                "Maximum number of steps per transaction",
+            )
+            .up_to(STEPS),
             OptionSpec::new(
                 "consistency-models",
                 "LIST",

@@ -1,0 +1,61 @@
+//! The limit on messages that wait in the network: for their latency, for an idle client, or for a node that is down.
+
+use anyhow::{Result, bail};
+
+use super::{Body, InFlight, Net};
+use crate::limits::BACKLOG_BYTES;
+
+/// The memory that a waiting message takes beside its body: its envelope, and spare room in its queue.
+const OVERHEAD_BYTES: usize = 128;
+
+/// The backlog is measured whenever this many bytes were sent. A measurement visits every waiting message, so
+/// reaching the limit takes eight of them.
+const MEASURED_EVERY: usize = BACKLOG_BYTES.get() as usize / 8;
+
+pub(super) fn queued_bytes(body: &Body) -> usize {
+    body.len() + OVERHEAD_BYTES
+}
+
+impl Net {
+    /// Fails if more messages wait than [`BACKLOG_BYTES`] allows. Most calls return at once.
+    pub(crate) fn check_backlog(&mut self) -> Result<()> {
+        if self.unmeasured_bytes < MEASURED_EVERY {
+            return Ok(());
+        }
+        self.unmeasured_bytes = 0;
+        let inboxes = self.endpoints.iter().flat_map(|endpoint| &endpoint.inbox);
+        let waiting: usize = inboxes.map(|it| queued_bytes(&it.message.body)).sum();
+        let in_flight = self.in_flight.as_ref().map_or(0, InFlight::bytes);
+        if BACKLOG_BYTES.is_exceeded_by(waiting + in_flight) {
+            bail!(
+                "More than the limit of {BACKLOG_BYTES} of messages is waiting in the network: does a node \
+                 send messages in a loop?"
+            );
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+    use crate::net::{Latency, Recording, Role};
+    use crate::seed::Seed;
+
+    #[test]
+    fn flood_that_waits_in_the_network_is_an_error() {
+        let latency = Latency::constant(Duration::from_secs(1));
+        let new = || Net::new(latency, Seed(1), Recording::First(0));
+        for mut net in [new(), new().reordering(InFlight::default())] {
+            let [a, b] = ["n0", "n1"].map(|name| net.register(name, Role::Node));
+            let body: Body = "x".repeat(1 << 20).into();
+            let failed_at = (1..400).find(|_| {
+                net.send_for(None, Duration::ZERO, a, b, body.clone());
+                net.check_backlog().is_err()
+            });
+            assert!(matches!(failed_at, Some(256..=288)), "{failed_at:?}");
+        }
+    }
+}

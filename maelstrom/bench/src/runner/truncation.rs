@@ -1,0 +1,31 @@
+//! The warning about records that reached their limits.
+
+use super::{Run, WarningKind};
+use crate::limits::{
+    RECORDED_MESSAGE_BYTES, RECORDED_MESSAGES, RECORDED_STATE_BYTES, RECORDED_STATES,
+};
+use crate::store::{MESSAGES_FILE, STATES_FILE};
+
+impl Run<'_> {
+    /// Warns once if messages or states were left out of their files.
+    pub(super) fn warn_of_truncation(&mut self) {
+        let messages = self.net.journal().omitted_from_log();
+        let mut full = Vec::new();
+        if messages > 0 {
+            full.push(format!(
+                "{MESSAGES_FILE} reached its limit of {RECORDED_MESSAGES} messages or {RECORDED_MESSAGE_BYTES}"
+            ));
+        }
+        if self.omitted_states > 0 {
+            full.push(format!(
+                "{STATES_FILE} reached its limit of {RECORDED_STATES} states or {RECORDED_STATE_BYTES}"
+            ));
+        }
+        if !full.is_empty() {
+            let text = full.join("; ") + ". The verdict and the metrics cover the whole run";
+            let count = messages + self.omitted_states;
+            self.warnings
+                .add_many(WarningKind::TruncatedRecord, None, count, &text);
+        }
+    }
+}
