@@ -1,4 +1,4 @@
-//! `eddy check`: whether any history is one of a register, a queue, a lock or another model.
+//! `eddy check`: checks a history against a model, such as a register, a queue or transactions.
 
 #![allow(
     clippy::disallowed_methods,
@@ -14,7 +14,7 @@ use anyhow::{Context, Result};
 use clap::{Args, ValueEnum};
 use eddy_bench::names::{nearest, similar};
 use eddy_bench::trace::counted;
-use eddy_judge::check::models::{self, Keys, MODELS, NamedModel, Options};
+use eddy_judge::check::models::{self, CasReturns, Keys, MODELS, NamedModel, Options};
 use eddy_judge::check::{Verdict, findings, txn};
 use eddy_judge::edn::{self, Value};
 use eddy_judge::history::{Dialect, Transcript};
@@ -30,61 +30,99 @@ const OF_OBJECTS: [&str; 2] = ["linearizable", "eventual"];
 
 #[derive(Args, Clone)]
 pub(super) struct CheckOptions {
-    /// Histories in EDN or JSON, plain or gzipped; - is standard input. Each is judged on its own
+    /// Histories in EDN or JSON, plain or gzipped; - is standard input. Each is checked on its own
     #[arg(required = true, value_name = "FILE")]
     files: Vec<PathBuf>,
 
-    /// The model that the histories are held against; the list is below
+    /// The model to check against; see the list below
     #[arg(short, long, value_name = "MODEL", value_parser = parse_model)]
     model: &'static NamedModel,
 
-    /// Consistency models that transactions must satisfy [default: strict-serializable]. With `eventual`, sets
-    /// and counters have to be right only in the end
+    /// Consistency models that must all hold, such as snapshot-isolation, causal, sequential or eventual [default:
+    /// strict-serializable for transactions, otherwise linearizable]
     #[arg(long, value_name = "NAMES", value_delimiter = ',', value_parser = parse_consistency)]
     consistency: Vec<String>,
 
-    /// Stop after so many seconds, with what was decided until then
+    /// Stop after this many seconds, and report what was decided until then
     #[arg(long, value_name = "SECONDS", value_parser = super::values::parse_interval)]
     timeout: Option<Duration>,
 
-    /// A register that reads as nil holds no value; otherwise such a read fits every state
+    /// A read of nil means that the register was empty. By default such a read matches any value
     #[arg(long)]
     strict_nil: bool,
 
-    /// What a register or counter holds at first, such as 0 or "x" [default: nothing, or 0]
+    /// The initial value of every register, counter, string or list, such as 0, "x" or [1 2] [default: empty, or 0]
     #[arg(long, value_name = "VALUE", allow_hyphen_values = true, value_parser = parse_value)]
     initial: Option<Value>,
 
-    /// Where the keys are: in a field `key`, in values such as [key value], or nowhere, if there is one object
-    /// [default: as the history tells]
-    #[arg(long, value_name = "WHERE", value_enum)]
-    keys: Option<WhereKeys>,
-
-    /// What a field means whose name is not a usual one, such as key=topic: type, process, f, value, answer, key, from,
-    /// to, status, success, error, time, start, end, duration, or ignore. May be repeated
-    #[arg(long, value_name = "MEANING=NAME", value_parser = parse_field)]
-    field: Vec<Meaning>,
-
-    /// What an answer means, such as fail=nope: ok, fail, info (unknown), empty (nothing was found), or value. May be
-    /// repeated
-    #[arg(long, value_name = "MEANING=ANSWER", value_parser = parse_answer)]
-    answer: Vec<Meaning>,
-
-    /// What increments of a counter return [default: as the history tells]
-    #[arg(long, value_name = "WHAT", value_enum)]
-    increments_return: Option<Increments>,
-
-    /// Accounts of a bank may be overdrawn
+    /// Allow negative balances in a bank
     #[arg(long)]
     overdrafts: bool,
 
-    /// What the balances of a bank add up to [default: the total of the first read]
+    /// The sum of a bank's balances [default: the sum in the first read]
     #[arg(long, value_name = "SUM", allow_negative_numbers = true)]
     total: Option<i128>,
 
     /// Print the results as JSON, and nothing else
     #[arg(long)]
     json: bool,
+
+    /// What a field means, such as key=room. The meanings are type, process, f, value, argument, answer, key, from, to,
+    /// status, success, failure, indeterminate, found, condition, error, index, time, start, end, duration and ignore.
+    /// May be repeated
+    #[arg(long, value_name = "MEANING=NAME", value_parser = parse_field, help_heading = FORMAT)]
+    field: Vec<Meaning>,
+
+    /// Which of the model's operations a name stands for, such as add=credit, or ignore=ping to leave one out. May be
+    /// repeated
+    #[arg(long, value_name = "OPERATION=NAME", value_parser = parse_operation, help_heading = FORMAT)]
+    operation: Vec<Meaning>,
+
+    /// What an answer or a status means, such as fail=nope, 'info=timeout*' or cas:fail=null. The meanings are ok, fail,
+    /// info (indeterminate), empty (nothing was found) and value. May be repeated
+    #[arg(long, value_name = "MEANING=ANSWER", value_parser = parse_answer, help_heading = FORMAT)]
+    answer: Vec<Meaning>,
+
+    /// What a value of the type field means, such as invoke=sent. The meanings are invoke, ok, fail and info. May be
+    /// repeated
+    #[arg(long = "type", value_name = "MEANING=WORD", value_parser = parse_type, help_heading = FORMAT)]
+    types: Vec<Meaning>,
+
+    /// Where the keys are [default: inferred]
+    #[arg(long, value_name = "WHERE", value_enum, help_heading = FORMAT)]
+    keys: Option<WhereKeys>,
+
+    /// What an increment of a counter returns [default: inferred]
+    #[arg(long, value_name = "WHAT", value_enum, help_heading = FORMAT)]
+    increments_return: Option<Increments>,
+
+    /// What a compare-and-set returns, if that is not a flag [default: inferred]
+    #[arg(long, value_name = "WHAT", value_enum, help_heading = FORMAT)]
+    cas_returns: Option<CasAnswer>,
+
+    /// Reads may return numbers as strings, such as "1" for 1 [default: inferred for JSON]
+    #[arg(long, help_heading = FORMAT)]
+    numbers_as_text: bool,
+
+    /// Infer nothing. If the history needs an option that was not given, the result is unknown
+    #[arg(long, help_heading = FORMAT)]
+    strict: bool,
+
+    /// Print the options that select the inferred format, one line per file, instead of checking
+    #[arg(long, conflicts_with_all = ["json", "timeout"], help_heading = FORMAT)]
+    print_dialect: bool,
+}
+
+/// The heading of the options that say how to read a file.
+const FORMAT: &str = "Input format";
+
+/// What a compare-and-set returns.
+#[derive(Clone, Copy, ValueEnum)]
+enum CasAnswer {
+    /// The value that it found
+    Found,
+    /// A version or other data, if it succeeded
+    Version,
 }
 
 /// Where a history names the object of an operation.
@@ -121,6 +159,14 @@ fn parse_answer(text: &str) -> Result<Meaning> {
     parse_meaning(text, Dialect::set_answer, "fail=busy")
 }
 
+fn parse_operation(text: &str) -> Result<Meaning> {
+    parse_meaning(text, Dialect::set_operation, "add=credit")
+}
+
+fn parse_type(text: &str) -> Result<Meaning> {
+    parse_meaning(text, Dialect::set_type, "invoke=sent")
+}
+
 fn parse_meaning(text: &str, set: Setter, example: &str) -> Result<Meaning> {
     let parts = text.split_once('=');
     let (meaning, word) = parts.with_context(|| format!("expected a form such as {example}"))?;
@@ -139,11 +185,13 @@ fn parse_value(text: &str) -> Result<Value, String> {
 
 fn parse_model(name: &str) -> Result<&'static NamedModel, String> {
     models::find(name).ok_or_else(|| match similar(name, txn::model_names())[..] {
-        ["linearizable", ..] => "every object is held to linearizability: name its model, such as register; \
+        ["linearizable", ..] => {
+            "linearizability is the default for every object: name its model, such as register; \
              `eddy check --help` lists them"
-            .to_owned(),
+                .to_owned()
+        }
         [consistency, ..] => format!(
-            "{consistency} is a consistency model, by which transactions are judged: --model list-append (or \
+            "{consistency} is a consistency model; for transactions, use --model list-append (or \
              rw-register) --consistency {consistency}"
         ),
         [] => {
@@ -175,9 +223,10 @@ pub(super) fn help() -> String {
   eddy check --model register history.edn
   eddy check --model list-append --consistency snapshot-isolation history.jsonl
   eddy check --model mutex --field key=room --answer fail=occupied locks.jsonl
+  eddy check --model counter --operation add=credit --operation subtract=debit ledger.jsonl
   zstd -dc run.edn.zst | eddy check --model queue --timeout 10 -
 
-Exit codes: 0 valid, 1 invalid, 2 unknown, 254 bad arguments or no history.";
+Exit codes: 0 valid, 1 invalid, 2 unknown, 254 bad arguments or a file that cannot be parsed.";
     text
 }
 
@@ -205,6 +254,9 @@ struct Judged {
 }
 
 pub(super) fn run(options: &CheckOptions) -> Result<u8> {
+    if options.print_dialect {
+        return print_dialects(options);
+    }
     let start = Instant::now();
     let (sender, reports) = mpsc::channel();
     let job = options.clone();
@@ -231,6 +283,19 @@ pub(super) fn run(options: &CheckOptions) -> Result<u8> {
     })
 }
 
+fn print_dialects(options: &CheckOptions) -> Result<u8> {
+    for file in &options.files {
+        let transcript = options.read(file)?;
+        console::print(
+            &options
+                .model
+                .dialect(&transcript, &options.options())
+                .join(" "),
+        );
+    }
+    Ok(0)
+}
+
 impl CheckOptions {
     fn run(&self, reports: &Sender<(usize, Report)>) {
         for (number, file) in self.files.iter().enumerate() {
@@ -247,11 +312,16 @@ impl CheckOptions {
 
     fn read(&self, file: &Path) -> Result<Transcript> {
         let mut dialect = Dialect::default();
-        for (meaning, name) in &self.field {
-            dialect.set_field(meaning, name).context("--field")?;
-        }
-        for (meaning, answer) in &self.answer {
-            dialect.set_answer(meaning, answer).context("--answer")?;
+        let meanings: [(&str, &[Meaning], Setter); 4] = [
+            ("--field", &self.field, Dialect::set_field),
+            ("--answer", &self.answer, Dialect::set_answer),
+            ("--type", &self.types, Dialect::set_type),
+            ("--operation", &self.operation, Dialect::set_operation),
+        ];
+        for (option, meanings, set) in meanings {
+            for (meaning, word) in meanings {
+                set(&mut dialect, meaning, word).context(option)?;
+            }
         }
         match file == Path::new("-") {
             true => {
@@ -261,12 +331,7 @@ impl CheckOptions {
         }
     }
 
-    fn judge(
-        &self,
-        transcript: &Transcript,
-        on_key: &dyn Fn(&Value, Verdict),
-        on_search: &dyn Fn(),
-    ) -> Judged {
+    fn options(&self) -> Options<'static> {
         let mut options = Options::default();
         options.consistency = self.consistency.clone();
         options.strict_nil = self.strict_nil;
@@ -281,6 +346,22 @@ impl CheckOptions {
         options.overdrafts = self.overdrafts;
         options.total = self.total;
         options.verdicts_only = !self.json;
+        options.cas_returns = self.cas_returns.map(|what| match what {
+            CasAnswer::Found => CasReturns::Found,
+            CasAnswer::Version => CasReturns::Version,
+        });
+        options.numbers_as_text = self.numbers_as_text;
+        options.strict = self.strict;
+        options
+    }
+
+    fn judge(
+        &self,
+        transcript: &Transcript,
+        on_key: &dyn Fn(&Value, Verdict),
+        on_search: &dyn Fn(),
+    ) -> Judged {
+        let mut options = self.options();
         options.on_key = Some(on_key);
         options.on_search = Some(on_search);
         let analysis = self.model.check_transcript(transcript, &options);

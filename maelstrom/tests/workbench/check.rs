@@ -40,7 +40,7 @@ fn histories_are_judged_one_by_one_and_the_worst_verdict_counts() {
         254,
         &[
             "notes.txt: not judged",
-            "this is no history",
+            "this is not a history",
             "Eddy reads",
             "valid.edn: valid",
         ],
@@ -71,15 +71,15 @@ fn options_say_what_fields_and_answers_mean() {
                   {"client": 2, "op": "lock", "room": "a", "result": "nope", "start": 5, "end": 6}"#;
     std::fs::write(eddy.path("locks.jsonl"), text).expect("it is written");
     for (options, code, says) in [
-        ("", 1, "--answer fail=nope"),
-        ("--answer fail=nope", 2, "--field key=room"),
+        ("", 2, "--answer ok=yep"),
+        ("--answer ok=yep --answer fail=nope", 2, "--field key=room"),
         (
-            "--answer fail=nope --field key=room",
+            "--answer ok=yep --answer fail=nope --field key=room",
             0,
             "locks.jsonl: valid",
         ),
         (
-            "--answer fail=nope --field ignore=room",
+            "--answer ok=yep --answer fail=nope --field ignore=room",
             1,
             "the lock was held",
         ),
@@ -90,6 +90,20 @@ fn options_say_what_fields_and_answers_mean() {
         eddy.run(&format!("check --model mutex locks.jsonl {options}"))
             .expect(code, &[says]);
     }
+}
+
+#[test]
+fn printed_dialect_satisfies_strict() {
+    let eddy = Eddy::new();
+    let text = r#"{"client": 0, "op": "credit", "amount": 5, "status": "OK", "start": 1, "end": 2}
+                  {"client": 1, "op": "get", "result": 5, "status": "OK", "start": 3, "end": 4}"#;
+    std::fs::write(eddy.path("ledger.jsonl"), text).expect("it is written");
+    let check = |options: &str| eddy.run(&format!("check --model counter ledger.jsonl {options}"));
+    check("").expect(2, &["--operation add=credit"]);
+    check("--operation add=credit").expect(0, &["valid"]);
+    check("--operation add=credit --strict").expect(2, &["--field process=client"]);
+    let dialect = check("--operation add=credit --print-dialect").text;
+    check(&format!("--strict {}", dialect.trim())).expect(0, &["valid"]);
 }
 
 #[test]

@@ -105,6 +105,11 @@ impl Cells {
         number
     }
 
+    /// Whether any value is not a number, a text or a list.
+    pub fn has_others(&self) -> bool {
+        !self.others.is_empty()
+    }
+
     /// Whether a text has a number.
     pub fn has_text(&self, text: &str) -> bool {
         self.text_numbers.contains_key(text)

@@ -24,7 +24,9 @@ use sharing::Recent;
 
 pub use latencies::{Latencies, quantile};
 pub use read::{read_bytes, read_edn, read_file, read_jsonl};
-pub(crate) use transcript::{Answers, Besides, Entry, Field, Said, option};
+pub(crate) use transcript::{
+    Answers, Besides, Choice, Entry, Field, Said, mentions_outcome, option, scoped_answer, spelling,
+};
 pub use transcript::{Dialect, MAX_ENTRY_BYTES, MAX_TEXT_BYTES, Transcript, read_text};
 pub use well_formed::NotWellFormed;
 

@@ -12,11 +12,11 @@
 //!
 //! What was refused has failed, and what cannot be known is `info`.
 
-use super::Keys;
 use super::objects::Pair;
 use super::operations::Role;
 use super::replies::Replies;
 use super::survey::{Sum, Survey};
+use super::{CasReturns, Keys};
 use crate::edn::{Cell, Value};
 use crate::history::{Kind, Transcript};
 
@@ -121,7 +121,11 @@ impl Parts<'_> {
             },
             (Some(Kind::Ok), Role::Swap) => {
                 let value = |cell| expectation(self.transcript.cells.value(cell));
-                let found = || found(value(answer), value(argument));
+                let found = || match replies.cas_returns {
+                    Some(CasReturns::Found) => found(value(answer), value(argument)),
+                    Some(CasReturns::Version) => Kind::Ok,
+                    None => Kind::Info,
+                };
                 (outcome().unwrap_or_else(found), argument)
             }
             (Some(Kind::Ok), _) => (outcome().unwrap_or(Kind::Ok), argument),

@@ -38,14 +38,14 @@ pub static MODELS: [NamedModel; 13] = [
     NamedModel {
         name: "register",
         aliases: &["rw", "atomic-register"],
-        summary: "values that are read and written, by key or a single one",
+        summary: "registers that are read and written, one or one per key",
         functions: &[READ, WRITE, CAS],
         judge: Judge::Objects(registers::judge),
     },
     NamedModel {
         name: "cas-register",
         aliases: &["lin-kv", "kv", "linearizable-register"],
-        summary: "the same with compare-and-set",
+        summary: "the same, with compare-and-set",
         functions: &[READ, WRITE, CAS],
         judge: Judge::Objects(registers::judge),
     },
@@ -59,14 +59,14 @@ pub static MODELS: [NamedModel; 13] = [
     NamedModel {
         name: "rw-register",
         aliases: &["txn-rw-register", "elle-rw-register", "wr"],
-        summary: "transactions that read and write registers, each value once",
+        summary: "transactions that read and write registers; written values must be unique",
         functions: &[],
         judge: Judge::Transactions("w", transactions::rw_register),
     },
     NamedModel {
         name: "set",
         aliases: &["g-set", "set-full", "grow-only-set"],
-        summary: "a set to which elements are added, read as a whole",
+        summary: "a grow-only set; every read returns all of it",
         functions: &[
             function("add", Role::Change, "insert append write put"),
             READ,
@@ -76,7 +76,7 @@ pub static MODELS: [NamedModel; 13] = [
     NamedModel {
         name: "counter",
         aliases: &["g-counter", "pn-counter"],
-        summary: "a number that is added to",
+        summary: "a counter with additions and subtractions",
         functions: &[
             function(
                 "add",
@@ -91,7 +91,7 @@ pub static MODELS: [NamedModel; 13] = [
     NamedModel {
         name: "log",
         aliases: &["kafka"],
-        summary: "logs with offsets, to which messages are sent and from which they are polled",
+        summary: "Kafka-style logs: send, poll and assign",
         functions: &[],
         judge: Judge::Whole(logs),
     },
@@ -105,7 +105,7 @@ pub static MODELS: [NamedModel; 13] = [
     NamedModel {
         name: "unordered-queue",
         aliases: &["total-queue", "bag", "multiset"],
-        summary: "a queue that hands out its elements in any order, each once",
+        summary: "a queue that returns each element once, in any order",
         functions: &[ENQUEUE, DEQUEUE, DRAIN],
         judge: Judge::Objects(|object, _| Collection::Bag.judge(object)),
     },
@@ -149,7 +149,7 @@ pub static MODELS: [NamedModel; 13] = [
     NamedModel {
         name: "bank",
         aliases: &["transfers"],
-        summary: "accounts between which money is moved: the total never changes",
+        summary: "transfers between accounts; the total never changes",
         functions: &[
             function("transfer", Role::Change, "move pay"),
             function("read", Role::Ask, "balances balance get"),

@@ -3,16 +3,17 @@
 //! If such a field has the form of a key, a flag or a value, the history is judged once more with that meaning. A verdict
 //! that changes then is none, and the explanation names the options that decide.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::judged::{Judged, Noted};
+use super::objects::Objects;
 use super::operations::{Role, find};
-use super::{Judge, NamedModel, Options};
+use super::{Judge, Keys, NamedModel, Options};
 use crate::check::{Analysis, Verdict};
 use crate::edn::Cell;
-use crate::history::{Entry, Field, Kind, Transcript, option};
+use crate::history::{Entry, Field, Kind, Said, Transcript, option};
 
-/// The most fields that are looked at: each may take as long as the verdict did.
+/// The most fields that are tried. Each takes as long as the verdict did, so with more of them the verdict is unknown.
 const FIELDS_MAX: usize = 6;
 
 /// The most operations of a history in which each may have an object of its own.
@@ -26,6 +27,7 @@ const FLAG: Meaning = (
     "success",
     "says whether an operation was done",
 );
+const STATUS: Meaning = (Field::Status, "status", "holds the outcomes");
 const VALUES: Meaning = (Field::Value, "value", "holds the values");
 const ANSWERS: Meaning = (Field::Answer, "answer", "holds the answers");
 const KEYS: Meaning = (Field::Key, "key", "tells objects apart");
@@ -37,15 +39,7 @@ pub(super) fn doubted(
     transcript: &Transcript,
     options: &Options<'_>,
 ) -> Box<dyn Analysis> {
-    if let Some(doubt) = &transcript.doubt {
-        return match analysis.verdict() {
-            Verdict::Invalid => Box::new(Judged::unknown(format!(
-                "the history is invalid only by a guess: {doubt}"
-            ))),
-            _ => Box::new(Noted(vec![doubt.clone()], analysis)),
-        };
-    }
-    if !transcript.has(&[Field::Other]) || transcript.obstacle.is_some() {
+    if !transcript.has(&[Field::Other, Field::Label]) || transcript.obstacle.is_some() {
         return analysis;
     }
     let quietly = Options {
@@ -55,7 +49,8 @@ pub(super) fn doubted(
         ..options.clone()
     };
     let (verdict, (counterparts, _)) = (analysis.verdict(), transcript.pairs());
-    for name in transcript.unknown_fields().into_iter().take(FIELDS_MAX) {
+    let mut tried = 0;
+    for name in transcript.unknown_fields() {
         let column = Column {
             model,
             transcript,
@@ -65,19 +60,45 @@ pub(super) fn doubted(
         let Some((field, meaning, what)) = column.meaning(verdict, options) else {
             continue;
         };
+        let text = transcript.cells.named(name);
+        let [mut taken, ignored] =
+            [meaning, "ignore"].map(|meaning| option("field", meaning, text));
+        let mut quietly = quietly.clone();
+        if field == Field::Key {
+            // The field adds to the keys that the history has.
+            let Ok(Objects { keys, .. }) = Objects::of(transcript, model, options) else {
+                continue;
+            };
+            match (keys, column.key_field()) {
+                (Keys::Field, Some(key)) if key == &**text => continue,
+                (Keys::Field, Some(key)) if !transcript.dialect.is_given_key(key) => {
+                    taken += &format!(" {}", option("field", "key", key));
+                }
+                (Keys::Value, _) if options.keys.is_none() => taken += " --keys value",
+                _ => {}
+            }
+            quietly.keys = (keys == Keys::Value).then_some(keys);
+        }
+        tried += 1;
+        if tried > FIELDS_MAX && verdict != Verdict::Unknown {
+            return Box::new(Judged::unknown(format!(
+                "too many fields are not known; if the field {text:?} {what}, say {taken}. If not, say {ignored}"
+            )));
+        }
         let other = model
             .judge_transcript(&transcript.with_field(name, field), &quietly)
             .verdict();
         if other == verdict || other == Verdict::Unknown {
             continue;
         }
-        let name = transcript.cells.named(name);
-        let [taken, ignored] = [meaning, "ignore"].map(|meaning| option("field", meaning, name));
-        let other = other.name();
-        let doubt = format!("if the field {name:?} {what}, the history is {other}: say {taken}");
+        let doubt = format!(
+            "if the field {text:?} {what}, the history is {}: say {taken}",
+            other.name()
+        );
+        // Values that never repeat are identifiers of requests, and Jepsen's histories give the outcome in `:type`.
         let is_unlikely = match field {
-            Field::Key => transcript.is_of_jepsen() || !column.repeats(),
-            Field::Success => transcript.is_of_jepsen(),
+            Field::Key => !column.repeats(),
+            Field::Success | Field::Status => transcript.is_of_jepsen(),
             _ => false,
         };
         if verdict == Verdict::Unknown || is_unlikely {
@@ -100,19 +121,31 @@ struct Column<'t> {
 }
 
 impl Column<'_> {
-    /// The meaning that the field may have, if that may change the verdict. Values that are missing can make a history valid
-    /// or invalid; flags and keys only explain what seems wrong.
+    /// The meaning that the field may have, if that may change the verdict.
     fn meaning(&self, verdict: Verdict, options: &Options<'_>) -> Option<Meaning> {
         let is_invalid = verdict == Verdict::Invalid;
         let is_flag = |ended| matches!(self.of(ended), Cell::TRUE | Cell::FALSE | Cell::ABSENT);
-        if self.returned().all(|(_, ended)| is_flag(ended)) {
-            (is_invalid && self.may_refuse()).then_some(FLAG)
+        let is_key = self.operations().all(|(begun, _)| self.has(begun))
+            && options.keys != Some(Keys::None)
+            && self.may_be_key(is_invalid);
+        let name = self.transcript.cells.named(self.name);
+        if self.transcript.dialect.field(name) == Some(Field::Label) {
+            is_key.then_some(KEYS)
+        } else if self.returned().all(|(_, ended)| is_flag(ended))
+            && self.returned().any(|(_, ended)| self.has(ended))
+        {
+            let varies = self
+                .returned()
+                .any(|(_, ended)| self.of(ended) == Cell::TRUE);
+            ((is_invalid || varies) && self.may_refuse()).then_some(FLAG)
+        } else if self.holds_outcomes() {
+            Some(STATUS)
         } else if self.lacks_all_values() {
             Some(VALUES)
         } else if self.may_answer() {
             Some(ANSWERS)
         } else if self.operations().all(|(begun, _)| self.has(begun)) {
-            (is_invalid && options.keys.is_none() && self.may_be_key()).then_some(KEYS)
+            is_key.then_some(KEYS)
         } else {
             let mut asked = self.operations().filter(|(begun, _)| self.has(begun));
             (is_invalid && asked.all(|(begun, _)| begun.value.is_nothing())).then_some(VALUES)
@@ -155,13 +188,62 @@ impl Column<'_> {
             && answered().any(|(_, ended)| self.role(ended).is_none_or(|role| role == Role::Ask))
     }
 
-    /// Whether it may name objects: its values repeat, or are a few names.
-    fn may_be_key(&self) -> bool {
+    /// Whether its values are a few words, one of which is a known refusal or timeout.
+    fn holds_outcomes(&self) -> bool {
+        let (cells, mut words) = (&self.transcript.cells, BTreeSet::new());
+        let is_word = |cell: Cell| {
+            cell.is_nothing()
+                || cells.as_name(cell).is_some_and(|it| {
+                    words.insert(it);
+                    it.len() > 1 && words.len() <= SINGLE_MAX
+                })
+        };
+        self.returned()
+            .map(|(_, ended)| self.of(ended))
+            .all(is_word)
+            && words
+                .iter()
+                .any(|word| self.transcript.said(&(*word).into()) >= Some(Said::No))
+    }
+
+    /// The name of the field that holds the keys, if one does.
+    fn key_field(&self) -> Option<&str> {
+        let (first, _) = self.operations().next()?;
+        [Field::Key, Field::Label]
+            .into_iter()
+            .find_map(|it| self.transcript.name_of(first, it))
+    }
+
+    /// Whether each client's values ascend, as sequence numbers and clocks do. A few operations can do so by chance.
+    fn counts_operations(&self) -> bool {
+        let (mut latest, mut steps) = (BTreeMap::new(), 0);
+        let ascends = self.operations().all(|(begun, _)| {
+            let number = self.of(begun).as_int();
+            let earlier = latest.insert(begun.client(), number).flatten();
+            steps += usize::from(earlier.is_some());
+            earlier < number
+        });
+        ascends && steps > 1
+    }
+
+    /// Whether it may name objects: its values differ and repeat, or are a few names in an invalid history.
+    fn may_be_key(&self, is_invalid: bool) -> bool {
+        let values = || self.operations().map(|(begun, _)| self.of(begun));
+        let is_same_at_end = |(begun, ended): (&Entry, &Entry)| {
+            !self.has(ended)
+                || self
+                    .transcript
+                    .cells
+                    .are_equal(self.of(begun), self.of(ended))
+        };
         let is_name = |(begun, _)| self.transcript.cells.as_name(self.of(begun)).is_some();
-        let are_few_names =
-            || self.operations().count() <= SINGLE_MAX && self.operations().all(is_name);
+        let are_few_names = || {
+            is_invalid && self.operations().count() <= SINGLE_MAX && self.operations().all(is_name)
+        };
         matches!(self.model.judge, Judge::Objects(_))
-            && !self.transcript.has(&[Field::Key])
+            && !values().is_sorted_by(|a, b| a == b)
+            && self.operations().all(is_same_at_end)
+            && !self.counts_operations()
             && (self.repeats() || are_few_names())
     }
 
@@ -196,7 +278,7 @@ impl Column<'_> {
 
     /// Whether two operations have the same value in the field.
     fn repeats(&self) -> bool {
-        let mut seen = BTreeSet::new();
+        let mut seen = foldhash::HashSet::default();
         self.operations()
             .any(|(begun, _)| !seen.insert(self.of(begun).bits()))
     }

@@ -42,13 +42,15 @@ mod wrapping;
 #[cfg(test)]
 mod tests;
 
+use std::collections::BTreeSet;
+
 use self::judged::{Judged, Noted};
 use self::keyed::{Keyed, judge_all};
 use self::objects::{Object, Objects};
 use self::operations::Function;
 use super::{Analysis, OnKey, Verdict, log};
 use crate::edn::Value;
-use crate::history::{History, Kind, Transcript};
+use crate::history::{Choice, History, Kind, Transcript, option};
 
 pub use self::catalogue::{MODELS, find};
 pub use self::transactions::NOT_RULED_OUT;
@@ -91,6 +93,16 @@ pub enum Keys {
     None,
 }
 
+/// What a compare-and-set returns.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum CasReturns {
+    /// The value that it found. It succeeded if that is the expected one.
+    Found,
+    /// A version or other data, which only a successful one returns.
+    Version,
+}
+
 /// What a model and a history leave open.
 #[derive(Clone, Default)]
 #[non_exhaustive]
@@ -110,6 +122,12 @@ pub struct Options<'a> {
     pub keys: Option<Keys>,
     /// Whether increments return the sum, and not their argument; `None` if the history tells.
     pub increments_return_sums: Option<bool>,
+    /// What a compare-and-set returns, if that is neither a flag nor its argument; `None` if the history tells.
+    pub cas_returns: Option<CasReturns>,
+    /// Whether a read may return the number 1 as the text `"1"`. Otherwise that is inferred for JSON.
+    pub numbers_as_text: bool,
+    /// Whether the verdict is unknown if reading the history needs any option that was not given.
+    pub strict: bool,
     /// Whether the results of what is valid may say no more than that. A long history is then judged faster.
     pub verdicts_only: bool,
     /// Is told the verdict on each key, of models that have keys, as soon as it is known.
@@ -173,8 +191,45 @@ impl NamedModel {
         if let Some(reason) = consistency::unsupported(self, options) {
             return Box::new(Judged::unknown(reason));
         }
+        if options.strict {
+            let inferred = self
+                .choices(transcript, options)
+                .into_iter()
+                .filter(|it| it.is_inferred);
+            let missing: Vec<String> = inferred.map(|choice| choice.option).collect();
+            if !missing.is_empty() {
+                return Box::new(Judged::unknown(format!(
+                    "--strict allows no inference, and this history needs more options; without --strict they would be: {}",
+                    missing.join(" ")
+                )));
+            }
+        }
         let analysis = self.judge_with_ties(transcript, options);
         doubts::doubted(analysis, self, transcript, options)
+    }
+
+    /// Returns the options of `eddy check` that select the way in which a transcript is read, quoted for a shell. They
+    /// include the transcript's dialect, and what is inferred beyond `options`.
+    pub fn dialect(&self, transcript: &Transcript, options: &Options<'_>) -> Vec<String> {
+        let choices = self.choices(transcript, options).into_iter();
+        choices.map(|choice| choice.option).collect()
+    }
+
+    fn choices(&self, transcript: &Transcript, options: &Options<'_>) -> Vec<Choice> {
+        let mut choices = transcript.dialect.choices();
+        match self.judge {
+            Judge::Objects(_) => {
+                let objects = Objects::of(transcript, self, options);
+                choices.extend(objects.map_or(Vec::new(), |objects| objects.choices));
+            }
+            Judge::Transactions(write, _) => {
+                choices.extend(steps::choices(&transcript.to_history_of_answers(), write));
+            }
+            Judge::Whole(_) => {}
+        }
+        let mut seen = BTreeSet::new();
+        choices.retain(|choice| seen.insert(choice.option.clone()));
+        choices
     }
 
     /// Judges a transcript in which operations may have ended and begun at the same time.
@@ -207,6 +262,7 @@ impl NamedModel {
         options: &Options<'_>,
     ) -> Box<dyn Analysis> {
         let mut notes = transcript.notes().to_vec();
+        let mut doubt = transcript.doubt.clone();
         let analysis = match (&transcript.obstacle, &self.judge) {
             (Some(obstacle), _) => Box::new(Judged::unknown(obstacle.clone())),
             (None, Judge::Whole(judge)) => {
@@ -218,7 +274,18 @@ impl NamedModel {
                     whole(history, *judge, options)
                 })
             }
-            (None, Judge::Objects(judge)) => self.objects(transcript, *judge, options, &mut notes),
+            (None, Judge::Objects(judge)) => {
+                self.objects(transcript, *judge, options, &mut notes, &mut doubt)
+            }
+        };
+        // Operations with an unknown answer were checked as indeterminate, so a violation holds whatever it means. The
+        // exception is a check of the final reads, which changes if some of them are left out.
+        let needs_final_reads = self.name == "log" || consistency::is_eventual(self, options);
+        let analysis = match doubt {
+            Some(doubt) if analysis.verdict() != Verdict::Invalid || needs_final_reads => {
+                Box::new(Judged::unknown(doubt))
+            }
+            _ => analysis,
         };
         match notes.is_empty() {
             true => analysis,
@@ -232,11 +299,13 @@ impl NamedModel {
         judge: JudgeObject,
         options: &Options<'_>,
         notes: &mut Vec<String>,
+        doubt: &mut Option<String>,
     ) -> Box<dyn Analysis> {
         let objects = match Objects::of(transcript, self, options) {
             Ok(objects) => objects,
             Err(unknown) => return unknown,
         };
+        *doubt = doubt.take().or(objects.doubt.clone());
         notes.extend_from_slice(&objects.notes);
         notes.extend(
             transcript
@@ -285,6 +354,18 @@ const WITHOUT_REAL_TIME: &str = "the history has completions only, so it was jud
 
 /// Judges logs. A message that no poll returned counts as lost, which takes for granted that the last polls read everything.
 fn logs(history: &History, _: &Options<'_>) -> Box<dyn Analysis> {
+    let is_known = |f: &str| {
+        ["send", "poll", "txn", "assign", "subscribe", "crash"].contains(&f)
+            || f.starts_with("debug")
+    };
+    if let Some(operation) = history.clients().find(|it| !is_known(&it.f)) {
+        return Box::new(unknown_operation(
+            operation.index,
+            &operation.f,
+            "log",
+            &["send", "poll", "assign"],
+        ));
+    }
     let analysis = Box::new(log::check(history));
     let errors = analysis.errors().keys().filter(|error| error.invalidates());
     let note = "the history was taken to end with polls that read each log to its end, as in Jepsen; nothing else is wrong";
@@ -292,6 +373,16 @@ fn logs(history: &History, _: &Options<'_>) -> Box<dyn Analysis> {
         true => Box::new(Noted(vec![note.to_owned()], analysis)),
         false => analysis,
     }
+}
+
+/// The verdict on a history with an operation that the model does not have.
+fn unknown_operation(index: usize, name: &str, model: &str, known: &[&str]) -> Judged {
+    Judged::unknown(format!(
+        "operation {index} is called {name:?}, and the operations of {model} are {}: if it is one of these, say which, as \
+         in {}",
+        known.join(", "),
+        option("operation", known[0], name)
+    ))
 }
 
 fn nothing() -> Judged {

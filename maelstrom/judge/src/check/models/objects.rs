@@ -6,14 +6,13 @@ use std::collections::BTreeMap;
 use foldhash::HashMap;
 
 use super::canonical::{Call, Parts, expectation};
-use super::judged::Judged;
 use super::operations::{Attempt, Function, Role, find};
 use super::replies::Replies;
 use super::survey::Survey;
-use super::{NamedModel, Options, wrapping};
+use super::{Keys, NamedModel, Options, unknown_operation, wrapping};
 use crate::check::Analysis;
 use crate::edn::{Cell, Value};
-use crate::history::{Entry, Field, History, Kind, Operation, Process, Transcript};
+use crate::history::{Choice, Entry, Field, History, Kind, Operation, Process, Transcript, option};
 
 /// The objects of a file.
 pub(super) struct Objects<'t> {
@@ -23,6 +22,12 @@ pub(super) struct Objects<'t> {
     calls: Vec<(Cell, Vec<Call>)>,
     /// What was taken for granted, and how to say otherwise.
     pub notes: Vec<String>,
+    /// The options that select what was inferred.
+    pub choices: Vec<Choice>,
+    /// An answer whose meaning is not known, with the options that decide it.
+    pub doubt: Option<String>,
+    /// Where the keys are.
+    pub keys: Keys,
     /// The first operation that names no object although others do.
     pub without_key: Option<usize>,
     /// Whether a read that found nothing says so.
@@ -34,6 +39,8 @@ pub(super) struct Pairing {
     pub functions: &'static [Function],
     /// The places of the entries of each operation, with the number of its function.
     operations: Vec<([u32; 2], u8)>,
+    /// The options that map the names in the file to functions.
+    choices: Vec<Choice>,
 }
 
 /// The invocation of an operation with its completion, as the file has them.
@@ -94,7 +101,15 @@ impl Pairing {
                 well_formed.expect_err("some completion does not fit its invocation"),
             ));
         }
+        let choices = (0..).zip(known).filter_map(|(name, function)| {
+            let (name, meaning) = (
+                transcript.cells.named(name),
+                model.functions[usize::from(function?)].name,
+            );
+            (**name != *meaning).then(|| Choice::inferred(option("operation", meaning, name)))
+        });
         Ok(Pairing {
+            choices: choices.collect(),
             functions: model.functions,
             operations,
         })
@@ -144,12 +159,21 @@ impl<'t> Objects<'t> {
             options,
             &mut notes,
         );
+        let mut choices = pairing.choices.clone();
+        choices.extend(survey.choices(
+            &transcript,
+            &pairing,
+            options,
+            keys.is_some() || !notes.is_empty(),
+        ));
         let replies = Replies::of(&mut transcript, &pairing, &survey, options, &mut notes);
         let parts = Parts {
             transcript: &transcript,
             survey: &survey,
         };
         let (mut calls, mut without_key) = (Vec::new(), None);
+        // The objects whose key has a part in a field and a part in the value.
+        let mut joined = Vec::new();
         let (mut numbers, mut lists) = (HashMap::default(), BTreeMap::new());
         for pair in pairing.pairs(&transcript) {
             let Some(key) = parts.key(&pair) else {
@@ -157,6 +181,16 @@ impl<'t> Objects<'t> {
                 continue;
             };
             let next = calls.len();
+            if let Some(outer) = survey.outer_key(&pair, &transcript) {
+                let both = Value::vector([outer, key].map(|it| transcript.cells.value(it)));
+                let number = *lists.entry(both.clone()).or_insert(next);
+                if number == next {
+                    calls.push((key, Vec::new()));
+                    joined.push((number, both));
+                }
+                calls[number].1.push(parts.call(&pair, key, &replies));
+                continue;
+            }
             let number = match transcript.cells.as_seq(key) {
                 // Equal lists may be in different cells.
                 Some(_) => lists.entry(transcript.cells.value(key)).or_insert(next),
@@ -167,7 +201,14 @@ impl<'t> Objects<'t> {
             }
             calls[*number].1.push(parts.call(&pair, key, &replies));
         }
+        for (number, key) in joined {
+            calls[number].0 = transcript.to_mut().cells.cell(&key);
+        }
+        choices.extend(replies.choices);
         Ok(Objects {
+            choices,
+            doubt: replies.doubt,
+            keys: survey.keys,
             transcript,
             functions: model.functions,
             calls,
@@ -275,12 +316,12 @@ fn function_of(
     let name = transcript.cells.named(entry.function);
     let Some(function) = find(model.functions, name) else {
         let names: Vec<&str> = model.functions.iter().map(|known| known.name).collect();
-        return Err(Box::new(Judged::unknown(format!(
-            "operation {} is called {name:?}, and the operations of {} are {}: is the history one of another model?",
-            entry.index,
+        return Err(Box::new(unknown_operation(
+            entry.index as usize,
+            name,
             model.name,
-            names.join(", ")
-        ))));
+            &names,
+        )));
     };
     Ok(function as u8)
 }

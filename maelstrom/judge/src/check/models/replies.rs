@@ -7,14 +7,17 @@ use std::borrow::Cow;
 
 use foldhash::{HashMap, HashSet};
 
-use super::Options;
-use super::canonical::Parts;
+use super::canonical::{Parts, expectation};
 use super::objects::Pairing;
-use super::operations::Role;
+use super::operations::{Function, Role};
 use super::survey::Survey;
 use super::wrapping::field;
+use super::{CasReturns, Options};
 use crate::edn::{Cell, Value};
-use crate::history::{Answers, Besides, Field, Kind, Said, Transcript, option};
+use crate::history::{
+    Answers, Besides, Choice, Field, Kind, Said, Transcript, mentions_outcome, option,
+    scoped_answer, spelling,
+};
 
 /// What the replies of a file mean.
 #[derive(Debug)]
@@ -25,6 +28,12 @@ pub(super) struct Replies {
     results: HashMap<Cell, Option<Cell>>,
     /// Whether a read that found nothing says so. Elsewhere, `nil` may mean that the client did not look.
     pub tell_nothing: bool,
+    /// What a compare-and-set returns, if that is data and known.
+    pub cas_returns: Option<CasReturns>,
+    /// The options that select what was inferred.
+    pub choices: Vec<Choice>,
+    /// The first answer whose meaning is not known, with the options that decide it.
+    pub doubt: Option<String>,
 }
 
 /// What clients wrote, as far as it may be taken for a message.
@@ -35,6 +44,8 @@ struct Written {
     has_texts: bool,
     has_lists: bool,
     has_maps: bool,
+    /// Whether the user said that numbers come back as texts.
+    numbers_as_text: bool,
 }
 
 /// A reply to a question.
@@ -56,16 +67,19 @@ impl Replies {
         options: &Options<'_>,
         notes: &mut Vec<String>,
     ) -> Replies {
-        let besides = pairing
-            .functions
-            .iter()
-            .map(|function| match function.role {
+        let answers = pairing.functions.iter().map(|function| {
+            let besides = match function.role {
                 Role::Hold => Besides::Token,
                 Role::Swap => Besides::Found,
                 _ => Besides::Anything,
-            });
+            };
+            Answers::new(function.name, besides)
+        });
         let mut replies = Replies {
-            answers: besides.map(Answers::new).collect(),
+            answers: answers.collect(),
+            cas_returns: options.cas_returns,
+            choices: Vec::new(),
+            doubt: None,
             results: HashMap::default(),
             tell_nothing: transcript.tells_nothing,
         };
@@ -73,8 +87,11 @@ impl Replies {
             return replies;
         }
         let parts = Parts { transcript, survey };
-        let written = Written::of(&parts, pairing, &options.initial);
-        // Each different reply to a question, with whether it takes an element out.
+        let written = Written {
+            numbers_as_text: options.numbers_as_text,
+            ..Written::of(&parts, pairing, &options.initial)
+        };
+        // Each different reply to a question, with the function that got it.
         let (mut questions, mut seen) = (Vec::new(), HashSet::default());
         for pair in pairing
             .pairs(transcript)
@@ -89,7 +106,7 @@ impl Replies {
                     let is_odd =
                         answer.as_int().is_none_or(|n| n <= 0) || transcript.dialect.has_answers();
                     if is_odd && !written.values.contains(&answer) && seen.insert(answer) {
-                        questions.push((answer, pairing.functions[pair.function].takes()));
+                        questions.push((answer, pairing.functions[pair.function]));
                     }
                 }
                 _ if parts.is_echo(&pair, answer) => answers.add_echo(),
@@ -100,27 +117,118 @@ impl Replies {
                 _ => {}
             }
         }
+        replies.infer_cas(&parts, pairing, options);
         for (function, answers) in pairing.functions.iter().zip(&replies.answers) {
-            notes.extend(answers.note(&format!("as the answer to {},", function.name), transcript));
+            // A compare-and-set finds `nil` in an empty register.
+            let may_find_nil =
+                function.role == Role::Swap && replies.cas_returns == Some(CasReturns::Found);
+            replies.doubt = replies
+                .doubt
+                .take()
+                .or_else(|| answers.doubt(transcript, may_find_nil));
+            replies.choices.extend(answers.choices(transcript));
+            notes.extend(answers.note());
         }
         replies.read(transcript, &questions, &written, notes);
         replies
+    }
+
+    /// Infers that a compare-and-set returns the value that it found if every such answer is a value that was written, and
+    /// one of them is the value that its operation expected or set.
+    fn infer_cas(&mut self, parts: &Parts<'_>, pairing: &Pairing, options: &Options<'_>) {
+        let (transcript, mut returned, mut is_own) = (parts.transcript, Vec::new(), false);
+        let value = |cell| transcript.cells.value(cell);
+        for pair in pairing
+            .pairs(transcript)
+            .filter(|pair| pair.role == Role::Swap)
+        {
+            let answer = parts.answer(&pair, parts.key(&pair).unwrap_or(Cell::ABSENT));
+            let is_data = pair.ended.kind == Some(Kind::Ok)
+                && !parts.is_echo(&pair, answer)
+                && self.answers[pair.function].outcome(answer).is_none();
+            if is_data {
+                let (answer, argument) = (value(answer), expectation(value(parts.argument(&pair))));
+                is_own |= argument.as_seq().is_some_and(|own| own.contains(&answer));
+                returned.push(answer);
+            }
+        }
+        let Some(first) = returned.first() else {
+            return;
+        };
+        if let Some(given) = self.cas_returns {
+            let name = if given == CasReturns::Found {
+                "found"
+            } else {
+                "version"
+            };
+            return self
+                .choices
+                .push(Choice::standard(format!("--cas-returns {name}")));
+        }
+        let mut written: HashSet<Value> = HashSet::from_iter([options.initial.clone()]);
+        for pair in pairing.pairs(transcript) {
+            let argument = value(parts.argument(&pair));
+            match (pair.role, expectation(argument.clone()).as_seq()) {
+                (Role::Swap, Some(values)) => written.extend(values.iter().cloned()),
+                _ => _ = written.insert(argument),
+            }
+        }
+        if is_own && returned.iter().all(|answer| written.contains(answer)) {
+            self.cas_returns = Some(CasReturns::Found);
+            self.choices
+                .push(Choice::inferred("--cas-returns found".to_owned()));
+        } else {
+            self.doubt = Some(format!(
+                "it is not known what {first} means as the answer to cas: say --cas-returns found if it is the value that \
+                 the cas found, or --cas-returns version if it shows that the cas succeeded"
+            ));
+        }
     }
 
     /// Finds out what the replies to questions stand for.
     fn read(
         &mut self,
         transcript: &mut Cow<'_, Transcript>,
-        questions: &[(Cell, bool)],
+        questions: &[(Cell, Function)],
         written: &Written,
         notes: &mut Vec<String>,
     ) {
         let mut taken: Vec<&str> = Vec::new();
-        for &(cell, takes) in questions {
+        for &(cell, function) in questions {
             let answer = transcript.cells.value(cell);
-            let Some(reply) = written.reply(&answer, takes, transcript) else {
+            let given = transcript.dialect.answer_in(function.name, &answer);
+            let Some(reply) = written.reply(&answer, given, function.takes(), transcript) else {
+                // A store of strings returns texts that no single client wrote.
+                let may_be_message = given.is_none() && function.name != "get";
+                if may_be_message && answer.as_name().and_then(mentions_outcome).is_some() {
+                    self.results.insert(cell, None);
+                    self.doubt.get_or_insert_with(|| {
+                        let [info, empty, value] = ["info", "empty", "value"].map(|it| option("answer", it, &spelling(&answer)));
+                        format!(
+                            "no client wrote {answer}, which a {} returned: say {info} if it is an error, {empty} if it \
+                             means that there is no value, or {value} if it is a value",
+                            function.name
+                        )
+                    });
+                }
                 continue;
             };
+            let choice = match reply {
+                _ if given.is_some() || answer.as_map().is_some() => None,
+                Reply::Value(_) => Some("--numbers-as-text".to_owned()),
+                Reply::Nothing => Some(scoped_answer(function.name, Said::Empty, &answer)),
+                Reply::Unknown => Some(scoped_answer(function.name, Said::Open, &answer)),
+            };
+            if let Some(option) =
+                choice.filter(|it| self.choices.last().is_none_or(|last| last.option != *it))
+            {
+                let is_given = written.numbers_as_text && matches!(reply, Reply::Value(_));
+                self.choices.push(if is_given {
+                    Choice::standard(option)
+                } else {
+                    Choice::inferred(option)
+                });
+            }
             let (result, meaning) = match reply {
                 Reply::Value(value) => {
                     let number = value.as_int().and_then(Cell::int);
@@ -132,8 +240,7 @@ impl Replies {
             };
             self.results.insert(cell, result);
             self.tell_nothing |= result == Some(Cell::NIL) && answer.as_map().is_none();
-            let is_certain = (answer.as_map().is_some() && result.is_some())
-                || transcript.dialect.answer(&answer).is_some();
+            let is_certain = (answer.as_map().is_some() && result.is_some()) || given.is_some();
             if !is_certain && !taken.contains(&meaning) {
                 taken.push(meaning);
                 let option = option("answer", "value", &answer.words());
@@ -180,8 +287,14 @@ impl Written {
     }
 
     /// What a reply stands for that no client wrote; `None` if it is a value all the same.
-    fn reply(&self, answer: &Value, takes: bool, transcript: &Transcript) -> Option<Reply> {
-        let said = transcript.dialect.answer(answer).or_else(|| match answer {
+    fn reply(
+        &self,
+        answer: &Value,
+        given: Option<Said>,
+        takes: bool,
+        transcript: &Transcript,
+    ) -> Option<Reply> {
+        let said = given.or_else(|| match answer {
             // Programs return these from an empty queue. A register may begin with them.
             Value::Bool(false) => takes.then_some(Said::Empty),
             Value::Int(n) => (takes && matches!(n.get(), -1 | 0)).then_some(Said::Empty),
@@ -213,7 +326,11 @@ impl Written {
     fn as_written(&self, answer: &Value, transcript: &Transcript) -> Option<Value> {
         let number = |text: &Value| Value::integer(text.as_str()?);
         match answer.as_seq() {
-            _ if self.has_texts || self.has_lists || !transcript.is_json => None,
+            _ if !self.numbers_as_text
+                && (self.has_texts || self.has_lists || !transcript.is_json) =>
+            {
+                None
+            }
             Some([]) => None,
             Some(texts) => texts
                 .iter()

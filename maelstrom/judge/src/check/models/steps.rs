@@ -4,10 +4,14 @@
 //! Other tools write the names out, call the operation after what it does, have operations with a single step, or answer with
 //! less than all steps.
 
+use std::collections::BTreeSet;
+
 use super::judged::Judged;
 use crate::check::Analysis;
 use crate::edn::Value;
-use crate::history::{History, Kind, Operation, Said, Transcript};
+use crate::history::{
+    Choice, History, Kind, Operation, Said, Transcript, mentions_outcome, option,
+};
 
 /// Judges a history in that form. `write` names the step that writes, and the transcript knows what answers say.
 pub(super) fn judge(
@@ -40,7 +44,9 @@ pub(super) fn judge(
             let Some((outcome, steps)) = transaction(begun, ended, write, transcript) else {
                 let (index, f, value) = (ended.index, &ended.f, &ended.value);
                 return Box::new(Judged::unknown(format!(
-                    "operation {index} is no transaction of steps such as [:r key value] and [:{write} key value]: {f} {value}"
+                    "operation {index} is not a transaction of steps such as [:r key value] and [:{write} key value]: {f} {value}. \
+ If its steps have other names, say --operation r=NAME and --operation {write}=NAME. If this is an \
+ answer, give it a meaning with --answer"
                 )));
             };
             (operation.f, operation.value) = ("txn".into(), Value::vector(steps));
@@ -53,6 +59,26 @@ pub(super) fn judge(
     judge(&usual)
 }
 
+/// Returns the options that map the names of steps, where they are not those of Jepsen.
+pub(super) fn choices(history: &History, write: &str) -> Vec<Choice> {
+    let mut names = BTreeSet::new();
+    for operation in history.clients() {
+        let steps = operation.value.as_seq().unwrap_or_default().iter();
+        let listed = steps.filter_map(|step| {
+            step.as_seq()
+                .and_then(<[Value]>::first)
+                .or(step.fields("f op type action").next())
+        });
+        names.extend(listed.filter_map(Value::as_name).chain([&*operation.f]));
+    }
+    let choice = |name: &str| {
+        let name = name.trim_start_matches(':');
+        let meaning = step_name(name, write).filter(|meaning| *meaning != name)?;
+        Some(Choice::inferred(option("operation", meaning, name)))
+    };
+    names.into_iter().filter_map(choice).collect()
+}
+
 /// How a transaction ended if it returned, and its steps with what they read.
 fn transaction(
     begun: &Operation,
@@ -61,7 +87,6 @@ fn transaction(
     transcript: &Transcript,
 ) -> Option<(Kind, Vec<Value>)> {
     let (asked, answered) = (steps(begun, write), steps(ended, write));
-    let said = || transcript.said(&ended.value).map(Said::outcome);
     let Some(asked) = asked else {
         // Some clients say what they ask for only once it is done.
         return match (answered, ended.kind) {
@@ -79,10 +104,11 @@ fn transaction(
         (Some(answered), _)
             if matches!(&asked[..], [only] if !is_read(only)) && answered != asked =>
         {
-            let said = answered
-                .first()
-                .and_then(|step| transcript.said(&parts(step)[2]));
-            return Some((said.map_or(Kind::Ok, Said::outcome), asked));
+            let answer = answered.first().map(|step| &parts(step)[2]);
+            return Some((
+                answer.map_or(Some(Kind::Ok), |it| outcome(it, transcript))?,
+                asked,
+            ));
         }
         (Some(answered), _) => {
             let same = |(a, b): (&Value, &Value)| parts(a)[..2] == parts(b)[..2];
@@ -95,7 +121,9 @@ fn transaction(
         // What it read is not known if the answer only says how it ended.
         (None, _) => {
             let has_reads = asked.iter().any(is_read);
-            let outcome = said().or((ended.value.is_nil() || !has_reads).then_some(Kind::Ok))?;
+            let is_told =
+                ended.value.is_nil() || !has_reads || transcript.said(&ended.value).is_some();
+            let outcome = outcome(&ended.value, transcript).filter(|_| is_told)?;
             return Some((
                 outcome,
                 asked.into_iter().filter(|step| !is_read(step)).collect(),
@@ -110,6 +138,17 @@ fn transaction(
             false => step.clone(),
         });
     Some((Kind::Ok, steps.collect()))
+}
+
+/// Returns how a write ended that got this answer; `None` if the answer is a word that is not known.
+fn outcome(answer: &Value, transcript: &Transcript) -> Option<Kind> {
+    let is_data = answer.as_name().is_none_or(|text| {
+        text.contains(|c: char| c.is_ascii_digit()) && mentions_outcome(text).is_none()
+    });
+    transcript
+        .said(answer)
+        .map(Said::outcome)
+        .or(is_data.then_some(Kind::Ok))
 }
 
 /// The function, the key and the value of a step in the usual form.

@@ -3,11 +3,11 @@
 //! One operation often leaves that open: `[1 2]` is a key with a value, or a value. All of them together rarely do: if
 //! reads ask for `nil`, there is one object, and if they ask for `[1 nil]`, there are several.
 
-use super::objects::Pairing;
+use super::objects::{Pair, Pairing};
 use super::operations::{Function, Role};
 use super::{Keys, Options};
 use crate::edn::{Cell, Cells};
-use crate::history::{Field, Kind, Transcript, option};
+use crate::history::{Choice, Field, Kind, Transcript, option};
 
 /// What holds for all operations of a file.
 #[derive(Debug)]
@@ -143,6 +143,61 @@ impl Survey {
             seen,
             is_plain,
         }
+    }
+
+    /// Returns the options that select what was found. `is_unusual` says whether the keys are not as Jepsen writes them.
+    pub fn choices(
+        &self,
+        transcript: &Transcript,
+        pairing: &Pairing,
+        options: &Options<'_>,
+        is_unusual: bool,
+    ) -> Vec<Choice> {
+        let place = match self.keys {
+            Keys::Field => "field",
+            Keys::Value => "value",
+            Keys::None => "none",
+        };
+        let keys = format!("--keys {place}");
+        let mut choices = vec![if is_unusual && options.keys.is_none() {
+            Choice::inferred(keys)
+        } else {
+            Choice::standard(keys)
+        }];
+        // One object is the default. Saying so would also rule out an unknown field as the key.
+        choices.retain(|_| self.keys != Keys::None || is_unusual || options.keys.is_some());
+        let first = pairing.pairs(transcript).next();
+        let label = first.and_then(|first| transcript.name_of(first.begun, Field::Label));
+        if let Some(label) =
+            label.filter(|_| (self.keys, self.key_field) == (Keys::Field, Field::Label))
+        {
+            choices.push(Choice::inferred(option("field", "key", label)));
+        }
+        if pairing.functions.iter().any(|it| it.role == Role::Count) {
+            let is_sum = self.returns_sums.is_some();
+            let returned = format!(
+                "--increments-return {}",
+                if is_sum { "sum" } else { "argument" }
+            );
+            let is_inferred = is_sum && options.increments_return_sums.is_none();
+            choices.push(if is_inferred {
+                Choice::inferred(returned)
+            } else {
+                Choice::standard(returned)
+            });
+        }
+        choices
+    }
+
+    /// Returns the key that the user named in a field, if the values hold keys too.
+    pub fn outer_key(&self, pair: &Pair<'_>, transcript: &Transcript) -> Option<Cell> {
+        if (self.keys, self.key_field) != (Keys::Value, Field::Key) {
+            return None;
+        }
+        let is_given = transcript
+            .dialect
+            .is_given_key(transcript.name_of(pair.begun, Field::Key)?);
+        is_given.then(|| pair.field(Field::Key, transcript))
     }
 }
 

@@ -1,10 +1,11 @@
 //! What servers answer: whether something was done.
 //!
-//! Some answers say it by themselves, such as `"OK"`, `"ERR lock already held"` or `{"acquired": false}`. For the others, see
-//! [`answers`](super::answers).
+//! Some answers say it by themselves, such as `"OK"`, `"busy"` or `{"acquired": false}`. For the others, see
+//! [`answers`](super::infer::answers).
 
 use super::Transcript;
-use super::field::{Field, classify, words};
+use super::field::{Field, words};
+use super::infer::names::classify;
 use crate::edn::{Value, look_up};
 use crate::history::Kind;
 
@@ -58,17 +59,18 @@ const ANSWERS: [(Said, &str); 4] = [
     ),
 ];
 
-/// Words that decide what a longer text says, such as `ERR lock already held`. The first kind that it has counts.
+/// Words that are an answer on their own. Inside a longer text they decide nothing, because `no conflict` and `already
+/// committed` are not refusals. There they only show that the text may be a message.
 const WORDS: [(Said, &str); 4] = [
     (
         Said::Open,
         "timeout timedout timed deadline unknown indeterminate unavailable reset broken eof crash crashed \
-         cancelled canceled",
+         cancelled canceled deadlineexceeded",
     ),
     (
         Said::No,
         "refused denied rejected reject busy conflict mismatch abort aborted full already precondition \
-         insufficient",
+         insufficient failedprecondition preconditionfailed permissiondenied",
     ),
     (Said::Open, "error err exception"),
     (Said::Yes, "ok"),
@@ -159,17 +161,24 @@ fn said_in_words(text: &str) -> Option<Said> {
     }
     // A sign belongs to its number, and to nothing else that Redis begins with one.
     let is_negative = text.parse::<i64>().is_ok_and(i64::is_negative);
-    let whole = look_up(&ANSWERS, text).filter(|_| !is_negative);
-    whole.or_else(|| {
-        let words = words(text);
-        let has = |known: &str| {
-            known
-                .split(' ')
-                .any(|known| words.iter().any(|word| word == known))
-        };
-        let found = WORDS.iter().find(|(_, known)| has(known));
-        found.map(|(said, _)| *said)
-    })
+    // Maelstrom's replies have types such as `write_ok`.
+    let is_reply = text.strip_suffix("_ok").is_some_and(|request| {
+        request != "not" && request.bytes().all(|byte| byte.is_ascii_lowercase())
+    });
+    let known = look_up(&ANSWERS, text).filter(|_| !is_negative);
+    known
+        .or_else(|| look_up(&WORDS, text))
+        .or(is_reply.then_some(Said::Yes))
+}
+
+/// Returns what a word inside a text suggests. That is a reason to ask the user, and never decides an outcome.
+pub(crate) fn mentions_outcome(text: &str) -> Option<Said> {
+    let words = words(text.get(..MESSAGE_MAX).unwrap_or(text));
+    let is_mentioned = |known: &str| words.iter().any(|word| word == known);
+    let found = WORDS
+        .iter()
+        .find(|(_, known)| known.split(' ').any(is_mentioned));
+    found.map(|(said, _)| *said)
 }
 
 /// What a number says if it is a status code.

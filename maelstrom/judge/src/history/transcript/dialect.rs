@@ -1,30 +1,43 @@
-//! What people say about a file whose names and answers are not the usual ones.
+//! What the fields, types, operations and answers of a file mean.
+
+use std::borrow::Cow;
+use std::collections::BTreeMap;
 
 use anyhow::{Result, anyhow, ensure};
 
 use super::answer::Said;
-use super::field::Field;
+use super::field::{Field, Rank};
 use crate::edn::Value;
+use crate::history::Kind;
 
 /// The meanings that a field can be given.
-const FIELDS: [(&str, Field); 16] = [
+const FIELDS: [(&str, Field); 22] = [
     ("type", Field::Kind),
     ("process", Field::Process),
     ("f", Field::Function),
     ("value", Field::Value),
+    (ARGUMENT, Field::Value),
     ("answer", Field::Answer),
     ("key", Field::Key),
     ("from", Field::Expected),
     ("to", Field::Replacement),
     ("status", Field::Status),
     ("success", Field::Success),
+    ("failure", Field::Failure),
+    ("indeterminate", Field::Open),
+    ("found", Field::Found),
+    ("condition", Field::Condition),
     ("error", Field::Error),
+    ("index", Field::Index),
     ("time", Field::Time),
     ("start", Field::Start),
     ("end", Field::End),
     ("duration", Field::Duration),
     ("ignore", Field::Ignored),
 ];
+
+/// The meaning of a field that holds arguments and never answers.
+const ARGUMENT: &str = "argument";
 
 /// The meanings that an answer can be given.
 const ANSWERS: [(&str, Said); 5] = [
@@ -35,7 +48,14 @@ const ANSWERS: [(&str, Said); 5] = [
     ("value", Said::Data),
 ];
 
-/// The meanings of fields and answers in one file. They take precedence over those that the reader knows.
+const TYPES: [(&str, Kind); 4] = [
+    ("invoke", Kind::Invoke),
+    ("ok", Kind::Ok),
+    ("fail", Kind::Fail),
+    ("info", Kind::Info),
+];
+
+/// The meanings of the names and words in one file. Those that are set take precedence over those that the reader infers.
 ///
 /// ```
 /// use eddy_judge::history::{Dialect, Transcript};
@@ -49,46 +69,252 @@ const ANSWERS: [(&str, Said); 5] = [
 /// ```
 #[derive(Clone, Debug, Default)]
 pub struct Dialect {
-    fields: Vec<(String, Field)>,
-    answers: Vec<(String, Said)>,
+    fields: BTreeMap<String, FieldMeaning>,
+    types: BTreeMap<String, Kind>,
+    operations: BTreeMap<String, String>,
+    answers: Vec<AnswerMeaning>,
+    /// The options that select this dialect, in the order in which they were set or inferred.
+    choices: Vec<Choice>,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) struct FieldMeaning {
+    pub field: Field,
+    pub rank: Rank,
+    pub is_argument: bool,
+    /// Of two fields with the same meaning and rank, the one with the lower number counts.
+    pub number: u32,
+}
+
+#[derive(Clone, Debug)]
+struct AnswerMeaning {
+    /// The operation or the status field to which it applies; `None` for all.
+    scope: Option<String>,
+    word: String,
+    said: Said,
+}
+
+/// One decision about how to read a file, as the option that makes it.
+#[derive(Clone, Debug)]
+pub(crate) struct Choice {
+    pub option: String,
+    /// Whether `--strict` requires the option. It does not for one that was given, or that Jepsen's format implies.
+    pub is_inferred: bool,
+    /// Where the option belongs in a command line, on which the first of two fields with one meaning counts.
+    rank: Rank,
+}
+
+impl Choice {
+    pub fn inferred(option: String) -> Choice {
+        Choice {
+            option,
+            is_inferred: true,
+            rank: Rank::Possible,
+        }
+    }
+
+    pub fn standard(option: String) -> Choice {
+        Choice {
+            is_inferred: false,
+            ..Choice::inferred(option)
+        }
+    }
 }
 
 impl Dialect {
-    /// Gives the field of this name a meaning: `type`, `process`, `f`, `value`, `answer`, `key`, `from`, `to`,
-    /// `status`, `success`, `error`, `time`, `start`, `end`, `duration`, or `ignore` for none.
+    /// Gives the field of this name a meaning: `type`, `process`, `f`, `value`, `argument`, `answer`, `key`, `from`, `to`,
+    /// `status`, `success`, `failure`, `indeterminate`, `found`, `condition`, `error`, `index`, `time`, `start`, `end`,
+    /// `duration`, or `ignore` for none. Several fields can form the key together.
     ///
     /// # Errors
     ///
     /// There is no such meaning, or the field has one already.
     pub fn set_field(&mut self, meaning: &str, name: &str) -> Result<()> {
-        set(&mut self.fields, &FIELDS, meaning, name)
+        let (field, name) = (parse(&FIELDS, meaning)?, without_colon(name));
+        ensure!(!self.fields.contains_key(name), "{name:?} has two meanings");
+        self.insert_field(name, field, Rank::Given, meaning == ARGUMENT);
+        self.given(option("field", meaning, name));
+        Ok(())
     }
 
     /// Gives an answer a meaning: `ok` (done), `fail` (certainly not done), `info` (unknown), `empty` (a read found
-    /// nothing), or `value` (a value like any other). Texts are given without quotes.
+    /// nothing), or `value` (a value like any other). Texts are given without quotes, and a final `*` matches any ending.
+    /// A prefix limits the meaning to one operation or status field, as in `cas:fail`.
     ///
     /// # Errors
     ///
     /// There is no such meaning, or the answer has one already.
     pub fn set_answer(&mut self, meaning: &str, answer: &str) -> Result<()> {
-        set(&mut self.answers, &ANSWERS, meaning, answer)
+        let (scope, name) = meaning.rsplit_once(':').unzip();
+        let said = parse(&ANSWERS, name.unwrap_or(meaning))?;
+        let (scope, word) = (scope.map(str::to_owned), without_colon(answer).to_owned());
+        let is_set = self
+            .answers
+            .iter()
+            .any(|it| it.scope == scope && it.word == word);
+        ensure!(!is_set, "{word:?} has two meanings");
+        self.given(option("answer", meaning, &word));
+        self.answers.push(AnswerMeaning { scope, word, said });
+        Ok(())
     }
 
-    pub(super) fn field(&self, name: &str) -> Option<Field> {
-        get(&self.fields, name)
+    /// Gives a value of the field `type` a meaning: `invoke`, `ok`, `fail` or `info`.
+    ///
+    /// # Errors
+    ///
+    /// There is no such meaning, or the word has one already.
+    pub fn set_type(&mut self, meaning: &str, word: &str) -> Result<()> {
+        let (kind, word) = (parse(&TYPES, meaning)?, without_colon(word));
+        ensure!(
+            self.types.insert(word.to_owned(), kind).is_none(),
+            "{word:?} has two meanings"
+        );
+        self.given(option("type", meaning, word));
+        Ok(())
     }
 
-    /// The names that were given a meaning.
+    /// Says that the operation or transaction step `name` is the one that the model calls `meaning`, such as `add` or `r`.
+    /// Operations with the meaning `ignore` are left out.
+    ///
+    /// # Errors
+    ///
+    /// The name has a meaning already.
+    pub fn set_operation(&mut self, meaning: &str, name: &str) -> Result<()> {
+        let name = without_colon(name);
+        let earlier = self.operations.insert(name.to_owned(), meaning.to_owned());
+        ensure!(earlier.is_none(), "{name:?} has two meanings");
+        self.given(option("operation", meaning, name));
+        Ok(())
+    }
+
+    fn given(&mut self, option: String) {
+        self.choices.push(Choice {
+            option,
+            is_inferred: false,
+            rank: Rank::Given,
+        });
+    }
+
+    fn insert_field(&mut self, name: &str, field: Field, rank: Rank, is_argument: bool) {
+        let number = self.fields.len() as u32;
+        self.fields.insert(
+            name.to_owned(),
+            FieldMeaning {
+                field,
+                rank,
+                is_argument,
+                number,
+            },
+        );
+    }
+
+    /// Gives a field a meaning, unless it has one.
+    pub(super) fn infer_field(&mut self, name: &str, field: Field, rank: Rank) {
+        if self.fields.contains_key(name) {
+            return;
+        }
+        let is_argument = field == Field::Value && rank == Rank::Argument;
+        // A second key field is not part of the key unless the user says so.
+        let is_second_key = field == Field::Key
+            && self
+                .fields
+                .values()
+                .any(|it| it.field == field && it.rank == Rank::Given);
+        if is_second_key {
+            return;
+        }
+        self.insert_field(name, field, rank, is_argument);
+        if let Some((meaning, _)) = FIELDS.iter().find(|(_, known)| *known == field) {
+            self.choices.push(Choice {
+                option: option("field", if is_argument { ARGUMENT } else { meaning }, name),
+                is_inferred: *meaning != name && field != Field::Ignored,
+                rank,
+            });
+        }
+    }
+
+    /// Gives a type a meaning, unless it has one.
+    pub(super) fn infer_type(&mut self, word: &Value, kind: Kind) {
+        if self.kind(word).is_none() {
+            let word = spelling(word);
+            if word != kind.name() {
+                self.add(Choice::inferred(option("type", kind.name(), &word)));
+            }
+            self.types.insert(word, kind);
+        }
+    }
+
+    /// Makes a field part of the key, whatever it meant before.
+    pub(super) fn set_key(&mut self, name: &str) {
+        self.insert_field(name, Field::Key, Rank::Given, false);
+    }
+
+    pub(super) fn add(&mut self, choice: Choice) {
+        self.choices.push(choice);
+    }
+
+    pub(crate) fn choices(&self) -> Vec<Choice> {
+        let mut choices = self.choices.clone();
+        choices.sort_by_key(|choice| std::cmp::Reverse(choice.rank));
+        choices
+    }
+
+    pub(super) fn meaning(&self, name: &str) -> Option<FieldMeaning> {
+        self.fields.get(name).copied()
+    }
+
+    pub(crate) fn field(&self, name: &str) -> Option<Field> {
+        Some(self.meaning(name)?.field)
+    }
+
+    /// The names of the fields that the user gave a meaning.
     pub(super) fn names(&self) -> impl Iterator<Item = &str> {
-        self.fields.iter().map(|(name, _)| &**name)
+        let given = self.fields.iter().filter(|(_, it)| it.rank == Rank::Given);
+        given.map(|(name, _)| &**name)
+    }
+
+    /// Returns whether the user said that the field of this name holds keys.
+    pub(crate) fn is_given_key(&self, name: &str) -> bool {
+        self.meaning(name)
+            .is_some_and(|it| (it.field, it.rank) == (Field::Key, Rank::Given))
+    }
+
+    pub(super) fn kind(&self, word: &Value) -> Option<Kind> {
+        let answer = || word.as_name().and(self.answer(word)).map(Said::outcome);
+        self.types.get(&spelling(word)).copied().or_else(answer)
+    }
+
+    /// Returns the name that the model has for an operation or a step.
+    pub(crate) fn operation<'a>(&'a self, name: &'a str) -> &'a str {
+        self.operations.get(name).map_or(name, |meaning| meaning)
+    }
+
+    pub(crate) fn has_operations(&self) -> bool {
+        !self.operations.is_empty()
     }
 
     pub(crate) fn answer(&self, answer: &Value) -> Option<Said> {
-        match answer {
-            _ if self.answers.is_empty() => None,
-            Value::Nil => get(&self.answers, "null").or(get(&self.answers, "nil")),
-            answer => get(&self.answers, &answer.words()),
+        self.answer_in("", answer)
+    }
+
+    /// Returns the meaning that was set for an answer to one operation, or in one status field.
+    pub(crate) fn answer_in(&self, scope: &str, answer: &Value) -> Option<Said> {
+        if self.answers.is_empty() {
+            return None;
         }
+        let word = spelling(answer);
+        let matches = |pattern: &str| {
+            pattern == word
+                || (pattern == "nil" && answer.is_nil())
+                || pattern
+                    .strip_suffix('*')
+                    .is_some_and(|start| word.starts_with(start))
+        };
+        self.answers
+            .iter()
+            .filter(|it| it.scope.as_deref().is_none_or(|it| it == scope) && matches(&it.word))
+            .max_by_key(|it| (it.scope.is_some(), it.word == word, it.word.len()))
+            .map(|it| it.said)
     }
 
     pub(crate) fn has_answers(&self) -> bool {
@@ -96,33 +322,43 @@ impl Dialect {
     }
 }
 
-fn get<T: Copy>(given: &[(String, T)], word: &str) -> Option<T> {
-    let found = given.iter().find(|(known, _)| known == word);
-    found.map(|(_, meaning)| *meaning)
-}
-
-fn set<T: Copy>(
-    given: &mut Vec<(String, T)>,
-    meanings: &[(&str, T)],
-    meaning: &str,
-    word: &str,
-) -> Result<()> {
+fn parse<T: Copy>(meanings: &[(&str, T)], meaning: &str) -> Result<T> {
     let found = meanings.iter().find(|(name, _)| *name == meaning);
-    let (_, meaning) = found.ok_or_else(|| {
+    found.map(|(_, meaning)| *meaning).ok_or_else(|| {
         let names: Vec<&str> = meanings.iter().map(|(name, _)| *name).collect();
         anyhow!("{meaning:?} is none of {}", names.join(", "))
-    })?;
-    let word = word.strip_prefix(':').unwrap_or(word);
-    ensure!(get(given, word).is_none(), "{word:?} has two meanings");
-    given.push((word.to_owned(), *meaning));
-    Ok(())
+    })
+}
+
+fn without_colon(word: &str) -> &str {
+    word.strip_prefix(':').unwrap_or(word)
+}
+
+/// Returns a value as an option spells it.
+pub(crate) fn spelling(value: &Value) -> String {
+    match value {
+        Value::Nil => "null".to_owned(),
+        value => without_colon(&value.words()).to_owned(),
+    }
+}
+
+/// Returns the option that gives an answer a meaning in one scope: `--answer cas:fail=null`.
+pub(crate) fn scoped_answer(scope: &str, said: Said, answer: &Value) -> String {
+    let (meaning, _) = ANSWERS
+        .iter()
+        .find(|(_, known)| *known == said)
+        .expect("all have names");
+    option("answer", &format!("{scope}:{meaning}"), &spelling(answer))
 }
 
 /// An option as a shell takes it: `--answer fail=nope`, `--answer 'fail=not now'`.
 pub(crate) fn option(name: &str, meaning: &str, word: &str) -> String {
-    let is_plain = |c: char| c.is_alphanumeric() || "_-+.@/:".contains(c);
-    match word.chars().all(is_plain) {
-        true => format!("--{name} {meaning}={word}"),
-        false => format!("--{name} '{meaning}={}'", word.replace('\'', r"'\''")),
+    let mut argument = Cow::from(format!("{meaning}={word}"));
+    if !argument
+        .chars()
+        .all(|c| c.is_alphanumeric() || "_-+.@/:=".contains(c))
+    {
+        argument = format!("'{}'", argument.replace('\'', r"'\''")).into();
     }
+    format!("--{name} {argument}")
 }

@@ -1,4 +1,4 @@
-//! The fields of an entry, under the names that tools and people give them.
+//! The meanings that the fields of an entry can have.
 
 use super::Dialect;
 use crate::edn::{Cells, look_up};
@@ -51,7 +51,7 @@ pub(super) const FIELDS: usize = Field::Other as usize + 1;
 
 /// How certain the meaning of a name is. Of two fields that say the same, the more certain one counts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Rank {
+pub(crate) enum Rank {
     /// It often means something else.
     Possible,
     /// It holds arguments, and never answers.
@@ -68,6 +68,10 @@ pub(super) enum Rank {
 pub(super) struct Named {
     pub field: Field,
     pub rank: Rank,
+    /// Of two fields with the same meaning and rank, the one with the lower number counts.
+    pub number: u32,
+    /// Whether it holds arguments, and never answers.
+    pub is_argument: bool,
     /// The unit of a time in nanoseconds, if the name tells it.
     pub unit: Option<i64>,
     /// The number of its name among the texts.
@@ -75,131 +79,27 @@ pub(super) struct Named {
 }
 
 impl Named {
-    /// The field of this name.
-    pub fn of(name: &str, dialect: &Dialect, cells: &mut Cells) -> Named {
-        let (field, rank) = match dialect.field(name) {
-            Some(field) => (field, Rank::Given),
-            None => classify(name),
-        };
+    /// Returns the field whose name is the text of this number.
+    pub fn of(name: u32, dialect: &Dialect, cells: &Cells) -> Named {
+        let text = cells.named(name);
+        let meaning = dialect.meaning(text);
+        let field = meaning.map_or(Field::Other, |it| it.field);
         let is_time = matches!(
             field,
             Field::Time | Field::Start | Field::End | Field::Duration
         );
         Named {
             field,
-            rank,
+            rank: meaning.map_or(Rank::Common, |it| it.rank),
+            number: meaning.map_or(0, |it| it.number),
+            is_argument: meaning.is_some_and(|it| it.is_argument),
             unit: is_time
-                .then(|| look_up(&UNITS, words(name).last()?))
+                .then(|| look_up(&UNITS, words(text).last()?))
                 .flatten(),
-            name: cells.text(name),
+            name,
         }
     }
 }
-
-/// The names of Jepsen.
-const USUAL: [(&str, Field); 7] = [
-    ("type", Field::Kind),
-    ("process", Field::Process),
-    ("f", Field::Function),
-    ("value", Field::Value),
-    ("key", Field::Key),
-    ("time", Field::Time),
-    ("index", Field::Index),
-];
-
-/// Other names, in lower case and without `_` and the like.
-const COMMON: [(Field, &str); 18] = [
-    (Field::Kind, "kind event eventtype phase state"),
-    (
-        Field::Process,
-        "proc processid client clientid thread threadid tid worker workerid session sessionid actor \
-         goroutine",
-    ),
-    (
-        Field::Function,
-        "fn func function op operation optype opname method action command cmd",
-    ),
-    (
-        Field::Value,
-        "val v element item amount delta txn transaction mops steps",
-    ),
-    (
-        Field::Answer,
-        "answer result results res output out ret retval returned returns returnvalue readvalue \
-         response resp reply observed got",
-    ),
-    (
-        Field::Key,
-        "k key object obj register lock mutex queue stack counter set resource",
-    ),
-    (
-        Field::Label,
-        "name topic channel path file var variable table row bucket account doc document entity reg cell",
-    ),
-    (
-        Field::Start,
-        "call called start started begin began invoke invoked invocation requested sent",
-    ),
-    (
-        Field::End,
-        "return end ended finish finished complete completed completion received stop stopped",
-    ),
-    (Field::Duration, "duration dur latency took"),
-    (Field::Status, "status outcome code statuscode httpstatus"),
-    (
-        Field::Success,
-        "ok success succeeded successful applied committed done",
-    ),
-    (Field::Condition, "acquired granted locked swapped"),
-    (Field::Failure, "failed aborted rejected refused"),
-    (
-        Field::Open,
-        "timeout timedout unknown indeterminate crashed",
-    ),
-    (Field::Found, "found exists"),
-    (
-        Field::Error,
-        "error err errors errmsg errormessage errorcode errno exception",
-    ),
-    (
-        Field::Ignored,
-        "node host server replica peer leader region zone site dc endpoint port url conn connection \
-         term attempt run test trace debug final",
-    ),
-];
-
-/// Names of arguments.
-const ARGUMENTS: [(Field, &str); 3] = [
-    (Field::Value, "arg args argument arguments input in params"),
-    (
-        Field::Expected,
-        "from expected expect old oldvalue compare prev",
-    ),
-    (
-        Field::Replacement,
-        "to new newvalue replacement update swap desired",
-    ),
-];
-
-/// Names that count if an entry has no better one.
-const POSSIBLE: [(Field, &str); 2] = [
-    (Field::Process, "pid opid operationid requestid reqid"),
-    (Field::Value, "data payload body ops operations"),
-];
-
-/// Words that name the start or the end only beside one for a time or a unit: `req_time`, `ret_ns`.
-const MOMENTS: [(Field, &str); 3] = [
-    (Field::Start, "request req send inv submit issue issued"),
-    (
-        Field::End,
-        "returned ret response resp reply recv receive done ack commit",
-    ),
-    (Field::Time, "created logged event"),
-];
-
-/// Words that only say that a field is a time, alone or beside one for the start or the end: `wall_ts`, `t_start`.
-const TIME_WORDS: &str =
-    "timestamp timeofday datetime time ts at t when date clock wall relative monotonic";
 
 /// The units that the name of a time may end in, in nanoseconds.
 pub(super) const UNITS: [(i64, &str); 4] = [
@@ -208,59 +108,6 @@ pub(super) const UNITS: [(i64, &str); 4] = [
     (1_000_000, "milliseconds millis milli ms"),
     (1_000_000_000, "seconds secs sec unix s"),
 ];
-
-/// What a field of this name says, and how certainly.
-pub(super) fn classify(name: &str) -> (Field, Rank) {
-    if name == "edn" {
-        return (Field::Edn, Rank::Usual);
-    }
-    let mut usual = USUAL.iter();
-    if let Some((_, field)) = usual.find(|(usual, _)| name.eq_ignore_ascii_case(usual)) {
-        return (*field, Rank::Usual);
-    }
-    let tables: [(&[_], Rank); 3] = [
-        (&COMMON, Rank::Common),
-        (&ARGUMENTS, Rank::Argument),
-        (&POSSIBLE, Rank::Possible),
-    ];
-    let mut tables = tables.into_iter();
-    let listed = tables.find_map(|(table, rank)| Some((look_up(table, name)?, rank)));
-    listed.unwrap_or_else(|| {
-        let words = words(name);
-        let field = identifier(&words).or_else(|| time(words));
-        (field.unwrap_or(Field::Other), Rank::Common)
-    })
-}
-
-/// The meaning of a name such as `lock_id` or `queueName`: that of the thing that it identifies.
-fn identifier(words: &[String]) -> Option<Field> {
-    let name = words.concat();
-    let mut things = ["id", "name", "key"].into_iter();
-    let thing = things.find_map(|last| name.strip_suffix(last))?;
-    match look_up(&COMMON, thing)? {
-        field @ (Field::Key | Field::Label | Field::Process | Field::Ignored) => Some(field),
-        _ => None,
-    }
-}
-
-/// The meaning of a name for a time. A unit is a word of its own: `end_ms`, `tsMs`, `time (ms)`.
-fn time(mut words: Vec<String>) -> Option<Field> {
-    let whole = words.concat();
-    let has_unit = look_up(&UNITS, words.last()?).is_some();
-    words.truncate(words.len() - usize::from(has_unit));
-    words.retain(|word| word != "unix" && TIME_WORDS.split(' ').all(|time| time != word));
-    let rest = words.concat();
-    // Some write the words as one: `starttime`.
-    let stems = TIME_WORDS
-        .split(' ')
-        .filter_map(|time| rest.strip_suffix(time));
-    stems.chain([&*rest]).find_map(|stem| match stem {
-        "" | "wall" | "relative" => Some(Field::Time),
-        _ => look_up(&COMMON, stem)
-            .filter(|field| matches!(field, Field::Start | Field::End | Field::Duration))
-            .or_else(|| look_up(&MOMENTS, stem).filter(|_| stem != whole)),
-    })
-}
 
 /// The words of a name in lower case: those of `startTime_ms` are `start`, `time` and `ms`.
 pub(super) fn words(name: &str) -> Vec<String> {

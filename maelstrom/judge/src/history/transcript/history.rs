@@ -48,6 +48,9 @@ impl Transcript {
             let own = self.field(entry, Field::Answer);
             let is_beside = !is_of_answers && !own.is_nothing() && entry.kind != Some(Kind::Invoke);
             let mut value = self.cells.value(if is_beside { own } else { entry.value });
+            if self.dialect.has_operations() {
+                value = with_steps_renamed(value, &self.dialect);
+            }
             if self.is_json || self.has_odd_steps {
                 value = with_keywords(&f, value, has_numbers_as_keys);
             }
@@ -98,7 +101,7 @@ impl Transcript {
                 } else {
                     Field::Ignored
                 },
-                ..Named::of(name, &Dialect::default(), cells)
+                ..Named::of(cells.text(name), &Dialect::default(), cells)
             };
             (named, cells.cell(value))
         });
@@ -140,6 +143,33 @@ fn function(name: &str) -> Cow<'static, str> {
         Some(known) => Cow::Borrowed(known),
         None => Cow::Owned(name.to_owned()),
     }
+}
+
+/// Gives the steps of a transaction the names that a dialect maps them to.
+fn with_steps_renamed(value: Value, dialect: &Dialect) -> Value {
+    let Some(steps) = value.as_seq() else {
+        return value;
+    };
+    let rename = |name: &Value| {
+        let name = name.as_name()?.trim_start_matches(':');
+        Some(dialect.operation(name))
+            .filter(|it| *it != name)
+            .map(Value::keyword)
+    };
+    let renamed = |step: &Value| {
+        if let Some((name, rest)) = step.as_seq().and_then(<[Value]>::split_first) {
+            return Some(Value::vector([rename(name)?].iter().chain(rest).cloned()));
+        }
+        let name = rename(step.fields("f op type action").next()?)?;
+        let [key, value] =
+            ["key k", "value v val result"].map(|names| step.fields(names).next().cloned());
+        Some(Value::vector([name, key?, value.unwrap_or_default()]))
+    };
+    Value::vector(
+        steps
+            .iter()
+            .map(|step| renamed(step).unwrap_or_else(|| step.clone())),
+    )
 }
 
 /// Gives the steps of a transaction or of an operation on logs the keywords and keys that JSON lacks, in lower case.

@@ -1,29 +1,24 @@
 //! What a file says about operations, entry by entry.
 //!
-//! Jepsen writes two entries for each operation: its invocation, and how it ended. Others write one with both times, only
-//! the second one, other names of fields, other units, or one client after the other. [`scan`] takes the text apart,
-//! [`field`] knows the names, [`draft`] says what one entry means, [`arrange`] what all of them mean together, and [`outcome`]
-//! how each operation ended. What none of them knows, a [`Dialect`] can say. The result has the form of Jepsen's histories,
-//! in a quarter of the memory that a [`History`] takes: models are judged from it, object by object.
+//! Jepsen writes two entries for each operation: its invocation and its completion. Other tools use one entry with both
+//! times, other names, or other units. The reader has three stages:
+//!
+//! 1. [`parse`] turns text into a table of names and values.
+//! 2. [`infer`] completes the user's [`Dialect`], which says what the names and words mean.
+//! 3. [`apply`] reads the table in that dialect.
+//!
+//! The result has the form of a Jepsen history, in a quarter of the memory that a [`History`] takes.
 
 mod answer;
-mod answers;
-mod arrange;
+mod apply;
 mod dialect;
-mod draft;
-mod encoding;
 mod field;
-mod format;
-mod halves;
 mod history;
-mod order;
-mod outcome;
+mod infer;
 mod pairs;
-mod process;
-mod scan;
-mod source;
+mod parse;
+mod read;
 mod time;
-mod unknown;
 
 #[cfg(test)]
 mod tests;
@@ -33,13 +28,13 @@ use crate::edn::{Cell, Cells};
 use field::Named;
 
 pub use dialect::Dialect;
-pub use encoding::{MAX_TEXT_BYTES, read_text};
-pub use source::MAX_ENTRY_BYTES;
+pub use parse::encoding::{MAX_TEXT_BYTES, read_text};
+pub use parse::source::MAX_ENTRY_BYTES;
 pub(crate) use {
-    answer::Said,
-    answers::{Answers, Besides},
-    dialect::option,
+    answer::{Said, mentions_outcome},
+    dialect::{Choice, option, scoped_answer, spelling},
     field::Field,
+    infer::answers::{Answers, Besides},
     time::Moment,
 };
 
@@ -57,7 +52,7 @@ pub struct Transcript {
     notes: Vec<String>,
     /// What stands in the way of a verdict.
     pub(crate) obstacle: Option<String>,
-    /// What was taken for granted with so little reason that it cannot make the history invalid.
+    /// An outcome that is not known, with the options that decide it. Such operations are indeterminate.
     pub(crate) doubt: Option<String>,
     /// The line of the first operation that began when others ended, so that the file does not tell what came first.
     pub(crate) guess: Option<u32>,

@@ -2,7 +2,7 @@ use std::io::Write;
 
 use anyhow::Result;
 
-use super::{Dialect, halves};
+use super::{Dialect, parse::halves};
 use crate::edn::Value;
 use crate::history::{History, Operation, read_bytes};
 
@@ -97,7 +97,7 @@ fn file_in_another_encoding_is_refused_with_the_cause() {
         (b"PK\x03\x04\x14".to_vec(), "compressed with zip"),
         (
             b"\x89PNG\r\n\x1a\n\0\0\0\rIHDR\xff".to_vec(),
-            "this is no history",
+            "this is not a history",
         ),
         (b"\x1f\x8b\x08\0\0".to_vec(), "damaged or cut off"),
         (b"\xff\xfe{\0:".to_vec(), "damaged or cut off"),
@@ -118,7 +118,7 @@ fn what_is_no_history_is_refused_with_what_eddy_reads() {
         "hello",
     ] {
         let error = complaint(text);
-        assert!(error.contains("this is no history: "), "{error}");
+        assert!(error.contains("this is not a history: "), "{error}");
         assert!(error.contains("Eddy reads"), "{error}");
     }
     assert!(read("").unwrap().is_empty());
@@ -362,9 +362,8 @@ fn two_halves_of_a_file_are_read_as_the_whole() {
     let path = directory.path().join("history.jsonl");
     let text = long_history();
     std::fs::write(&path, &text).unwrap();
-    let halves = halves::read(&Dialect::default(), &path, 0)
-        .unwrap()
-        .expect("it has two halves");
+    let halves = halves::read(&path, 0).unwrap().expect("it has two halves");
+    let halves = super::Transcript::of_table(&Dialect::default(), halves).unwrap();
     assert!(halves.to_history() == read(&text).unwrap());
     assert_eq!(halves.entries[150].line, 151);
 
@@ -375,11 +374,7 @@ fn two_halves_of_a_file_are_read_as_the_whole() {
         text.replace("\"k3\"", "k3"),
     ] {
         std::fs::write(&path, &other).unwrap();
-        assert!(
-            halves::read(&Dialect::default(), &path, 0)
-                .unwrap()
-                .is_none()
-        );
+        assert!(halves::read(&path, 0).unwrap().is_none());
     }
 }
 

@@ -168,12 +168,6 @@ impl Times {
         Moment(((x * unit as f64) as i64).saturating_mul(2) | 1)
     }
 
-    /// Adds what the numbers of the rest of the file say.
-    pub fn add(&mut self, rest: Times) {
-        self.has_unit |= rest.has_unit;
-        self.of_fractions = self.of_fractions.or(rest.of_fractions);
-    }
-
     /// Turns all moments into nanoseconds since the beginning of the run: since the earliest one, if they are those of a
     /// calendar.
     pub fn settle(self, entries: &mut [Entry]) {

@@ -22,6 +22,7 @@ fn cases() -> Vec<Case> {
         include_str!("forms.txt"),
         include_str!("outcomes.txt"),
         include_str!("names.txt"),
+        include_str!("evidence.txt"),
     ];
     for line in files
         .iter()
@@ -41,14 +42,7 @@ fn cases() -> Vec<Case> {
         let (mut options, mut dialect) = (Options::default(), Dialect::default());
         for option in given.split_terminator(", ") {
             let (option, value) = option.split_once(' ').unwrap_or((option, ""));
-            match (option, value.split_once('=')) {
-                ("initial", _) => options.initial = initial(value),
-                ("consistency", _) => options.consistency = vec![value.to_owned()],
-                ("overdrafts", _) => options.overdrafts = true,
-                ("field", Some((meaning, name))) => dialect.set_field(meaning, name).unwrap(),
-                ("answer", Some((meaning, word))) => dialect.set_answer(meaning, word).unwrap(),
-                _ => panic!("{line:?} has an option that is not known"),
-            }
+            set(option, value, &mut options, &mut dialect);
         }
         cases.push(Case {
             name: name.to_owned(),
@@ -61,6 +55,57 @@ fn cases() -> Vec<Case> {
         });
     }
     cases
+}
+
+/// Applies an option of `eddy check`, named without its dashes.
+fn set(option: &str, value: &str, options: &mut Options<'_>, dialect: &mut Dialect) {
+    match (option, value, value.split_once('=')) {
+        ("initial", ..) => options.initial = initial(value),
+        ("consistency", ..) => options.consistency.push(value.to_owned()),
+        ("overdrafts", ..) => options.overdrafts = true,
+        ("strict", ..) => options.strict = true,
+        ("numbers-as-text", ..) => options.numbers_as_text = true,
+        ("keys", "field", _) => options.keys = Some(Keys::Field),
+        ("keys", "value", _) => options.keys = Some(Keys::Value),
+        ("keys", "none", _) => options.keys = Some(Keys::None),
+        ("increments-return", ..) => options.increments_return_sums = Some(value == "sum"),
+        ("cas-returns", "found", _) => options.cas_returns = Some(CasReturns::Found),
+        ("cas-returns", "version", _) => options.cas_returns = Some(CasReturns::Version),
+        ("field", _, Some((meaning, name))) => dialect.set_field(meaning, name).unwrap(),
+        ("answer", _, Some((meaning, word))) => dialect.set_answer(meaning, word).unwrap(),
+        ("type", _, Some((meaning, word))) => dialect.set_type(meaning, word).unwrap(),
+        ("operation", _, Some((meaning, name))) => dialect.set_operation(meaning, name).unwrap(),
+        _ => panic!("--{option} {value} is not known"),
+    }
+}
+
+#[test]
+fn printed_dialect_gives_the_same_verdict_without_inference() {
+    let mut wrong = Vec::new();
+    for case in cases().into_iter().filter(|case| !case.options.strict) {
+        let transcript = Transcript::read_in(&case.dialect, case.text.as_bytes()).unwrap();
+        let printed = case.model.dialect(&transcript, &case.options);
+        let (mut options, mut dialect) = (case.options.clone(), Dialect::default());
+        options.strict = true;
+        for option in &printed {
+            let (option, value) = option[2..].split_once(' ').unwrap_or((&option[2..], ""));
+            set(option, value.trim_matches('\''), &mut options, &mut dialect);
+        }
+        let checked = Transcript::read_in(&dialect, case.text.as_bytes())
+            .map(|transcript| case.model.check_transcript(&transcript, &options))
+            .map(|checked| (checked.verdict().name(), checked.explanation()));
+        if !checked
+            .as_ref()
+            .is_ok_and(|(verdict, _)| *verdict == case.verdict)
+        {
+            wrong.push(format!(
+                "{}: {} gives {checked:?}",
+                case.name,
+                printed.join(" ")
+            ));
+        }
+    }
+    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
 fn initial(value: &str) -> Value {

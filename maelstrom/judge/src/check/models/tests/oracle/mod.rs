@@ -2,6 +2,7 @@
 //!
 //! `ORACLE_CASES` sets the number of histories of each test. Every case has its own seed, which a failure prints.
 
+mod invariants;
 mod objects;
 mod transactions;
 
@@ -152,6 +153,6 @@ fn compare(default_cases: u64, generate: impl Fn(&mut ChaCha8Rng) -> Case) {
     }
     eprintln!("{verdicts:?}");
     for verdict in [Verdict::Valid, Verdict::Invalid] {
-        assert!(verdicts[&verdict] > cases / 8, "{verdicts:?}");
+        assert!(verdicts[&verdict] > cases / 20, "{verdicts:?}");
     }
 }

@@ -1,8 +1,8 @@
 //! The times of an entry: one moment, or the start and the end of a whole operation.
 
-use super::super::time::Stamp;
-use super::{Draft, Field, Moment, Named, Rank, Transcript};
+use super::{Draft, Field, Moment, Named, Transcript};
 use crate::history::Kind;
+use crate::history::transcript::time::Stamp;
 
 impl Draft {
     /// Whether an entry speaks of a whole operation, with the times at which it began and ended. Those of Jepsen may have
@@ -12,11 +12,16 @@ impl Draft {
         if !has(Field::Start) && !has(Field::End) || kind == Some(Kind::Invoke) {
             return false;
         }
+        let has_jepsen_type = || {
+            to.cells
+                .named(self.named(Field::Kind).name)
+                .eq_ignore_ascii_case("type")
+        };
         match has(Field::Start) {
             true if !has(Field::Time) => true,
             _ if to.has_invocations => false,
             true if has(Field::End) => true,
-            _ if kind.is_some() && self.named(Field::Kind).rank == Rank::Usual => false,
+            _ if kind.is_some() && has_jepsen_type() => false,
             has_start => has_start || has(Field::Time) || has(Field::Duration),
         }
     }

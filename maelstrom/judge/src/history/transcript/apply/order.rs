@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::dialect::option;
-use super::pairs::{own_client, pairs};
-use super::{Entry, Moment, NO_INDEX, Transcript};
 use crate::history::Kind;
+use crate::history::transcript::dialect::option;
+use crate::history::transcript::pairs::{own_client, pairs};
+use crate::history::transcript::{Entry, Moment, NO_INDEX, Transcript};
 use crate::sort::Sort;
 
 impl Transcript {

@@ -2,32 +2,43 @@
 //!
 //! The entries of a file look alike: the same fields in the same order. So the name of a field is mostly the one that
 //! stood at the same place in the entry before.
+//!
+//! The scanner looks at the spelling of a name only to tell an entry from a document that contains a list of entries.
 
 use foldhash::HashMap;
 
-use super::Dialect;
-use super::draft::Draft;
-use super::field::{Field, Named, Rank, classify};
 use crate::edn::{Cell, Cells, Notation, ParseError, Place, Reader};
+use crate::history::transcript::field::{Field, Rank};
+use crate::history::transcript::infer::names::classify;
 
 /// The names of fields, and their order in the latest entry.
 #[derive(Debug, Default)]
 pub(super) struct FieldNames {
-    dialect: Dialect,
-    known: HashMap<Cell, Named>,
+    known: HashMap<Cell, Name>,
     /// For each place in an entry the field that was there last, with all text between the value before it and its own.
-    order: Vec<(Vec<u8>, Named)>,
+    order: Vec<(Vec<u8>, Name)>,
     /// The same for the field `edn`, which holds an entry of its own.
     of_edn: Option<Box<FieldNames>>,
 }
 
-impl FieldNames {
-    pub fn new(dialect: &Dialect) -> FieldNames {
-        FieldNames {
-            dialect: dialect.clone(),
-            ..FieldNames::default()
-        }
-    }
+/// The most fields of an entry whose order is remembered.
+const ORDER_MAX: usize = 256;
+
+/// The name of a field.
+#[derive(Clone, Copy, Debug)]
+struct Name {
+    /// Its number among the texts.
+    text: u32,
+    /// What a field of this name usually is.
+    usual: (Field, Rank),
+}
+
+/// The fields of the entry that was read last.
+#[derive(Debug, Default)]
+pub(super) struct Fields {
+    pub line: u32,
+    pub names: Vec<u32>,
+    pub values: Vec<Cell>,
 }
 
 /// Where a scanner is, and whether the entries there are in a list that belongs to a map: `{"events": [{…}, …], …}`.
@@ -89,13 +100,16 @@ impl<'t> Scanner<'t> {
         &mut self,
         cells: &mut Cells,
         names: &mut FieldNames,
-        draft: &mut Draft,
+        fields: &mut Fields,
     ) -> Result<bool, ParseError> {
         let Some(byte) = self.between()? else {
             return Ok(false);
         };
         let (start, notation) = (self.reader.place, self.reader.notation);
-        draft.begin(start.line);
+        fields.line = start.line;
+        fields.names.clear();
+        fields.values.clear();
+        let (mut is_operation, mut edn) = (false, Cell::ABSENT);
         if byte != b'{' {
             let value = self.reader.value(cells)?;
             let value = cells.value(value);
@@ -121,9 +135,10 @@ impl<'t> Scanner<'t> {
                     }
                 },
             };
-            if !draft.is_operation() && named.rank < Rank::Usual && self.enters_list(named.field)? {
+            let (field, rank) = named.usual;
+            if !is_operation && rank < Rank::Usual && self.enters_list(field)? {
                 self.is_in_document = true;
-                return self.entry(cells, names, draft);
+                return self.entry(cells, names, fields);
             }
             let value = self.reader.value(cells).map_err(|error| match notation {
                 // A bracket that is missing shows much later. The line to look at is the first one.
@@ -133,13 +148,19 @@ impl<'t> Scanner<'t> {
                 },
                 Notation::Json => error,
             })?;
-            draft.set(named, value);
+            is_operation |= matches!(field, Field::Process | Field::Function);
+            if field == Field::Edn {
+                edn = value;
+            } else {
+                fields.names.push(named.text);
+                fields.values.push(value);
+            }
         }
         // Eddy writes the entry also as EDN into its JSON, and that counts.
-        if let Some(edn) = cells.as_name(draft.at(Field::Edn)).map(str::to_owned) {
+        if let Some(edn) = cells.as_name(edn).map(str::to_owned) {
             let place = Place { at: 0, ..start };
             let mut scanner = Scanner::new(&edn, Notation::Edn, (place, false));
-            let entry = scanner.entry(cells, names.of_edn.get_or_insert_default(), draft);
+            let entry = scanner.entry(cells, names.of_edn.get_or_insert_default(), fields);
             entry.map_err(|error| ParseError {
                 offset: start.at,
                 message: format!("the field \"edn\": {}", error.message),
@@ -199,7 +220,7 @@ impl<'t> Scanner<'t> {
         cells: &mut Cells,
         names: &mut FieldNames,
         number: usize,
-    ) -> Result<Option<Named>, ParseError> {
+    ) -> Result<Option<Name>, ParseError> {
         let (rest, line) = (self.reader.rest(), self.reader.place.line);
         if matches!(self.reader.next_token()?, None | Some(b'}')) {
             return Ok(None);
@@ -213,13 +234,21 @@ impl<'t> Scanner<'t> {
         }
         let named = *names.known.entry(value).or_insert_with(|| {
             let name = cells.value(value).words();
-            Named::of(name.trim().trim_start_matches(':'), &names.dialect, cells)
+            let name = name.trim().trim_start_matches(':');
+            Name {
+                text: cells.text(name),
+                usual: classify(name),
+            }
         });
         self.reader.colon()?;
         // The text may be skipped next time if it has no line to count, and cannot be the beginning of a longer name.
         let text = &rest[..rest.len() - self.reader.rest().len()];
         let is_whole = text.ends_with(' ') || text.ends_with("\":");
-        if is_whole && self.reader.peek().is_some() && self.reader.place.line == line {
+        if is_whole
+            && number < ORDER_MAX
+            && self.reader.peek().is_some()
+            && self.reader.place.line == line
+        {
             match names.order.get_mut(number) {
                 Some(last) => *last = (text.into(), named),
                 None => names.order.push((text.into(), named)),

@@ -1,30 +1,8 @@
 //! Whether an entry begins an operation or ends it.
 
-use super::super::answer::Said;
 use super::{Draft, Field, Named, Transcript};
-use crate::edn::{Cell, look_up};
+use crate::edn::Cell;
 use crate::history::Kind;
-
-/// The names of what an entry may say of an operation.
-const KINDS: [(Kind, &str); 4] = [
-    (
-        Kind::Invoke,
-        "invoke invoked invocation call called request req begin start started submit submitted",
-    ),
-    (
-        Kind::Ok,
-        "ok return returned response respond resp reply complete completed completion success \
-         succeeded end finish finished ack acked committed",
-    ),
-    (
-        Kind::Fail,
-        "fail failed failure abort aborted reject rejected refused",
-    ),
-    (
-        Kind::Info,
-        "info unknown indeterminate timeout timedout crash crashed maybe lost error",
-    ),
-];
 
 impl Draft {
     /// Whether the operation begins, or how it ended. Some tools call the function `type`, and what it is now
@@ -52,7 +30,7 @@ impl Draft {
             self.set(Named { field, ..named }, cell);
         } else if found.is_none() && self.is_operation() {
             return Err(format!(
-                ":{} must be one of :invoke :ok :fail :info, not {}",
+                ":{} must be one of :invoke :ok :fail :info, not {}; say what it means with --type, as in --type ok=WORD",
                 to.cells.named(named.name),
                 to.cells.value(cell)
             ));
@@ -86,17 +64,10 @@ impl Transcript {
         if let Some((_, kind)) = self.kinds.iter().find(|(known, _)| *known == cell) {
             return *kind;
         }
-        let name = self.cells.as_name(cell).unwrap_or_default();
-        let name = name.trim_matches(|c: char| !c.is_alphabetic());
-        let given = self.dialect.answer(&name.into()).map(Said::outcome);
-        let kind = given
-            .or(look_up(&KINDS, name))
-            .or(match (cell.as_int(), cell) {
-                // Porcupine numbers them, or says whether it is a return.
-                (Some(0), _) | (_, Cell::FALSE) => Some(Kind::Invoke),
-                (Some(1), _) | (_, Cell::TRUE) => Some(Kind::Ok),
-                _ => None,
-            });
+        let kind = self
+            .dialect
+            .kind(&self.cells.value(cell))
+            .filter(|_| !cell.is_nothing());
         if self.kinds.len() < 16 {
             self.kinds.push((cell, kind));
         }

@@ -7,14 +7,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use foldhash::HashMap;
 
-use super::answer::Said;
-use super::answers::{Answers, Besides};
-use super::dialect::option;
 use super::draft::is_swap;
-use super::field::Field;
-use super::{Entry, Further, Transcript};
 use crate::edn::{Cell, plain};
 use crate::history::Kind;
+use crate::history::transcript::answer::{Said, mentions_outcome};
+use crate::history::transcript::dialect::option;
+use crate::history::transcript::field::Field;
+use crate::history::transcript::infer::answers::{Answers, Besides};
+use crate::history::transcript::{Entry, Further, Transcript};
 
 /// What the completions of one function have in `value` and in a field for the answer.
 #[derive(Clone, Copy, Debug, Default)]
@@ -69,7 +69,9 @@ impl Transcript {
             if is_alone && !columns.has_answers && !answer.is_nothing() {
                 columns.has_answers = !*are_words.entry(answer).or_insert_with(|| {
                     let word = self.cells.as_name(answer).filter(|word| word.len() > 1);
-                    word.is_some_and(|word| self.said(&word.into()).is_some())
+                    word.is_some_and(|word| {
+                        self.said(&word.into()).is_some() || mentions_outcome(word).is_some()
+                    })
                 });
             }
         }
@@ -96,7 +98,7 @@ impl Transcript {
     }
 
     /// Finds out how the operations ended that have returned.
-    pub(super) fn outcomes(&mut self) {
+    pub(in crate::history) fn outcomes(&mut self) {
         use Field::{Condition, Error, Failure, Found, Open, Status, Success};
         if !self.has(&[Status, Success, Condition, Failure, Open, Found, Error]) {
             return;
@@ -125,13 +127,34 @@ impl Transcript {
                 status.answers.outcome(field.value).filter(|_| is_told)
             };
             let status = fields().filter_map(status).max().unwrap_or(Kind::Ok);
-            let flags = fields().map(|field| (field.field, field.value)).collect();
+            let doubt = fields()
+                .filter(|it| it.field == Error && status != Kind::Fail)
+                .find_map(|it| self.error_doubt(it.value));
+            // A status with a meaning of its own in this field is not read again.
+            let is_unscoped = |it: &&Further| {
+                let given = || {
+                    self.dialect
+                        .answer_in(self.cells.named(it.name), &self.cells.value(it.value))
+                };
+                it.field != Status || !self.dialect.has_answers() || given().is_none()
+            };
+            let mut flags: Vec<_> = fields()
+                .filter(is_unscoped)
+                .map(|it| (it.field, it.value))
+                .collect();
+            let given = fields().filter(|it| !is_unscoped(it)).filter_map(|it| {
+                self.dialect
+                    .answer_in(self.cells.named(it.name), &self.cells.value(it.value))
+            });
+            let given = given.max();
+            flags.retain(|(field, _)| *field != Error || given != Some(Said::No));
             let said = *known.entry(flags).or_insert_with_key(|flags| {
                 let values = flags
                     .iter()
                     .map(|(field, cell)| (*field, self.cells.value(*cell)));
                 self.said_by(values)
             });
+            let said = said.max(given);
             // A write that finds no value is done all the same, unless its status is that.
             let found_nothing = said == Some(Said::Empty);
             let is_flag = found_nothing && self.field(&entry, Found) == Cell::FALSE;
@@ -143,6 +166,7 @@ impl Transcript {
             tally.flag = tally
                 .flag
                 .or(fields().find(|it| it.field == Success).map(|it| it.name));
+            self.doubt = self.doubt.take().or(doubt);
             self.tells_nothing |= found_nothing;
             self.entries[place] = Entry {
                 kind,
@@ -153,18 +177,43 @@ impl Transcript {
         self.note_outcomes(&statuses, &tallies);
     }
 
+    /// An error that is not known leaves the outcome indeterminate. That is in doubt if it reads like a refusal.
+    fn error_doubt(&self, error: Cell) -> Option<String> {
+        let text = self.cells.as_name(error).filter(|_| self.doubt.is_none())?;
+        let is_refusal =
+            mentions_outcome(text) == Some(Said::No) && self.said(&text.into()).is_none();
+        let [fail, info] =
+            is_refusal.then(|| ["fail", "info"].map(|it| option("answer", it, text)))?;
+        Some(format!(
+            "it is not known what the error {text:?} means: say {fail} if the operation did not take effect, or {info} if \
+             it may have"
+        ))
+    }
+
     /// The fields for statuses, by the numbers of their names.
     fn statuses(&self) -> BTreeMap<u32, Statuses> {
-        let mut statuses = BTreeMap::new();
+        let (mut statuses, mut blank) = (BTreeMap::new(), BTreeSet::new());
         for entry in self.entries.iter().filter(|entry| entry.has_returned()) {
             let fields = self.further(entry);
-            for field in fields.filter(|it| it.field == Field::Status && !it.value.is_nothing()) {
+            for field in fields.filter(|it| it.field == Field::Status) {
+                if field.value.is_nothing() {
+                    blank.insert((field.name, entry.function));
+                    continue;
+                }
                 let status = statuses.entry(field.name).or_insert_with(|| Statuses {
-                    answers: Answers::new(Besides::Nothing),
+                    answers: Answers::new(self.cells.named(field.name), Besides::Nothing),
                     functions: BTreeSet::new(),
                 });
                 status.answers.add(field.value, self);
                 status.functions.insert(entry.function);
+            }
+        }
+        for (name, function) in blank {
+            if let Some(status) = statuses
+                .get_mut(&name)
+                .filter(|it| it.functions.contains(&function))
+            {
+                status.answers.add(Cell::NIL, self);
             }
         }
         statuses
@@ -196,14 +245,10 @@ impl Transcript {
         statuses: &BTreeMap<u32, Statuses>,
         tallies: &BTreeMap<u32, Tally>,
     ) {
-        for (name, Statuses { answers, .. }) in statuses {
-            let note = answers.note(
-                &format!("in the field {:?},", self.cells.named(*name)),
-                self,
-            );
-            match note {
-                Some(note) if answers.is_undecided() => _ = self.doubt.get_or_insert(note),
-                note => self.notes.extend(note),
+        for Statuses { answers, .. } in statuses.values() {
+            self.doubt = self.doubt.take().or_else(|| answers.doubt(self, false));
+            for choice in answers.choices(self) {
+                self.dialect.add(choice);
             }
         }
         for (function, tally) in tallies {

@@ -2,9 +2,10 @@
 
 use anyhow::{Error, Result, anyhow};
 
-use super::field::{Field, classify};
 use super::scan::{START, Scanner};
 use crate::edn::{Notation, Value};
+use crate::history::transcript::field::Field;
+use crate::history::transcript::infer::names::classify;
 
 /// The longest part of a text that an error shows, in characters.
 const SHOWN: usize = 40;
@@ -57,7 +58,7 @@ fn notation(map: &str) -> Notation {
 }
 
 /// The way from a value to the entries somewhere in it, as `jq` takes it: `.history[]`.
-pub(super) fn path_to_entries(value: &Value) -> Option<String> {
+pub(in crate::history) fn path_to_entries(value: &Value) -> Option<String> {
     if let Some(items) = value.as_seq() {
         return Some(format!("[]{}", path_to_entries(items.first()?)?));
     }
@@ -71,9 +72,9 @@ pub(super) fn path_to_entries(value: &Value) -> Option<String> {
 }
 
 /// An error that says what Eddy reads.
-pub(super) fn no_history(found: &str) -> Error {
+pub(in crate::history) fn no_history(found: &str) -> Error {
     anyhow!(
-        "this is no history: {found}. Eddy reads the invocations and completions of operations as EDN, such as \
+        "this is not a history: {found}. Eddy reads the invocations and completions of operations as EDN, such as \
          {{:type :invoke, :process 0, :f :read, :value nil}}, or as JSON, such as {{\"type\": \"invoke\", \
          \"process\": 0, \"f\": \"read\", \"value\": null}}, plain or gzipped"
     )

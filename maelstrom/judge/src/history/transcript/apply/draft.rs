@@ -3,11 +3,11 @@
 mod kind;
 mod times;
 
-use super::field::{FIELDS, Field, Named, Rank};
-use super::format::path_to_entries;
-use super::{Entry, Moment, NO_INDEX, Transcript};
 use crate::edn::{Cell, Cells, Value, plain};
 use crate::history::Kind;
+use crate::history::transcript::field::{FIELDS, Field, Named, Rank};
+use crate::history::transcript::parse::format::path_to_entries;
+use crate::history::transcript::{Entry, Moment, NO_INDEX, Transcript};
 
 /// The fields of an entry, while it is read. Those that are taken say what the entry means; the others are only kept.
 #[derive(Debug)]
@@ -24,6 +24,8 @@ impl Default for Draft {
         let absent = Named {
             field: Field::Other,
             rank: Rank::Possible,
+            number: 0,
+            is_argument: false,
             unit: None,
             name: 0,
         };
@@ -51,7 +53,7 @@ impl Draft {
     pub fn set(&mut self, named: Named, value: Cell) {
         let place = &mut self.places[named.field as usize];
         let (before, told) = &self.fields[*place];
-        if told.is_absent() || named.rank > before.rank {
+        if told.is_absent() || (named.rank, before.number) > (before.rank, named.number) {
             *place = self.fields.len();
         }
         self.fields.push((named, value));
@@ -85,6 +87,12 @@ impl Draft {
         if self.at(Field::Function).is_absent() {
             self.unfold(to);
         }
+        if to.dialect.has_operations() || to.cells.as_other(self.at(Field::Function)).is_some() {
+            self.rename_operation(to);
+        }
+        if self.named(Field::Key).rank == Rank::Given {
+            self.join_keys(&mut to.cells);
+        }
         let kind = self.kind(to)?;
         let is_whole = self.is_whole_operation(kind, to);
         if !is_whole {
@@ -96,13 +104,12 @@ impl Draft {
             return Ok(());
         }
         let (process, function) = (self.take(Field::Process), self.take(Field::Function));
-        to.has_arguments |= self.named(Field::Value).rank == Rank::Argument;
+        to.has_arguments |= self.named(Field::Value).is_argument;
         let value = self.value(function, &mut to.cells);
         let (began, ended) = match is_whole {
             true => self.span(to)?,
             false => (self.moment(to)?, None),
         };
-        self.take(Field::Edn);
         let index = to.cells.whole(self.take(Field::Index));
         let entry = Entry {
             process,
@@ -176,6 +183,83 @@ impl Draft {
         }
     }
 
+    /// Gives the operation the name that the dialect maps it to. It may be a variant of an enum, as serde writes one:
+    /// `{"Insert": 5}` or `{"Insert": {"key": "x", "value": 5}}`.
+    fn rename_operation(&mut self, to: &mut Transcript) {
+        let is_named = !self.at(Field::Function).is_absent();
+        let holder = if is_named {
+            Field::Function
+        } else {
+            Field::Value
+        };
+        let (named, operation) = (self.named(holder), to.cells.value(self.at(holder)));
+        let variant = operation.as_map().filter(|map| map.len() == 1);
+        let (name, content) = variant
+            .and_then(|map| map.iter().next())
+            .map_or((&operation, None), |(name, content)| (name, Some(content)));
+        let Some(name) = name
+            .as_name()
+            .map(|name| name.trim().trim_start_matches(':'))
+        else {
+            return;
+        };
+        let meaning = to.dialect.operation(name);
+        if meaning == name && !is_named {
+            return;
+        }
+        let function = to.cells.keyword(meaning);
+        self.take(holder);
+        self.set(
+            Named {
+                field: Field::Function,
+                ..named
+            },
+            function,
+        );
+        let Some(content) = content.map(|content| to.cells.cell(content)) else {
+            return;
+        };
+        let fields = to.fields_of(content);
+        let is_argument =
+            |named: &Named| matches!(named.field, Field::Key | Field::Value | Field::Expected);
+        if fields.iter().any(|(named, _)| is_argument(named)) {
+            fields
+                .into_iter()
+                .for_each(|(named, value)| self.set(named, value));
+        } else {
+            self.set(
+                Named {
+                    field: Field::Value,
+                    rank: Rank::Possible,
+                    ..named
+                },
+                content,
+            );
+        }
+        to.has_arguments = true;
+    }
+
+    /// Makes one key of all fields that the user named as keys.
+    fn join_keys(&mut self, cells: &mut Cells) {
+        let is_part = |named: &Named| (named.field, named.rank) == (Field::Key, Rank::Given);
+        if self
+            .fields
+            .iter()
+            .filter(|(named, _)| is_part(named))
+            .count()
+            < 2
+        {
+            return;
+        }
+        let mut parts = Vec::new();
+        for (named, value) in self.fields.iter_mut().filter(|(named, _)| is_part(named)) {
+            parts.push((named.number, std::mem::replace(value, Cell::ABSENT)));
+        }
+        parts.sort_by_key(|(number, _)| *number);
+        let parts: Vec<Cell> = parts.into_iter().map(|(_, value)| value).collect();
+        self.set(self.named(Field::Key), cells.sequence(&parts, true));
+    }
+
     /// The argument or the answer. The parts of a compare-and-set may be fields of their own: both, or only what it expects.
     fn value(&mut self, function: Cell, cells: &mut Cells) -> Cell {
         let (value, from) = (self.take(Field::Value), self.at(Field::Expected));
@@ -217,8 +301,8 @@ impl Transcript {
     fn fields_of(&mut self, cell: Cell) -> Vec<(Named, Cell)> {
         let map = self.cells.as_other(cell).and_then(Value::as_map).cloned();
         let fields = map.iter().flatten().filter_map(|(key, value)| {
-            let key = key.as_name()?;
-            let named = Named::of(key, &self.dialect, &mut self.cells);
+            let name = self.cells.text(key.as_name()?);
+            let named = Named::of(name, &self.dialect, &self.cells);
             Some((named, self.cells.cell(value)))
         });
         fields.collect()

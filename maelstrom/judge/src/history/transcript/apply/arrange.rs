@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 
 use anyhow::{Result, bail};
 
-use super::format::no_history;
-use super::source::at_line;
-use super::{Entry, Field, NO_INDEX, Transcript};
 use crate::edn::Cell;
 use crate::history::Kind;
+use crate::history::transcript::parse::format::no_history;
+use crate::history::transcript::parse::source::at_line;
+use crate::history::transcript::{Entry, Field, NO_INDEX, Transcript};
 
 impl Transcript {
     /// Puts the entries into the order in which they happened, and fills in what they leave out.
@@ -26,13 +26,17 @@ impl Transcript {
         self.order_by_time(has_indices);
         self.letter_case();
         self.fill_in()?;
+        if self.dialect.has_operations() {
+            let ignored = self.cells.text("ignore");
+            self.entries.retain(|entry| entry.function != ignored);
+        }
         self.outcomes();
         self.number();
         Ok(())
     }
 
     /// Gives each entry an index, so that indices ascend.
-    pub(super) fn number(&mut self) {
+    pub(in crate::history) fn number(&mut self) {
         let mut next = 0;
         for entry in &mut self.entries {
             entry.index = match entry.index {

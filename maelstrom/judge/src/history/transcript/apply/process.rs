@@ -4,10 +4,10 @@ use std::collections::btree_map::{self, BTreeMap};
 
 use anyhow::Result;
 
-use super::source::at_line;
-use super::{Entry, Transcript};
 use crate::edn::Cell;
 use crate::history::Kind;
+use crate::history::transcript::parse::source::at_line;
+use crate::history::transcript::{Entry, Transcript};
 
 /// Who an entry says that it is.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -5,18 +5,21 @@
 
 use std::collections::BTreeSet;
 
-use super::dialect::option;
-use super::time::Stamp;
-use super::{Entry, Field, Transcript};
 use crate::edn::Cell;
 use crate::history::Kind;
+use crate::history::transcript::dialect::option;
+use crate::history::transcript::time::Stamp;
+use crate::history::transcript::{Entry, Field, Transcript};
 use crate::sort::Sort;
 
 impl Transcript {
     /// The names of the fields that are not known, in the order in which they first come.
     pub(crate) fn unknown_fields(&self) -> Vec<u32> {
         let mut seen = BTreeSet::new();
-        let fields = self.further.iter().filter(|it| it.field == Field::Other);
+        let fields = self
+            .further
+            .iter()
+            .filter(|it| matches!(it.field, Field::Other | Field::Label));
         let names = fields.map(|field| field.name);
         names.filter(|name| seen.insert(*name)).collect()
     }
@@ -31,8 +34,25 @@ impl Transcript {
     pub(crate) fn with_field(&self, name: u32, meaning: Field) -> Transcript {
         let mut other = self.clone();
         other.meanings[meaning as usize] = true;
-        let fields = other.further.iter_mut().filter(|field| field.name == name);
-        fields.for_each(|field| field.field = meaning);
+        for field in other.further.iter_mut().filter(|field| field.name == name) {
+            field.field = meaning;
+        }
+        // A second key field joins the first.
+        for entry in self.entries.iter().filter(|_| meaning == Field::Key) {
+            if let Some(place) = self.place_of(entry, Field::Key) {
+                let parts = [self.named_field(entry, name), self.further[place].value];
+                let key = other.cells.sequence(&parts, true);
+                let fields = other.further[entry.further as usize..].iter_mut();
+                for field in fields.take_while(|it| it.first == entry.further) {
+                    if field.field == Field::Key {
+                        field.value = key;
+                    }
+                }
+            }
+        }
+        if meaning == Field::Key {
+            other.dialect.set_key(self.cells.named(name));
+        }
         for (entry, own) in other.entries.iter_mut().zip(&self.entries) {
             let is_told = meaning == Field::Value
                 || (meaning == Field::Answer && entry.kind != Some(Kind::Invoke));
@@ -41,7 +61,7 @@ impl Transcript {
             }
             entry.is_whole &= meaning != Field::Answer;
         }
-        if meaning == Field::Success {
+        if matches!(meaning, Field::Success | Field::Status) {
             other.outcomes();
         }
         other
@@ -54,7 +74,7 @@ impl Transcript {
 
     /// Finds out whether entries speak of whole operations, and say in fields of unknown names when these began or ended.
     /// Without both times all operations would overlap, and nearly every history would be valid.
-    pub(super) fn unknown_spans(&self) -> Option<String> {
+    pub(in crate::history) fn unknown_spans(&self) -> Option<String> {
         let advice = "entries for whole operations need both times";
         if self.has_spans && !self.has_ends {
             return Some(format!(
@@ -89,7 +109,7 @@ impl Transcript {
 
     /// Finds out whether the file lists one client or one operation after the other, with a number or a date in each entry
     /// that ascends for each client and that is not known to be the time.
-    pub(super) fn unknown_time(&self) -> Option<String> {
+    pub(in crate::history) fn unknown_time(&self) -> Option<String> {
         if !self.has(&[Field::Other]) || self.entries.iter().any(|it| !it.moment.is_none()) {
             return None;
         }

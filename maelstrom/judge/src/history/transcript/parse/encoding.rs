@@ -26,6 +26,9 @@ const MARK: u64 = 8;
 /// The longest text that [`read_text`] returns, in bytes. Suites, schedules and lists of nodes are far shorter.
 pub const MAX_TEXT_BYTES: usize = 16 << 20;
 
+/// How often a file may be gzipped. A download can add one layer, but a file that unpacks to itself has no end.
+const GZIP_LAYERS: usize = 3;
+
 /// The number of bytes of UTF-16 that are decoded at a time.
 const UTF16_PIECE: u64 = 1 << 16;
 
@@ -52,12 +55,21 @@ pub fn read_text(path: &Path) -> Result<String> {
 /// # Errors
 ///
 /// Says which encoding or compression stands in the way, and what to do about it.
-pub(super) fn stream<'a>(mut from: impl Read + 'a) -> Result<Box<dyn Read + 'a>> {
+pub(in crate::history) fn stream<'a>(from: impl Read + 'a) -> Result<Box<dyn Read + 'a>> {
+    decode(Box::new(from), GZIP_LAYERS)
+}
+
+fn decode<'a>(mut from: Box<dyn Read + 'a>, gzip_layers: usize) -> Result<Box<dyn Read + 'a>> {
     let mut start = Vec::new();
     from.by_ref().take(MARK).read_to_end(&mut start)?;
     if start.starts_with(&[0x1f, 0x8b]) {
+        ensure!(
+            gzip_layers > 0,
+            "the file is gzipped more than {GZIP_LAYERS} times"
+        );
         let whole: Box<dyn Read + 'a> = Box::new(Cursor::new(start).chain(from));
-        return stream(Gunzip(flate2::read::MultiGzDecoder::new(whole)));
+        let inner = Gunzip(flate2::read::MultiGzDecoder::new(whole));
+        return decode(Box::new(inner), gzip_layers - 1);
     }
     let compressed = COMPRESSED.iter().find(|(mark, ..)| start.starts_with(mark));
     if let Some((_, name, command)) = compressed {

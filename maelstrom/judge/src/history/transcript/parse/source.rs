@@ -4,12 +4,11 @@ use std::fs::File;
 use std::io::Read;
 use std::path::Path;
 
-use anyhow::{Context, Result, anyhow};
+use anyhow::{Result, anyhow};
 
-use super::draft::Draft;
 use super::halves::{self, LONG};
-use super::scan::{FieldNames, Position, START, Scanner};
-use super::{Dialect, Transcript, encoding, format};
+use super::scan::{FieldNames, Fields, Position, START, Scanner};
+use super::{Table, encoding, format};
 use crate::edn::{Notation, ParseError};
 
 /// The number of bytes that are read at a time: they fit into the processor's cache.
@@ -19,71 +18,30 @@ const PIECE: usize = 1 << 19;
 /// memory, where it can take twenty times its size. 64 MiB holds a read of several million elements.
 pub const MAX_ENTRY_BYTES: usize = 64 << 20;
 
-impl Transcript {
-    /// Reads a file; see [`Transcript::read`].
-    ///
-    /// # Errors
-    ///
-    /// The error names the file and the line that cannot be read, and says what was expected there.
-    pub fn read_file(path: &Path) -> Result<Transcript> {
-        Transcript::read_file_in(&Dialect::default(), path)
+/// Parses a file, on two threads if it is long.
+pub(in crate::history) fn parse_file(path: &Path) -> Result<Table> {
+    match halves::read(path, LONG)? {
+        Some(table) => Ok(table),
+        None => parse(None, &mut *encoding::stream(File::open(path)?)?),
     }
+}
 
-    /// Reads a file whose fields and answers have the meanings of a dialect.
-    ///
-    /// # Errors
-    ///
-    /// As for [`Transcript::read_file`]; or the dialect names a field that no entry has.
-    pub fn read_file_in(dialect: &Dialect, path: &Path) -> Result<Transcript> {
-        let read = || match halves::read(dialect, path, LONG)? {
-            Some(transcript) => Ok(transcript),
-            None => Transcript::read_in(dialect, File::open(path)?),
-        };
-        read().with_context(|| format!("history {}", path.display()))
-    }
-
-    /// Reads operations from EDN as Jepsen writes it or from JSON, plain or gzipped, under any of the usual names
-    /// and in any layout. The guide to `eddy check` lists the forms.
-    ///
-    /// # Errors
-    ///
-    /// The error names the line that cannot be read and says what was expected there, or says that this is no
-    /// history.
-    pub fn read(from: impl Read) -> Result<Transcript> {
-        Transcript::read_in(&Dialect::default(), from)
-    }
-
-    /// Reads operations whose fields and answers have the meanings of a dialect.
-    ///
-    /// # Errors
-    ///
-    /// As for [`Transcript::read`]; or the dialect names a field that no entry has.
-    pub fn read_in(dialect: &Dialect, from: impl Read) -> Result<Transcript> {
-        Transcript::read_as(dialect, None, &mut *encoding::stream(from)?)
-    }
-
-    /// Reads operations from text, in a notation that may be known.
-    pub(in crate::history) fn read_as(
-        dialect: &Dialect,
-        notation: Option<Notation>,
-        source: &mut dyn Read,
-    ) -> Result<Transcript> {
-        let pieces = Pieces::first(source)?;
-        let (notation, start) = match notation {
-            Some(notation) => (notation, 0),
-            None => format::recognise(pieces.text(0)?)?,
-        };
-        let title = encoding::lines(&pieces.bytes[..start]);
-        let (mut transcript, _) = pieces.read(source, dialect, notation, start)?;
-        transcript.arrange()?;
-        if title > 0 {
-            let note = format!(
-                "the first operation was found after line {title}; what stands before it was passed over"
-            );
-            transcript.notes.push(note);
-        }
-        Ok(transcript)
-    }
+/// Parses text in UTF-8, in a notation that may be known.
+pub(in crate::history) fn parse(
+    notation: Option<Notation>,
+    source: &mut dyn Read,
+) -> Result<Table> {
+    let pieces = Pieces::first(source)?;
+    let (notation, start) = match notation {
+        Some(notation) => (notation, 0),
+        None => format::recognise(pieces.text(0)?)?,
+    };
+    let title_lines = encoding::lines(&pieces.bytes[..start]);
+    let (table, _) = pieces.read(source, notation, start)?;
+    Ok(Table {
+        title_lines,
+        ..table
+    })
 }
 
 /// The part of a text that was read and not yet understood.
@@ -129,16 +87,14 @@ impl Pieces {
     pub fn read(
         mut self,
         source: &mut dyn Read,
-        dialect: &Dialect,
         notation: Notation,
         start: usize,
-    ) -> Result<(Transcript, Position)> {
-        let mut transcript = Transcript {
+    ) -> Result<(Table, Position)> {
+        let mut table = Table {
             is_json: notation == Notation::Json,
-            dialect: dialect.clone(),
-            ..Transcript::default()
+            ..Table::default()
         };
-        let (mut names, mut draft) = (FieldNames::new(dialect), Draft::default());
+        let (mut names, mut fields) = (FieldNames::default(), Fields::default());
         let mut position = START;
         position.0.at = start;
         position.0.line += encoding::lines(&self.bytes[..start]);
@@ -148,13 +104,12 @@ impl Pieces {
             let text = self.text(lines_before)?;
             let mut scanner = Scanner::new(text, notation, position);
             let end = loop {
-                match scanner.entry(&mut transcript.cells, &mut names, &mut draft) {
+                match scanner.entry(&mut table.cells, &mut names, &mut fields) {
                     Ok(true) => {}
                     Ok(false) => break Ok(scanner.position()),
                     Err(fault) => break Err(fault),
                 }
-                let finished = draft.finish(&mut transcript);
-                finished.map_err(|why| at_line(draft.line, why))?;
+                table.push(fields.line, &fields.names, &fields.values);
                 position = scanner.position();
             };
             let (place, _) = &mut position;
@@ -164,7 +119,7 @@ impl Pieces {
                     let line = place.line + encoding::lines(passed.unwrap_or_default());
                     at_line(line, fault.message)
                 })?;
-                return Ok((transcript, end));
+                return Ok((table, end));
             }
             // What could not be understood may go on in the next piece.
             self.bytes.drain(..place.at);
@@ -191,6 +146,6 @@ fn too_long(bytes: &[u8], line: u32, fault: Option<ParseError>) -> anyhow::Error
 }
 
 /// An error with its line.
-pub(super) fn at_line(line: u32, why: impl Into<String>) -> anyhow::Error {
+pub(in crate::history) fn at_line(line: u32, why: impl Into<String>) -> anyhow::Error {
     anyhow!(why.into()).context(format!("line {line}"))
 }

@@ -1,0 +1,53 @@
+//! The third stage: from a table and a complete dialect to a [`Transcript`]. Only the dialect gives a field its meaning.
+
+mod arrange;
+mod draft;
+mod order;
+mod outcome;
+mod process;
+
+use anyhow::Result;
+
+use self::draft::Draft;
+use super::field::Named;
+use super::parse::Table;
+use super::parse::source::at_line;
+use super::{Dialect, Transcript};
+
+/// Reads the rows of a table as operations.
+///
+/// # Errors
+///
+/// Names the first entry that does not fit the dialect, with its line.
+pub(super) fn apply(table: Table, dialect: Dialect) -> Result<Transcript> {
+    let mut transcript = Transcript {
+        cells: table.cells,
+        is_json: table.is_json,
+        dialect,
+        ..Transcript::default()
+    };
+    let named = |name: &u32| Named::of(*name, &transcript.dialect, &transcript.cells);
+    let shapes: Vec<Vec<Named>> = (table.shapes.iter())
+        .map(|names| names.iter().map(named).collect())
+        .collect();
+    let mut draft = Draft::default();
+    for block in table.blocks {
+        for row in block.rows(&table.shapes) {
+            draft.begin(row.line);
+            for (named, value) in shapes[row.shape].iter().zip(row.values) {
+                draft.set(*named, *value);
+            }
+            draft
+                .finish(&mut transcript)
+                .map_err(|why| at_line(row.line, why))?;
+        }
+    }
+    transcript.arrange()?;
+    if table.title_lines > 0 {
+        transcript.notes.push(format!(
+            "the first operation was found after line {}; the text before it was skipped",
+            table.title_lines
+        ));
+    }
+    Ok(transcript)
+}

@@ -1,0 +1,269 @@
+//! Infers what the answers to one operation, or the values of one status field, say about outcomes.
+//!
+//! An answer that is not a known spelling leaves the outcome indeterminate, and raises a doubt. An indeterminate operation
+//! may or may not have taken effect, so a violation that remains does not depend on the answer.
+
+use foldhash::HashMap;
+
+use crate::edn::{Cell, Value};
+use crate::history::Kind;
+use crate::history::transcript::answer::{Said, code, mentions_outcome};
+use crate::history::transcript::dialect::{Choice, option, scoped_answer, spelling};
+use crate::history::transcript::{Field, Transcript};
+
+/// More different texts than these are data, such as tokens, and not words for yes and no.
+const WORDS_MAX: usize = 4;
+
+/// What the answers to a function may be, besides yes and no.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Besides {
+    /// Nothing: they are a field for the status.
+    Nothing,
+    /// The token of a lock.
+    Token,
+    /// The value that a compare-and-set found.
+    Found,
+    /// Anything, such as the version of a value or the length of a queue.
+    Anything,
+}
+
+/// How one answer is read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Reading {
+    /// The user gave it this meaning.
+    Given(Said),
+    /// It is a known spelling.
+    Known(Said),
+    /// It is not known, and looks like a message.
+    Message,
+    /// It is not known, and consists of letters only.
+    Word,
+    /// It is not known, and looks like an identifier or a record.
+    Data,
+}
+
+/// All answers to one function, or in one field.
+#[derive(Clone, Debug)]
+pub(crate) struct Answers {
+    /// The name of the function or the field.
+    scope: String,
+    besides: Besides,
+    /// The reading of each answer, except for `nil` and for numbers that may be data.
+    readings: HashMap<Cell, Reading>,
+    /// Those answers in the order of their first appearance.
+    order: Vec<Cell>,
+    /// The number of answers that are not known.
+    unknown: usize,
+    has_yes: bool,
+    /// Whether any answer may mean success.
+    has_success: bool,
+    has_zero: bool,
+    has_nil: bool,
+    /// The least and the greatest number, and whether all are status codes.
+    numbers: Option<(i64, i64, bool)>,
+}
+
+impl Answers {
+    pub fn new(scope: &str, besides: Besides) -> Answers {
+        Answers {
+            scope: scope.to_owned(),
+            besides,
+            readings: HashMap::default(),
+            order: Vec::new(),
+            unknown: 0,
+            has_yes: false,
+            has_success: false,
+            has_zero: false,
+            has_nil: false,
+            numbers: None,
+        }
+    }
+
+    /// Notes that an operation was answered with its own argument, as Jepsen's clients do when it was done.
+    pub fn add_echo(&mut self) {
+        self.has_success = true;
+    }
+
+    /// Notes an answer.
+    pub fn add(&mut self, answer: Cell, transcript: &Transcript) {
+        let answer = answer.or(Cell::NIL);
+        if self.readings.contains_key(&answer) {
+            return;
+        }
+        let value = transcript.cells.value(answer);
+        let given = transcript.dialect.answer_in(&self.scope, &value);
+        let known = given
+            .map(Reading::Given)
+            .or_else(|| transcript.said(&value).map(Reading::Known));
+        let reading = match (known, answer.as_int()) {
+            (Some(reading), _) => reading,
+            _ if value.is_nil() => {
+                self.has_nil = true;
+                return;
+            }
+            (_, Some(number)) if self.besides == Besides::Nothing => {
+                code(number).map_or(Reading::Message, Reading::Known)
+            }
+            (_, Some(number)) => return self.add_number(number),
+            _ if self.besides == Besides::Nothing => Reading::Message,
+            _ => unknown_reading(&value, transcript),
+        };
+        match reading {
+            Reading::Given(said) | Reading::Known(said) => {
+                self.has_yes |= said == Said::Yes;
+                self.has_success |= said <= Said::Yes;
+            }
+            _ => (self.has_success, self.unknown) = (true, self.unknown + 1),
+        }
+        self.readings.insert(answer, reading);
+        self.order.push(answer);
+    }
+
+    fn add_number(&mut self, number: i64) {
+        let (least, greatest, are_codes) = self.numbers.unwrap_or((number, number, true));
+        let are_codes = are_codes && code(number).is_some();
+        self.numbers = Some((least.min(number), greatest.max(number), are_codes));
+        self.has_zero |= number == 0;
+        self.has_success = true;
+    }
+
+    /// How an operation ended that got this answer; `None` if the answer is data.
+    pub fn outcome(&self, answer: Cell) -> Option<Kind> {
+        match self.meaning(answer.or(Cell::NIL)) {
+            Some(Said::Data) => None,
+            Some(said) => Some(said.outcome()),
+            None => Some(Kind::Info),
+        }
+    }
+
+    /// What an answer means; `None` if that cannot be inferred.
+    fn meaning(&self, answer: Cell) -> Option<Said> {
+        let is_flag = matches!(self.besides, Besides::Token | Besides::Found);
+        let Some(reading) = self.readings.get(&answer) else {
+            return match (answer.as_int(), self.numbers) {
+                // If others were told that they succeeded, `nil` may be a refusal.
+                _ if answer.is_nothing() => {
+                    (self.besides == Besides::Anything || !self.has_success).then_some(Said::Yes)
+                }
+                (Some(number), Some((.., true))) => code(number).or(Some(Said::Data)),
+                (Some(number), Some((least, greatest, _))) if is_flag => {
+                    self.flag(number, least, greatest)
+                }
+                _ => Some(Said::Data),
+            };
+        };
+        match *reading {
+            Reading::Given(said) | Reading::Known(said) => Some(said),
+            _ if self.has_yes => None,
+            // If every other status is accounted for, 0 is the usual code for success.
+            Reading::Message => {
+                (answer.as_int() == Some(0) && self.unknown == 1).then_some(Said::Yes)
+            }
+            Reading::Word => (self.unknown > WORDS_MAX).then_some(Said::Data),
+            Reading::Data => Some(Said::Data),
+        }
+    }
+
+    /// What a number means as the answer to a lock or a compare-and-set, given the range of all such numbers.
+    fn flag(&self, number: i64, least: i64, greatest: i64) -> Option<Said> {
+        match (number, least, greatest) {
+            (0, 0, 1) | (-1, -1, 0) => Some(Said::No),
+            (1, 0.., 1) | (0, ..0, 0) => Some(Said::Yes),
+            (1.., ..) => Some(Said::Data),
+            _ if self.besides == Besides::Found => (greatest > 1).then_some(Said::Data),
+            _ => (number == 0 && least < 0).then_some(Said::Data),
+        }
+    }
+
+    /// The distinct answers, apart from numbers that can only be data.
+    fn distinct(&self) -> impl Iterator<Item = Cell> {
+        let (least, greatest) = self
+            .numbers
+            .map(|(least, greatest, _)| (least, greatest))
+            .unzip();
+        let numbers = [
+            least,
+            greatest.filter(|_| greatest != least),
+            self.has_zero.then_some(0),
+        ];
+        let numbers = numbers.into_iter().flatten().filter_map(Cell::int);
+        self.order
+            .iter()
+            .copied()
+            .chain(numbers)
+            .chain(self.has_nil.then_some(Cell::NIL))
+    }
+
+    /// The options that give the answers the meanings that were inferred.
+    pub fn choices(&self, transcript: &Transcript) -> Vec<Choice> {
+        let choice = |answer: Cell| {
+            let value = transcript.cells.value(answer);
+            let said = self.meaning(answer).filter(|said| *said != Said::Data)?;
+            let is_given = matches!(self.readings.get(&answer), Some(Reading::Given(_)));
+            // A record or a list is read by its parts.
+            let is_word = value.as_map().is_none() && value.as_seq().is_none() && !value.is_nil();
+            (is_word && !is_given)
+                .then(|| Choice::inferred(scoped_answer(&self.scope, said, &value)))
+        };
+        self.distinct().filter_map(choice).collect()
+    }
+
+    /// The first answer whose meaning is not known, with the options that give it one.
+    pub fn doubt(&self, transcript: &Transcript, ignores_nil: bool) -> Option<String> {
+        let is_unknown =
+            |it: &Cell| self.meaning(*it).is_none() && !(ignores_nil && it.is_nothing());
+        // If 0 is one of several codes, the others are the ones to explain.
+        let answer = self
+            .distinct()
+            .filter(is_unknown)
+            .min_by_key(|it| it.as_int() == Some(0))?;
+        let value = transcript.cells.value(answer);
+        let [ok, fail, info] =
+            [("ok", Said::Yes), ("fail", Said::No), ("info", Said::Open)].map(|(name, said)| {
+                // `null` and numbers mean other things to other operations.
+                if value.as_name().is_some() || self.besides == Besides::Nothing {
+                    option("answer", name, &spelling(&value))
+                } else {
+                    scoped_answer(&self.scope, said, &value)
+                }
+            });
+        let place = match self.besides {
+            Besides::Nothing => format!("in the field {:?}", self.scope),
+            _ => format!("as the answer to {}", self.scope),
+        };
+        Some(format!(
+            "it is not known what {} means {place}: say {ok} if the operation took effect, {fail} if it did not, or \
+             {info} if it may have",
+            value.to_json()
+        ))
+    }
+
+    /// A note on answers that were read as a success although they do not say so.
+    pub fn note(&self) -> Option<String> {
+        let answer = match (self.besides, self.numbers) {
+            (Besides::Found, _) if self.has_nil && !self.has_success && self.order.is_empty() => {
+                "null"
+            }
+            (Besides::Anything, Some((0, 1, _))) if self.unknown == 0 => "0",
+            _ => return None,
+        };
+        Some(format!(
+            "the answer {answer} to {} was read as a success; if it is a refusal, say --answer fail={answer}",
+            self.scope
+        ))
+    }
+}
+
+fn unknown_reading(answer: &Value, transcript: &Transcript) -> Reading {
+    let mut fields = answer.as_map().into_iter().flatten();
+    let is_status = |name: &str| transcript.meaning(name) == Field::Status;
+    let has_status = fields.any(|(name, _)| name.as_name().is_some_and(is_status));
+    match answer.as_name() {
+        _ if has_status => Reading::Message,
+        Some(text) if mentions_outcome(text).is_some() => Reading::Message,
+        Some(text) if !text.contains(|c: char| c.is_ascii_digit()) && !text.is_empty() => {
+            Reading::Word
+        }
+        _ => Reading::Data,
+    }
+}

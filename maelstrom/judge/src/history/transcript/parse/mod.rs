@@ -1,0 +1,118 @@
+//! The first stage: from the bytes of a file to a [`Table`] of names and values, none of which has a meaning yet.
+
+pub(super) mod encoding;
+pub(super) mod format;
+pub(super) mod halves;
+mod scan;
+pub(super) mod source;
+
+use foldhash::HashMap;
+
+use crate::edn::{Cell, Cells};
+
+/// The number of rows in a block. Blocks are freed as they are applied, so a table adds little to the peak memory.
+const BLOCK_ROWS: usize = 1 << 16;
+
+/// The maps of a file, in the order of the text.
+#[derive(Debug, Default)]
+pub(in crate::history) struct Table {
+    pub cells: Cells,
+    /// The distinct lists of field names, as numbers of texts. Most files have one or two.
+    pub shapes: Vec<Vec<u32>>,
+    shape_numbers: HashMap<Vec<u32>, u32>,
+    pub blocks: Vec<Block>,
+    pub is_json: bool,
+    /// The number of lines of prose before the first map.
+    pub title_lines: u32,
+}
+
+/// Consecutive rows.
+#[derive(Debug, Default)]
+pub(in crate::history) struct Block {
+    /// The line and the shape of each row.
+    rows: Vec<(u32, u32)>,
+    values: Vec<Cell>,
+}
+
+/// One map of a file.
+#[derive(Clone, Copy)]
+pub(in crate::history) struct Row<'t> {
+    pub line: u32,
+    pub shape: usize,
+    /// The value of each field of the shape.
+    pub values: &'t [Cell],
+}
+
+impl Block {
+    pub fn rows<'t>(&'t self, shapes: &'t [Vec<u32>]) -> impl Iterator<Item = Row<'t>> {
+        let mut rest = &self.values[..];
+        self.rows.iter().map(move |&(line, shape)| {
+            let shape = shape as usize;
+            let values;
+            (values, rest) = rest.split_at(shapes[shape].len());
+            Row {
+                line,
+                shape,
+                values,
+            }
+        })
+    }
+}
+
+impl Table {
+    pub fn rows(&self) -> impl Iterator<Item = Row<'_>> {
+        self.blocks
+            .iter()
+            .flat_map(|block| block.rows(&self.shapes))
+    }
+
+    fn push(&mut self, line: u32, names: &[u32], values: &[Cell]) {
+        let shape = self.shape(names);
+        if self
+            .blocks
+            .last()
+            .is_none_or(|block| block.rows.len() == BLOCK_ROWS)
+        {
+            // The next block is about as large as the last one.
+            let size = self.blocks.last().map_or(0, |block| block.values.len());
+            self.blocks.push(Block {
+                rows: Vec::new(),
+                values: Vec::with_capacity(size),
+            });
+        }
+        let block = self.blocks.last_mut().expect("there is a block");
+        block.rows.push((line, shape));
+        block.values.extend_from_slice(values);
+    }
+
+    fn shape(&mut self, names: &[u32]) -> u32 {
+        if let Some(number) = self.shape_numbers.get(names) {
+            return *number;
+        }
+        let number = self.shapes.len() as u32;
+        self.shapes.push(names.to_vec());
+        self.shape_numbers.insert(names.to_vec(), number);
+        number
+    }
+
+    /// Adds the rows of the rest of the file, which has `lines` lines before it.
+    fn append(&mut self, rest: Table, lines: u32) {
+        let renamed = self.cells.append(&rest.cells);
+        let shapes: Vec<u32> = (rest.shapes.iter())
+            .map(|names| {
+                self.shape(&Vec::from_iter(
+                    names.iter().map(|name| renamed.text(*name)),
+                ))
+            })
+            .collect();
+        for mut block in rest.blocks {
+            for (line, shape) in &mut block.rows {
+                (*line, *shape) = (*line + lines, shapes[*shape as usize]);
+            }
+            for value in &mut block.values {
+                *value = renamed.cell(*value);
+            }
+            self.blocks.push(block);
+        }
+    }
+}
