@@ -1,17 +1,14 @@
 //! A test of a node program in the code of another crate: on real processes in any language, or of a
 //! Rust node in simulation.
 
-use std::env;
 use std::fmt::Display;
-use std::fs;
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
-use anyhow::{Context as _, Result, bail};
+use anyhow::{Result, bail};
 use glomers::{Context, IntoNode};
 
-use crate::host::{Command, ProcessHost};
+use crate::host::{Command, ProcessHost, Scratch};
 use crate::nemesis::Schedule;
 use crate::net::Latency;
 use crate::seed::Seed;
@@ -191,8 +188,9 @@ impl Test {
             Some(Nodes::Simulated) => Ok(self.simulation.run(self.load)),
             Some(Nodes::Processes { program, arguments }) => {
                 let command = Command::new(&program, arguments)?;
-                let logs = NodeLogs::create()?;
-                let mut host = ProcessHost::new(command, &self.simulation.names(), &logs.0)?;
+                let scratch = Scratch::create()?;
+                let logs = scratch.path().join("node-logs");
+                let mut host = ProcessHost::new(command, &self.simulation.names(), &logs)?;
                 Ok(self.simulation.run_on(&mut host, self.load))
             }
         }
@@ -230,26 +228,6 @@ impl Test {
             simulation: change(self.simulation),
             ..self
         }
-    }
-}
-
-/// A temporary directory for the standard error of nodes, which is removed at the end.
-struct NodeLogs(PathBuf);
-
-impl NodeLogs {
-    fn create() -> Result<NodeLogs> {
-        static NEXT: AtomicU32 = AtomicU32::new(0);
-        let number = NEXT.fetch_add(1, Ordering::Relaxed);
-        let path = env::temp_dir().join(format!("eddy-{}-{number}", std::process::id()));
-        fs::create_dir_all(&path).with_context(|| format!("{}", path.display()))?;
-        Ok(NodeLogs(path))
-    }
-}
-
-impl Drop for NodeLogs {
-    fn drop(&mut self) {
-        // A failure is harmless, since it is in the directory for temporary files.
-        let _ = fs::remove_dir_all(&self.0);
     }
 }
 

@@ -6,11 +6,17 @@ use super::options::TestPlan;
 use crate::check::Availability;
 use crate::net::Distribution;
 use crate::seed::Seed;
+use crate::simulation::Reduction;
 
 /// Returns the command line of a single run of `plan` from `seed`, for a shell. Options with their
 /// default are left out.
 pub(super) fn command_line(plan: &TestPlan, seed: Seed) -> String {
-    command_line_of(&this_program(), plan, seed)
+    command_line_of(&this_program(), plan, Some(seed))
+}
+
+/// Returns the same command line without a seed. It is the same on every machine that runs the test.
+pub(super) fn command_line_without_seed(plan: &TestPlan) -> String {
+    command_line_of("eddy", plan, None)
 }
 
 /// Returns how a command names this program: `eddy`, or the path of a workbench with workloads that eddy does not
@@ -28,7 +34,7 @@ fn program_called(path: &str) -> String {
     }
 }
 
-fn command_line_of(program: &str, plan: &TestPlan, seed: Seed) -> String {
+fn command_line_of(program: &str, plan: &TestPlan, seed: Option<Seed>) -> String {
     let (options, settings) = (&plan.options, &plan.settings);
     // Returns the value, unless it is the default.
     fn unless<T: PartialEq + ToString>(default: T, value: T) -> Option<String> {
@@ -52,9 +58,15 @@ fn command_line_of(program: &str, plan: &TestPlan, seed: Seed) -> String {
     });
     let concurrency = plan.workload.default_concurrency(count);
     let shape = unless(Distribution::Constant, options.latency_dist);
-    let faults = unless(String::new(), options.faults().join(","));
+    let simulation = &options.simulation;
+    // In a swarm, an empty list means no faults and a missing one means all.
+    let is_listed =
+        |list: &String| !list.is_empty() || simulation.swarm && options.nemesis.is_some();
+    let faults = Some(options.faults().join(",")).filter(is_listed);
     let interval = unless(10.0, options.nemesis_interval.as_secs_f64());
     let mut words = vec![program.to_owned(), "test".to_owned()];
+    words.extend(options.is_simulated().then(|| "--simulate".to_owned()));
+    words.extend(simulation.swarm.then(|| "--swarm".to_owned()));
     let mut add = |(name, value): (&str, Option<String>)| {
         let value = value.into_iter();
         words.extend(value.flat_map(|value| [name.to_owned(), quoted(&value)]));
@@ -80,7 +92,11 @@ fn command_line_of(program: &str, plan: &TestPlan, seed: Seed) -> String {
         add((&format!("--{}", spec.name), value));
     }
     add(("--label", options.label.clone()));
-    add(("--seed", Some(seed.to_string())));
+    add(("--seed", seed.as_ref().map(Seed::to_string)));
+    add((
+        "--shrunk",
+        simulation.shrunk.as_ref().map(Reduction::to_string),
+    ));
     if !options.node_args.is_empty() {
         words.push("--".to_owned());
         words.extend(options.node_args.iter().map(|argument| quoted(argument)));
@@ -152,7 +168,7 @@ mod tests {
             ("./my bank", "'./my bank' test -w echo"),
             ("", "eddy test -w echo"),
         ] {
-            let command = command_line_of(&program_called(program), &plan, Seed(1));
+            let command = command_line_of(&program_called(program), &plan, None);
             assert!(command.starts_with(first), "{command}");
         }
     }

@@ -1,5 +1,7 @@
 //! `eddy live`: a cluster to watch, break and ask while it runs.
 
+mod simulated;
+
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -23,6 +25,22 @@ use eddy_bench::runner::Past;
 /// The length of the main phase if nobody ends it, in seconds: a day.
 pub(super) const TIME_LIMIT: &str = "86400";
 
+/// The end of `eddy live --help`.
+pub(super) const EXAMPLES: &str = "\
+Examples:
+  eddy live raft                       # a built-in solution, in virtual time
+  eddy live broadcast flood            # one step of a lesson
+  eddy live --simulate -w broadcast --bin ./my-node --node-count 5 --latency 100
+  eddy live -w orders --bin ./my-node --node-count 5 --rate 0
+  eddy live --from store/latest --at 3.2
+
+Open the printed address in a browser. In virtual time you can inject a fault at any moment, also an earlier
+one, and move it. In real time the address also serves POST /nodes/NAME, POST /nodes, POST /commands,
+GET /state and GET /events.
+
+With --bin or --from, Ctrl-C checks the run and stores it. Your commands are in its schedule.jsonl, which
+`eddy test --schedule` replays.";
+
 /// The option that names what transactions are judged by.
 const MODELS: &str = "consistency-models";
 
@@ -31,28 +49,32 @@ pub(super) struct LiveOptions {
     #[command(flatten)]
     pub test: TestOptions,
 
-    /// The port to listen on; 0 for any that is free
+    /// The port to listen on; 0 picks a free one
     #[arg(short, long, value_name = "PORT", default_value_t = 0)]
     port: u16,
 
-    /// Go on from a moment of this run: new processes receive what the nodes had received by then. Options
-    /// are those of the run; --bin names another program
-    #[arg(long, value_name = "RUN", requires = "at")]
+    /// Resume this stored run at the time given by --at: new processes first receive the messages that the nodes
+    /// had received by then. The run's options apply, but --bin can name another program
+    #[arg(long, value_name = "RUN", requires = "at", conflicts_with = "simulate")]
     from: Option<PathBuf>,
 
-    /// The moment, in seconds since the history began
+    /// The time at which --from resumes, in seconds since the start of the history
     #[arg(long, value_name = "S", requires = "from", value_parser = parse_interval)]
     at: Option<Duration>,
 }
 
 pub(super) fn run(options: LiveOptions, bench: &Workbench) -> Result<u8> {
     let port = options.port;
+    refuse_batches(&options.test).map_err(usage)?;
     if options.from.is_none() && options.test.bin.is_none() {
         return challenge::run(&options.test, port, bench).map_err(usage);
     }
     let (options, past) = options.begin().map_err(usage)?;
     let options = with_fair_model(options);
     let plan = options.plan(bench).and_then(accept).map_err(usage)?;
+    if plan.options.is_simulated() {
+        return simulated::run(&plan, port);
+    }
     let (live, commands) = Live::start(&plan.workload, &plan.settings, port)?;
     let base = live.address();
     print(&format!(
@@ -152,10 +174,52 @@ fn with_fair_model(mut options: TestOptions) -> TestOptions {
     options
 }
 
+/// Adapts the options that `eddy live` shares with `eddy test`.
+pub(super) fn adapt(command: clap::Command) -> clap::Command {
+    let unused = [
+        "test_count",
+        "shrink",
+        "shrink_for",
+        "junit",
+        "seeds",
+        "swarm",
+        "shrunk",
+    ];
+    unused
+        .into_iter()
+        .fold(command, |command, name| command.mut_arg(name, |option| option.hide(true)))
+        .mut_arg("time_limit", |limit| {
+            limit.default_value(TIME_LIMIT).hide_default_value(true).help(
+                "How long the cluster runs, in seconds [default: one day; with --simulate: 20, extended as you watch]",
+            )
+        })
+        .mut_arg("simulate", |simulate| {
+            simulate.help(
+                "Run the program in virtual time, so that you can go back in time and move a fault (Linux on x86-64)",
+            )
+        })
+        .mut_arg("schedule", |schedule| {
+            schedule.help("With --simulate, start with the timed commands in this file")
+        })
+        // A stored run names its program, and a challenge is one.
+        .mut_arg("bin", |bin| {
+            bin.required(false).required_unless_present_any(["from", "node_args"])
+        })
+}
+
+/// Refuses the options that choose among many simulated runs.
+fn refuse_batches(options: &TestOptions) -> Result<(), &'static str> {
+    let simulation = &options.simulation;
+    if simulation.seeds.is_some() || simulation.swarm || simulation.shrunk.is_some() {
+        return Err("--seeds, --swarm and --shrunk are options of eddy test, not of eddy live");
+    }
+    Ok(())
+}
+
 /// Refuses what a live cluster cannot do.
 fn accept(plan: TestPlan) -> Result<TestPlan, String> {
     let (threads, nodes) = (plan.settings.concurrency, plan.settings.nodes.len());
-    if plan.options.schedule.is_some() {
+    if plan.options.schedule.is_some() && !plan.options.is_simulated() {
         return Err(
             "a live cluster takes its commands from you: repeat a schedule with eddy test"
                 .to_owned(),

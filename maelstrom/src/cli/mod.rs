@@ -20,6 +20,9 @@ mod options;
 mod perform;
 mod record;
 mod recorder;
+mod replay;
+mod run_plan;
+mod seeds;
 mod serve;
 mod shrink;
 mod suite;
@@ -87,10 +90,10 @@ struct Cli {
 #[derive(Subcommand)]
 enum Command {
     /// Runs a workload against a node program and checks what clients saw
-    #[command(args_override_self = true, after_help = TEST_EXAMPLES)]
+    #[command(args_override_self = true, after_help = test::EXAMPLES)]
     Test(Box<TestOptions>),
-    /// Runs a cluster that you can watch, break and ask in a browser or with curl
-    #[command(args_override_self = true, after_help = LIVE_EXAMPLES)]
+    /// Runs a cluster that you can watch, disrupt and query, in a browser or with curl
+    #[command(args_override_self = true, after_help = live::EXAMPLES)]
     Live(Box<live::LiveOptions>),
     /// Runs the official tests or your own suites, and checks their metrics against targets
     Suite(suite::SuiteOptions),
@@ -140,28 +143,6 @@ enum Command {
     /// Prints the manual page
     Man,
 }
-
-const TEST_EXAMPLES: &str = "\
-Examples:
-  eddy test -w echo --bin ./my-node --node-count 1 --time-limit 10
-  eddy test -w broadcast --bin ./my-node --node-count 25 --rate 100 --latency 100 --time-limit 20
-  eddy test -w lin-kv --bin ./my-node --concurrency 2n --nemesis partition,kill --seed 7
-  eddy test -w g-counter --bin /usr/bin/python3 -- node.py     what follows -- goes to the node
-  eddy test -w kafka --bin ./my-node --test-count 10 --quiet --junit report.xml
-
-Results are in store/latest; `eddy serve` shows them in a browser.";
-
-const LIVE_EXAMPLES: &str = "\
-Examples:
-  eddy live raft                       simulated: break it at any moment, also an earlier one
-  eddy live broadcast flood            a challenge, from a step of its lesson
-  eddy live -w broadcast --bin ./my-node --node-count 5 --latency 100
-  eddy live -w orders --bin ./my-node --node-count 5 --rate 0
-  eddy live --from store/latest --at 3.2
-
-The printed address is the page, and the base of POST /nodes/NAME, POST /nodes, POST /commands,
-GET /state and GET /events. Ctrl-C ends the cluster: faults end, the last operations follow, and the run
-is judged. What you did is in schedule.jsonl of the run, which `eddy test --schedule` repeats.";
 
 /// Parses the arguments and executes the command.
 pub(crate) fn run(arguments: impl IntoIterator<Item = OsString>, bench: &Workbench) -> ExitCode {
@@ -232,18 +213,14 @@ fn command(bench: &Workbench) -> clap::Command {
         .map(|workload| workload.name())
         .collect();
     let workloads = workloads.join(", ");
-    let faults = bench.faults.iter().filter(|fault| !fault.is_simulated_only);
-    let faults: Vec<&str> = faults.map(|fault| &*fault.name).collect();
+    let faults = bench.faults.iter().map(|fault| {
+        let condition = fault.is_simulated_only.then_some(" (with --simulate)");
+        format!("{}{}", fault.name, condition.unwrap_or_default())
+    });
+    let faults: Vec<String> = faults.collect();
     let faults = format!("{}; for jobs also slow", faults.join(", "));
     let commands = ["test", "live", "analyze"].into_iter();
-    let cli = Cli::command().mut_subcommand("live", |command| {
-        let command = command.mut_arg("time_limit", |limit| limit.default_value(live::TIME_LIMIT));
-        // A run of the past names its program, and a challenge is one.
-        command.mut_arg("bin", |bin| {
-            let bin = bin.required(false);
-            bin.required_unless_present_any(["from", "node_args"])
-        })
-    });
+    let cli = Cli::command().mut_subcommand("live", live::adapt);
     commands.fold(cli, |command, name| {
         command.mut_subcommand(name, |command| {
             let command = with_options(command, &bench.workloads);

@@ -1,4 +1,6 @@
-//! The options of `eddy test`: upstream's, and a few of ours.
+//! The options of `eddy test`: Maelstrom's, and a few of ours.
+
+mod simulation;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -8,24 +10,26 @@ use clap::Args;
 
 use super::console::Verbosity;
 use super::node_names::node_names;
+use super::run_plan::RunPlan;
 use super::values::{
     Concurrency, count, parse_concurrency, parse_interval, parse_label, parse_milliseconds,
     parse_rate, parse_seed, positive, refuse_dashes,
 };
 use crate::Workbench;
 use crate::check::Availability;
-use crate::nemesis::{Faults, Nemesis, Schedule};
+use crate::nemesis::Faults;
 use crate::net::{Distribution, Latency};
 use crate::seed::Seed;
 use crate::service::{Merges, ServiceOptions};
 use crate::steering;
 use crate::suite::Suite;
 use crate::workload::{AnyWorkload, Settings};
+use simulation::SimulationOptions;
 
 /// The options of `eddy test`.
 #[derive(Args, Clone, Debug)]
 pub struct TestOptions {
-    /// The node program
+    /// The program to run as each node
     #[arg(long, value_name = "FILE", required = true)]
     pub bin: Option<PathBuf>,
 
@@ -33,7 +37,7 @@ pub struct TestOptions {
     #[arg(short, long, value_name = "NAME", default_value = "lin-kv")]
     pub workload: String,
 
-    /// The least fraction of operations that must succeed: total, or a number from 0 to 1
+    /// The fraction of operations that must succeed: total, or a number from 0 to 1
     #[arg(long, value_name = "X")]
     pub availability: Option<Availability>,
 
@@ -41,7 +45,7 @@ pub struct TestOptions {
     #[arg(long, value_name = "MS", default_value = "0", allow_negative_numbers = true, value_parser = parse_milliseconds)]
     pub latency: u64,
 
-    /// Shape of the latency: constant, uniform or exponential
+    /// Latency distribution: constant, uniform or exponential
     #[arg(long, value_name = "SHAPE", default_value = "constant")]
     pub latency_dist: Distribution,
 
@@ -57,28 +61,27 @@ pub struct TestOptions {
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_value_t = false, default_missing_value = "true", hide_default_value = true, hide_possible_values = true)]
     pub log_stderr: bool,
 
-    /// Number of nodes, named n0, n1, …; replaces their names
+    /// Number of nodes, named n0, n1 and so on; overrides --node, --nodes and --nodes-file
     #[arg(long, value_name = "N", allow_negative_numbers = true, value_parser = count)]
     pub node_count: Option<u64>,
 
-    /// Faults, separated by commas
+    /// Faults to inject, separated by commas
     #[arg(long, value_name = "LIST")]
     pub nemesis: Option<String>,
 
-    /// Mean time between faults, and between their ends and the next, in seconds
+    /// Mean duration of a fault, and of the gap between two faults, in seconds
     #[arg(long, value_name = "S", default_value = "10", allow_negative_numbers = true, value_parser = parse_interval)]
     pub nemesis_interval: Duration,
 
-    /// A file of commands to follow, such as the schedule.jsonl of a live cluster
+    /// Run the timed commands in this file, such as the schedule.jsonl that `eddy live` writes
     #[arg(long, value_name = "FILE")]
     pub schedule: Option<PathBuf>,
 
-    /// Whether the replicas of the service lww-kv forget merges, as upstream, or keep them: upstream or
-    /// merging
+    /// Whether lww-kv replicas discard what they merge, as in Maelstrom (upstream), or keep it (merging)
     #[arg(long, value_name = "MODE", default_value = "upstream", value_parser = ["upstream", "merging"])]
     pub lww_kv: String,
 
-    /// Operations a second over all clients; 0 for none
+    /// Operations per second, over all clients; 0 for none
     #[arg(long, value_name = "HZ", default_value = "5", allow_negative_numbers = true, value_parser = parse_rate)]
     pub rate: f64,
 
@@ -90,19 +93,19 @@ pub struct TestOptions {
     #[arg(long, value_name = "LIST")]
     pub nodes: Option<String>,
 
-    /// A file with a node's name on each line
+    /// A file with one node name per line
     #[arg(long, value_name = "FILE")]
     pub nodes_file: Option<PathBuf>,
 
-    /// Client threads: a number, or a number per node if it ends in n [default: 1n; lin-kv: 2n; jobs: 40n]
+    /// Number of clients; 2n means two per node [default: 1n; lin-kv: 2n; jobs: 400n]
     #[arg(long, value_name = "C", allow_negative_numbers = true, value_parser = parse_concurrency)]
     pub concurrency: Option<Concurrency>,
 
-    /// Length of the main phase, in seconds
+    /// How long clients send requests, in seconds; recovery and final reads follow
     #[arg(long, value_name = "S", default_value = "60", allow_negative_numbers = true, value_parser = positive)]
     pub time_limit: u64,
 
-    /// How many times to run the test; stops at the first that is not valid
+    /// How many times to run the test; stops at the first run that is not valid
     #[arg(long, value_name = "N", default_value = "1", allow_negative_numbers = true, value_parser = positive)]
     pub test_count: u64,
 
@@ -110,19 +113,19 @@ pub struct TestOptions {
     #[arg(long)]
     pub deny_warnings: bool,
 
-    /// If a run is invalid, look for the smallest test that still fails in the same way
+    /// If a run fails, search for a smaller one that fails in the same way; exact with --simulate
     #[arg(long, conflicts_with = "json")]
     pub shrink: bool,
 
-    /// For how long --shrink tries new tests, in seconds
-    #[arg(long, value_name = "S", default_value = "300", allow_negative_numbers = true, value_parser = positive)]
-    pub shrink_for: u64,
+    /// Time limit of --shrink, in seconds [default: 300; none with --simulate]
+    #[arg(long, value_name = "S", allow_negative_numbers = true, value_parser = positive)]
+    pub shrink_for: Option<u64>,
 
-    /// The seed of everything that Eddy draws [default: a fresh number]
+    /// Seed for operations, latencies and faults; with --simulate, also for the program [default: random]
     #[arg(long, value_name = "N", allow_negative_numbers = true, value_parser = parse_seed)]
     pub seed: Option<u64>,
 
-    /// Who or what this run is, such as the name of a student; shown by `eddy list` and `eddy serve`
+    /// A name for this run, such as a student's; shown by `eddy list` and `eddy serve`
     #[arg(long, value_name = "TEXT", value_parser = parse_label)]
     pub label: Option<String>,
 
@@ -134,7 +137,7 @@ pub struct TestOptions {
     #[arg(long)]
     pub json: bool,
 
-    /// Print no log and no progress, only the results
+    /// Print only the results, without the log and the progress bar
     #[arg(long, short)]
     pub quiet: bool,
 
@@ -142,7 +145,7 @@ pub struct TestOptions {
     #[arg(long, value_name = "FILE")]
     pub junit: Option<PathBuf>,
 
-    /// Arguments for the node program, best after --
+    /// Arguments for the node program; put them after --
     #[arg(value_name = "ARGS")]
     pub node_args: Vec<String>,
 
@@ -153,6 +156,10 @@ pub struct TestOptions {
     /// Options of upstream, accepted for compatibility, without effect
     #[arg(long = "username", aliases = ["password", "ssh-private-key"], hide = true)]
     pub ignored_option: Option<String>,
+
+    /// The options for runs in virtual time.
+    #[command(flatten)]
+    pub simulation: SimulationOptions,
 
     /// The options of workloads that were given, by name.
     #[arg(skip)]
@@ -182,14 +189,6 @@ impl Output {
             (false, true) => Output::Verbose,
             (false, false) => Output::Summary,
         }
-    }
-}
-
-impl TestPlan {
-    /// Returns a fresh nemesis, for one run.
-    pub fn nemesis(&self) -> Nemesis {
-        let schedules = self.options.schedules(&self.faults);
-        Nemesis::new(schedules.expect("the faults were found when the plan was made"))
     }
 }
 
@@ -245,14 +244,14 @@ impl TestOptions {
             .faults(&settings)
             .into_iter()
             .for_each(|spec| faults.add(spec));
-        self.schedules(&faults)?;
         super::values::check_clients(&settings)?;
+        self.check_faults(&faults)?;
         workload.validate(&settings)?;
         let commands = match &self.schedule {
             Some(path) => Some(read_commands(path, &settings)?),
             None => None,
         };
-        Ok(TestPlan {
+        let plan = TestPlan {
             workload,
             faults,
             settings,
@@ -260,7 +259,22 @@ impl TestOptions {
             commands,
             options: self,
             official: Vec::new(),
-        })
+        };
+        if plan.options.simulation.shrunk.is_some() {
+            RunPlan::new(&plan, plan.options.seed_of(0))?;
+        }
+        Ok(plan)
+    }
+
+    /// Returns whether the program runs in virtual time.
+    pub fn is_simulated(&self) -> bool {
+        let SimulationOptions {
+            simulate,
+            seeds,
+            swarm,
+            shrunk,
+        } = &self.simulation;
+        *simulate || seeds.is_some() || *swarm || shrunk.is_some()
     }
 
     /// Returns the node program. Only a live cluster can do without, and is no test then.
@@ -303,17 +317,16 @@ impl TestOptions {
         names.filter(|name| !name.is_empty()).collect()
     }
 
-    /// Returns the schedules of the faults that the options name.
-    fn schedules(&self, faults: &Faults) -> Result<Vec<Schedule>, String> {
-        let names = self.faults();
-        let schedules = names.iter().map(|name| {
-            let spec = faults.find(name)?;
-            match spec.is_simulated_only {
-                true => Err(format!("the fault {name} exists in simulations only")),
-                false => Ok(spec.schedule(self.nemesis_interval)),
+    /// Checks that the faults that the options name exist, and can be injected.
+    fn check_faults(&self, faults: &Faults) -> Result<(), String> {
+        for name in self.faults() {
+            if faults.find(&name)?.is_simulated_only && !self.is_simulated() {
+                return Err(format!(
+                    "the fault {name} exists in simulations only: add --simulate"
+                ));
             }
-        });
-        schedules.collect()
+        }
+        Ok(())
     }
 }
 

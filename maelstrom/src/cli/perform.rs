@@ -1,5 +1,6 @@
-//! One run on real processes, from the store's directory to the verdict.
+//! One run of a node program, in real or virtual time, from the store's directory to the verdict.
 
+use std::fmt;
 use std::path::Path;
 
 use anyhow::Result;
@@ -8,19 +9,21 @@ use super::console::Verbosity;
 use super::options::TestPlan;
 use super::record::record;
 use super::recorder::{Recorder, SCHEDULE_FILE, note};
+use super::replay::note_replay;
+use super::run_plan::{RunPlan, ends_all_runs};
 use super::{targets, unjudged};
-use crate::check::{self, Results};
+use crate::check::{self, Results, Verdict};
 use crate::live::Live;
 use crate::report::{self, RunDirectory, RunRecord, RunSummary};
 use crate::seed::Seed;
-use crate::steering::{Person, Steering};
-use eddy_bench::host::{self, Interrupted, Interrupts, ProcessHost};
+use crate::steering::Person;
+use eddy_bench::host::{self, Interrupted, Interrupts, ProcessHost, SupervisedHost};
 use eddy_bench::runner::{self, Observer, Outcome, Past, Plan};
 
 pub use super::finished::{Finished, Judged};
 
-/// Up to this rate of operations a second nodes are asked to say their state. Above it that would cost them time which
-/// figures should not contain.
+/// Up to this many operations per second, nodes in real time are asked to report their state. Above it, reporting would
+/// distort the latencies.
 const WATCHED_RATE_MAX: f64 = 20.0;
 
 /// Those who watch and steer a run while it goes on.
@@ -33,6 +36,18 @@ pub struct Audience<'a> {
     /// earlier one.
     pub past: Option<(Past, String)>,
 }
+
+/// The error of a run in which a node crashed or did not start. The text explains it.
+#[derive(Debug)]
+pub struct Crashed(String);
+
+impl fmt::Display for Crashed {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.0)
+    }
+}
+
+impl std::error::Error for Crashed {}
 
 /// Performs one run, judges it, and writes everything about it to the store, as [`judge_run`] and
 /// [`Judged::write_files`] do.
@@ -66,13 +81,17 @@ pub fn judge_run(
         return Err(Interrupted.into());
     }
     let command = host::Command::new(plan.options.program(), plan.options.node_args.clone())?;
+    if plan.options.is_simulated() {
+        SupervisedHost::check_available()?;
+    }
     let mut directory = RunDirectory::create(Path::new("store"), plan.workload.name())?;
     let mut repeated = plan.clone();
-    if audience.is_some() {
+    if audience.is_some() || plan.commands.is_some() && plan.options.schedule.is_none() {
         // What repeats the run is a test with the commands that were given.
         repeated.options.schedule = Some(directory.file(SCHEDULE_FILE));
     }
-    let mut record = record(&repeated, &command, seed);
+    let run = RunPlan::new(&repeated, seed).map_err(anyhow::Error::msg)?;
+    let mut record = record(&run, &command);
     if let Some((_, repeat)) = audience.iter().find_map(|audience| audience.past.as_ref()) {
         record.command = Some(repeat.clone());
     }
@@ -87,7 +106,7 @@ pub fn judge_run(
     recorder.console.say(&record.description);
     let launching = format!("launching {}", record.program.join(" "));
     recorder.console.say(&launching);
-    let outcome = observe(plan, command, seed, &directory, audience, &mut recorder);
+    let outcome = observe(&run, command, &directory, audience, &mut recorder);
     let mut console = recorder.finish(&mut unwritten);
     let mut outcome = outcome.inspect_err(|error| {
         // The error that follows is printed in any case.
@@ -101,7 +120,13 @@ pub fn judge_run(
         true => "Interrupted; the verdict on what was seen follows",
         false => "Run complete",
     });
-    if let Some(failure) = failure.filter(|_| !is_interrupted) {
+    if let Some(mut failure) = failure.filter(|_| !is_interrupted) {
+        let has_crashed = !ends_all_runs(&failure);
+        if has_crashed && plan.options.is_simulated() {
+            note_replay(plan, seed, &directory, &mut console);
+            let replay = record.command.as_deref().unwrap_or_default();
+            failure = anyhow::anyhow!("{failure:#}\nreplay: {replay}");
+        }
         unwritten.extend(directory.write_history(&outcome.history));
         for problem in unwritten {
             console.warning(&problem);
@@ -109,7 +134,11 @@ pub fn judge_run(
         let failure = broke_off(&directory, &record, &outcome, failure);
         console.log("ERROR", &format!("{failure:#}"));
         let _ = console.finish();
-        return Err(failure);
+        return Err(if has_crashed {
+            Crashed(failure.to_string()).into()
+        } else {
+            failure
+        });
     }
     unjudged::prepare(&interrupts, &directory, &record, is_interrupted, output);
     if is_interrupted {
@@ -117,8 +146,14 @@ pub fn judge_run(
         unjudged::write(&directory, &record, true);
     }
     console.begin_analysis(outcome.history.len());
+    let results = judge(&run, &outcome, is_interrupted);
+    if plan.options.is_simulated() && !is_interrupted && results.verdict() != Verdict::Valid {
+        outcome
+            .warnings
+            .extend(note_replay(plan, seed, &directory, &mut console));
+    }
     let finished = Finished {
-        results: judge(plan, &outcome, is_interrupted),
+        results,
         history: outcome.history,
         record,
         warnings: outcome.warnings,
@@ -140,56 +175,48 @@ pub fn judge_run(
 }
 
 /// Judges what was seen of a run.
-fn judge(plan: &TestPlan, outcome: &Outcome, is_interrupted: bool) -> Results {
+fn judge(run: &RunPlan<'_>, outcome: &Outcome, is_interrupted: bool) -> Results {
     let history = &outcome.history;
     let net = outcome.journal.to_edn(outcome.operations());
-    let mut results = check::check(history, &*plan.workload, &plan.settings, Some(net));
+    let mut results = check::check(history, &*run.test.workload, &run.settings, Some(net));
     if is_interrupted {
         results.interrupt(outcome.ended_at);
     }
-    results.set_targets(targets::lines(&plan.official, &results, history));
+    results.set_targets(targets::lines(run.official(), &results, history));
     results
 }
 
 /// Runs the nodes and the clients.
 fn observe(
-    plan: &TestPlan,
+    run: &RunPlan<'_>,
     command: host::Command,
-    seed: Seed,
     directory: &RunDirectory,
     audience: Option<Audience<'_>>,
     recorder: &mut Recorder,
 ) -> Result<Outcome> {
-    let options = &plan.options;
-    let nodes = &plan.settings.nodes;
-    let mut host = ProcessHost::new(command, nodes, &directory.file("node-logs"))?
-        .echo_stderr(options.log_stderr)
-        .watch_states(audience.is_some() || plan.settings.rate <= WATCHED_RATE_MAX);
-    let mut past = None;
-    let steering: Option<Box<dyn Steering>> = match audience {
-        Some(audience) => {
-            let waker = host.waker()?;
-            audience.live.attach(directory.path(), move || waker.wake());
-            past = audience.past.map(|(past, _)| past);
-            Some(Box::new(audience.commands))
-        }
-        None => {
-            let commands = plan.commands.clone();
-            commands.map(|commands| Box::new(commands) as _)
-        }
-    };
-    let run = Plan {
-        latency: plan.latency,
-        nemesis: plan.nemesis(),
-        steering,
-        past,
-        services: options.services(),
+    let options = &run.test.options;
+    let (nodes, log_dir) = (&run.settings.nodes, directory.file("node-logs"));
+    let mut plan = Plan {
         message_log: recorder.messages.take(),
         log_sent: options.log_net_send,
         log_received: options.log_net_recv,
-        ..Plan::new(plan.workload.clone(), plan.settings.clone(), seed)
+        ..run.for_runner()
     };
-    Ok(runner::run(run, &mut host, recorder))
+    if options.is_simulated() {
+        let mut host = SupervisedHost::new(command, nodes, Some(&log_dir), run.seed)?
+            .echo_stderr(options.log_stderr);
+        return Ok(runner::run(plan, &mut host, recorder));
+    }
+    let mut host = ProcessHost::new(command, nodes, &log_dir)?
+        .echo_stderr(options.log_stderr)
+        .watch_states(audience.is_some() || run.settings.rate <= WATCHED_RATE_MAX);
+    if let Some(audience) = audience {
+        let waker = host.waker()?;
+        audience.live.attach(directory.path(), move || waker.wake());
+        plan.past = audience.past.map(|(past, _)| past);
+        plan.steering = Some(Box::new(audience.commands));
+    }
+    Ok(runner::run(plan, &mut host, recorder))
 }
 
 /// Writes what is left to write of a run that broke off, and returns the error for the user.

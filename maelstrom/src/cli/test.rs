@@ -1,4 +1,4 @@
-//! `eddy test`: one run after the other, on real processes.
+//! `eddy test`: one run after the other.
 
 use anyhow::Result;
 use jiff::Zoned;
@@ -6,26 +6,45 @@ use jiff::Zoned;
 use super::console;
 use super::junit::{self, Case, CaseOutcome};
 use super::options::{Output, TestOptions, TestPlan};
-use super::perform::{Finished, Judged, judge_run};
-use super::shrink::shrink;
+use super::perform::{Crashed, Finished, Judged, judge_run};
 use super::summary::Summary;
-use super::targets;
 use super::warnings::{by_kind, denial};
-use super::{EXIT_CRASH, usage};
+use super::{EXIT_CRASH, seeds, shrink, targets, usage};
 use crate::Workbench;
 use crate::check::Verdict;
 use crate::report::RunSummary;
 use crate::seed::Seed;
-use eddy_bench::host::{Command, Interrupts};
+use eddy_bench::host::{Command, Interrupts, SupervisedHost};
 use eddy_bench::stderr::say;
+
+/// The end of `eddy test --help`.
+pub(super) const EXAMPLES: &str = "\
+Examples:
+  eddy test -w echo --bin ./my-node --node-count 1 --time-limit 10
+  eddy test -w broadcast --bin ./my-node --node-count 25 --rate 100 --latency 100 --time-limit 20
+  eddy test -w g-counter --bin /usr/bin/python3 -- node.py
+  eddy test -w kafka --bin ./my-node --test-count 10 --quiet --junit report.xml
+
+In virtual time, with exact replay:
+  eddy test --simulate -w lin-kv --bin ./my-node --nemesis partition,kill --seed 7
+  eddy test --simulate -w lin-kv --bin ./my-node --nemesis partition --seeds 200 --shrink
+  eddy test --simulate -w broadcast --bin ./my-node --swarm --nemesis partition,loss --seeds 200
+
+Arguments after -- go to the node. The last run is in store/latest; `eddy serve` shows all runs in a browser.";
 
 pub(super) fn run(options: TestOptions, bench: &Workbench) -> Result<u8> {
     // A missing program matters more than options that do not fit together.
     Command::new(options.program(), Vec::new())?;
     let mut plan = options.plan(bench).map_err(usage)?;
+    if plan.options.is_simulated() {
+        SupervisedHost::check_available()?;
+    }
     // From the first run to the last report, whatever signals come.
     let interrupts = Interrupts::watch()?;
     plan.official = targets::suites_of(&plan, bench);
+    if let Some(seeds) = &plan.options.simulation.seeds {
+        return seeds::run(&plan, seeds.resolve(plan.options.seed).map_err(usage)?);
+    }
     let (began, mut cases) = (Zoned::now(), Vec::new());
     let path = plan.options.junit.as_deref();
     let report = |cases: &[Case]| junit::write(path, plan.workload.name(), &began, cases);
@@ -46,13 +65,15 @@ pub(super) fn run(options: TestOptions, bench: &Workbench) -> Result<u8> {
                     (case, Verdict::Invalid.exit_code())
                 } else {
                     let case = Case::of_run(&name, &finished);
-                    (case, judge(&plan, seed, finished, &interrupts, bench))
+                    (case, judge(&plan, seed, finished, &interrupts, bench)?)
                 }
             }
             Err(failure) => {
-                let failure = format!("{failure:#}");
-                say(format_args!("eddy: {failure}"));
-                (Case::broke_off(&name, &failure), EXIT_CRASH)
+                say(format_args!("eddy: {failure:#}"));
+                if failure.is::<Crashed>() && plan.options.shrink && plan.options.is_simulated() {
+                    shrink::exactly(&plan, seed)?;
+                }
+                (Case::broke_off(&name, &format!("{failure:#}")), EXIT_CRASH)
             }
         };
         cases[round as usize] = case;
@@ -88,19 +109,19 @@ fn judge(
     finished: Finished,
     interrupts: &Interrupts,
     bench: &Workbench,
-) -> u8 {
+) -> Result<u8> {
     if finished.is_interrupted {
-        return EXIT_CRASH;
+        return Ok(EXIT_CRASH);
     }
     let verdict = finished.results.verdict();
     if verdict == Verdict::Invalid && plan.options.shrink && !interrupts.arrived() {
-        let (outcome, smallest) = shrink(plan, seed, finished, bench);
-        console::print(&format!("\n{outcome}"));
-        if let Some(smallest) = &smallest {
-            print(smallest, plan.options.output());
+        if plan.options.is_simulated() {
+            shrink::exactly(plan, seed)?;
+        } else {
+            shrink::statistically(plan, seed, finished, bench);
         }
     }
-    verdict.exit_code()
+    Ok(verdict.exit_code())
 }
 
 /// Prints the results of a run.

@@ -22,7 +22,7 @@ use crate::cli::print;
 use crate::http::{Request, Response, Server, Site};
 use crate::report::modules::{Module, data};
 use crate::report::player_page;
-use crate::workload::RequestSpec;
+use crate::workload::{AnyWorkload, RequestSpec, Settings};
 
 const MODULES: [Module; 2] = files! { "assets": "computed.js" "ask.js"; };
 
@@ -128,12 +128,13 @@ fn page(setting: &Setting) -> String {
 }
 
 /// What the page asks: the commands as lines of a schedule, and what differs from the test.
-#[derive(Default, Deserialize)]
+#[derive(Default, Deserialize, Serialize)]
 #[serde(default)]
-struct Question {
-    commands: String,
-    seed: Option<u64>,
-    seconds: Option<u64>,
+pub(crate) struct Question {
+    pub commands: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub seed: Option<u64>,
+    pub seconds: Option<u64>,
 }
 
 /// Shows Rust nodes as a cluster to play with, in simulated time: people break it at any moment, also an earlier one, and
@@ -167,38 +168,77 @@ struct Question {
 /// The test has no simulated nodes, or its workload cannot run with its settings.
 pub fn play(test: impl Fn() -> Test) -> Result<()> {
     let (workload, settings) = test().setting();
-    let perform = |question: &Question| -> Result<Run> {
-        let commands = Schedule::parse(&question.commands, &settings.nodes);
-        let commands = commands.and_then(|all| all.with_rates_up_to(MAX_RATE.max(settings.rate)));
-        let mut test = test().commands(commands.map_err(anyhow::Error::msg)?);
-        if let Some(seed) = question.seed {
+    let played = play_with(&workload, &settings, 0, Question::default(), |variant| {
+        let mut test = test().commands(variant.commands.clone());
+        if let Some(seed) = variant.seed {
             test = test.seed(seed);
         }
+        test.time_limit(secs(variant.seconds)).watched()
+    });
+    let (_, last) = played?;
+    let page = last.write_report(Path::new("store"))?;
+    print(&format!("{}: {}", last.verdict().name(), page.display()));
+    Ok(())
+}
+
+/// A run that the page asks for.
+pub(crate) struct Variant {
+    pub commands: Schedule,
+    /// `None` for the seed of the test.
+    pub seed: Option<u64>,
+    /// The length of the main phase.
+    pub seconds: u64,
+}
+
+/// Shows a cluster on any deterministic host, starting with the run of `first`. `simulate` computes each run that the
+/// page asks for. Returns the last run after Ctrl-C.
+///
+/// # Errors
+///
+/// The first run fails, or the port is taken.
+pub(crate) fn play_with(
+    workload: &AnyWorkload,
+    settings: &Settings,
+    port: u16,
+    first: Question,
+    simulate: impl Fn(&Variant) -> Result<Run>,
+) -> Result<(Variant, Run)> {
+    let perform = |question: &Question| -> Result<(Variant, Run)> {
+        let commands = Schedule::parse(&question.commands, &settings.nodes)
+            .and_then(|all| all.with_rates_up_to(MAX_RATE.max(settings.rate)))
+            .map_err(anyhow::Error::msg)?;
         let seconds = question.seconds.unwrap_or(SECONDS);
         anyhow::ensure!(seconds <= MAX_SECONDS, "a run lasts up to {MAX_SECONDS} s");
-        test.time_limit(secs(seconds)).watched()
+        let variant = Variant {
+            commands,
+            seed: question.seed,
+            seconds,
+        };
+        let run = simulate(&variant)?;
+        Ok((variant, run))
     };
     // Whatever cannot run is found before anybody opens the page.
-    let mut last = perform(&Question::default())?;
+    let mut last = perform(&first)?;
     let setting = Setting {
         title: format!("{}, simulated", workload.name()),
-        question: json!({ "seconds": SECONDS }),
+        question: json!(Question {
+            seconds: Some(last.0.seconds),
+            ..first
+        }),
         requests: workload.requests(),
         steps: json!([]),
     };
-    show(&setting, 0, |question| {
+    show(&setting, port, |question| {
         let question = serde_json::from_str::<Question>(question).context("the question");
         match question.and_then(|question| perform(&question)) {
             Ok(run) => {
                 last = run;
-                answer(&last).to_string()
+                answer(&last.1).to_string()
             }
             Err(problem) => json!({ "error": format!("{problem:#}") }).to_string(),
         }
     })?;
-    let page = last.write_report(Path::new("store"))?;
-    print(&format!("{}: {}", last.verdict().name(), page.display()));
-    Ok(())
+    Ok(last)
 }
 
 /// Returns a run as the page takes it.

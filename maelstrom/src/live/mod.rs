@@ -30,7 +30,7 @@ use anyhow::Result;
 use serde_json::Value as Json;
 
 pub use computed::play;
-pub(crate) use computed::{Setting, show};
+pub(crate) use computed::{Question, Setting, Variant, play_with, show};
 pub(crate) use news::Reporter;
 
 use self::news::now;

@@ -12,5 +12,6 @@ mod reports;
 mod scripts;
 mod serve;
 mod shards;
+mod simulated;
 mod starters;
 mod suites;

@@ -1,15 +1,19 @@
-//! Hosts run nodes: as real processes in real time, or as tasks in virtual time.
+//! Hosts run nodes: as processes in real time, as supervised processes in virtual time, or as tasks in virtual time.
 //!
 //! A host starts nodes, hands them lines, and returns what they write. It also owns the clock:
 //! [`Host::wait`] is the only place where time passes, so the runner, the network, the workloads
-//! and the nemesis are the same for both.
+//! and the nemesis are the same for all of them.
 
 mod file_name;
 #[cfg(unix)]
 mod output;
 #[cfg(unix)]
 mod process;
+#[cfg(unix)]
+mod scratch;
 mod simulated;
+#[cfg(unix)]
+mod supervised;
 
 use std::task::Poll;
 use std::time::Duration;
@@ -19,7 +23,11 @@ use anyhow::Result;
 pub use file_name::file_names;
 #[cfg(unix)]
 pub use process::{Command, Interrupts, ProcessHost, Waker, on_path};
+#[cfg(unix)]
+pub(crate) use scratch::Scratch;
 pub use simulated::{NodeFactory, SimulatedHost};
+#[cfg(unix)]
+pub use supervised::{CannotSimulate, SupervisedHost};
 
 /// An event outside of the run loop.
 #[derive(Debug)]

@@ -88,6 +88,11 @@ impl Latency {
         Duration::from_millis(self.mean_ms)
     }
 
+    /// Returns the distribution.
+    pub fn distribution(self) -> Distribution {
+        self.distribution
+    }
+
     /// Draws the latency of one message.
     pub fn draw(self, rng: &mut ChaCha8Rng) -> Duration {
         let mean = self.mean_ms;

@@ -57,6 +57,16 @@ impl FaultKind {
         FaultKind::Delays,
     ];
 
+    /// Returns the name that `--nemesis` takes, such as `one-way`.
+    pub fn option_name(self) -> &'static str {
+        match self {
+            FaultKind::OneWay => "one-way",
+            FaultKind::Delays => "delay",
+            FaultKind::ClockSkew => "clock-skew",
+            other => other.name(),
+        }
+    }
+
     pub(super) fn name(self) -> &'static str {
         match self {
             FaultKind::Partition => "partition",

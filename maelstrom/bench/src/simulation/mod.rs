@@ -32,9 +32,11 @@
 #![expect(clippy::print_stderr, reason = "the harness of tests captures it")]
 
 mod control;
+mod difference;
 pub mod explore;
 mod fault_kind;
 mod load;
+mod parallel;
 mod quiet;
 mod reduction;
 mod run;
@@ -65,17 +67,23 @@ pub use load::Load;
 pub use run::Run;
 pub use seeds::{for_each_seed, for_seeds};
 pub use shrink::shrink;
-#[doc(hidden)]
-pub use shrink::shrink_beside;
 pub use story::{EVENTS_MAX, story};
 pub use swarm::{Configuration, Swarm};
 pub use tally::Totals;
 
-use crate::check;
-use crate::decisions::Kept;
+#[doc(hidden)]
+pub use {
+    crate::decisions::Kept,
+    difference::first_differing_message,
+    parallel::on_all_cores,
+    reduction::Reduction,
+    shard::{Shard, ShardResult},
+    shrink::{Shrunk, shrink_beside, shrink_replays},
+};
+
 use crate::host::{Host, NodeFactory, SimulatedHost};
 use crate::nemesis::{Nemesis, Schedule};
-use crate::net::{Faults, InFlight, Latency, MessageLog, Recording};
+use crate::net::{Faults, InFlight, Latency, Recording};
 use crate::runner::{self, NoopObserver, Outcome, Plan};
 use crate::seed::Seed;
 use crate::service::ServiceOptions;
@@ -83,8 +91,7 @@ use crate::steering;
 use crate::workload::Settings;
 
 use explore::Order;
-use reduction::Reduction;
-use run::TextLog;
+use run::Started;
 use script::Script;
 
 /// Returns a duration in milliseconds.
@@ -115,8 +122,7 @@ pub struct Simulation {
     watches_states: bool,
     verbose: bool,
     notes: Vec<String>,
-    kept_operations: Kept,
-    kept_faults: Kept,
+    reduction: Reduction,
     order: Option<Order>,
     /// The operations of the clients that have their own, if they are controlled.
     script: Option<Script>,
@@ -140,8 +146,7 @@ impl Simulation {
             watches_states: false,
             verbose: std::env::var_os("EDDY_VERBOSE").is_some(),
             notes: Vec::new(),
-            kept_operations: Kept::All,
-            kept_faults: Kept::All,
+            reduction: Reduction::default(),
             order: None,
             script: None,
         }
@@ -270,25 +275,18 @@ impl Simulation {
 
     /// Leaves out what a reduction does not keep.
     fn reduce(&mut self, reduction: Reduction, load: &mut Load) {
-        // Clients stay as many as they were, if there are fewer nodes.
-        load.concurrency = Some(self.concurrency(load));
-        if let (Some(clients), Some(concurrency)) = (reduction.clients, &mut load.concurrency) {
-            *concurrency = clients.min(*concurrency);
-        }
-        self.count = reduction
-            .nodes
-            .map_or(self.count, |count| count.min(self.count));
-        if let Some(limit) = reduction.time_limit {
-            let time_limit = &mut load.settings.time_limit;
-            let faults_end = time_limit.saturating_sub(load.fault_free_tail);
-            *time_limit = limit.min(*time_limit);
-            load.fault_free_tail = time_limit.saturating_sub(faults_end);
-        }
+        // The number of clients does not follow the number of nodes down.
+        load.settings = self.settings(load);
+        reduction.bound(&mut load.settings, &mut load.fault_free_tail);
+        load.concurrency = Some(load.settings.concurrency);
+        self.count = load.settings.nodes.len();
+        self.commands = self
+            .commands
+            .take()
+            .map(|commands| steering::Schedule::exact(reduction.kept_commands(commands)));
         self.recording = Recording::All;
         self.watches_states |= trial::is_reported();
-        self.kept_operations = reduction.operations;
-        self.kept_faults = reduction.faults;
-        self.faults.borrow_mut().keep(reduction.messages);
+        self.reduction = reduction;
     }
 
     /// Checks that the workload can run with these settings.
@@ -366,38 +364,28 @@ impl Simulation {
             }
             panic!("{problem:#}");
         }
-        let messages = (self.recording == Recording::All).then(TextLog::default);
         let settings = self.settings(&load);
-        let plan = Plan {
+        let mut plan = Plan {
             generator: script.map(|script| script.into_generator(settings.rate)),
-            final_operation: load.final_operation.clone(),
+            final_operation: load.final_operation,
             fault_free_tail: load.fault_free_tail,
             latency: self.latency,
             in_flight: self.in_flight,
             faults: self.faults,
-            kept_operations: self.kept_operations,
-            nemesis: Nemesis::new(self.schedules).keep(self.kept_faults),
+            nemesis: Nemesis::new(self.schedules),
             steering: self.commands.map(|commands| Box::new(commands) as _),
             services: self.services,
             recording: self.recording,
             keeps_states: self.watches_states,
-            message_log: messages.clone().map(MessageLog::new),
-            ..Plan::new(load.workload.clone(), settings.clone(), self.seed)
+            ..Plan::new(load.workload, settings, self.seed)
         };
+        self.reduction.filter(&mut plan);
+        let mut started = Started::new(&plan, description);
+        if self.recording == Recording::All {
+            started.log_messages(&mut plan);
+        }
         let judge = move |outcome: Outcome, virtual_time| {
-            let net = outcome.journal.to_edn(outcome.operations());
-            let results = check::check(&outcome.history, &*load.workload, &settings, Some(net));
-            let run = Run {
-                seed: self.seed,
-                description,
-                settings,
-                has_own_operations: load.has_clients(),
-                workload: load.workload,
-                outcome,
-                results,
-                virtual_time,
-                messages,
-            };
+            let run = started.check(outcome, virtual_time);
             tally::count(&run);
             run
         };

@@ -6,28 +6,76 @@
 
 use std::collections::BTreeSet;
 use std::fmt;
+use std::num::NonZeroUsize;
 use std::str::FromStr;
 use std::time::Duration;
 
 use crate::decisions::Kept;
+use crate::runner::Plan;
+use crate::steering::{Schedule, ScheduledCommand, Steering};
+use crate::workload::Settings;
+
+/// The largest index in a token. No run makes that many decisions, and a mistyped range must not fill the memory.
+const INDEX_MAX: u64 = 10_000_000;
 
 /// What is left of a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct Reduction {
+pub struct Reduction {
     /// Which run of the scenario is reduced, from 0; the others stay as they are.
-    pub(super) run: u64,
+    pub run: u64,
     /// The greatest number of nodes.
-    pub(super) nodes: Option<usize>,
+    pub nodes: Option<usize>,
     /// The greatest number of client threads.
-    pub(super) clients: Option<usize>,
+    pub clients: Option<usize>,
     /// The longest main phase.
-    pub(super) time_limit: Option<Duration>,
+    pub time_limit: Option<Duration>,
     /// The operations.
-    pub(super) operations: Kept,
+    pub operations: Kept,
     /// The starts of faults.
-    pub(super) faults: Kept,
+    pub faults: Kept,
     /// The messages that are affected by faults of the network.
-    pub(super) messages: Kept,
+    pub messages: Kept,
+    /// The commands of the run's schedule.
+    pub commands: Kept,
+}
+
+impl Reduction {
+    /// Lowers the number of nodes, the number of clients and the time limit to this reduction's bounds. Faults still end
+    /// at the same time, so a shorter run has a shorter fault-free tail.
+    pub fn bound(&self, settings: &mut Settings, fault_free_tail: &mut Duration) {
+        if let Some(nodes) = self.nodes {
+            settings.nodes.truncate(nodes);
+        }
+        if let Some(clients) = self.clients {
+            settings.concurrency = settings.concurrency.min(clients);
+        }
+        if let Some(limit) = self.time_limit {
+            let faults_end = settings.time_limit.saturating_sub(*fault_free_tail);
+            settings.time_limit = settings.time_limit.min(limit);
+            *fault_free_tail = settings.time_limit.saturating_sub(faults_end);
+        }
+    }
+
+    /// Makes a plan skip the operations, faults and message faults that this reduction leaves out.
+    pub fn filter(&self, plan: &mut Plan) {
+        plan.kept_operations = self.operations.clone();
+        plan.nemesis = std::mem::take(&mut plan.nemesis).keep(self.faults.clone());
+        plan.faults.borrow_mut().keep(self.messages.clone());
+    }
+
+    /// Returns the commands of a schedule that this reduction keeps.
+    pub fn kept_commands(&self, mut schedule: Schedule) -> Vec<ScheduledCommand> {
+        let commands = std::iter::from_fn(|| {
+            let at = schedule.next_at()?;
+            let command = schedule.next(at)?.command;
+            Some(ScheduledCommand { at, command })
+        });
+        (0..)
+            .zip(commands)
+            .filter(|(index, _)| self.commands.contains(*index))
+            .map(|(_, command)| command)
+            .collect()
+    }
 }
 
 impl fmt::Display for Reduction {
@@ -45,6 +93,7 @@ impl fmt::Display for Reduction {
             ('o', &self.operations),
             ('f', &self.faults),
             ('m', &self.messages),
+            ('s', &self.commands),
         ] {
             if let Kept::Only(indices) = kept {
                 write!(f, ",{name}{}", ranges(indices))?;
@@ -68,14 +117,16 @@ impl FromStr for Reduction {
         for part in parts {
             let (name, value) = part.split_at_checked(1).ok_or_else(wrong)?;
             let bound = || value.parse::<u64>().map_err(|_| wrong());
+            let count = || value.parse::<NonZeroUsize>().map_err(|_| wrong());
             let kept = || indices(value).map(Kept::Only).ok_or_else(wrong);
             match name {
-                "n" => reduction.nodes = Some(bound()? as usize),
-                "c" => reduction.clients = Some(bound()? as usize),
+                "n" => reduction.nodes = Some(count()?.get()),
+                "c" => reduction.clients = Some(count()?.get()),
                 "t" => reduction.time_limit = Some(Duration::from_millis(bound()?)),
                 "o" => reduction.operations = kept()?,
                 "f" => reduction.faults = kept()?,
                 "m" => reduction.messages = kept()?,
+                "s" => reduction.commands = kept()?,
                 _ => return Err(wrong()),
             }
         }
@@ -104,7 +155,8 @@ fn indices(text: &str) -> Option<BTreeSet<u64>> {
     let mut indices = BTreeSet::new();
     for range in text.split('.').filter(|range| !range.is_empty()) {
         let (first, last) = range.split_once('-').unwrap_or((range, range));
-        indices.extend(first.parse::<u64>().ok()?..=last.parse::<u64>().ok()?);
+        let last = last.parse().ok().filter(|last| *last <= INDEX_MAX)?;
+        indices.extend(first.parse::<u64>().ok()?..=last);
     }
     Some(indices)
 }
@@ -115,7 +167,7 @@ mod tests {
 
     #[test]
     fn token_is_read_as_it_was_written() {
-        for token in ["0", "1,n3,t1500,o3.7-9,f", "2,c4,m0-2"] {
+        for token in ["0", "1,n3,t1500,o3.7-9,f", "2,c4,m0-2", "0,s1.3"] {
             let reduction: Reduction = token.parse().unwrap();
             assert_eq!(reduction.to_string(), token);
         }
@@ -125,7 +177,18 @@ mod tests {
 
     #[test]
     fn malformed_tokens_are_refused() {
-        for text in ["", "x", "0,", "0,n", "0,q3", "0,o3.x", "0,nß"] {
+        for text in [
+            "",
+            "x",
+            "0,",
+            "0,n",
+            "0,q3",
+            "0,o3.x",
+            "0,nß",
+            "0,n0",
+            "0,c0",
+            "0,o0-99999999999",
+        ] {
             let refused = text.parse::<Reduction>();
             assert!(refused.is_err_and(|problem| problem.contains("expected a token")));
         }

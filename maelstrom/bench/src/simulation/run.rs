@@ -1,17 +1,18 @@
 //! A simulated run that is over.
 
-use std::cell::RefCell;
+use std::cell::{Ref, RefCell};
 use std::io;
 use std::path::Path;
 use std::rc::Rc;
 use std::time::Duration;
 
 use crate::check::set_full::SetAnalysis;
-use crate::check::{Results, Verdict};
+use crate::check::{self, Results, Verdict};
 use crate::decisions::DecisionCounts;
 use crate::history::{History, Kind};
-use crate::net::{FaultCounts, Journal};
-use crate::runner::{Outcome, Warning};
+use crate::host::Host;
+use crate::net::{FaultCounts, Journal, MessageLog};
+use crate::runner::{self, NoopObserver, Outcome, Plan, Warning};
 use crate::seed::Seed;
 use crate::store::{self, RunDirectory, RunRecord, RunResults, RunSummary};
 use crate::trace::{MessageTable, NodeState};
@@ -30,6 +31,53 @@ pub struct Run {
     pub(super) messages: Option<TextLog>,
     /// Whether the clients had operations of their own.
     pub(super) has_own_operations: bool,
+}
+
+/// What is known of a run before it starts.
+pub(super) struct Started {
+    seed: Seed,
+    description: String,
+    settings: Settings,
+    workload: AnyWorkload,
+    messages: Option<TextLog>,
+    has_own_operations: bool,
+}
+
+impl Started {
+    /// Notes what the plan is about to run.
+    pub(super) fn new(plan: &Plan, description: String) -> Started {
+        Started {
+            seed: plan.seed,
+            description,
+            settings: plan.settings.clone(),
+            workload: plan.workload.clone(),
+            messages: None,
+            has_own_operations: plan.generator.is_some(),
+        }
+    }
+
+    /// Makes the plan log all its messages in memory.
+    pub(super) fn log_messages(&mut self, plan: &mut Plan) {
+        let log = self.messages.insert(TextLog::default());
+        plan.message_log = Some(MessageLog::new(log.clone()));
+    }
+
+    /// Checks the outcome of a run that took this much virtual time.
+    pub(super) fn check(self, outcome: Outcome, virtual_time: Duration) -> Run {
+        let net = outcome.journal.to_edn(outcome.operations());
+        let results = check::check(&outcome.history, &*self.workload, &self.settings, Some(net));
+        Run {
+            seed: self.seed,
+            description: self.description,
+            settings: self.settings,
+            workload: self.workload,
+            outcome,
+            results,
+            virtual_time,
+            messages: self.messages,
+            has_own_operations: self.has_own_operations,
+        }
+    }
 }
 
 /// A log that is kept in memory.
@@ -53,6 +101,40 @@ fn first_difference<T: PartialEq>([a, b]: [&[T]; 2]) -> Option<(usize, [Option<&
 }
 
 impl Run {
+    /// Performs a plan on any host and checks the outcome. All messages are kept in memory.
+    #[doc(hidden)]
+    pub fn perform(mut plan: Plan, mut host: impl Host, description: String) -> Run {
+        let mut started = Started::new(&plan, description);
+        started.log_messages(&mut plan);
+        let outcome = runner::run(plan, &mut host, &mut NoopObserver);
+        let virtual_time = host.now();
+        // A host may confine this thread to one core, and checkers use all of them.
+        drop(host);
+        started.check(outcome, virtual_time)
+    }
+
+    /// Returns the run, or its failure if `is_fatal` holds for that failure.
+    ///
+    /// # Errors
+    ///
+    /// The run aborted with a fatal failure.
+    #[doc(hidden)]
+    pub fn unless_failure(
+        mut self,
+        is_fatal: impl FnOnce(&anyhow::Error) -> bool,
+    ) -> anyhow::Result<Run> {
+        match self.outcome.failure.take_if(|failure| is_fatal(failure)) {
+            Some(failure) => Err(failure),
+            None => Ok(self),
+        }
+    }
+
+    /// Returns the content of `messages.jsonl`, if all messages were recorded.
+    #[doc(hidden)]
+    pub fn message_log(&self) -> Option<Ref<'_, Vec<u8>>> {
+        self.messages.as_ref().map(|TextLog(log)| log.borrow())
+    }
+
     /// Panics unless the run came to its end and its verdict is valid. The message explains what was
     /// wrong.
     pub fn assert_valid(&self) {
@@ -151,8 +233,9 @@ impl Run {
     /// Returns the messages with their fates if all were recorded, or else those of the journal.
     #[doc(hidden)]
     pub fn message_table(&self) -> MessageTable {
-        let log = self.messages.as_ref().map(|TextLog(log)| log.borrow());
-        let table = log.and_then(|log| MessageTable::read(&log[..]).ok());
+        let table = self
+            .message_log()
+            .and_then(|log| MessageTable::read(&log[..]).ok());
         table.unwrap_or_else(|| MessageTable::of_journal(self.journal()))
     }
 

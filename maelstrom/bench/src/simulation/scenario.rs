@@ -14,7 +14,7 @@ use serde_json::{Value as Json, json};
 
 use super::explore::{self, Explored};
 use super::seeds::message;
-use super::shard::Shard;
+use super::shard::{Shard, ShardResult};
 use super::shrink::Smallest;
 use super::tally::{Last, Totals};
 use crate::seed::Seed;
@@ -86,20 +86,6 @@ impl Scenario {
         }
     }
 
-    /// Lets every core work, but no more than so many.
-    pub(super) fn on_all_cores(&self, cores_max: usize, work: impl Fn() + Sync) {
-        let cores = std::thread::available_parallelism().map_or(1, usize::from);
-        std::thread::scope(|threads| {
-            for _ in 1..cores.min(cores_max) {
-                // Named as the test, so that a panic's message names it.
-                let thread = std::thread::Builder::new().name(self.name.clone());
-                let spawned = thread.spawn_scoped(threads, &work);
-                spawned.expect("a thread can be spawned");
-            }
-            work();
-        });
-    }
-
     /// Returns the command that runs one seed again.
     pub(super) fn replay(&self, seed: Seed) -> String {
         self.replay_of(&format!("EDDY_SEED={seed}"))
@@ -153,7 +139,9 @@ impl Scenario {
         };
         let virtual_s = tally.virtual_time.as_secs_f64();
         let conclusion = Conclusion {
-            result: json!({ "runs": tally.runs, "virtual_s": virtual_s }),
+            runs: tally.runs,
+            schedules: None,
+            virtual_s,
             amount: format!("{runs:>9} {virtual_s:>8.0} s virtual"),
             effects: format!(": {tally}"),
             failure: failure.map(|failure| {
@@ -186,9 +174,10 @@ impl Scenario {
             lines.extend(failure.page.iter().map(|page| format!("its page: {page}")));
             (json!({ "message": message, "replay": replay }), lines)
         });
-        let (runs, schedules) = (explored.runs, explored.schedules);
         let conclusion = Conclusion {
-            result: json!({ "runs": runs, "schedules": schedules, "virtual_s": 0.0 }),
+            runs: explored.runs,
+            schedules: Some(explored.schedules),
+            virtual_s: 0.0,
             amount: explored.to_string(),
             effects: String::new(),
             failure,
@@ -201,13 +190,17 @@ impl Scenario {
         let (name, wall) = (&self.name, self.begun.elapsed().as_secs_f64());
         let (failure, paragraph) = conclusion.failure.unzip();
         let verdict = if failure.is_none() { "ok" } else { "FAILED" };
-        if let Some(path) = std::env::var_os("EDDY_RESULTS") {
-            let mut result = conclusion.result;
-            result["scenario"] = format!("{}: {name}", self.heading).into();
-            result["shard"] = Shard::from_env().to_string().into();
-            result["wall_s"] = wall.into();
-            result["failure"] = failure.into();
-            append(Path::new(&path), &format!("{result}\n"));
+        let result = ShardResult {
+            scenario: format!("{}: {name}", self.heading),
+            shard: Shard::from_env(),
+            runs: conclusion.runs,
+            schedules: conclusion.schedules,
+            virtual_s: conclusion.virtual_s,
+            wall_s: wall,
+            failure,
+        };
+        if let Err(error) = result.append() {
+            panic!("{error:#}");
         }
         if self.reports {
             self.begin();
@@ -229,25 +222,16 @@ impl Scenario {
 
 /// How a scenario went.
 struct Conclusion {
-    /// The outcome as JSON, which `scripts/merge-seeds` reads. What all scenarios have is added.
-    result: Json,
+    runs: u64,
+    /// The number of schedules, if the scenario is an exhaustive search.
+    schedules: Option<u64>,
+    virtual_s: f64,
     /// How much was performed.
     amount: String,
     /// What follows the name in the line.
     effects: String,
     /// The failure as JSON, and as lines.
     failure: Option<(Json, Vec<String>)>,
-}
-
-/// Appends a line to the file of results, in one write: several programs may use the file.
-fn append(path: &Path, line: &str) {
-    let file = std::fs::OpenOptions::new()
-        .create(true)
-        .append(true)
-        .open(path);
-    if let Err(error) = file.and_then(|mut file| file.write_all(line.as_bytes())) {
-        panic!("EDDY_RESULTS, {}: {error}", path.display());
-    }
 }
 
 /// Returns the lines that describe a failure.

@@ -10,10 +10,12 @@
 //! repeated, and if it differs, the report says so.
 
 use std::any::Any;
+use std::ops::ControlFlow;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::Mutex;
 use std::sync::mpsc::channel;
 
+use super::parallel::on_all_cores;
 use super::reduction::Reduction;
 use super::scenario::{Failure, Scenario};
 use super::shard::Shard;
@@ -46,7 +48,7 @@ pub fn for_seeds(count: u64, scenario: impl Fn(Seed) + Sync) -> Totals {
         Some(seed) => vec![seed],
         None => {
             let count = number_from_env("EDDY_SEEDS").unwrap_or(count);
-            Shard::from_env().seeds(&described.name, 0..count)
+            Shard::from_env().seeds(&described.name, 0..count).collect()
         }
     };
     let replayed = replayed_reduction();
@@ -113,34 +115,29 @@ fn run_all(
     const UNPOISONED: &str = "the lock is not held while a scenario runs";
     let bar = described.progress_bar(seeds.len() as u64);
     let ended = Mutex::new((Totals::default(), None::<Failure>));
-    let next = Mutex::new(seeds.iter().copied());
     let watchdog = Watchdog::default();
-    let work = || {
-        loop {
-            let seed = next.lock().expect(UNPOISONED).next();
-            let Some(seed) = seed.filter(|_| ended.lock().expect(UNPOISONED).1.is_none()) else {
-                break;
-            };
-            watchdog.begin(seed);
-            let outcome = catch_unwind(AssertUnwindSafe(|| scenario(Seed(seed))));
-            watchdog.end(seed);
-            let (tally, last_run) = tally::take();
-            let (total, failure) = &mut *ended.lock().expect(UNPOISONED);
-            total.add(&tally);
-            if let Err(panic) = outcome
-                && failure.as_ref().is_none_or(|first| Seed(seed) < first.seed)
-            {
-                *failure = Some(Failure {
-                    seed: Seed(seed),
-                    last_run,
-                    runs: tally.runs,
-                    panic,
-                    is_repeatable: true,
-                    smallest: None,
-                });
-            }
-            bar.inc(1);
+    let work = |seed| {
+        watchdog.begin(seed);
+        let outcome = catch_unwind(AssertUnwindSafe(|| scenario(Seed(seed))));
+        watchdog.end(seed);
+        bar.inc(1);
+        let (tally, last_run) = tally::take();
+        let (total, failure) = &mut *ended.lock().expect(UNPOISONED);
+        total.add(&tally);
+        let Err(panic) = outcome else {
+            return ControlFlow::Continue(());
+        };
+        if failure.as_ref().is_none_or(|first| Seed(seed) < first.seed) {
+            *failure = Some(Failure {
+                seed: Seed(seed),
+                last_run,
+                runs: tally.runs,
+                panic,
+                is_repeatable: true,
+                smallest: None,
+            });
         }
+        ControlFlow::Break(())
     };
     let (is_over, over) = channel();
     std::thread::scope(|scope| {
@@ -149,7 +146,7 @@ fn run_all(
                 described.give_up(Seed(seed));
             }
         });
-        described.on_all_cores(seeds.len(), work);
+        on_all_cores(seeds.iter().copied(), work);
         drop(is_over);
     });
     bar.finish_and_clear();

@@ -5,14 +5,19 @@
 //! the whole, and each seed belongs to one. Scenarios begin at different parts, so that those with few
 //! seeds do not all fall to the first machine.
 
-use std::ops::Range;
+use std::fs::OpenOptions;
+use std::io::Write;
+use std::path::PathBuf;
 use std::str::FromStr;
 
+use anyhow::Context;
 use glomers::stable_hash;
+use serde::{Serialize, Serializer};
+use serde_json::Value as Json;
 
 /// One of several equal parts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Shard {
+pub struct Shard {
     /// From 1 to `count`.
     number: u64,
     count: u64,
@@ -25,23 +30,33 @@ impl Shard {
         count: 1,
     };
 
-    /// Returns the part that `EDDY_SHARD` asks for; everything if it is not set, or empty.
+    /// Returns the part that `EDDY_SHARD` asks for, or everything if the variable is unset or empty.
     ///
-    /// # Panics
+    /// # Errors
     ///
-    /// If `EDDY_SHARD` is none such as `3/16`.
-    pub(super) fn from_env() -> Shard {
+    /// `EDDY_SHARD` does not have the form `3/16`.
+    pub fn try_from_env() -> Result<Shard, String> {
         match std::env::var("EDDY_SHARD") {
             Ok(text) if !text.is_empty() => text
                 .parse()
-                .unwrap_or_else(|problem| panic!("EDDY_SHARD: {problem}")),
-            _ => Shard::WHOLE,
+                .map_err(|problem| format!("EDDY_SHARD: {problem}")),
+            _ => Ok(Shard::WHOLE),
         }
     }
 
+    /// Returns the same in a test, which panics instead of returning an error.
+    pub(super) fn from_env() -> Shard {
+        Shard::try_from_env().unwrap_or_else(|problem| panic!("{problem}"))
+    }
+
     /// Whether this is everything.
-    pub(super) fn is_whole(self) -> bool {
+    pub fn is_whole(self) -> bool {
         self.count == 1
+    }
+
+    /// Returns how many of `total` consecutive seeds belong to this part, rounded up.
+    pub fn share_of(self, total: u64) -> u64 {
+        total.div_ceil(self.count)
     }
 
     /// Whether what has this hash belongs to this part.
@@ -50,10 +65,59 @@ impl Shard {
     }
 
     /// Returns the seeds of a scenario that belong to this part.
-    pub(super) fn seeds(self, scenario: &str, seeds: Range<u64>) -> Vec<u64> {
+    pub fn seeds<S>(self, scenario: &str, seeds: S) -> impl DoubleEndedIterator<Item = u64> + use<S>
+    where
+        S: DoubleEndedIterator<Item = u64>,
+    {
         let first = stable_hash(scenario.as_bytes()) % self.count;
-        let is_own = |seed: &u64| (first + seed % self.count) % self.count == self.number - 1;
-        seeds.filter(is_own).collect()
+        seeds.filter(move |seed| (first + seed % self.count) % self.count == self.number - 1)
+    }
+}
+
+/// What one shard of a scenario found: a line of the file that `scripts/merge-seeds` reads.
+#[derive(Debug, Serialize)]
+pub struct ShardResult {
+    /// The name of the scenario, which is the same on all machines.
+    pub scenario: String,
+    /// The part that this machine performed.
+    pub shard: Shard,
+    /// The number of runs.
+    pub runs: u64,
+    /// The number of schedules, if the scenario is an exhaustive search.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub schedules: Option<u64>,
+    /// The virtual time of all runs, in seconds.
+    pub virtual_s: f64,
+    /// The real time that the shard took, in seconds.
+    pub wall_s: f64,
+    /// The `seed`, `message` and `replay` command of the first failure.
+    pub failure: Option<Json>,
+}
+
+impl ShardResult {
+    /// Appends the result to the file that `EDDY_RESULTS` names, if the variable is set.
+    ///
+    /// # Errors
+    ///
+    /// The file cannot be written.
+    pub fn append(&self) -> anyhow::Result<()> {
+        let Some(path) = std::env::var_os("EDDY_RESULTS").map(PathBuf::from) else {
+            return Ok(());
+        };
+        // The line is appended in one write, because several programs may share the file.
+        let line = serde_json::to_string(self)? + "\n";
+        OpenOptions::new()
+            .create(true)
+            .append(true)
+            .open(&path)
+            .and_then(|mut file| file.write_all(line.as_bytes()))
+            .with_context(|| format!("EDDY_RESULTS, {}", path.display()))
+    }
+}
+
+impl Serialize for Shard {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_str(self)
     }
 }
 
@@ -88,7 +152,7 @@ mod tests {
         let mut all = Vec::new();
         for number in 1..=16 {
             let shard = Shard { number, count: 16 };
-            let seeds = shard.seeds("swarm", 0..1000);
+            let seeds: Vec<u64> = shard.seeds("swarm", 0..1000).collect();
             assert!((62..=63).contains(&seeds.len()), "{shard}: {}", seeds.len());
             all.extend(seeds);
         }
@@ -105,7 +169,7 @@ mod tests {
         let names = ["a", "b", "c", "d", "e", "f", "g", "h"];
         let own = names
             .iter()
-            .filter(|name| !first.seeds(name, 0..1).is_empty());
+            .filter(|name| first.seeds(name, 0..1).next().is_some());
         assert!((1..=4).contains(&own.count()));
     }
 

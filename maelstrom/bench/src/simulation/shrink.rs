@@ -8,15 +8,19 @@
 //! A smaller run must be the same failure. So it asks of nodes only what correct ones can do: the recovery and the
 //! final phase stay whole. And it must not fail because of a kind of fault that has no part in the original failure.
 //!
-//! A [trial](super::trial) performs one reduced run.
+//! The search takes any function that replays a run with a reduction. For a scenario in a test, that function is a
+//! [trial](super::trial).
 
 use std::collections::BTreeSet;
 use std::time::Duration;
+
+use anyhow::Result;
 
 use super::Run;
 use super::reduction::Reduction;
 use super::trial::{Observed, probe, with_reduction};
 use crate::decisions::{DecisionCounts, Kept};
+use crate::host::Interrupted;
 
 /// The cost of a search in multiples of the failing run's cost, unless `EDDY_SHRINK` says otherwise.
 const DEFAULT_BUDGET: u64 = 60;
@@ -53,7 +57,7 @@ pub(super) fn smallest(
     replay: &str,
     scenario: &dyn Fn(),
 ) -> Option<Smallest> {
-    let (reduction, trials) = search(run, budget, scenario)?;
+    let Shrunk { reduction, trials } = search_scenario(run, budget, scenario)?;
     let command = format!("EDDY_SHRUNK={reduction} {replay}");
     let told = probe(reduction, Some(&command), scenario)?;
     let (description, story, page) = told.report?;
@@ -106,32 +110,66 @@ pub fn shrink_beside(
     other: impl Fn() -> Run,
 ) -> Option<[Run; 2]> {
     let scenario = || drop(perform());
-    let (reduction, _) = search(0, budget, &scenario)?;
+    let reduction = search_scenario(0, budget, &scenario)?.reduction;
     let smallest = with_reduction(reduction.clone(), perform);
     Some([smallest, with_reduction(reduction, other)])
 }
 
-/// Returns the smallest reduction with which the scenario's run of this number fails as it does
-/// without, and the number of trials.
-fn search(run: u64, budget: u64, scenario: &dyn Fn()) -> Option<(Reduction, u64)> {
-    if budget == 0 {
-        return None;
-    }
+/// The result of a search.
+#[derive(Debug)]
+pub struct Shrunk {
+    /// What is left of the run.
+    pub reduction: Reduction,
+    /// How many smaller runs were tried.
+    pub trials: u64,
+}
+
+/// Shrinks a failing run on any deterministic host. `replay` performs the run with a reduction, and the search begins
+/// with `start`. Commands of a schedule are left out only if `start` lists them. The budget is that of `EDDY_SHRINK`.
+///
+/// An error of `replay` rejects that reduction, and [`Interrupted`] ends the search with the smallest run so far.
+/// Returns `None` if the run has no failure that can be shrunk.
+pub fn shrink_replays(
+    start: Reduction,
+    replay: &dyn Fn(&Reduction) -> Result<Run>,
+) -> Option<Shrunk> {
+    search(start, budget(), &|reduction| match replay(reduction) {
+        Ok(run) => Ok(Some(Observed::of(&run, false))),
+        Err(error) if error.is::<Interrupted>() => Err(Interrupted),
+        Err(_) => Ok(None),
+    })
+}
+
+/// Performs a reduced run. Returns `None` if the workload cannot run with that reduction.
+type Probe<'a> = &'a dyn Fn(&Reduction) -> Result<Option<Observed>, Interrupted>;
+
+/// Shrinks the scenario's run of this number.
+fn search_scenario(run: u64, budget: u64, scenario: &dyn Fn()) -> Option<Shrunk> {
     let whole = Reduction {
         run,
         ..Reduction::default()
     };
-    let observed = probe(whole.clone(), None, scenario)?;
+    search(whole, budget, &|reduction| {
+        Ok(probe(reduction.clone(), None, scenario))
+    })
+}
+
+/// Returns the smallest reduction with which a run fails as it does with `start`.
+fn search(start: Reduction, budget: u64, probe: Probe<'_>) -> Option<Shrunk> {
+    if budget == 0 {
+        return None;
+    }
+    let observed = probe(&start).ok()??;
     if observed.failures.is_empty() {
         return None;
     }
     let mut search = Search {
-        scenario,
+        probe,
         failures: observed.failures.clone(),
         faults: observed.faults.clone(),
         left: observed.cost.saturating_mul(budget),
         trials: 0,
-        best: whole,
+        best: start,
         observed,
     };
     for _ in 0..ROUNDS_MAX {
@@ -141,12 +179,15 @@ fn search(run: u64, budget: u64, scenario: &dyn Fn()) -> Option<(Reduction, u64)
             break;
         }
     }
-    Some((search.best, search.trials))
+    Some(Shrunk {
+        reduction: search.best,
+        trials: search.trials,
+    })
 }
 
 /// A search for a smaller run.
 struct Search<'a> {
-    scenario: &'a dyn Fn(),
+    probe: Probe<'a>,
     /// How the original run failed.
     failures: BTreeSet<String>,
     /// The kinds of fault in the story of that failure; none if the story does not tell.
@@ -162,6 +203,7 @@ struct Search<'a> {
 impl Search<'_> {
     fn round(&mut self) {
         self.reduce_list(|reduction| &mut reduction.faults, |it| it.faults);
+        self.reduce_list(|reduction| &mut reduction.commands, |_| 0);
         self.reduce_time();
         self.reduce_nodes();
         self.reduce_clients();
@@ -176,9 +218,16 @@ impl Search<'_> {
             return false;
         }
         self.trials += 1;
-        let Some(observed) = probe(candidate.clone(), None, self.scenario) else {
-            self.left -= 1;
-            return false;
+        let observed = match (self.probe)(&candidate) {
+            Ok(Some(observed)) => observed,
+            Ok(None) => {
+                self.left -= 1;
+                return false;
+            }
+            Err(Interrupted) => {
+                self.left = 0;
+                return false;
+            }
         };
         self.left = self.left.saturating_sub(observed.cost.max(1));
         let has_same_cause = self.faults.is_empty() || observed.faults.is_subset(&self.faults);

@@ -24,16 +24,17 @@
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
-use std::sync::Mutex;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use rand::RngExt;
 
 use super::fault_kind::{FaultKind, ScheduledFault};
 use super::{Load, Run, Simulation, for_seeds, ms, secs};
+use crate::nemesis::Schedule;
 use crate::net::Latency;
 use crate::seed::{ChaCha8Rng, Seed};
-use crate::workload::Workload;
+use crate::workload::{AnyWorkload, Workload};
 
 /// A kind that this many configurations contain must have an effect in some of them.
 const DRAWN_OFTEN: usize = 5;
@@ -55,8 +56,13 @@ impl Swarm {
     /// second for 15 s, of which the last 5 s are free of faults, latencies of any distribution with a
     /// mean of up to 100 ms, and every kind of fault.
     pub fn of(workload: impl Workload + 'static) -> Swarm {
+        Swarm::of_any(Arc::new(workload))
+    }
+
+    /// Creates the same swarm for a workload whose type is not known.
+    pub fn of_any(workload: AnyWorkload) -> Swarm {
         Swarm {
-            load: Load::of(workload)
+            load: Load::of_any(workload)
                 .time_limit(secs(15))
                 .fault_free_tail(secs(5)),
             nodes: 1..=7,
@@ -207,8 +213,17 @@ impl Configuration {
         if self.records_all_messages {
             simulation = simulation.record_all_messages();
         }
-        let schedules = self.faults.iter().map(ScheduledFault::schedule);
-        schedules.fold(simulation, Simulation::nemesis)
+        self.schedules().fold(simulation, Simulation::nemesis)
+    }
+
+    /// Returns the latency between servers.
+    pub fn latency(&self) -> Latency {
+        self.latency
+    }
+
+    /// Returns the faults with their times.
+    pub fn schedules(&self) -> impl Iterator<Item = Schedule> {
+        self.faults.iter().map(ScheduledFault::schedule)
     }
 
     /// Returns what the clients do.
@@ -237,8 +252,10 @@ mod tests {
 
     fn faults(swarm: &Swarm, seed: u64) -> Vec<String> {
         let drawn = swarm.draw(Seed(seed));
-        let schedules = drawn.faults.iter().map(ScheduledFault::schedule);
-        schedules.map(|schedule| schedule.to_string()).collect()
+        drawn
+            .schedules()
+            .map(|schedule| schedule.to_string())
+            .collect()
     }
 
     #[test]

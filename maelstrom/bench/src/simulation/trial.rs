@@ -15,6 +15,7 @@ use std::time::Duration;
 use super::reduction::Reduction;
 use super::{Run, story};
 use crate::check::log::ErrorType;
+use crate::check::{Analysis, Availability, Verdict};
 use crate::decisions::DecisionCounts;
 
 /// What a trial observes of a reduced run.
@@ -159,7 +160,7 @@ pub(super) fn write_page(run: &Run, command: &str) -> String {
 }
 
 impl Observed {
-    fn of(run: &Run, has_scripts: bool) -> Observed {
+    pub(super) fn of(run: &Run, has_scripts: bool) -> Observed {
         let settings = run.settings();
         let failures = failures(run);
         let faults = match failures.is_empty() {
@@ -191,6 +192,14 @@ pub(super) fn failures(run: &Run) -> BTreeSet<String> {
     let mut failures = run.results().workload_failures();
     if failures.len() > 1 {
         failures.remove(ErrorType::Unseen.name());
+    }
+    // One failed operation violates total availability. A required fraction says nothing about a small part of a run.
+    let availability = run.results().availability();
+    if failures.is_empty()
+        && availability.required == Some(Availability::Total)
+        && availability.verdict() == Verdict::Invalid
+    {
+        failures.insert("availability".to_owned());
     }
     failures
 }

@@ -21,8 +21,8 @@ pub struct ScheduledCommand {
 impl ScheduledCommand {
     /// Returns the line of a schedule, without the line break.
     pub fn to_line(&self) -> String {
-        // Whole milliseconds tell apart whatever a person does, and stay readable.
-        let at = (self.at.as_secs_f64() * 1000.0).round() / 1000.0;
+        // The page of a simulated cluster gives times in microseconds, and an exact replay needs all of them.
+        let at = (self.at.as_secs_f64() * 1e6).round() / 1e6;
         let command = serde_json::to_string(&self.command).expect("a command is plain data");
         format!("{{\"at\":{at},{}", &command[1..])
     }

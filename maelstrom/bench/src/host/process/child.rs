@@ -10,15 +10,7 @@ use anyhow::{Context, Result};
 use rustix::event::{PollFd, PollFlags};
 use rustix::process::{Pid, Signal};
 
-use super::command::{Command, SHELL};
-
-/// The environment variable with the path of a node's own data directory, which exists and is empty
-/// when the run begins. A restarted node finds there the files of its previous incarnation.
-/// (Upstream has no data directories, and kills no nodes.)
-const DATA_DIR: &str = "EDDY_DATA_DIR";
-
-/// The environment variable that asks a node to say its state; see [`NodeState`](crate::trace::NodeState).
-const STATE: &str = "EDDY_STATE";
+use super::command::{Command, SHELL, SHELL_HINT, node_command};
 
 /// A pipe of a process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -51,11 +43,9 @@ impl Process {
     /// The program cannot be run.
     pub(super) fn spawn(command: &Command, data: &Path, is_watched: bool) -> Result<Process> {
         let start = |program: &Path, first: Option<&Path>| {
-            std::process::Command::new(program)
+            node_command(program, data, is_watched)
                 .args(first)
                 .args(&command.arguments)
-                .env(DATA_DIR, data)
-                .envs(is_watched.then_some((STATE, "1")))
                 .stdin(Stdio::piped())
                 .stdout(Stdio::piped())
                 .stderr(Stdio::piped())
@@ -162,10 +152,7 @@ impl Process {
 
     /// Returns advice for the report about this process's exit, if there is any.
     pub(super) fn exit_hint(&self) -> Option<&'static str> {
-        self.in_shell.then_some(
-            "Its program has no #! line, so /bin/sh ran it: if it is written in another language, begin it \
-             with a line such as #!/usr/bin/env python3.",
-        )
+        self.in_shell.then_some(SHELL_HINT)
     }
 }
 

@@ -11,6 +11,18 @@ const MAX_FIRST_LINE: u64 = 4096;
 /// The shell that runs scripts without a `#!` line, as `execvp` does.
 pub(super) const SHELL: &str = "/bin/sh";
 
+/// What the report on a node's end says if [`SHELL`] ran its program.
+pub(in crate::host) const SHELL_HINT: &str = "Its program has no #! line, so /bin/sh ran it: if it is written in another \
+     language, begin it with a line such as #!/usr/bin/env python3.";
+
+/// The environment variable with the path of a node's own data directory, which exists and is empty
+/// when the run begins. A restarted node finds there the files of its previous incarnation.
+/// (Upstream has no data directories, and kills no nodes.)
+const DATA_DIR: &str = "EDDY_DATA_DIR";
+
+/// The environment variable that asks a node to say its state; see [`NodeState`](crate::trace::NodeState).
+const STATE: &str = "EDDY_STATE";
+
 /// The program that runs as a node, with its arguments.
 #[derive(Clone, Debug)]
 pub struct Command {
@@ -47,7 +59,7 @@ impl Command {
     }
 
     /// Explains why the program, which exists, could not be started.
-    pub(super) fn explain(&self, error: std::io::Error) -> anyhow::Error {
+    pub(in crate::host) fn explain(&self, error: std::io::Error) -> anyhow::Error {
         let shown = self.program.display();
         let interpreter = interpreter(&self.program);
         match interpreter {
@@ -69,7 +81,7 @@ impl Command {
 
     /// Returns whether the program is text without a `#!` line, which the kernel refuses to run and
     /// a shell may run.
-    pub(super) fn lacks_shebang(&self) -> bool {
+    pub(in crate::host) fn lacks_shebang(&self) -> bool {
         let Ok(mut file) = std::fs::File::open(&self.program) else {
             return false;
         };
@@ -78,6 +90,20 @@ impl Command {
         let start = &start[..count];
         !start.starts_with(b"#!") && !start.contains(&0)
     }
+}
+
+/// Returns a command with the environment of a node whose data directory is `data`. A watched node is asked to report
+/// its state.
+pub(in crate::host) fn node_command(
+    program: &Path,
+    data: &Path,
+    is_watched: bool,
+) -> std::process::Command {
+    let mut command = std::process::Command::new(program);
+    command
+        .env(DATA_DIR, data)
+        .envs(is_watched.then_some((STATE, "1")));
+    command
 }
 
 /// Returns the first program of this name in the directories of the `PATH`.

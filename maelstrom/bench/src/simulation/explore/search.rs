@@ -14,6 +14,7 @@ use super::story::{Failure, smallest};
 use super::trace::{End, Then, Trace, Way};
 use super::tree::{Task, grow};
 use super::{Explored, Order, Scope};
+use crate::simulation::parallel::on_each_core;
 use crate::simulation::scenario::{Scenario, WHY_RUNS_DIFFER};
 use crate::simulation::seeds::number_from_env;
 use crate::simulation::shard::Shard;
@@ -51,7 +52,7 @@ pub fn sample(
 ) -> Explored {
     let count = number_from_env("EDDY_SCHEDULES").unwrap_or(count);
     let numbers = Shard::from_env().seeds(&Scenario::current().name, 0..count);
-    let jobs = numbers.into_iter().rev();
+    let jobs = numbers.rev();
     let jobs = jobs.map(|number| Job::Drawn(sampling, number)).collect();
     search(&scope.clone().schedules_max(u64::MAX), jobs, scenario)
 }
@@ -62,7 +63,7 @@ fn search(scope: &Scope, jobs: Vec<Job>, scenario: impl Fn(&Order) + Sync) -> Ex
         return replay(scope, &steps, &scenario);
     }
     let search = Search::new(scope, &described.name, jobs);
-    described.on_all_cores(usize::MAX, || search.work(&scenario));
+    on_each_core(usize::MAX, || search.work(&scenario));
     let state = search.state.into_inner().expect("searching does not panic");
     let explored = state.explored();
     let failed = state.failed.map(|(steps, panic)| {

@@ -1,31 +1,27 @@
-//! `eddy test --shrink`: the smallest test in which a node program still fails.
+//! Shrinks a test that runs in real time.
 //!
 //! Runs on real processes do not repeat exactly, so a smaller test counts as failing if it fails in
 //! the same way in [`NEEDED`] of [`TRIALS`] runs. The search is greedy: from the smallest test so far
 //! it tries, one option at a time, fewer faults, nodes and clients, a shorter time, a lower rate and
 //! no latency, and starts again from each that fails. At the end the smallest test runs a few more
-//! times, from seeds that the search did not use, for the confidence with which it fails ([`confidence`]).
+//! times, from seeds that the search did not use, for the confidence with which it fails ([`lower_bound`]).
+//! If it fails in none of them, the test before it takes its place.
 //! All of it together takes no longer than `--shrink-for`: no run begins that would end later, judged by the
 //! smallest test so far.
-
-#![expect(
-    clippy::disallowed_methods,
-    reason = "the search takes real time, and ends after some of it"
-)]
-
-mod confidence;
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-use super::console::Verbosity;
-use super::options::{TestOptions, TestPlan};
-use super::perform::{Finished, perform};
-use super::values::parse_concurrency;
+use super::confidence::lower_bound;
+use super::say;
 use crate::Workbench;
+use crate::cli::console::{Verbosity, print};
+use crate::cli::options::{TestOptions, TestPlan};
+use crate::cli::perform::{Finished, perform};
+use crate::cli::test;
+use crate::cli::values::parse_concurrency;
 use crate::net::Distribution;
 use crate::seed::Seed;
-use confidence::lower_bound;
 use eddy_bench::host::Interrupted;
 use eddy_bench::trace::counted;
 
@@ -39,16 +35,20 @@ const FINAL_TRIALS: u64 = 5;
 /// The confidence of the bound that is printed.
 const CONFIDENCE: f64 = 0.95;
 
-/// Looks for the smallest test that fails as `finished` did, whose run had the seed `seed`. It is the
-/// test of that run if the search finds no smaller one. Returns what the search came to, and the last failed run of
-/// a smaller test.
-pub(super) fn shrink(
+/// The time limit of the search unless `--shrink-for` sets one, in seconds.
+const DEFAULT_SECONDS: u64 = 300;
+
+/// Looks for the smallest test that fails as `finished` did, whose run had the seed `seed`. Prints what the search
+/// found, and the last failed run of that test.
+pub(in crate::cli) fn statistically(
     plan: &TestPlan,
     seed: Seed,
     finished: Finished,
     bench: &Workbench,
-) -> (String, Option<Finished>) {
-    let deadline = Instant::now() + Duration::from_secs(plan.options.shrink_for);
+) {
+    let seconds = plan.options.shrink_for.unwrap_or(DEFAULT_SECONDS);
+    // A longer limit would overflow the clock.
+    let deadline = Instant::now() + Duration::from_secs(seconds.min(u32::MAX.into()));
     let mut search = Search {
         wanted: finished.results.failures(),
         faults: faults_of(&finished),
@@ -59,15 +59,14 @@ pub(super) fn shrink(
         runs: 0,
     };
     say(&format!(
-        "looking for the smallest test that fails with {}, for {} s (--shrink-for): a smaller test must fail \
+        "looking for the smallest test that fails with {}, for {seconds} s (--shrink-for): a smaller test must fail \
          in {NEEDED} of {TRIALS} runs",
         Vec::from_iter(search.wanted.iter().cloned()).join(", "),
-        plan.options.shrink_for
     ));
-    let mut smallest = plan.clone();
-    let mut last = None;
+    // The tests that failed often enough, each smaller than the one before.
+    let mut kept: Vec<Candidate> = Vec::new();
     'search: loop {
-        for (change, options) in smaller(&smallest) {
+        for (change, options) in smaller(kept.last().map_or(plan, |last| &last.plan)) {
             let Ok(candidate) = options.plan(bench) else {
                 continue;
             };
@@ -79,17 +78,51 @@ pub(super) fn shrink(
             say(&format!("{change}: {}", trials.text()));
             if trials.are_enough() {
                 search.length = trials.longest;
-                smallest = candidate;
-                last = trials.last;
+                kept.push(Candidate {
+                    plan: candidate,
+                    trials,
+                });
                 continue 'search;
             }
         }
         break;
     }
-    let is_smaller = last.is_some();
-    let trials = search.measure(&smallest);
-    let outcome = search.outcome(&trials, is_smaller);
-    (outcome, trials.last.or(last).filter(|_| is_smaller))
+    let confirmed = confirm(kept, |candidate| {
+        search.length = candidate.trials.longest;
+        search.measure(&candidate.plan)
+    });
+    match confirmed {
+        Some((candidate, trials)) => {
+            print(&format!("\n{}", search.outcome(&trials, true)));
+            if let Some(smallest) = trials.last.or(candidate.trials.last) {
+                test::print(&smallest, plan.options.output());
+            }
+        }
+        None => {
+            search.length = finished.history.end();
+            let trials = search.measure(plan);
+            print(&format!("\n{}", search.outcome(&trials, false)));
+        }
+    }
+}
+
+/// A smaller test, with the runs for which the search kept it.
+struct Candidate {
+    plan: TestPlan,
+    trials: Trials,
+}
+
+/// Returns the last candidate that fresh runs do not refute, with those runs. The search tries many tests, so some fail
+/// often enough by luck; such a test passes all its fresh runs, and the one before it takes its place.
+fn confirm<T>(candidates: Vec<T>, mut measure: impl FnMut(&T) -> Trials) -> Option<(T, Trials)> {
+    candidates.into_iter().rev().find_map(|candidate| {
+        let trials = measure(&candidate);
+        if trials.count > 0 && trials.failed == 0 {
+            say(&trials.text());
+            return None;
+        }
+        Some((candidate, trials))
+    })
 }
 
 /// Returns the kinds of fault that belong to the story of a failure, such as `partition`.
@@ -187,7 +220,14 @@ impl Search {
             outcome += " The search was interrupted.";
         }
         let Trials { count, failed, .. } = trials;
-        if *count > 0 {
+        if *count == 0 && is_smaller {
+            outcome += " There was no time to confirm the smallest test with other seeds.";
+        } else if *count > 0 && *failed == 0 {
+            outcome += &format!(
+                " The test passed {count} more runs, so the failure is rare; --simulate --seeds 200 can find a seed \
+                 that replays it."
+            );
+        } else if *count > 0 {
             outcome += &format!(
                 " The {}test failed {failed} of {count} times; with {:.0} % confidence it fails in at least \
                  {:.0} % of runs",
@@ -278,10 +318,6 @@ fn steps(number: u64) -> Vec<u64> {
     steps
 }
 
-fn say(text: &str) {
-    eddy_bench::stderr::say(format_args!("shrinking: {text}"));
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -315,6 +351,19 @@ mod tests {
         let (_, without) = smaller(&plan).swap_remove(4);
         let plan = without.plan(&bench).unwrap();
         assert_eq!(plan.settings.nodes, ["n0", "n1"]);
+    }
+
+    #[test]
+    fn test_that_never_fails_again_is_not_recommended() {
+        let fresh_runs = |&failed: &u64| Trials {
+            count: FINAL_TRIALS,
+            failed,
+            ..Trials::default()
+        };
+        let chosen = |failures: Vec<u64>| confirm(failures, fresh_runs).map(|(failed, _)| failed);
+        assert_eq!(chosen(vec![5, 3, 0, 0]), Some(3));
+        assert_eq!(chosen(vec![5, 1]), Some(1));
+        assert_eq!(chosen(vec![0, 0]), None);
     }
 
     #[test]

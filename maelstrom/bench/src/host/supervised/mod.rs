@@ -1,0 +1,304 @@
+//! Nodes as real processes, in virtual time.
+//!
+//! `eddy-supervisor` runs one thread of one process at a time, and tells when each process has work next. This host
+//! runs the process that is due first, and moves the clock there. So the seed decides the whole run.
+
+mod process;
+mod refusal;
+
+use std::collections::VecDeque;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use anyhow::{Context, Result, bail};
+use eddy_supervisor::{Error, Guest, Supervisor};
+
+use super::output::Outputs;
+use super::process::{SHELL_HINT, node_command, raise_file_limit};
+use super::{
+    Command, Event, Host, Interrupted, Interrupts, RecentOutput, SaidState, Scratch, file_names,
+};
+use crate::seed::Seed;
+use process::Process;
+
+pub use refusal::CannotSimulate;
+
+/// The most lines that a node may write to stdout in one virtual second. Computation takes no virtual time, so nothing
+/// else slows down a node that floods the network. No official test needs a twentieth of this.
+const LINES_PER_SECOND_MAX: u64 = 100_000;
+
+/// Runs one process for each node, in virtual time. It confines its thread to one core until it is dropped.
+pub struct SupervisedHost {
+    command: Command,
+    seed: Seed,
+    now: Duration,
+    nodes: Vec<Node>,
+    events: VecDeque<Event>,
+    outputs: Outputs,
+    interrupts: Interrupts,
+    supervisor: Supervisor,
+    /// Declared last, so that it is removed after the processes are killed.
+    _scratch: Scratch,
+}
+
+struct Node {
+    name: String,
+    data: PathBuf,
+    process: Option<Process>,
+    /// How often the node was started. Each start has its own seed.
+    starts: u64,
+    /// How wrong the wall clock is. It stays wrong when the node restarts.
+    clock_offset_ms: i64,
+    /// The virtual second in which the node last wrote to stdout.
+    second: u64,
+    lines_in_second: u64,
+}
+
+impl SupervisedHost {
+    /// Checks that this machine can simulate programs.
+    ///
+    /// # Errors
+    ///
+    /// It cannot. The error says why, and shows a container command.
+    pub fn check_available() -> Result<(), CannotSimulate> {
+        eddy_supervisor::probe().map_err(|error| CannotSimulate::here(&error))
+    }
+
+    /// Creates a host for the nodes called `names`. Logs and data directories are where
+    /// [`ProcessHost::new`](super::ProcessHost::new) puts them; without `log_dir` they are temporary.
+    ///
+    /// # Errors
+    ///
+    /// This machine cannot simulate programs, or the files cannot be created.
+    pub fn new(
+        command: Command,
+        names: &[String],
+        log_dir: Option<&Path>,
+        seed: Seed,
+    ) -> Result<SupervisedHost> {
+        let scratch = Scratch::create()?;
+        let log_dir = log_dir.map_or_else(|| scratch.path().join("node-logs"), Path::to_owned);
+        let data_dir = std::path::absolute(log_dir.with_file_name("node-data"))?;
+        // The size of the environment moves a program's addresses, and some hash tables order by address. So nodes
+        // reach their data through a link whose path has the same length in every run.
+        let data_link = scratch.path().join("data");
+        let shown = |path: &Path| path.display().to_string();
+        std::os::unix::fs::symlink(&data_dir, &data_link).with_context(|| shown(&data_link))?;
+        let node = |(name, file_name): (&String, String)| -> Result<Node> {
+            let data = data_dir.join(&file_name);
+            std::fs::create_dir_all(&data).with_context(|| shown(&data))?;
+            Ok(Node {
+                name: name.clone(),
+                data: data_link.join(&file_name),
+                process: None,
+                starts: 0,
+                clock_offset_ms: 0,
+                second: 0,
+                lines_in_second: 0,
+            })
+        };
+        // Each core may run a cluster of its own.
+        let cores = std::thread::available_parallelism().map_or(1, usize::from);
+        raise_file_limit(names.len() * cores);
+        Ok(SupervisedHost {
+            command,
+            seed: seed.derive("nodes"),
+            now: Duration::ZERO,
+            nodes: names
+                .iter()
+                .zip(file_names(names))
+                .map(node)
+                .collect::<Result<_>>()?,
+            events: VecDeque::new(),
+            outputs: Outputs::create(names, &log_dir)?,
+            interrupts: Interrupts::watch()?,
+            supervisor: Supervisor::new().map_err(|error| CannotSimulate::here(&error))?,
+            _scratch: scratch,
+        })
+    }
+
+    /// Sets whether standard error of the nodes is copied to that of this process.
+    pub fn echo_stderr(mut self, echo_stderr: bool) -> SupervisedHost {
+        self.outputs.echoes_stderr = echo_stderr;
+        self
+    }
+
+    /// Returns the time at which a node has work next, and that node.
+    fn next_due(&self) -> Option<(Duration, usize)> {
+        let due = |(number, node): (usize, &Node)| {
+            Some((node.process.as_ref()?.next_wake()?.max(self.now), number))
+        };
+        self.nodes.iter().enumerate().filter_map(due).min()
+    }
+
+    /// Runs a node until it waits, and turns what it wrote into events.
+    fn run(&mut self, number: usize) -> Result<()> {
+        let (now, node) = (self.now, &mut self.nodes[number]);
+        let process = node.process.as_mut().expect("only a running node is due");
+        let ran = process.run(now);
+        let guest = &mut process.guest;
+        self.outputs.stderr(number, &guest.take_stderr(), now)?;
+        let mut lines = self.outputs.stdout(number, &guest.take_stdout())?;
+        ran.map_err(|error| CannotSimulate::node(&node.name, error))?;
+        let exit = guest.exit_status().map(|status| {
+            lines.extend(self.outputs.end_stdout(number));
+            self.outputs.end_stderr(number, now);
+            let hint = exit_hint(&self.command, guest);
+            Event::Exited {
+                node: number,
+                report: self.outputs.exit_report(number, status, hint.as_deref()),
+            }
+        });
+        if exit.is_some() {
+            node.process = None;
+        }
+        node.count_lines(lines.len(), now)?;
+        let event = |line| Event::Line { node: number, line };
+        self.events.extend(lines.into_iter().map(event).chain(exit));
+        Ok(())
+    }
+
+    fn process(&mut self, node: usize) -> Result<&mut Process> {
+        let Node { name, process, .. } = &mut self.nodes[node];
+        process
+            .as_mut()
+            .with_context(|| format!("{name} is not running"))
+    }
+}
+
+/// Returns what may explain why a node ended, apart from its own output.
+fn exit_hint(command: &Command, guest: &Guest) -> Option<String> {
+    let refused = guest.refused_calls();
+    if refused.is_empty() {
+        return command.lacks_shebang().then(|| SHELL_HINT.to_owned());
+    }
+    Some(format!(
+        "The simulator had refused these system calls: {}. If the node needs them, run the test in real time.",
+        refused.join(", ")
+    ))
+}
+
+impl Node {
+    /// Counts lines of stdout, and fails if the node floods the network.
+    fn count_lines(&mut self, count: usize, now: Duration) -> Result<(), CannotSimulate> {
+        if now.as_secs() != self.second {
+            (self.second, self.lines_in_second) = (now.as_secs(), 0);
+        }
+        self.lines_in_second += count as u64;
+        if self.lines_in_second <= LINES_PER_SECOND_MAX {
+            return Ok(());
+        }
+        let cause = format!(
+            "it wrote more than {LINES_PER_SECOND_MAX} messages in one virtual second. It may send in a loop, or \
+             forward messages that it has already seen"
+        );
+        Err(CannotSimulate::node(&self.name, cause))
+    }
+}
+
+impl Host for SupervisedHost {
+    fn now(&self) -> Duration {
+        self.now
+    }
+
+    fn start(&mut self, node: usize) -> Result<()> {
+        // A large cluster takes a while to start.
+        if self.interrupts.arrived() {
+            return Err(Interrupted.into());
+        }
+        let seed = self
+            .seed
+            .derive(&format!("{node}, start {}", self.nodes[node].starts));
+        self.outputs.begin(node);
+        let node = &mut self.nodes[node];
+        assert!(node.process.is_none(), "{} runs already", node.name);
+        node.starts += 1;
+        // Reporting state takes no virtual time, so nodes are always asked to.
+        let mut command = node_command(&self.command.program, &node.data, true);
+        command.args(&self.command.arguments);
+        let started = self.supervisor.start(command, seed.0, self.now);
+        let mut guest = started.map_err(|error| match error {
+            Error::Spawn(error) => self.command.explain(error),
+            Error::Unavailable(_) => CannotSimulate::here(&error).into(),
+            error => CannotSimulate::node(&node.name, error).into(),
+        })?;
+        guest.set_clock_offset(node.clock_offset_ms);
+        node.process = Some(Process::new(guest, seed));
+        Ok(())
+    }
+
+    fn deliver(&mut self, node: usize, line: Vec<u8>) {
+        if let Some(process) = &mut self.nodes[node].process {
+            process.write_line(&line, self.now);
+        }
+    }
+
+    fn wait(&mut self, until: Option<Duration>) -> Result<Event> {
+        let until = until.map(|until| until.max(self.now));
+        loop {
+            if let Some(event) = self.events.pop_front() {
+                return Ok(event);
+            }
+            if self.interrupts.arrived() {
+                return Err(Interrupted.into());
+            }
+            let due = self.next_due();
+            let due = due.filter(|(at, _)| until.is_none_or(|until| *at <= until));
+            match (due, until) {
+                (Some((at, node)), _) => {
+                    self.now = at;
+                    self.run(node)?;
+                }
+                (None, Some(until)) => {
+                    self.now = until;
+                    return Ok(Event::TimeReached);
+                }
+                (None, None) => {
+                    bail!("the run cannot continue: all nodes wait, and no timer is set")
+                }
+            }
+        }
+    }
+
+    fn kill(&mut self, node: usize) -> Result<()> {
+        self.process(node)?;
+        // Dropping the process kills it.
+        self.nodes[node].process = None;
+        self.outputs.end_stderr(node, self.now);
+        Ok(())
+    }
+
+    fn pause(&mut self, node: usize) -> Result<()> {
+        self.process(node)?.is_paused = true;
+        Ok(())
+    }
+
+    fn resume(&mut self, node: usize) -> Result<()> {
+        self.process(node)?.is_paused = false;
+        Ok(())
+    }
+
+    fn set_clock_offset(&mut self, node: usize, offset_ms: i64) {
+        let node = &mut self.nodes[node];
+        node.clock_offset_ms = offset_ms;
+        if let Some(process) = &mut node.process {
+            process.guest.set_clock_offset(offset_ms);
+        }
+    }
+
+    fn recent_output(&self, node: usize) -> RecentOutput {
+        self.outputs.recent(node)
+    }
+
+    fn take_states(&mut self) -> Vec<SaidState> {
+        self.outputs.take_states()
+    }
+
+    fn stack_traces(&self, node: usize) -> Option<(u64, String)> {
+        self.outputs.stack_traces(node)
+    }
+
+    fn unlogged_bytes(&self, node: usize) -> u64 {
+        self.outputs.unlogged_bytes(node)
+    }
+}

@@ -1,0 +1,71 @@
+//! One supervised process, and the time at which it runs next.
+
+use std::time::Duration;
+
+use eddy_supervisor::{Error, Guest};
+use glomers::stable_hash_with;
+
+use crate::seed::Seed;
+
+/// The longest time between the arrival of a message and the moment at which the node sees it, in microseconds. It
+/// stands for the pipe and the scheduler of a real run, and has about their size.
+///
+/// Without it, an operation at latency 0 would end in the instant in which it began. No two operations would ever
+/// overlap, and two nodes that keep answering each other would stop the clock. A much larger delay would show in the
+/// stable latencies.
+const WAKE_DELAY_MAX_US: u64 = 400;
+
+/// A running node. It is killed when this is dropped.
+pub(super) struct Process {
+    pub(super) guest: Guest,
+    pub(super) is_paused: bool,
+    seed: Seed,
+    /// The lines that have arrived, and that the node sees together at `input_due`.
+    input: Vec<u8>,
+    input_due: Option<Duration>,
+}
+
+impl Process {
+    pub(super) fn new(guest: Guest, seed: Seed) -> Process {
+        Process {
+            guest,
+            is_paused: false,
+            seed,
+            input: Vec::new(),
+            input_due: None,
+        }
+    }
+
+    /// Queues a line that arrives now.
+    pub(super) fn write_line(&mut self, line: &[u8], now: Duration) {
+        self.input.extend_from_slice(line);
+        self.input.push(b'\n');
+        // The delay is a function of the time rather than a random stream, so that leaving a message out while
+        // shrinking does not change the delays of all later ones.
+        self.input_due.get_or_insert_with(|| {
+            let hash = stable_hash_with(self.seed.0, &now.as_nanos().to_le_bytes());
+            now + Duration::from_micros(1 + hash % WAKE_DELAY_MAX_US)
+        });
+    }
+
+    /// Returns when the process has work next. That time may be in the past.
+    pub(super) fn next_wake(&self) -> Option<Duration> {
+        if self.is_paused {
+            return None;
+        }
+        self.guest
+            .next_wake()
+            .into_iter()
+            .chain(self.input_due)
+            .min()
+    }
+
+    /// Runs the process until all its threads wait.
+    pub(super) fn run(&mut self, now: Duration) -> Result<(), Error> {
+        if self.input_due.take_if(|due| *due <= now).is_some() {
+            self.guest.write_stdin(&self.input);
+            self.input.clear();
+        }
+        self.guest.run(now)
+    }
+}

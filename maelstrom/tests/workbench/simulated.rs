@@ -1,0 +1,172 @@
+//! `eddy test --simulate` on programs in virtual time.
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
+
+use eddy_bench::host::{SupervisedHost, on_path};
+use eddy_bench::skip::skipped;
+use serde_json::Value as Json;
+
+use super::processes::{Eddy, Finished};
+
+/// Returns Eddy in a directory with the Python node `./node`, or `None` if programs cannot be simulated here.
+fn eddy() -> Option<Eddy> {
+    let is_available = SupervisedHost::check_available().is_ok();
+    if !is_available || on_path(Path::new("python3")).is_none() {
+        skipped("python3, and ptrace on x86-64 Linux");
+        return None;
+    }
+    let eddy = Eddy::new();
+    fs::write(eddy.path("node"), include_str!("simulated/node.py")).unwrap();
+    fs::set_permissions(eddy.path("node"), fs::Permissions::from_mode(0o755)).unwrap();
+    Some(eddy)
+}
+
+fn stored(eddy: &Eddy, file: &str) -> String {
+    fs::read_to_string(eddy.path("store/latest").join(file)).unwrap()
+}
+
+/// Returns the arguments of the last replay command in Eddy's output.
+fn replay_arguments(finished: &Finished) -> &str {
+    let mut lines = finished.text.lines().rev();
+    let command = lines.find_map(|line| line.split_once(": eddy test "));
+    command.expect("a replay command is printed").1
+}
+
+const G_SET: &str = "test -w g-set --bin ./node --node-count 2 --time-limit 4 --rate 20 --quiet";
+
+#[test]
+fn printed_command_replays_a_run_with_faults_byte_for_byte() {
+    let Some(eddy) = eddy() else { return };
+    let options =
+        "--simulate --latency 20 --nemesis partition,pause,clock-skew --nemesis-interval 1";
+    let first = eddy.run(&format!("{G_SET} {options} -- retry"));
+    first.expect(0, &["simulated", "VALID"]);
+    let files = [
+        "messages.jsonl",
+        "history.edn",
+        "states.jsonl",
+        "node-logs/n0.log",
+    ];
+    let before = files.map(|file| stored(&eddy, file));
+    assert!(before[1].contains(":bump-clock"));
+    assert!(before[2].contains("\"size\""));
+    assert!(eddy.path("store/latest/node-data/n0/started").is_file());
+
+    eddy.run(&format!("test {}", replay_arguments(&first)))
+        .expect(0, &[]);
+    assert!(before == files.map(|file| stored(&eddy, file)));
+}
+
+#[test]
+fn clock_skew_survives_a_restart_and_needs_simulation() {
+    let Some(eddy) = eddy() else { return };
+    let options =
+        "--nemesis clock-skew --nemesis-interval 100 --seed 1 --schedule restart.jsonl -- retry";
+    let restart =
+        "{\"at\":1,\"do\":\"kill\",\"node\":\"n0\"}\n{\"at\":2,\"do\":\"restart\",\"node\":\"n0\"}";
+    fs::write(eddy.path("restart.jsonl"), restart).unwrap();
+    eddy.run(&format!("{G_SET} {options}"))
+        .expect(254, &["add --simulate"]);
+    eddy.run(&format!("{G_SET} --simulate {options}"))
+        .expect(0, &[]);
+    let log = stored(&eddy, "node-logs/n0.log");
+    let offsets: Vec<i64> = log
+        .lines()
+        .filter_map(|line| line.strip_prefix("wall clock offset ")?.parse().ok())
+        .collect();
+    let skew_ms = offsets[1] - offsets[0];
+    let history = stored(&eddy, "history.edn");
+    assert!(history.contains(&format!("\"n0\" {skew_ms}")), "{skew_ms}");
+}
+
+#[test]
+fn seeds_are_grouped_by_anomaly_and_one_run_is_kept() {
+    let Some(eddy) = eddy() else { return };
+    let options = "--nemesis partition --seeds 3..5 --json --junit seeds.xml";
+    let mut command = eddy.command(&format!("{G_SET} {options} -- once"));
+    let output = command.env("EDDY_RESULTS", "shard.jsonl").output().unwrap();
+    assert_eq!(output.status.code(), Some(1));
+    let report: Json = serde_json::from_slice(&output.stdout).unwrap();
+    assert_eq!(report["seeds"], 3);
+    let [group] = &report["anomalies"].as_array().unwrap()[..] else {
+        panic!("expected one anomaly: {report:#}");
+    };
+    assert_eq!(report["failed"], group["seeds"].as_array().unwrap().len());
+    assert_eq!(eddy.results()["test"]["seed"], group["seeds"][0]);
+    assert_eq!(report["metrics"]["ok-fraction"]["min"], 1.0);
+    let runs = fs::read_dir(eddy.path("store/g-set")).unwrap();
+    assert_eq!(
+        runs.filter(|run| run.as_ref().unwrap().file_name() != "latest")
+            .count(),
+        1
+    );
+
+    let junit = fs::read_to_string(eddy.path("seeds.xml")).unwrap();
+    assert!(junit.contains(&format!("tests=\"3\" failures=\"{}\"", report["failed"])));
+    let shard: Json = serde_json::from_slice(&fs::read(eddy.path("shard.jsonl")).unwrap()).unwrap();
+    assert_eq!(shard["runs"], 3);
+    assert_eq!(shard["failure"]["replay"], group["replay"]);
+}
+
+#[test]
+fn shrunk_run_has_one_lost_addition_and_replays() {
+    let Some(eddy) = eddy() else { return };
+    let options = "--simulate --rate 3 --nemesis partition --seed 1 --shrink";
+    let shrunk = eddy.run(&format!("{G_SET} {options} -- once"));
+    shrunk.expect(1, &["SHRUNK in", "and 1 fault on 2 nodes", "--shrunk 0,"]);
+    let history = stored(&eddy, "history.edn");
+    let is_addition = |line: &&str| line.contains(":invoke") && line.contains(":add");
+    assert_eq!(history.lines().filter(is_addition).count(), 1, "{history}");
+
+    eddy.run(&format!("test {}", replay_arguments(&shrunk)))
+        .expect(1, &[]);
+    assert_eq!(stored(&eddy, "history.edn"), history);
+}
+
+#[test]
+fn failing_run_that_does_not_replay_shows_the_first_differing_message() {
+    let Some(eddy) = eddy() else { return };
+    eddy.run("test --simulate -w echo --bin ./node --node-count 1 --time-limit 1 -- count-runs")
+        .expect(
+            1,
+            &[
+                "The replay differs",
+                "is the first that differs",
+                "run 1",
+                "run 2",
+            ],
+        );
+}
+
+#[test]
+fn crash_is_reported_with_the_last_output_and_a_replay_command() {
+    let Some(eddy) = eddy() else { return };
+    eddy.run("test --simulate -w echo --bin ./node --node-count 1 --seed 3 -- crash")
+        .expect(
+            255,
+            &[
+                "Node n0 exited with status 1",
+                "giving up",
+                "replay: eddy test --simulate",
+            ],
+        );
+}
+
+#[test]
+fn message_storm_ends_all_seeds_and_names_the_node() {
+    let Some(eddy) = eddy() else { return };
+    eddy.run("test -w echo --bin ./node --node-count 1 --seeds 1000 -- storm")
+        .expect(255, &["seed 1: Node n0 cannot be simulated", "real time"]);
+}
+
+#[test]
+fn requests_overlap_without_latency() {
+    let Some(eddy) = eddy() else { return };
+    let options = "--node-count 1 --concurrency 4 --rate 1000 --time-limit 1 --seed 1";
+    eddy.run(&format!(
+        "test --simulate -w unique-ids --bin ./node {options} -- read-then-write"
+    ))
+    .expect(1, &["INVALID", "duplicate"]);
+}
