@@ -67,9 +67,11 @@ fn command_line_of(program: &str, plan: &TestPlan, seed: Option<Seed>) -> String
     let mut words = vec![program.to_owned(), "test".to_owned()];
     words.extend(options.is_simulated().then(|| "--simulate".to_owned()));
     words.extend(simulation.swarm.then(|| "--swarm".to_owned()));
-    let mut add = |(name, value): (&str, Option<String>)| {
-        let value = value.into_iter();
-        words.extend(value.flat_map(|value| [name.to_owned(), quoted(&value)]));
+    let mut add = |(name, value): (&str, Option<String>)| match value {
+        // As a word of its own, this value would be taken for an option.
+        Some(value) if value.starts_with('-') => words.push(format!("{name}={}", quoted(&value))),
+        Some(value) => words.extend([name.to_owned(), quoted(&value)]),
+        None => {}
     };
     let common = [
         ("-w", Some(plan.workload.name().to_owned())),
@@ -144,6 +146,8 @@ mod tests {
             "test --bin b -w echo --nemesis partition,kill --nemesis-interval 0.5 --availability total",
             "test --bin b -w txn-list-append --key-count 3 --max-txn-length 2 --max-writes-per-key 9",
             "test --bin b -w broadcast --topology tree4",
+            "test --bin b -w echo --label=-Ann",
+            "test --bin b -w echo --swarm --nemesis loss --seed 7 --shrunk 0,n2,o1-3",
             "test --bin b -w echo --rate 2.5 -- --profile swift",
         ] {
             let line = line.replace("--availability 1/2", "--availability 0.5");
@@ -152,8 +156,19 @@ mod tests {
             let again = plan(command.split(' ').skip(1));
             assert_eq!(again.options.seed, Some(7), "{command}");
             let facts = |plan: &TestPlan| {
-                let TestOptions { node_args, bin, .. } = &plan.options;
-                format!("{} {node_args:?} {bin:?}", facts(plan))
+                let TestOptions {
+                    node_args,
+                    bin,
+                    label,
+                    simulation,
+                    ..
+                } = &plan.options;
+                let varied = (
+                    simulation.swarm,
+                    &simulation.shrunk,
+                    plan.options.is_simulated(),
+                );
+                format!("{} {node_args:?} {bin:?} {label:?} {varied:?}", facts(plan))
             };
             assert_eq!(facts(&again), facts(&given), "{command}");
         }

@@ -17,6 +17,7 @@ use super::values::{
 };
 use crate::Workbench;
 use crate::check::Availability;
+use crate::history::read_text;
 use crate::nemesis::Faults;
 use crate::net::{Distribution, Latency};
 use crate::seed::Seed;
@@ -333,7 +334,7 @@ impl TestOptions {
 /// Reads a schedule of commands for a cluster.
 fn read_commands(path: &Path, settings: &Settings) -> Result<steering::Schedule, String> {
     let named = |problem: String| format!("--schedule {}: {problem}", path.display());
-    let text = std::fs::read_to_string(path).map_err(|error| named(error.to_string()))?;
+    let text = read_text(path).map_err(|error| named(format!("{error:#}")))?;
     steering::Schedule::parse(&text, &settings.nodes).map_err(named)
 }
 
@@ -426,6 +427,14 @@ mod tests {
             let error = plan(arguments).map(|_| ()).expect_err(arguments);
             assert!(error.contains(expected), "{arguments}: {error}");
         }
+    }
+
+    #[test]
+    fn schedule_may_begin_with_a_byte_order_mark() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, "\u{feff}{\"at\":1,\"do\":\"heal\"}").unwrap();
+        let plan = plan(&format!("--schedule {}", file.path().display())).unwrap();
+        assert_eq!(plan.commands.unwrap().len(), 1);
     }
 
     #[test]

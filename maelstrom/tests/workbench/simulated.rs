@@ -2,23 +2,36 @@
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
-use std::path::Path;
+use std::process::Command;
+use std::sync::OnceLock;
 
-use eddy_bench::host::{SupervisedHost, on_path};
+use eddy_bench::host::SupervisedHost;
 use eddy_bench::skip::skipped;
 use serde_json::Value as Json;
 
 use super::processes::{Eddy, Finished};
 
+/// Returns the path of the Python interpreter. The `python3` on the `PATH` may be a slow wrapper script.
+fn python() -> Option<&'static str> {
+    static PATH: OnceLock<Option<String>> = OnceLock::new();
+    let find = || {
+        let script = "import sys; print(sys.executable, end='')";
+        let output = Command::new("python3").args(["-c", script]).output().ok()?;
+        String::from_utf8(output.stdout).ok()
+    };
+    PATH.get_or_init(find).as_deref()
+}
+
 /// Returns Eddy in a directory with the Python node `./node`, or `None` if programs cannot be simulated here.
 fn eddy() -> Option<Eddy> {
-    let is_available = SupervisedHost::check_available().is_ok();
-    if !is_available || on_path(Path::new("python3")).is_none() {
+    let python = python().filter(|_| SupervisedHost::check_available().is_ok());
+    let Some(python) = python else {
         skipped("python3, and ptrace on x86-64 Linux");
         return None;
-    }
+    };
     let eddy = Eddy::new();
-    fs::write(eddy.path("node"), include_str!("simulated/node.py")).unwrap();
+    let node = include_str!("simulated/node.py");
+    fs::write(eddy.path("node"), format!("#!{python} -S\n{node}")).unwrap();
     fs::set_permissions(eddy.path("node"), fs::Permissions::from_mode(0o755)).unwrap();
     Some(eddy)
 }
@@ -94,7 +107,8 @@ fn seeds_are_grouped_by_anomaly_and_one_run_is_kept() {
         panic!("expected one anomaly: {report:#}");
     };
     assert_eq!(report["failed"], group["seeds"].as_array().unwrap().len());
-    assert_eq!(eddy.results()["test"]["seed"], group["seeds"][0]);
+    let record: Json = serde_json::from_str(&stored(&eddy, "test.json")).unwrap();
+    assert_eq!(record["seed"], group["seeds"][0]);
     assert_eq!(report["metrics"]["ok-fraction"]["min"], 1.0);
     let runs = fs::read_dir(eddy.path("store/g-set")).unwrap();
     assert_eq!(
@@ -113,7 +127,10 @@ fn seeds_are_grouped_by_anomaly_and_one_run_is_kept() {
 #[test]
 fn shrunk_run_has_one_lost_addition_and_replays() {
     let Some(eddy) = eddy() else { return };
-    let options = "--simulate --rate 3 --nemesis partition --seed 1 --shrink";
+    let faults = r#"{"at":0,"do":"duplicate","share":0.5}
+{"at":0,"do":"cut","groups":[["n0"],["n1"]]}"#;
+    fs::write(eddy.path("faults.jsonl"), faults).unwrap();
+    let options = "--simulate --rate 3 --schedule faults.jsonl --seed 1 --shrink";
     let shrunk = eddy.run(&format!("{G_SET} {options} -- once"));
     shrunk.expect(1, &["SHRUNK in", "and 1 fault on 2 nodes", "--shrunk 0,"]);
     let history = stored(&eddy, "history.edn");
@@ -166,7 +183,7 @@ fn requests_overlap_without_latency() {
     let Some(eddy) = eddy() else { return };
     let options = "--node-count 1 --concurrency 4 --rate 1000 --time-limit 1 --seed 1";
     eddy.run(&format!(
-        "test --simulate -w unique-ids --bin ./node {options} -- read-then-write"
+        "test --simulate -w unique-ids --bin ./node {options} -- racy"
     ))
-    .expect(1, &["INVALID", "duplicate"]);
+    .expect(1, &["INVALID", "ids handed out more than once"]);
 }

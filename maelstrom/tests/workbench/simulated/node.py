@@ -1,5 +1,4 @@
-#!/usr/bin/env -S python3 -S
-"""A node for the tests of --simulate. Its argument selects a behaviour."""
+"""A node for the tests of --simulate. Its argument selects a behaviour: retry, crash or storm."""
 import json
 import os
 import sys
