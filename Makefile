@@ -113,6 +113,10 @@ test-%: ## Runs one challenge, such as test-broadcast or test-broadcast-3d; test
 .PHONY: test-list-append
 test-list-append: test-txn-list-append ## The same as test-txn-list-append
 
+lesson-%: ## Replays a simulated run of a lesson, such as lesson-broadcast RUN=flood; without RUN, lists them
+	@$(CARGO) build --release --locked -p glomers-book --bin glomers-lesson
+	@target/release/glomers-lesson challenges/$* $(RUN) $(if $(STEP),--step $(STEP))
+
 .PHONY: sim
 sim: ## Runs every simulated scenario over SEEDS seeds
 	@EDDY_SEEDS=$(SEEDS) $(SHARDED) $(if $(SEED),EDDY_SEED=$(SEED)) scripts/simulate
@@ -121,11 +125,11 @@ sim-%: ## Runs the simulated scenarios of one challenge, such as sim-broadcast
 	@EDDY_SEEDS=$(SEEDS) $(SHARDED) $(if $(SEED),EDDY_SEED=$(SEED)) scripts/simulate $*
 
 .PHONY: mutants
-mutants: ## Runs every broken node from SEEDS seeds, and writes maelstrom/docs/mutants.md
+mutants: ## Runs every broken node over SEEDS seeds, and writes maelstrom/docs/mutants.md
 	EDDY_SEEDS=$(SEEDS) EDDY_WORKLOADS=$(WORKLOADS) $(TESTS) mutants -- --ignored --nocapture mutant_is_accepted
 
 .PHONY: bench
-bench: build ## Measures the runtime and the workbench; ARGS="echo --rounds 3" for less
+bench: build ## Benchmarks the runtime and Eddy; ARGS="echo --rounds 3" runs one part
 	$(CARGO) build --release --locked --manifest-path benchmarks/peer/Cargo.toml --target-dir target/peer
 	$(if $(findstring check,$(ARGS)),$(CARGO) build --release --locked --manifest-path benchmarks/judges/Cargo.toml \
 		--target-dir target/judges)
@@ -136,8 +140,12 @@ fuzz: ## Fuzzes the runtime (needs a nightly toolchain and `cargo install cargo-
 	$(CARGO) +nightly fuzz run serve -- -max_total_time=60 $(ARGS)
 
 .PHONY: pictures
-pictures: ## Draws the pictures of the lessons and writes their figures; LESSON=broadcast for one
+pictures: ## Regenerates the pictures and numbers of the lessons; LESSON=broadcast for one
 	UPDATE_EXPECT=1 $(CARGO) test --locked -p glomers-book --test lessons -- --nocapture
+
+.PHONY: results
+results: ## Regenerates the tables of README.md and docs/performance.md from docs/results/
+	UPDATE_EXPECT=1 $(CARGO) test --locked -p glomers --test project results
 
 .PHONY: frontier
 frontier: ## Measures the variants of broadcast and draws the plot
@@ -160,7 +168,7 @@ jobs: ## Measures the policies of jobs side by side
 	$(CARGO) run --release --locked -p jobs --example table
 
 .PHONY: book
-book: ## Builds the lessons with their running clusters as a site, and serves it on this machine
+book: ## Builds the browser book and serves it locally; needs Node.js and npm
 	@CARGO="$(CARGO)" scripts/book --serve
 
 .PHONY: new-challenge
@@ -168,5 +176,5 @@ new-challenge: ## Creates the package challenges/NAME with a working node
 	@scripts/new-challenge "$(NAME)"
 
 .PHONY: maelstrom
-maelstrom: ## Installs upstream Maelstrom, for BENCH=maelstrom
+maelstrom: ## Installs Maelstrom, for BENCH=maelstrom
 	maelstrom/install-upstream

@@ -5,7 +5,7 @@
 use std::fs::read_to_string;
 use std::path::{Path, PathBuf};
 
-use book::pictures::Lesson;
+use book::pictures::{Lesson, list_runs, replay};
 use expect_test::expect_file;
 
 fn challenges() -> Vec<PathBuf> {
@@ -78,4 +78,45 @@ fn code_in_lessons_is_that_of_the_sources() {
             );
         }
     }
+}
+
+#[test]
+fn every_run_that_a_lesson_cites_exists() {
+    let mut count = 0;
+    for folder in challenges() {
+        let Ok(runs) = list_runs(&folder) else {
+            assert!(!folder.join("lesson.toml").exists(), "{folder:?}");
+            continue;
+        };
+        let readme = read_to_string(folder.join("README.md")).unwrap();
+        let command = format!("`make lesson-{} ", folder.file_name().unwrap().display());
+        assert_eq!(
+            readme.matches("`make lesson-").count(),
+            readme.matches(&command).count(),
+            "{folder:?} cites another lesson's run"
+        );
+        for rest in readme.split(&command).skip(1) {
+            let run = rest.split([' ', '`']).next().unwrap();
+            assert!(runs.contains(&format!("{run} ")), "{folder:?}: {run}");
+            count += 1;
+        }
+    }
+    assert!(count > 0);
+}
+
+#[test]
+fn replay_prints_responses_metrics_and_the_verdict() {
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../challenges/lin-kv");
+    let stale = replay(&folder, "copies", None).unwrap();
+    for part in [
+        r#"{"type":"read_ok","value":1}"#,
+        "msgs/op",
+        "Verdict: invalid",
+    ] {
+        assert!(stale.contains(part), "{stale}");
+    }
+    let fixed = replay(&folder, "copies", Some("primary")).unwrap();
+    assert!(fixed.contains("Verdict: valid"), "{fixed}");
+    let unknown = replay(&folder, "paxos", None).unwrap_err();
+    assert!(unknown.contains("it has copies, successor"), "{unknown}");
 }

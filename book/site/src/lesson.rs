@@ -37,6 +37,11 @@ pub struct LessonRun {
     /// What is done to the cluster.
     #[serde(default)]
     pub commands: String,
+    /// Faults at random times.
+    #[serde(default)]
+    pub faults: Vec<String>,
+    /// The fraction of operations that must succeed.
+    pub availability: Option<String>,
     /// The sentences with its figures, which stand in braces.
     #[serde(default, skip_serializing)]
     pub says: Vec<String>,

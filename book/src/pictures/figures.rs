@@ -100,7 +100,7 @@ fn length_of(words: &str, text: &str) -> Option<usize> {
 }
 
 /// Rounds to three digits, or to a whole number if that has more.
-fn rounded(value: f64) -> String {
+pub(super) fn rounded(value: f64) -> String {
     let decimals = match value.abs() {
         _ if value.fract() == 0.0 => 0,
         ..10.0 => 2,

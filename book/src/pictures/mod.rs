@@ -4,7 +4,12 @@
 //!
 //! ```toml
 //! [[run]]
+//! # `make lesson-broadcast RUN=flood` replays the run. The name defaults to that of the step.
+//! name = "flood"
 //! step = "flood"
+//! # The verdict of the run, and a step that is valid in the same scenario. A test checks both.
+//! expect = "invalid"
+//! fixed-by = "retry"
 //! nodes = 5
 //! rate = 10
 //! latency-ms = 100
@@ -54,6 +59,7 @@ mod fault;
 mod figures;
 mod lines;
 mod logs;
+mod replay;
 mod scene;
 mod slots;
 mod spec;
@@ -61,10 +67,11 @@ mod spec;
 use std::fs;
 use std::path::Path;
 
+use eddy_bench::simulation::Run;
+
+pub use self::replay::{list_runs, replay};
 use self::scene::Scene;
 use self::spec::{LessonRun, Spec};
-use crate::Question;
-use crate::answer::perform;
 
 /// What a lesson's files should hold.
 pub struct Lesson {
@@ -83,46 +90,36 @@ impl Lesson {
     ///
     /// A run cannot be performed, or the README lacks a sentence. The text says which.
     pub fn of(folder: &Path) -> Result<Option<Lesson>, String> {
-        let path = folder.join("lesson.toml");
-        if !path.exists() {
+        if !folder.join("lesson.toml").exists() {
             return Ok(None);
         }
-        let read = |path: &Path| {
-            fs::read_to_string(path).map_err(|error| format!("{}: {error}", path.display()))
-        };
-        let spec = Spec::parse(&read(&path)?);
-        let spec = spec.map_err(|error| format!("{}: {error}", path.display()))?;
+        let spec = Spec::read(folder)?;
+        let readme = folder.join("README.md");
         let mut lesson = Lesson {
-            readme: read(&folder.join("README.md"))?,
+            readme: fs::read_to_string(&readme)
+                .map_err(|error| format!("{}: {error}", readme.display()))?,
             pictures: Vec::new(),
             figures: Vec::new(),
         };
         let challenge = folder.file_name().unwrap_or_default().to_string_lossy();
         for run in spec.runs {
-            let step = run.step.clone();
+            let name = run.name().to_owned();
             let added = lesson.add(&challenge, run);
-            added.map_err(|error| format!("{challenge}, {step}: {error}"))?;
+            added.map_err(|error| format!("{challenge}, run {name}: {error}"))?;
         }
         Ok(Some(lesson))
     }
 
     fn add(&mut self, challenge: &str, run: LessonRun) -> Result<(), String> {
-        let question = Question {
-            challenge: challenge.to_owned(),
-            step: Some(run.step.clone()),
-            seed: run.seed,
-            nodes: run.nodes,
-            rate: run.rate,
-            latency_ms: run.latency_ms,
-            seconds: run.seconds,
-            commands: run.commands,
-            concurrency: run.clients,
-            options: run.options,
-            ..Question::default()
-        };
-        let done = perform(&question.complete()?)?;
+        let done = run.simulate(challenge, &run.step)?;
+        if let Some(expected) = &run.expect {
+            require_verdict(&run.step, &done, expected)?;
+        }
+        if let Some(step) = &run.fixed_by {
+            require_verdict(step, &run.simulate(challenge, step)?, "valid")?;
+        }
         let figures = figures::of(&done);
-        self.figures.push(figures::line(&run.step, &figures));
+        self.figures.push(figures::line(run.name(), &figures));
         for sentence in &run.says {
             self.readme = figures::fill(&self.readme, sentence, &figures)?;
         }
@@ -145,5 +142,14 @@ impl Lesson {
             self.pictures.push((exchange.file, drawn));
         }
         Ok(())
+    }
+}
+
+fn require_verdict(step: &str, run: &Run, expected: &str) -> Result<(), String> {
+    let verdict = run.verdict().name();
+    if verdict == expected {
+        Ok(())
+    } else {
+        Err(format!("step {step} is {verdict}, not {expected}"))
     }
 }

@@ -1,13 +1,18 @@
 //! The runs that a lesson names.
 
 use std::collections::BTreeMap;
+use std::fs;
+use std::path::Path;
 
+use eddy_bench::simulation::Run;
 use serde::Deserialize;
 
 use super::exchange::Exchange;
 use super::lines::Lines;
 use super::logs::Logs;
 use super::slots::Slots;
+use crate::Question;
+use crate::answer::perform;
 
 /// The content of a `lesson.toml`.
 #[derive(Deserialize)]
@@ -21,7 +26,13 @@ pub(super) struct Spec {
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub(super) struct LessonRun {
+    /// The name by which `make lesson-NAME RUN=…` selects the run; by default that of its step.
+    name: Option<String>,
     pub step: String,
+    /// The verdict that the lesson claims: `valid`, `invalid` or `unknown`.
+    pub expect: Option<String>,
+    /// A later step that the lesson claims is valid in the same scenario.
+    pub fixed_by: Option<String>,
     pub seed: Option<u64>,
     pub nodes: Option<usize>,
     pub rate: Option<f64>,
@@ -35,6 +46,11 @@ pub(super) struct LessonRun {
     /// The lines of a [schedule](eddy_bench::steering).
     #[serde(default)]
     pub commands: String,
+    /// Faults at random times, by the names that `eddy test --nemesis` takes.
+    #[serde(default)]
+    pub faults: Vec<String>,
+    /// The fraction of operations that must succeed: `total`, or a number from 0 to 1.
+    pub availability: Option<String>,
     /// Sentences of the README, with names of figures in braces.
     #[serde(default)]
     pub says: Vec<String>,
@@ -72,7 +88,37 @@ pub(super) struct Follow {
 }
 
 impl Spec {
-    pub fn parse(text: &str) -> Result<Spec, String> {
-        toml::from_str(text).map_err(|error| error.to_string())
+    /// Reads the `lesson.toml` in the folder of a challenge.
+    pub fn read(folder: &Path) -> Result<Spec, String> {
+        let path = folder.join("lesson.toml");
+        let in_file = |problem: String| format!("{}: {problem}", path.display());
+        let text = fs::read_to_string(&path).map_err(|error| in_file(error.to_string()))?;
+        toml::from_str(&text).map_err(|error| in_file(error.to_string()))
+    }
+}
+
+impl LessonRun {
+    pub fn name(&self) -> &str {
+        self.name.as_deref().unwrap_or(&self.step)
+    }
+
+    /// Simulates this scenario with the nodes of `step`.
+    pub fn simulate(&self, challenge: &str, step: &str) -> Result<Run, String> {
+        let question = Question {
+            challenge: challenge.to_owned(),
+            step: Some(step.to_owned()),
+            seed: self.seed,
+            nodes: self.nodes,
+            rate: self.rate,
+            latency_ms: self.latency_ms,
+            seconds: self.seconds,
+            commands: self.commands.clone(),
+            faults: self.faults.clone(),
+            concurrency: self.clients,
+            availability: self.availability.clone(),
+            options: self.options.clone(),
+            ..Question::default()
+        };
+        perform(&question.complete()?)
     }
 }
