@@ -11,7 +11,25 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - uses: Swatinem/rust-cache@v2
-      # The type check and the linter of the pages' scripts, which the tests skip otherwise.
+      # Without these tools, the checks of scripts and of the book are skipped.
       - run: npm ci --prefix maelstrom/src/report/assets
+      - run: npm ci --prefix book --ignore-scripts
+      - run: rustup target add wasm32-wasip1
+      - run: scripts/book --module-only
+      # One test needs a PID namespace, which Ubuntu allows only to root. On macOS the Linux-only tests are skipped.
       - run: make test
+        env: { BOOK_MODULE: "${{ github.workspace }}/target/wasm32-wasip1/book/glomers-book.wasm" }
       - run: make examples
+      - run: make doc
+  minimum-rust:
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+      - name: Install the rust-version of Cargo.toml
+        run: |
+          version=$(sed -nE 's/^rust-version = "(.*)"/\1/p' Cargo.toml)
+          rustup toolchain install "$version" --profile minimal
+          rustup override set "$version"
+      - uses: Swatinem/rust-cache@v2
+      - run: cargo check --workspace --all-targets --locked
