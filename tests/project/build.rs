@@ -46,14 +46,20 @@ fn crates_with_features(selection: &str) -> BTreeSet<String> {
 #[test]
 fn suite_builds_use_the_same_features_as_the_workspace() {
     let workspace = crates_with_features("--workspace");
-    for suite in ["echo", "broadcast", "all"] {
-        let packages = stdout(script("suite-packages").arg(suite).output().unwrap());
+    let of_suite = |name| stdout(script("suite-packages").arg(name).output().unwrap());
+    let of_lessons = "-p glomers-book".to_owned();
+    for packages in [
+        of_suite("echo"),
+        of_suite("broadcast"),
+        of_suite("all"),
+        of_lessons,
+    ] {
         let crates = crates_with_features(&packages);
         assert!(crates.len() > 20, "{crates:?}");
         let rebuilt: Vec<_> = crates.difference(&workspace).collect();
         assert!(
             rebuilt.is_empty(),
-            "after make test-{suite}, make build recompiles {rebuilt:?}"
+            "after building {packages}, make build recompiles {rebuilt:?}"
         );
     }
 }

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 /// Collects all Markdown files, except in directories with build results or installed programs.
-fn documents(folder: &Path, found: &mut Vec<PathBuf>) {
+pub fn documents(folder: &Path, found: &mut Vec<PathBuf>) {
     for entry in fs::read_dir(folder).expect("a folder of the project") {
         let path = entry.expect("an entry").path();
         let name = path.file_name().unwrap_or_default().to_string_lossy();
@@ -18,17 +18,46 @@ fn documents(folder: &Path, found: &mut Vec<PathBuf>) {
     }
 }
 
-/// Returns the targets of links to files, without their anchors. Templates have some that are filled in later.
+/// Returns the targets of links within the project. Templates have some that are filled in later.
 fn links(text: &str) -> impl Iterator<Item = &str> {
-    let targets = text.split("](").skip(1);
-    targets
+    text.split("](")
+        .skip(1)
         .filter_map(|rest| rest.split_once(')'))
-        .map(|(target, _)| target.split('#').next().unwrap_or_default())
+        .map(|(target, _)| target)
         .filter(|target| !target.is_empty() && !target.contains("://") && !target.contains('@'))
 }
 
+/// Returns the anchors that GitHub generates for the headings of a document.
+fn anchors(text: &str) -> Vec<String> {
+    let prose = text.split("```").step_by(2);
+    prose
+        .flat_map(str::lines)
+        .filter(|line| line.starts_with('#'))
+        .map(|heading| {
+            heading
+                .trim_start_matches('#')
+                .trim()
+                .to_lowercase()
+                .replace(|c: char| !c.is_alphanumeric() && !" -_".contains(c), "")
+                .replace(' ', "-")
+        })
+        .collect()
+}
+
+fn resolves(document: &Path, link: &str) -> bool {
+    let (file, anchor) = link.split_once('#').unwrap_or((link, ""));
+    let target = match file {
+        "" => document.to_owned(),
+        _ => document.with_file_name(file),
+    };
+    if anchor.is_empty() || target.extension().is_none_or(|extension| extension != "md") {
+        return target.exists();
+    }
+    fs::read_to_string(target).is_ok_and(|text| anchors(&text).iter().any(|it| it == anchor))
+}
+
 #[test]
-fn links_to_files_resolve() {
+fn links_to_files_and_headings_resolve() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     let mut found = Vec::new();
     documents(root, &mut found);
@@ -37,8 +66,7 @@ fn links_to_files_resolve() {
     for document in found {
         let text = fs::read_to_string(&document).expect("a document is UTF-8");
         for link in links(&text) {
-            let target = document.with_file_name(link);
-            if !target.exists() {
+            if !resolves(&document, link) {
                 broken.push(format!("{}: {link}", document.display()));
             }
             count += 1;
@@ -46,4 +74,13 @@ fn links_to_files_resolve() {
     }
     assert!(broken.is_empty(), "{broken:#?}");
     assert!(count > 20, "only {count} links");
+}
+
+#[test]
+fn link_to_a_missing_heading_is_broken() {
+    let readme = Path::new(env!("CARGO_MANIFEST_DIR")).join("README.md");
+    assert!(resolves(&readme, "#license"));
+    assert!(!resolves(&readme, "#licence"));
+    assert!(!resolves(&readme, "CONTRIBUTING.md#license"));
+    assert_eq!(anchors("## 1. `cx` & co\n```\n# code\n```"), ["1-cx--co"]);
 }

@@ -3,3 +3,5 @@
 mod build;
 mod links;
 mod new_challenge;
+mod results;
+mod suites;
