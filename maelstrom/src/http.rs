@@ -3,6 +3,7 @@
 //! hyper speaks the protocol. Each connection has a thread of its own, which waits for its [`Socket`], so an
 //! answer may take as long as it needs, and no request delays another one.
 
+mod hosts;
 mod socket;
 #[cfg(test)]
 mod tests;
@@ -28,6 +29,7 @@ use hyper::service::service_fn;
 use rustix::process::{Resource, getrlimit};
 use serde_json::{Value as Json, json};
 
+pub(crate) use hosts::Hosts;
 pub(crate) use hyper::body::Bytes;
 pub(crate) use hyper::{Method, Request};
 

@@ -6,6 +6,7 @@
 
 mod entry;
 mod files;
+mod links;
 mod pages;
 mod reading;
 mod record;
@@ -20,6 +21,8 @@ use std::cell::Cell;
 use std::fs::{self, File};
 use std::io::{BufWriter, ErrorKind, Write};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use std::thread;
 use std::time::Duration;
 
@@ -32,6 +35,7 @@ use crate::trace::NodeState;
 
 pub(crate) use entry::anomalies;
 pub use entry::{RunEntry, stable_latency, value_at};
+pub use links::is_copied_link;
 pub(crate) use pages::draw;
 pub use pages::{DrawPages, MESSAGES_FILE, RunSummary, STATES_FILE};
 pub use record::RunRecord;
@@ -69,6 +73,8 @@ pub struct RunDirectory {
     root: Option<PathBuf>,
     /// The record's file, locked while this process performs the run.
     lock: Option<File>,
+    /// Whether the links `latest` were pointed at this run.
+    is_latest: Arc<AtomicBool>,
 }
 
 /// The state of a run.
@@ -111,7 +117,11 @@ impl RunDirectory {
             run.write_ignore_file(root);
         }
         run.root = Some(root.to_owned());
-        run.link(&root.join("current"))?;
+        let current = root.join("current");
+        // `link_latest` warns about a copied link, where the user sees it.
+        if !is_copied_link(&current) {
+            run.link(&current)?;
+        }
         Ok(run)
     }
 
@@ -131,6 +141,16 @@ impl RunDirectory {
             path: path.to_owned(),
             root: None,
             lock: None,
+            is_latest: Arc::default(),
+        }
+    }
+
+    /// Returns another handle of this directory, which does not mark the run as running.
+    pub fn reopen(&self) -> RunDirectory {
+        RunDirectory {
+            root: self.root.clone(),
+            is_latest: self.is_latest.clone(),
+            ..RunDirectory::open(&self.path)
         }
     }
 
@@ -204,21 +224,16 @@ impl RunDirectory {
     /// `history.edn` unless a [stream](Self::history_stream) wrote it; and points the links
     /// `latest` of the store here. Returns a warning for each file that could not be written.
     pub fn write_history(&self, history: &History) -> Vec<String> {
-        let mut written = Vec::new();
-        if let Some(root) = &self.root {
-            written.push(self.link(&root.join("latest")));
-            if let Some(of_workload) = self.path.parent() {
-                written.push(self.link(&of_workload.join("latest")));
-            }
-        }
-        written.extend([
+        let mut warnings = self.link_latest();
+        let mut written = Vec::from([
             self.write_lines("history.txt", history, Operation::write_text),
             self.write_lines("history.jsonl", history, Operation::write_json),
         ]);
         if !self.file("history.edn").exists() {
             written.push(self.write_lines("history.edn", history, Operation::write_edn));
         }
-        problems(written)
+        warnings.extend(problems(written));
+        warnings
     }
 
     /// Records the reason why a run broke off.
@@ -258,8 +273,7 @@ impl RunDirectory {
     }
 
     fn write(&self, name: &str, text: &str) -> Result<()> {
-        let path = self.file(name);
-        fs::write(&path, text).with_context(|| format!("{}", path.display()))
+        links::replace(&self.file(name), |new| fs::write(new, text))
     }
 
     fn write_lines(
@@ -286,20 +300,6 @@ impl RunDirectory {
     fn write_ignore_file(&self, root: &Path) {
         // Without it everything else works.
         let _ = fs::write(root.join(".gitignore"), "*\n");
-    }
-
-    /// Points a link at this run, relative to the link's own directory.
-    fn link(&self, link: &Path) -> Result<()> {
-        let above = link.parent().unwrap_or(Path::new(""));
-        let target = self.path.strip_prefix(above).unwrap_or(&self.path);
-        // Another run may do the same at the same time. The last one wins.
-        let _ = fs::remove_file(link);
-        files::link(target, link)
-            .or_else(|error| match error.kind() {
-                ErrorKind::AlreadyExists => Ok(()),
-                _ => Err(error),
-            })
-            .with_context(|| format!("{}", link.display()))
     }
 }
 

@@ -1,5 +1,6 @@
 //! What the user sees while a run goes on.
 
+use std::cell::Cell;
 use std::io::{self, IsTerminal};
 use std::path::Path;
 use std::time::Duration;
@@ -7,12 +8,15 @@ use std::time::Duration;
 use indicatif::{ProgressBar, ProgressStyle};
 use jiff::Zoned;
 
+use super::as_maelstrom;
 use super::summary::verdict_line;
 use crate::check::Results;
 use crate::history::{Kind, Operation};
 use crate::report::LineStream;
+use eddy_bench::limits::RUN_LOG_BYTES;
 use eddy_bench::runner::Observer;
 use eddy_bench::stderr::say;
+use eddy_bench::store::is_copied_link;
 use eddy_bench::terminal::escaped;
 pub(crate) use eddy_bench::terminal::print;
 use eddy_bench::trace::{Faults, counted};
@@ -32,6 +36,19 @@ pub(super) fn no_store(path: &Path) -> String {
     )
 }
 
+/// Returns a warning if `path` is a `latest` or `current` that is no longer a link.
+pub(super) fn stale_link(path: &Path) -> Option<String> {
+    is_copied_link(path).then(|| {
+        let path = path.display();
+        format!("{path} is a directory, not a link, so it may not be the newest run; `eddy list` shows the runs")
+    })
+}
+
+/// Returns the end of Maelstrom's log: the results map, and the verdict in the last line.
+pub(super) fn conclusion(results: &Results) -> String {
+    format!("{results:#}\n\n\n{}", verdict_line(results.verdict()))
+}
+
 /// What is shown on standard error while a run goes on.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Verbosity {
@@ -47,6 +64,8 @@ pub enum Verbosity {
 pub(super) struct Console {
     /// `None` if the file could not be created.
     log: Option<LineStream<String>>,
+    /// The size of the notes that were meant for the log.
+    noted_bytes: Cell<usize>,
     bar: Option<ProgressBar>,
     verbosity: Verbosity,
     operations: usize,
@@ -59,6 +78,7 @@ impl Console {
     pub fn new(log: Option<LineStream<String>>, verbosity: Verbosity) -> Console {
         Console {
             log,
+            noted_bytes: Cell::new(0),
             bar: None,
             verbosity,
             operations: 0,
@@ -81,13 +101,18 @@ impl Console {
     /// Notes that the files of a run are written, whose verdict was printed. That stays the last line, so only a
     /// terminal shows the progress, until it is over.
     pub fn begin_writing(&mut self, entries: usize) {
-        self.log("INFO", "Writing the history and the pages");
         self.spin_if_long("Writing the history and the pages of", entries);
     }
 
+    fn shows_progress(&self) -> bool {
+        // Maelstrom's log of every operation takes the place of a progress bar.
+        self.verbosity != Verbosity::Quiet
+            && !as_maelstrom::is_enabled()
+            && io::stderr().is_terminal()
+    }
+
     fn spin_if_long(&mut self, what: &str, entries: usize) {
-        let is_shown = self.verbosity != Verbosity::Quiet && io::stderr().is_terminal();
-        if is_shown && entries >= LARGE_HISTORY {
+        if self.shows_progress() && entries >= LARGE_HISTORY {
             self.spin(format!("{what} {}", counted(entries / 2, "operation")));
         }
     }
@@ -118,10 +143,20 @@ impl Console {
     }
 
     fn note(&self, level: &str, text: &str, is_shown: bool) {
-        self.log(level, text);
+        let before = self.noted_bytes.get();
+        self.noted_bytes.set(before + text.len());
+        if !RUN_LOG_BYTES.is_exceeded_by(before + text.len()) {
+            self.log(level, text);
+        } else if !RUN_LOG_BYTES.is_exceeded_by(before) {
+            self.log(
+                "WARN",
+                &format!("the log reached its limit of {RUN_LOG_BYTES}; only the results follow"),
+            );
+        }
         let line = format!("{level} [{}] eddy - {text}", timestamp());
         match &self.bar {
             _ if !is_shown => {}
+            _ if as_maelstrom::is_enabled() => as_maelstrom::log(level, text),
             Some(bar) => bar.suspend(|| say(line)),
             None => say(line),
         }
@@ -129,8 +164,7 @@ impl Console {
 
     /// Ends the log as upstream does: with the results and, in the last line, the verdict.
     pub fn conclude(&mut self, results: &Results) {
-        let last = verdict_line(results.verdict());
-        self.log("INFO", &format!("{results:#}\n\n\n{last}"));
+        self.log("INFO", &conclusion(results));
     }
 
     /// Writes a line in the log only.
@@ -153,12 +187,17 @@ impl Console {
     }
 }
 
-fn timestamp() -> String {
+pub(super) fn timestamp() -> String {
     Zoned::now().strftime("%Y-%m-%d %H:%M:%S,%3f").to_string()
 }
 
 impl Observer for Console {
     fn operation(&mut self, operation: &Operation) {
+        if as_maelstrom::is_enabled() {
+            let mut line = String::new();
+            operation.write_text(&mut line);
+            self.say(&line);
+        }
         match (operation.is_client(), operation.kind) {
             (true, Kind::Invoke) => self.operations += 1,
             (true, Kind::Fail | Kind::Info) => self.failures += 1,
@@ -180,7 +219,7 @@ impl Observer for Console {
     }
 
     fn progress(&mut self, elapsed: Duration, total: Duration) {
-        if self.verbosity == Verbosity::Quiet || !io::stderr().is_terminal() {
+        if !self.shows_progress() {
             return;
         }
         let bar = self.bar.get_or_insert_with(|| {

@@ -78,7 +78,8 @@ impl Judged {
         &self.finished
     }
 
-    /// Looks for the cause in the messages if something is wrong, and writes the results.
+    /// Looks for the cause in the messages if something is wrong, and completes what scripts read once they see the
+    /// verdict: the results, the log and the links `latest`.
     pub(super) fn explain(&mut self) {
         let Judged {
             finished,
@@ -97,8 +98,19 @@ impl Judged {
             *messages = found;
             finished.unwritten.extend(warnings);
         }
-        self.interrupts.undisturbed(|| finished.write(directory));
-        self.console.clear();
+        report::attach_reports(&mut finished.results, None, None, None);
+        let console = &mut self.console;
+        self.interrupts.undisturbed(|| {
+            finished.write(directory);
+            let page = directory.file("index.html");
+            console.log(
+                "INFO",
+                &format!("Analysis complete: see {}", page.display()),
+            );
+            console.conclude(&finished.results);
+            finished.unwritten.extend(console.finish());
+            finished.unwritten.extend(directory.link_latest());
+        });
     }
 
     /// Writes all other files, on two threads.
@@ -136,13 +148,7 @@ impl Judged {
         finished.unwritten.extend(missing);
         finished.has_pages_to_come = false;
         interrupts.undisturbed(|| finished.write(&directory));
-        let page = directory.file("index.html");
-        console.log(
-            "INFO",
-            &format!("Analysis complete: see {}", page.display()),
-        );
-        console.conclude(&finished.results);
-        finished.unwritten.extend(console.finish());
+        console.clear();
         finished
     }
 }

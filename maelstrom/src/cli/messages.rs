@@ -11,6 +11,7 @@ use eddy_bench::stderr::say;
 use eddy_bench::terminal::print_lines;
 use eddy_bench::trace::NodeState;
 
+use super::console::stale_link;
 use super::usage;
 use crate::net::Fate;
 use crate::report::{MESSAGES_FILE, MessageRow, MessageTable, read_states, read_table};
@@ -34,7 +35,7 @@ pub(super) struct MessagesOptions {
     #[arg(short, long, value_name = "FATE")]
     fate: Vec<String>,
 
-    /// Only the requests and replies of this operation
+    /// Only the requests and replies of the operation with this history index
     #[arg(short, long, value_name = "INDEX")]
     operation: Option<usize>,
 
@@ -54,7 +55,7 @@ pub(super) struct MessagesOptions {
     #[arg(long, value_name = "N")]
     limit: Option<usize>,
 
-    /// Print also what the nodes said of their state, where they said it
+    /// Also print the states that nodes reported, in time order
     #[arg(long)]
     states: bool,
 
@@ -74,6 +75,9 @@ pub(super) fn run(options: &MessagesOptions) -> Result<u8> {
              shows the runs",
             path.display()
         )));
+    }
+    if let Some(warning) = stale_link(&options.run) {
+        say(format_args!("warning: {warning}"));
     }
     let table = read_table(&path)?;
     if table.is_truncated() {

@@ -1,6 +1,7 @@
 //! The command line.
 
 mod analyze;
+mod as_maelstrom;
 mod challenge;
 mod check;
 mod command_line;
@@ -78,9 +79,9 @@ fn usage(problem: impl fmt::Display) -> anyhow::Error {
 #[command(
     name = "eddy",
     version = crate::VERSION,
-    about = "A Maelstrom-compatible workbench for toy implementations of distributed systems",
-    after_help = "`eddy demo` shows in half a minute what it is for.\n\nExit codes: 0 valid, 1 invalid, \
-                  2 unknown, 254 bad arguments, 255 the run broke off."
+    about = "A Maelstrom-compatible test harness for distributed systems",
+    after_help = "Run `eddy demo` for a 30-second introduction.\n\nExit codes: 0 valid, 1 invalid, \
+                  2 unknown, 254 bad arguments, 255 the run aborted."
 )]
 struct Cli {
     #[command(subcommand)]
@@ -97,20 +98,20 @@ enum Command {
     Live(Box<live::LiveOptions>),
     /// Runs the official tests or your own suites, and checks their metrics against targets
     Suite(suite::SuiteOptions),
-    /// Checks a run of the past, or any saved history
+    /// Checks a stored run or a history file again
     Analyze(analyze::AnalyzeOptions),
     /// Judges any history by a model: a register, a queue, a lock, transactions
     #[command(after_help = check::help())]
     Check(check::CheckOptions),
     /// Shows two runs side by side: options, figures, latencies, verdicts
     Compare(compare::CompareOptions),
-    /// Lists the runs of a store
+    /// Lists stored runs with their verdicts
     List(compare::ListOptions),
-    /// Shows the runs of a store in a browser
+    /// Serves stored runs to a browser
     Serve(serve::ServeOptions),
-    /// Prints the messages of a past run
+    /// Prints and filters the messages of a stored run
     Messages(messages::MessagesOptions),
-    /// Shows a broken node, why it is broken, and the same node without the mistake
+    /// Tests a broken node, explains its bug, and then tests the fixed node
     Demo,
     /// Runs a node of the demonstration
     #[command(hide = true)]
@@ -120,22 +121,22 @@ enum Command {
     },
     /// Lists the workloads, or shows the protocol of one
     Workloads {
-        /// The workload whose protocol is shown; all workloads are listed if there is none
+        /// The workload to describe [default: list all workloads]
         name: Option<String>,
     },
     /// Shows the protocols of the services that nodes may use
     Services {
-        /// The service that is shown: lin-kv, seq-kv, lww-kv or lin-tso; all of them by default
+        /// The service to describe: lin-kv, seq-kv, lww-kv or lin-tso [default: all]
         name: Option<String>,
     },
     /// Explains the anomalies that checkers find
     Anomalies {
-        /// The anomaly that is explained, such as lost-write; all of them by default
+        /// The anomaly to explain, such as lost-write [default: all]
         name: Option<String>,
     },
     /// Creates a directory with a starter node
     New(new::NewOptions),
-    /// Prints a script that completes commands and options in a shell
+    /// Prints a shell completion script
     Completions {
         /// The shell
         shell: Shell,
@@ -146,8 +147,17 @@ enum Command {
 
 /// Parses the arguments and executes the command.
 pub(crate) fn run(arguments: impl IntoIterator<Item = OsString>, bench: &Workbench) -> ExitCode {
+    let mut arguments = arguments.into_iter().peekable();
+    let is_maelstrom = arguments
+        .peek()
+        .is_some_and(|name| as_maelstrom::is_name(name));
     let code = match parse(arguments, bench) {
-        Ok(cli) => execute(cli, bench),
+        Ok(mut cli) => {
+            if is_maelstrom {
+                print_as_maelstrom(&mut cli.command);
+            }
+            execute(cli, bench)
+        }
         Err(error) => print_help_or_error(&error),
     };
     match terminal::failure() {
@@ -159,6 +169,16 @@ pub(crate) fn run(arguments: impl IntoIterator<Item = OsString>, bench: &Workben
             ExitCode::from(EXIT_CRASH)
         }
     }
+}
+
+/// Gives the commands that Maelstrom also has its output, unless they are asked for JSON.
+fn print_as_maelstrom(command: &mut Command) {
+    match command {
+        Command::Test(options) if !options.json => options.verbose = true,
+        Command::Analyze(options) if !options.json => options.verbose = true,
+        _ => return,
+    }
+    as_maelstrom::enable();
 }
 
 /// Prints the help that was asked for, or what is wrong with the arguments.

@@ -14,12 +14,12 @@ use rust::Source;
 
 #[derive(Args)]
 pub(super) struct NewOptions {
-    /// The language
+    /// The language of the node
     #[arg(long, value_enum)]
     lang: Language,
 
-    /// For Rust: where the crate glomers comes from, a clone or the address of its repository [default:
-    /// that of eddy itself]
+    /// For Rust: the source of the glomers crate, a local clone or a Git URL [default: the source of
+    /// Eddy itself]
     #[arg(long, value_name = "WHERE")]
     glomers: Option<String>,
 

@@ -7,21 +7,21 @@ use clap::Args;
 
 use super::console::{no_store, print};
 use super::usage;
-use crate::http::Server;
+use crate::http::{Hosts, Request, Response, Server, Site};
 use crate::report::Browser;
 use eddy_bench::host::Interrupts;
 
 #[derive(Args)]
 pub(super) struct ServeOptions {
-    /// The address to listen on; 0.0.0.0 for all of them
+    /// The address to listen on; 0.0.0.0 opens the store to other machines
     #[arg(short = 'b', long, value_name = "ADDRESS", default_value = "127.0.0.1")]
     host: String,
 
-    /// The port to listen on; 0 for any that is free
+    /// The port to listen on; 0 picks a free port
     #[arg(short, long, value_name = "PORT", default_value_t = 8080)]
     port: u16,
 
-    /// The directory of the runs
+    /// The directory that holds the runs
     #[arg(long, value_name = "DIR", default_value = "store")]
     store: PathBuf,
 }
@@ -40,6 +40,24 @@ pub(super) fn run(options: &ServeOptions) -> Result<u8> {
         store.display(),
         server.address()
     ));
-    server.run(browser);
+    let hosts = Hosts::of_server(host, server.address());
+    server.run(Guarded { hosts, browser });
     Ok(0)
+}
+
+/// The pages of a store, for requests that name this server.
+struct Guarded {
+    hosts: Hosts,
+    browser: Browser,
+}
+
+impl Site for Guarded {
+    fn admit<'a>(&self, request: &'a Request<()>) -> Result<&'a str, Response> {
+        self.hosts.admit(request)?;
+        self.browser.admit(request)
+    }
+
+    fn answer(&self, path: &str, request: &Request<()>, body: &[u8]) -> Response {
+        self.browser.answer(path, request, body)
+    }
 }

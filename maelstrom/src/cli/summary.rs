@@ -3,11 +3,13 @@
 
 use std::path::{Path, PathBuf};
 
+use super::as_maelstrom;
 use super::command_line::this_program;
 use super::console::print;
 use super::options::Output;
 use crate::check::{Availability, Results, Verdict};
 use crate::report::{MESSAGES_FILE, RunSummary};
+use eddy_bench::stderr::say;
 use eddy_bench::store::{stable_latency, value_at};
 use eddy_bench::terminal::{Colour, print_in};
 use eddy_bench::trace::{self, counted, cut_off};
@@ -40,6 +42,13 @@ impl Summary<'_> {
     pub fn print(&self, output: Output, json: impl FnOnce() -> Json) {
         match output {
             Output::Json => return print(&format!("{:#}", json())),
+            Output::Verbose if as_maelstrom::is_enabled() => {
+                // Without its last line, so that the output has Maelstrom's verdict only once.
+                let mut lines = self.lines();
+                lines.pop();
+                say(lines.join("\n"));
+                return as_maelstrom::conclude(self.results);
+            }
             Output::Verbose => print(&format!("{:#}\n", self.results)),
             Output::Summary => {}
         }

@@ -32,9 +32,11 @@ pub(super) fn prepare(
     is_interrupted: bool,
     output: Output,
 ) {
-    let (run, record) = (RunDirectory::open(run.path()), record.clone());
+    let (run, record) = (run.reopen(), record.clone());
     interrupts.before_the_end(move || {
         let (json, why) = write(&run, &record, is_interrupted);
+        // The process ends now, so nobody would see the warnings.
+        run.link_latest();
         print(&match output {
             Output::Json => format!("{json:#}"),
             Output::Summary | Output::Verbose => format!(

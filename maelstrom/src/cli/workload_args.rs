@@ -43,7 +43,7 @@ fn argument(spec: OptionSpec, users: &str) -> Arg {
     let name = spec.name.to_string();
     let argument = Arg::new(name.clone())
         .long(name)
-        .help_heading("Options of workloads");
+        .help_heading("Workload options");
     let help = format!("{} ({users})", spec.help);
     let argument = if spec.is_flag() {
         argument

@@ -6,16 +6,12 @@
 
 use std::net::SocketAddr;
 
-use crate::http::{Request, Response};
+use crate::http::{Hosts, Request, Response};
 use crate::seed::Seed;
-
-/// The port that browsers leave out.
-const HTTP_PORT: u16 = 80;
 
 /// What a request must show.
 pub(super) struct Guard {
-    /// What browsers call this server.
-    hosts: Vec<String>,
+    port: u16,
     token: String,
 }
 
@@ -23,20 +19,15 @@ impl Guard {
     pub fn new(address: SocketAddr) -> Guard {
         let port = address.port();
         let token = [Seed::from_entropy(), Seed::from_entropy()].map(|part| part.0);
-        let names = ["127.0.0.1", "localhost"];
-        let mut hosts = Vec::from(names.map(|name| format!("{name}:{port}")));
-        if port == HTTP_PORT {
-            hosts.extend(names.map(str::to_owned));
-        }
         Guard {
-            hosts,
+            port,
             token: format!("{:08x}{:08x}", token[0], token[1]),
         }
     }
 
     /// Returns the address to which those of all requests are relative, without a slash at its end.
     pub fn base(&self) -> String {
-        format!("http://{}/{}", self.hosts[0], self.token)
+        format!("http://127.0.0.1:{}/{}", self.port, self.token)
     }
 
     /// Returns the part of a request's address behind the base.
@@ -51,13 +42,11 @@ impl Guard {
             named.map(|value| value.to_str().unwrap_or_default())
         };
         let refuse = |why| Err(Response::refusal(403, why));
-        let mut hosts = values("Host");
-        if !hosts.next().is_some_and(|host| self.is_here(host)) || hosts.next().is_some() {
-            return refuse("This address belongs to a live cluster of Eddy on this machine.");
-        }
+        let hosts = Hosts::Exactly(self.port);
+        hosts.admit(request)?;
         let is_own = |origin: &str| {
             let host = origin.strip_prefix("http://");
-            host.is_some_and(|host| self.is_here(host))
+            host.is_some_and(|host| hosts.contain(host))
         };
         if !values("Origin").all(is_own) {
             return refuse("Pages of other sites cannot control a live cluster.");
@@ -69,12 +58,6 @@ impl Guard {
                 "The address lacks the token of the cluster: use the one that eddy live printed.",
             ),
         }
-    }
-
-    fn is_here(&self, host: &str) -> bool {
-        self.hosts
-            .iter()
-            .any(|here| here.eq_ignore_ascii_case(host))
     }
 }
 

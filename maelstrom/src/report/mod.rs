@@ -8,6 +8,7 @@
 //! |---|---|
 //! | `index.html` | the verdict and its reason, the figures, the plots, and links to all other files |
 //! | `messages.html` | every message, over time |
+//! | `messages.svg` | the first messages, as a Lamport diagram |
 //! | `timeline.html` | the operations of each process, over time |
 //! | `anomalies.html` | the meaning of each anomaly, with an example |
 //! | `latency-raw.svg`, `latency-quantiles.svg` | latencies of operations |
@@ -23,6 +24,7 @@ mod contradictions;
 mod details;
 mod distribution;
 mod index;
+mod lamport;
 mod latency;
 mod links;
 mod messages;
@@ -143,6 +145,9 @@ pub fn draw(
     let mut saved = |written| note(&mut warnings, written);
     let timeline = saved(timeline);
     saved(player);
+    if let Some(table) = messages {
+        saved(save("messages.svg", &lamport::diagram(table)));
+    }
     let raw = saved(save("latency-raw.svg", &plots[0]));
     let quantiles = saved(save("latency-quantiles.svg", &plots[1]));
     let rate = saved(save("rate.svg", &plots[2]));
@@ -151,7 +156,7 @@ pub fn draw(
         &anomalies::page(links.has_messages()),
     ));
     if let Some(results) = results.as_deref_mut() {
-        attach(results, raw.or(quantiles), rate, timeline);
+        attach_reports(results, raw.or(quantiles), rate, timeline);
         let written = details::write(directory, history, results);
         note(&mut warnings, written);
     }
@@ -255,7 +260,7 @@ fn note(warnings: &mut Vec<String>, written: Result<()>) -> Option<String> {
 }
 
 /// Adds the entries of upstream's results. A missing plot does not make the run invalid.
-fn attach(
+pub fn attach_reports(
     results: &mut Results,
     latency: Option<String>,
     rate: Option<String>,

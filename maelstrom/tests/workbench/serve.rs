@@ -57,9 +57,13 @@ fn server_without_free_files_answers_again_as_soon_as_it_has_some() {
     let server = Server::start(&eddy, "ulimit -n 24; exec $0 serve --port 0");
     let connections: Vec<TcpStream> = (0..60).map(|_| server.connect()).collect();
     drop(connections);
-    for (method, status) in [("GET", "200 OK"), ("DELETE", "405")] {
+    for (method, host, status) in [
+        ("GET", "localhost", "200 OK"),
+        ("DELETE", "localhost", "405"),
+        ("GET", "example.com", "403"),
+    ] {
         let mut connection = server.connect();
-        let request = format!("{method} / HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n");
+        let request = format!("{method} / HTTP/1.1\r\nHost: {host}\r\nConnection: close\r\n\r\n");
         connection.write_all(request.as_bytes()).expect("sent");
         let mut answer = String::new();
         connection.read_to_string(&mut answer).expect("an answer");

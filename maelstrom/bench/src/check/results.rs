@@ -1,5 +1,7 @@
 //! The whole analysis of a run: every checker's verdict, and the worst of them.
 
+mod layout;
+
 use std::any::Any;
 use std::collections::BTreeSet;
 use std::fmt;
@@ -85,8 +87,9 @@ pub fn check(
 
 impl Results {
     /// Adds the results map of something else under a key, such as `perf` or `timeline`. Its
-    /// `:valid?` counts towards the verdict.
+    /// `:valid?` counts towards the verdict. It replaces earlier results under the same key.
     pub fn attach(&mut self, key: &str, results: Value) {
+        self.attached.retain(|(name, _)| name != key);
         self.attached.push((key.to_owned(), results));
     }
 
@@ -373,9 +376,13 @@ impl Results {
 }
 
 impl fmt::Display for Results {
-    /// The results map as EDN, in upstream's order; `{:#}` gives each entry its own lines, the verdict the last.
+    /// The results map as EDN, on one line. `{:#}` writes it with Maelstrom's key order and line breaks.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        InOrder(self.entries()).fmt(f)
+        if f.alternate() {
+            layout::write_results(&self.entries(), f)
+        } else {
+            InOrder(self.entries()).fmt(f)
+        }
     }
 }
 

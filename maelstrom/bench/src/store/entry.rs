@@ -1,13 +1,12 @@
 //! A run as lists show it: how it ended, and why.
 
-use std::fs;
 use std::path::Path;
 
 use serde_json::{Value as Json, json};
 
 use super::{RunDirectory, RunRecord, RunState};
 use crate::check::Verdict;
-use crate::edn::{self, Value};
+use crate::edn::Value;
 use crate::trace::cut_off;
 
 /// The longest cause, in characters.
@@ -36,8 +35,7 @@ pub struct RunEntry {
 impl RunEntry {
     /// Reads what is known about the run in a directory. What cannot be read is left out.
     pub fn read(run: &RunDirectory) -> RunEntry {
-        let text = fs::read_to_string(run.file("results.edn"));
-        let results = text.ok().and_then(|text| edn::parse(&text).ok());
+        let results = run.results_edn();
         let state = run.state();
         let verdict = results.as_ref().map(Verdict::of_results);
         let cause = match (&state, verdict) {

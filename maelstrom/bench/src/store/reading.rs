@@ -1,12 +1,18 @@
 //! What is read back of a run.
 
 use std::fs::{self, File};
+use std::io::{self, BufRead, BufReader, Read};
 use std::path::Path;
 
 use anyhow::{Context, Result, bail};
 
-use super::{FAILURE, LOG_UPSTREAM, RECORD, RunDirectory, RunRecord, RunState, files, upstream};
+use super::{
+    FAILURE, LOG, LOG_UPSTREAM, RECORD, RunDirectory, RunRecord, RunState, files, upstream,
+    value_at,
+};
+use crate::edn::{self, Value};
 use crate::history::{self, History};
+use crate::limits::STORED_FILE_BYTES;
 
 /// The files that may hold the history.
 const HISTORIES: [&str; 3] = ["history.edn", "history.edn.gz", "history.jsonl"];
@@ -23,7 +29,7 @@ impl RunDirectory {
             return Ok(upstream::record(&self.file(LOG_UPSTREAM)));
         }
         let read = || -> Result<RunRecord> {
-            let text = fs::read_to_string(&path)?;
+            let text = self.read(RECORD)?;
             Ok(serde_json::from_str(&text)?)
         };
         let record = read().with_context(|| format!("the record of a run {}", path.display()))?;
@@ -68,39 +74,88 @@ impl RunDirectory {
         if exists("results.json") || exists("results.edn") {
             return RunState::Finished;
         }
-        if let Ok(reason) = fs::read_to_string(self.file(FAILURE)) {
+        if let Ok(reason) = self.read(FAILURE) {
             return RunState::BrokeOff(reason.trim_end().to_owned());
         }
         if let Some(reason) = upstream::failure(&self.file(LOG_UPSTREAM)) {
             return RunState::BrokeOff(reason);
         }
-        let record = File::open(self.file(RECORD));
-        let is_locked = record.is_ok_and(|record| files::is_locked(&record));
-        match is_locked {
-            true => RunState::Running,
-            false => RunState::Died,
+        let is_running = match File::open(self.file(RECORD)) {
+            Ok(record) => files::is_locked(&record),
+            Err(_) => !exists(LOG) && upstream::is_being_written(&self.file(LOG_UPSTREAM)),
+        };
+        if is_running {
+            RunState::Running
+        } else {
+            RunState::Died
         }
     }
 
     /// Returns whether the history is only the beginning of a run: the run was interrupted, broke off, or still
-    /// goes on. Histories that have no record are whole, as far as is known.
+    /// goes on. Maelstrom writes a history only after the last operation. See also
+    /// [`operation_count`](RunDirectory::operation_count).
     pub fn is_cut_off(&self) -> bool {
         if !self.file(RECORD).is_file() {
-            return false;
+            return matches!(self.state(), RunState::BrokeOff(_));
         }
         match (self.results_json(), self.state()) {
             (Some(results), _) => results["interrupted"] == true,
-            (None, RunState::Finished) => false,
-            // A program that died later than this file was written died during the analysis.
-            (None, RunState::Died) => !self.file("history.jsonl").is_file(),
             (None, RunState::Running | RunState::BrokeOff(_)) => true,
+            (None, RunState::Finished | RunState::Died) => match self.results_edn() {
+                Some(results) => results.get("interrupted") == Some(&Value::Bool(true)),
+                None => !self.histories_agree(),
+            },
         }
+    }
+
+    /// Returns whether both forms of the history have the same number of lines. `history.jsonl` is written after the
+    /// last operation, and a full disk would not end both files at the same one.
+    fn histories_agree(&self) -> bool {
+        let [streamed, written] =
+            ["history.edn", "history.jsonl"].map(|name| count_lines(&self.file(name)).ok());
+        streamed.is_some_and(|lines| lines > 0) && streamed == written
+    }
+
+    /// Returns the number of operations that the stored results counted. A history with fewer operations lost its end,
+    /// for example on a full disk.
+    pub fn operation_count(&self) -> Option<u64> {
+        let of_json = (self.results_json()).and_then(|results| results["stats"]["count"].as_u64());
+        of_json.or_else(|| Some(value_at(&self.results_edn()?, "stats count")?.as_number()? as u64))
     }
 
     /// Returns the results, as `results.json` holds them; `None` if there are none.
     pub fn results_json(&self) -> Option<serde_json::Value> {
-        let text = fs::read_to_string(self.file("results.json")).ok()?;
-        serde_json::from_str(&text).ok()
+        serde_json::from_str(&self.read("results.json").ok()?).ok()
+    }
+
+    /// Returns the results map of `results.edn`; `None` if there is none.
+    pub(super) fn results_edn(&self) -> Option<Value> {
+        edn::parse(&self.read("results.edn").ok()?).ok()
+    }
+
+    /// Reads a file of the run, up to [`STORED_FILE_BYTES`].
+    fn read(&self, name: &str) -> Result<String> {
+        let mut text = String::new();
+        let mut file = File::open(self.file(name))?.take(STORED_FILE_BYTES.get() + 1);
+        if STORED_FILE_BYTES.is_exceeded_by(file.read_to_string(&mut text)?) {
+            bail!("the file is larger than the limit of {STORED_FILE_BYTES}");
+        }
+        Ok(text)
+    }
+}
+
+/// Returns the number of line breaks in a file.
+fn count_lines(path: &Path) -> io::Result<usize> {
+    let mut file = BufReader::new(File::open(path)?);
+    let mut lines = 0;
+    loop {
+        let bytes = file.fill_buf()?;
+        if bytes.is_empty() {
+            return Ok(lines);
+        }
+        lines += bytes.iter().filter(|&&byte| byte == b'\n').count();
+        let length = bytes.len();
+        file.consume(length);
     }
 }
 

@@ -342,3 +342,34 @@ fn upstream_run_that_broke_off_has_the_reason_of_its_log() {
     assert_eq!(entry.status(), "broke off");
     assert_eq!(entry.program, "./node --slow");
 }
+
+#[test]
+fn history_is_cut_off_if_a_full_disk_left_no_results() {
+    let (_place, mut run) = directory();
+    run.begin(&record()).unwrap();
+    run.write_history(&history(ECHO));
+    for name in ["history.jsonl", "results.edn", "results.json"] {
+        fs::write(run.file(name), "").unwrap();
+    }
+    assert!(run.is_cut_off());
+}
+
+#[test]
+fn history_of_maelstrom_is_cut_off_if_a_node_crashed() {
+    let place = tempfile::tempdir().unwrap();
+    let run = RunDirectory::open(place.path());
+    let crash = "jepsen.core: Test crashed!\nNode n0 crashed with exit status 1.\n";
+    fs::write(run.file("jepsen.log"), UPSTREAM_LOG.to_owned() + crash).unwrap();
+    assert!(run.is_cut_off());
+}
+
+#[test]
+fn run_of_maelstrom_is_running_while_its_log_is_recent() {
+    let place = tempfile::tempdir().unwrap();
+    let run = RunDirectory::open(place.path());
+    fs::write(run.file("jepsen.log"), UPSTREAM_LOG).unwrap();
+    assert_eq!(run.state(), RunState::Running);
+    let log = File::options().write(true).open(run.file("jepsen.log"));
+    log.unwrap().set_modified(std::time::UNIX_EPOCH).unwrap();
+    assert_eq!(run.state(), RunState::Died);
+}

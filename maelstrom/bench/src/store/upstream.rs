@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{Read, Seek, SeekFrom};
 use std::path::Path;
+use std::time::Duration;
 
 use super::RunRecord;
 use crate::edn::{self, Value};
@@ -15,6 +16,10 @@ use crate::trace::counted;
 /// The part of a log that is searched for the options, and the part that is searched for a failure. Operations fill
 /// the rest.
 const SEARCHED_BYTES: u64 = 256 * 1024;
+
+/// Maelstrom takes no lock, so a run counts as running while its log is this recent. The log is silent for 10 s
+/// before the final reads, and for the length of the analysis.
+const LONGEST_SILENCE: Duration = Duration::from_secs(60);
 
 /// The workload's own options.
 const WORKLOAD_OPTIONS: [&str; 4] = [
@@ -78,6 +83,13 @@ pub(super) fn failure(log: &Path) -> Option<String> {
         _ => &reason,
     };
     Some(text.trim_end().to_owned()).filter(|text| !text.is_empty())
+}
+
+/// Returns whether Maelstrom has recently written to this log.
+pub(super) fn is_being_written(log: &Path) -> bool {
+    let modified = log.metadata().and_then(|log| log.modified());
+    // A time in the future comes from the clock of another machine.
+    modified.is_ok_and(|at| at.elapsed().unwrap_or_default() < LONGEST_SILENCE)
 }
 
 /// Reads a part of a log that begins there. A log that is shorter is read from its beginning.

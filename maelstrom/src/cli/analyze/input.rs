@@ -27,6 +27,8 @@ pub(super) struct Input {
     pub settings: Settings,
     /// Whether the history is only the beginning of a run.
     pub is_cut_off: bool,
+    /// The number of operations that the run counted, if it has results.
+    pub operation_count: Option<u64>,
     /// What the user should know about a run that did not come to its end.
     pub warning: Option<String>,
 }
@@ -77,6 +79,7 @@ impl Input {
         }
         Ok(Input {
             is_cut_off: source.is_some_and(RunDirectory::is_cut_off),
+            operation_count: source.and_then(RunDirectory::operation_count),
             warning: run.as_ref().and_then(warning_of),
             run,
             path,

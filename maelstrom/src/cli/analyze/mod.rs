@@ -10,6 +10,7 @@ use anyhow::Result;
 use clap::Args;
 
 use self::input::Input;
+use super::console::stale_link;
 use super::options::Output;
 use super::summary::Summary;
 use super::usage;
@@ -22,11 +23,11 @@ use eddy_bench::store::STATES_FILE;
 
 #[derive(Args)]
 pub(super) struct AnalyzeOptions {
-    /// The directory of a run, such as store/latest; or a history: history.edn of Jepsen, plain or
-    /// gzipped, or history.edn or history.jsonl of Eddy [default: the newest run of the store]
+    /// A run directory such as store/latest, or a history file: history.edn (plain or gzipped) or
+    /// history.jsonl [default: the newest run in the store]
     path: Option<PathBuf>,
 
-    /// The run by its number, as upstream counts: 0 is the oldest, -1 the newest; or its directory
+    /// The run to check, by index (0 is the oldest, -1 the newest) or by directory
     #[arg(
         short,
         long,
@@ -36,7 +37,7 @@ pub(super) struct AnalyzeOptions {
     )]
     test: Option<String>,
 
-    /// The directory in which -t counts the runs
+    /// The store in which to look for the run
     #[arg(long, value_name = "DIR", default_value = "store")]
     store: PathBuf,
 
@@ -44,22 +45,22 @@ pub(super) struct AnalyzeOptions {
     #[arg(short, long, value_name = "NAME")]
     workload: Option<String>,
 
-    /// The least fraction of operations that must succeed: total, or a number from 0 to 1 [default:
-    /// what the run demanded]
+    /// The minimum fraction of operations that must succeed: total, or a number from 0 to 1 [default:
+    /// the value of the original run]
     #[arg(long, value_name = "X")]
     availability: Option<Availability>,
 
-    /// Write reports (index.html and what it links to) and results into this directory
+    /// Write the results and the HTML report to this directory
     #[arg(long, value_name = "DIR")]
     report: Option<PathBuf>,
 
     /// Print all results as EDN, before the summary
     #[arg(long, short = 'v', conflicts_with = "json")]
-    verbose: bool,
+    pub(super) verbose: bool,
 
     /// Print all results as JSON, and nothing else
     #[arg(long)]
-    json: bool,
+    pub(super) json: bool,
 
     /// The options of workloads that were given, by name.
     #[arg(skip)]
@@ -73,7 +74,12 @@ pub(super) fn run(options: &AnalyzeOptions, bench: &Workbench) -> Result<u8> {
         None => history::read_file(&input.path)?,
     };
     let mut results = check::check(&history, &*input.workload, &input.settings, None);
-    if input.is_cut_off {
+    let found = results.stats().overall.total() as u64;
+    let expected = input.operation_count.filter(|&expected| expected > found);
+    let truncation = expected.map(|expected| {
+        format!("the history is truncated: it has {found} of the run's {expected} operations. Was the disk full?")
+    });
+    if input.is_cut_off || truncation.is_some() {
         results.interrupt(history.end());
     }
     let directory = input.run.as_ref().map(RunDirectory::path);
@@ -121,7 +127,10 @@ pub(super) fn run(options: &AnalyzeOptions, bench: &Workbench) -> Result<u8> {
     for problem in problems {
         say(format_args!("eddy: {problem}"));
     }
-    let warnings: Vec<String> = input.warning.into_iter().collect();
+    let warnings: Vec<String> = (input.warning.into_iter())
+        .chain(truncation)
+        .chain(stale_link(&input.path))
+        .collect();
     let printed = Summary {
         run: &summary,
         results: &results,

@@ -78,7 +78,7 @@ fn failed_statistics_are_distinguished_from_the_model() {
 fn people_read_results_indented() {
     let text = format!("{:#}", check(ECHO, Echo));
     assert!(
-        text.ends_with(",\n :workload {:errors (), :valid? true},\n :valid? true}"),
+        text.ends_with(",\n :workload {:valid? true, :errors ()},\n :valid? true}"),
         "{text}"
     );
     assert_eq!(

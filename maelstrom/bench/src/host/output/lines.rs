@@ -21,6 +21,10 @@ impl Lines {
     /// Adds bytes, and returns the lines that they complete.
     pub(super) fn push(&mut self, bytes: &[u8]) -> Vec<String> {
         self.buffer.extend_from_slice(bytes);
+        // `contains` compares a word at a time, which matters for the pieces of a long line.
+        if !bytes.contains(&b'\n') && !bytes.contains(&b'\r') {
+            self.searched = self.buffer.len();
+        }
         self.split()
     }
 

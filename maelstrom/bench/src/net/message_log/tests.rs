@@ -97,3 +97,26 @@ fn full_disk_ends_the_log_and_not_the_run() {
     assert_eq!(error.kind(), io::ErrorKind::StorageFull);
     assert_eq!(disk.text.borrow().len(), "{\"origin\":0}\n".len());
 }
+
+#[test]
+fn full_log_keeps_the_fates_of_its_messages_and_omits_later_messages() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let mut log = super::MessageLog::new(file.reopen().unwrap());
+    log.quota = crate::limits::Quota::new(1, 1000);
+    let mut net = Net::new(
+        Latency::constant(Duration::from_millis(1)),
+        Seed(1),
+        Recording::First(0),
+    );
+    net.keep_messages(log);
+    let [a, b] = ["n0", "n1"].map(|name| net.register(name, Role::Node));
+    for _ in 0..3 {
+        net.send_for(None, Duration::ZERO, a, b, "{}".into());
+    }
+    while net.next_delivery(Duration::from_secs(1)).is_some() {}
+    assert_eq!(net.journal().omitted_from_log(), 2);
+    assert_eq!(net.journal().servers.received, 3);
+    drop(net);
+    let text = std::fs::read_to_string(file.path()).unwrap();
+    assert_eq!(text, "[0,0,\"n0\",\"n1\",null,{}]\n[1000,0]\n");
+}

@@ -18,6 +18,10 @@ const TAIL_EXPONENT: f64 = 1.5;
 /// The largest job, in units; the smallest has one.
 const UNITS_MAX: f64 = 100.0;
 
+/// The most jobs that wait for a client thread in memory. Later arrivals are sampled when there is room, with their
+/// original times, so that a command that multiplies the traffic cannot exhaust the memory.
+const WAITING_MAX: usize = 1_000_000;
+
 /// What a node can do.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Capacity {
@@ -98,11 +102,13 @@ impl Arrivals {
         }
     }
 
-    /// Draws all arrivals until now. Returns when the next job arrives.
+    /// Draws all arrivals until now. Returns when the next job arrives, or `None` if a waiting job must start first.
     fn draw(&mut self, now: Duration, rng: &mut ChaCha8Rng) -> Option<Duration> {
         let gap = self.gap?;
         let mut next_at = self.next_at.unwrap_or(now);
-        while next_at <= now {
+        let mut waiting: usize = self.waiting.iter().map(VecDeque::len).sum();
+        while next_at <= now && waiting < WAITING_MAX {
+            waiting += 1;
             let others = self.nodes.len() - 1;
             let node = match others == 0 || rng.random_bool(self.skew) {
                 true => 0,
@@ -119,7 +125,7 @@ impl Arrivals {
             next_at += Duration::from_secs_f64(gap);
         }
         self.next_at = Some(next_at);
-        self.next_at
+        self.next_at.filter(|&at| at > now)
     }
 }
 
@@ -193,6 +199,16 @@ mod tests {
             "{mean} {}",
             mean_units()
         );
+    }
+
+    #[test]
+    fn arrivals_of_a_century_do_not_all_wait_in_memory() {
+        let settings = Settings::new(&crate::workload::Jobs, vec!["n0".to_owned()]);
+        let (mut arrivals, mut rng) = (Arrivals::new(&settings), Seed(7).stream("jobs"));
+        assert!(arrivals.draw(Duration::ZERO, &mut rng).is_some());
+        let century = Duration::from_secs(100 * 365 * 86_400);
+        assert_eq!(arrivals.draw(century, &mut rng), None);
+        assert_eq!(arrivals.waiting[0].len(), WAITING_MAX);
     }
 
     #[test]

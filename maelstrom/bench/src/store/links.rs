@@ -1,0 +1,69 @@
+//! The links `current` and `latest` of a store.
+
+use std::fs;
+use std::path::Path;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use anyhow::{Context, Result, bail};
+
+use super::{RunDirectory, files, problems};
+
+impl RunDirectory {
+    /// Points the links `latest` of the store at this run. Returns a warning for each link of the store that cannot be
+    /// updated. Only the first call has an effect, because another run may have ended since.
+    pub fn link_latest(&self) -> Vec<String> {
+        let (Some(root), Some(of_workload)) = (&self.root, self.path.parent()) else {
+            return Vec::new();
+        };
+        if self.is_latest.swap(true, Ordering::Relaxed) {
+            return Vec::new();
+        }
+        problems([
+            self.link(&root.join("latest")),
+            self.link(&of_workload.join("latest")),
+            refuse_directory(&root.join("current")),
+        ])
+    }
+
+    /// Points a link at this run, relative to the link's own directory. A reader finds the old or the new link at any
+    /// moment.
+    pub(super) fn link(&self, link: &Path) -> Result<()> {
+        refuse_directory(link)?;
+        let above = link.parent().unwrap_or(Path::new(""));
+        let target = self.path.strip_prefix(above).unwrap_or(&self.path);
+        replace(link, |new| files::link(target, new))
+    }
+}
+
+/// Creates a file under a temporary name and renames it to `path`, so that nobody sees it half written.
+pub(super) fn replace(
+    path: &Path,
+    create: impl FnOnce(&Path) -> std::io::Result<()>,
+) -> Result<()> {
+    static NEXT: AtomicU64 = AtomicU64::new(0);
+    let number = NEXT.fetch_add(1, Ordering::Relaxed);
+    let new = path.with_file_name(format!(".new-{}-{number}", std::process::id()));
+    let replaced = create(&new).and_then(|()| fs::rename(&new, path));
+    if replaced.is_err() {
+        let _ = fs::remove_file(&new);
+    }
+    replaced.with_context(|| path.display().to_string())
+}
+
+/// Returns whether `path` is a link of a store that became a directory when the store was copied.
+pub fn is_copied_link(path: &Path) -> bool {
+    // Without a trailing slash, which would follow the link.
+    let path = path.components().as_path();
+    let is_link_name = path.ends_with("latest") || path.ends_with("current");
+    is_link_name && fs::symlink_metadata(path).is_ok_and(|found| found.is_dir())
+}
+
+fn refuse_directory(link: &Path) -> Result<()> {
+    if is_copied_link(link) {
+        bail!(
+            "{} is a directory, not a link, and keeps the results of an older run: delete it",
+            link.display()
+        );
+    }
+    Ok(())
+}

@@ -1,0 +1,111 @@
+//! The check of the `Host` header, for all of Eddy's servers.
+//!
+//! Any page that the user has open can point its own domain name at this machine (DNS rebinding), and then read what
+//! a local server answers. Such a request still names the foreign domain in its `Host` header.
+
+use std::net::{IpAddr, SocketAddr};
+
+use hyper::header::HOST;
+use hyper::http::uri::Authority;
+
+use super::{Request, Response};
+
+/// The port that browsers leave out.
+const HTTP_PORT: u16 = 80;
+
+/// The values of `Host` that a server answers.
+pub(crate) enum Hosts {
+    /// Only `127.0.0.1` and `localhost`, with this port.
+    Exactly(u16),
+    /// `localhost`, any IP address, and this name. Any port is accepted, because a tunnel may change it.
+    Local(String),
+    /// Any name, because the user has opened the server to other machines, which may know it by any name.
+    Any,
+}
+
+impl Hosts {
+    /// Returns the hosts of a server that was told to listen on `name`, and listens on `address`.
+    pub fn of_server(name: &str, address: SocketAddr) -> Hosts {
+        if address.ip().is_loopback() {
+            Hosts::Local(name.to_owned())
+        } else {
+            Hosts::Any
+        }
+    }
+
+    /// Returns whether a host with an optional port is one of these.
+    pub fn contain(&self, host: &str) -> bool {
+        let Some(authority) = host
+            .parse::<Authority>()
+            .ok()
+            .filter(|_| !host.contains('@'))
+        else {
+            return false;
+        };
+        let is = |name: &str| authority.host().eq_ignore_ascii_case(name);
+        match self {
+            Hosts::Exactly(port) => {
+                (is("127.0.0.1") || is("localhost"))
+                    && authority.port_u16().unwrap_or(HTTP_PORT) == *port
+            }
+            Hosts::Local(name) => {
+                let address = authority.host().trim_matches(['[', ']']);
+                is("localhost") || is(name) || address.parse::<IpAddr>().is_ok()
+            }
+            Hosts::Any => true,
+        }
+    }
+
+    /// Checks that a request has exactly one `Host` header, and that it is one of these.
+    ///
+    /// # Errors
+    ///
+    /// The request may not be answered; the response says why.
+    pub fn admit(&self, request: &Request<()>) -> Result<(), Response> {
+        let mut hosts = request.headers().get_all(HOST).into_iter();
+        match (hosts.next().map(|host| host.to_str()), hosts.next()) {
+            (Some(Ok(host)), None) if self.contain(host) => Ok(()),
+            _ => Err(Response::refusal(
+                403,
+                "The request needs one Host header that names this server. Use the address that Eddy printed.",
+            )),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn admits(address: &str, hosts: &[&str]) -> bool {
+        let request = (hosts.iter()).fold(Request::get("/"), |request, host| {
+            request.header(HOST, *host)
+        });
+        let ours = Hosts::of_server("laptop", address.parse().unwrap());
+        ours.admit(&request.body(()).unwrap()).is_ok()
+    }
+
+    #[test]
+    fn local_server_refuses_foreign_missing_and_repeated_hosts() {
+        for host in ["127.0.0.1:8080", "LOCALHOST:9000", "[::1]:8080", "laptop"] {
+            assert!(admits("127.0.0.1:8080", &[host]), "{host}");
+        }
+        for hosts in [
+            &[][..],
+            &[""],
+            &["example.com:8080"],
+            &["localhost.example.com"],
+            &["example.com@localhost"],
+            &["localhost", "localhost"],
+        ] {
+            assert!(!admits("127.0.0.1:8080", hosts), "{hosts:?}");
+        }
+    }
+
+    #[test]
+    fn public_server_accepts_any_single_host() {
+        assert!(admits("0.0.0.0:8080", &["class.example.com"]));
+        assert!(!admits("0.0.0.0:8080", &[]));
+        assert!(!admits("0.0.0.0:8080", &["a", "b"]));
+    }
+}

@@ -1,0 +1,158 @@
+//! Inputs beyond the limits, full disks, and control characters.
+
+use std::fs;
+use std::process::Command;
+
+use eddy_bench::limits::*;
+use eddy_judge::{edn, history};
+
+use crate::processes::{Eddy, Finished};
+
+/// Answers `init`, as the beginning of a shell script.
+const INIT: &str = r#"read -r line
+echo '{"src":"n0","dest":"c0","body":{"type":"init_ok","in_reply_to":1}}'
+"#;
+
+/// Runs Eddy in a shell, after the commands in `before`.
+fn run_after(eddy: &Eddy, before: &str, arguments: &str) -> Finished {
+    let run = eddy.command(arguments);
+    let output = Command::new("/bin/sh")
+        .args(["-c", &format!("{before}; exec \"$0\" \"$@\"")])
+        .arg(run.get_program())
+        .args(run.get_args())
+        .current_dir(eddy.path("."))
+        .output();
+    Finished::from(output.unwrap())
+}
+
+/// Tests a node that answers `init` and then runs a script, within an address space of 2 GB.
+fn test_script(eddy: &Eddy, script: &str) -> Finished {
+    fs::write(eddy.path("node.sh"), format!("{INIT}{script}")).unwrap();
+    let test = "test -q -w echo --node-count 1 --time-limit 1000 --bin /bin/sh -- node.sh";
+    run_after(eddy, "ulimit -v 2000000", test)
+}
+
+#[test]
+fn manual_states_the_limits_of_the_code() {
+    let limits = [
+        ("Line on stdout", LINE_BYTES),
+        ("Line on stderr", STDERR_LINE_BYTES),
+        ("Log of one node", NODE_LOG_BYTES),
+        ("Backlog", BACKLOG_BYTES),
+        ("Recorded messages", RECORDED_MESSAGES),
+        ("Size of recorded messages", RECORDED_MESSAGE_BYTES),
+        ("Recorded states", RECORDED_STATES),
+        ("Size of recorded states", RECORDED_STATE_BYTES),
+        ("`eddy.log`", RUN_LOG_BYTES),
+        ("Nodes", NODES),
+        ("Client threads", CLIENTS),
+        ("Times in seconds", SECONDS_OR_RUNS),
+        ("Times in milliseconds", MILLISECONDS),
+        ("`--key-count`", KEYS),
+        ("`--max-writes-per-key`", WRITES_PER_KEY),
+        ("`--max-txn-length`", STEPS),
+        ("`--products`", PRODUCTS),
+        ("Slots", SLOTS),
+        ("Jobs per second", JOBS_PER_SECOND),
+        (
+            "Entry of a history",
+            Limit::Bytes(history::MAX_ENTRY_BYTES as u64),
+        ),
+        ("Nesting in a history", Limit::Count(edn::MAX_DEPTH as u64)),
+        ("Suite file", Limit::Bytes(history::MAX_TEXT_BYTES as u64)),
+        ("`test.json`", STORED_FILE_BYTES),
+    ];
+    let manual = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/limits.md");
+    let manual = fs::read_to_string(manual).unwrap();
+    let table = manual.lines().filter(|line| line.starts_with('|'));
+    let rows: Vec<&str> = table.skip(2).collect();
+    assert_eq!(rows.len(), limits.len());
+    for (row, (input, limit)) in rows.iter().zip(limits) {
+        let cells: Vec<&str> = row.split('|').map(str::trim).collect();
+        assert!(cells[1].starts_with(input), "expected {input} in {row}");
+        assert_eq!(cells[2], limit.to_string(), "{row}");
+    }
+}
+
+#[test]
+fn options_beyond_their_limits_are_refused() {
+    let eddy = Eddy::new();
+    for (options, limit) in [
+        ("--node-count 1000000", NODES),
+        ("--concurrency 1000000n", CLIENTS),
+        ("--concurrency 100000n", CLIENTS),
+        ("--time-limit 18446744073709551615", SECONDS_OR_RUNS),
+        ("--latency 18446744073709551615", MILLISECONDS),
+        ("-w kafka --key-count 10000000000", KEYS),
+        ("-w txn-list-append --max-txn-length 10000000000", STEPS),
+        ("-w orders --products 10000000000", PRODUCTS),
+        ("-w orders --max-lines 10000000000", STEPS),
+        ("-w jobs --capacities 1,10000000000", SLOTS),
+        ("-w jobs --load 1e300", JOBS_PER_SECOND),
+    ] {
+        let test = format!("test -w echo --bin NODE {options}");
+        run_after(&eddy, "ulimit -v 2000000", &test).expect(254, &[&limit.to_string()]);
+    }
+    assert!(!eddy.path("store").exists());
+}
+
+#[test]
+fn endless_line_aborts_the_run() {
+    let run = test_script(&Eddy::new(), "exec cat /dev/zero");
+    run.expect(255, &["n0 wrote a line longer than the limit of 32 MiB"]);
+}
+
+#[test]
+fn flood_that_nobody_reads_is_recorded_up_to_the_limit_and_aborts_the_run() {
+    let eddy = Eddy::new();
+    let data = "x".repeat(1 << 20);
+    let line = format!(r#"{{"src":"n0","dest":"n0","body":{{"type":"x","data":"{data}"}}}}"#);
+    fs::write(eddy.path("line"), line + "\n").unwrap();
+    let run = test_script(&eddy, "while cat line; do :; done");
+    run.expect(255, &["256 MiB of messages unread, n0 the most"]);
+    let log = fs::metadata(eddy.path("store/latest/messages.jsonl")).unwrap();
+    assert_eq!(log.len() >> 20, RECORDED_MESSAGE_BYTES.get() >> 20);
+    eddy.run("messages --limit 0").expect(0, &["is truncated"]);
+}
+
+#[test]
+fn control_characters_of_a_node_are_printed_escaped() {
+    let eddy = Eddy::new();
+    let test = test_script(&eddy, r"printf 'panic: \033[2J\n' >&2; exit 2");
+    test.expect(255, &[r"Its last error: panic: \u001b[2J"]);
+    for command in ["list", "analyze"] {
+        let text = eddy.run(command).text;
+        assert!(
+            text.contains(r"\u001b[2J") && !text.contains('\u{1b}'),
+            "{text}"
+        );
+    }
+}
+
+#[test]
+fn full_disk_on_stdout_is_an_error_and_a_closed_pipe_is_not() {
+    let eddy = Eddy::new();
+    for command in ["workloads", "--help", "man"] {
+        run_after(&eddy, "exec >/dev/full", command)
+            .expect(255, &["cannot write to standard output"]);
+        let (reader, writer) = std::io::pipe().unwrap();
+        drop(reader);
+        let closed = Finished::from(eddy.command(command).stdout(writer).output().unwrap());
+        assert_eq!((closed.code, &*closed.text), (Some(0), ""));
+    }
+}
+
+#[test]
+fn truncated_history_of_a_valid_run_is_unknown() {
+    let eddy = Eddy::new();
+    eddy.run("test -q -w echo --bin NODE --node-count 1 --time-limit 1 --rate 100")
+        .expect(0, &["VALID"]);
+    let path = eddy.path("store/latest/history.edn");
+    let text = fs::read(&path).unwrap();
+    fs::write(&path, &text[..text.len() / 2]).unwrap();
+    eddy.run("analyze")
+        .expect(2, &["UNKNOWN", "the history is truncated"]);
+    fs::write(eddy.path("store/latest/results.json"), "").unwrap();
+    eddy.run("analyze")
+        .expect(2, &["UNKNOWN", "the history is truncated"]);
+}
