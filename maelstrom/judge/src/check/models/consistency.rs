@@ -47,6 +47,12 @@ pub(super) fn is_eventual(model: &NamedModel, options: &Options<'_>) -> bool {
         && options.consistency.iter().all(|name| name == "eventual")
 }
 
+/// Returns whether any model that the options ask for depends on the order of different clients' operations in time.
+pub(super) fn needs_real_time(options: &Options<'_>) -> bool {
+    let needs = |name: &String| Level::named(name).is_none_or(Level::has_real_time);
+    options.consistency.is_empty() || options.consistency.iter().any(needs)
+}
+
 /// Returns whether the options ask only for models that are weaker than linearizability, and have no checker of their own.
 pub(super) fn is_weaker(model: &NamedModel, options: &Options<'_>) -> bool {
     let is_linearizable = |name: &String| Level::named(name).is_some_and(Level::is_linearizable);

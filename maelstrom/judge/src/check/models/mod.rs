@@ -234,7 +234,10 @@ impl NamedModel {
 
     /// Judges a transcript in which operations may have ended and begun at the same time.
     fn judge_with_ties(&self, transcript: &Transcript, options: &Options<'_>) -> Box<dyn Analysis> {
-        let Some(line) = transcript.guess else {
+        let Some(line) = transcript
+            .guess
+            .filter(|_| consistency::needs_real_time(options))
+        else {
             return self.judge_transcript(transcript, options);
         };
         // A key that is invalid only because of a guess is not reported.
@@ -263,6 +266,11 @@ impl NamedModel {
     ) -> Box<dyn Analysis> {
         let mut notes = transcript.notes().to_vec();
         let mut doubt = transcript.doubt.clone();
+        // A history in doubt must not be reported as valid when the time runs out.
+        let options = &Options {
+            on_search: options.on_search.filter(|_| doubt.is_none()),
+            ..options.clone()
+        };
         let analysis = match (&transcript.obstacle, &self.judge) {
             (Some(obstacle), _) => Box::new(Judged::unknown(obstacle.clone())),
             (None, Judge::Whole(judge)) => {
@@ -318,6 +326,11 @@ impl NamedModel {
         let settings = Settings::new(self, options);
         if !consistency::is_weaker(self, options) {
             return each_object(&objects, judge, &settings, options.on_key);
+        }
+        if transcript.lacks_invocations {
+            return Box::new(Judged::unknown(
+                "--consistency needs the invocations of these operations, and the history has completions only",
+            ));
         }
         // Linearizability implies every other model.
         let linearizable = each_object(&objects, judge, &settings, None);

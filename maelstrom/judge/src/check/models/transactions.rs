@@ -55,7 +55,8 @@ fn check(history: &History, data: DataType, options: &Options<'_>) -> Box<dyn An
         .map(|name| format!("--consistency {name} is not defined for transactions"));
     let mut is_proven = true;
     for level in checker.levels.clone() {
-        match checker.decide(level, options.on_search) {
+        let on_search = options.on_search.filter(|_| unknown.is_none());
+        match checker.decide(level, on_search) {
             Ok(Decision::Holds) => {}
             Ok(Decision::OutOfSteps) => is_proven = false,
             Ok(Decision::Unknown(reason)) => unknown = unknown.or(Some(reason)),

@@ -131,6 +131,11 @@ impl Level {
         })
     }
 
+    /// Returns whether the commit order must respect real time.
+    pub fn has_real_time(self) -> bool {
+        self.order == Realtime
+    }
+
     /// Returns whether the model is linearizability when every transaction is a single operation.
     pub fn is_linearizable(self) -> bool {
         (self.rule, self.order) == (Rule::Serial, Realtime)
