@@ -21,6 +21,8 @@ import { by } from '../../../maelstrom/src/report/assets/cluster/dom.js';
  *   concurrency?: number, availability?: string, options?: Record<string, string>, own?: boolean, brief?: boolean }} Question
  */
 
+/** @typedef {{ kind: string, text: string, disproves_solution: boolean }} Warning */
+
 /**
  * An answer; see `answer.rs`.
  * @typedef {object} Answer
@@ -36,7 +38,8 @@ import { by } from '../../../maelstrom/src/report/assets/cluster/dom.js';
  * @property {{ name: string, value: number }[]} figures
  * @property {import('../../../maelstrom/src/report/assets/player/load.js').RunData} run
  * @property {string[]} bodies
- * @property {import('./own/nodes.js').Note[]} [notes]  what own nodes logged
+ * @property {Warning[]} [warnings]  the mistakes of the reader's nodes that the checker does not look for
+ * @property {import('./own/log.js').Output} [output]  what the reader's nodes logged
  */
 
 /**
@@ -98,13 +101,14 @@ export class Clusters {
     const worker = new Worker(this.script);
     worker.onmessage = ({ data: { id, answer, isRunning } }) => {
       if (worker !== this.worker) return;
-      clearTimeout(this.watchdog);
       if (isRunning) {
+        clearTimeout(this.watchdog);
         this.watchdog = setTimeout(() => this.stop(UNRESPONSIVE), WATCHDOG_MS);
         return;
       }
       this.waiting.get(id)?.(answer);
       this.waiting.delete(id);
+      if (this.waiting.size === 0) clearTimeout(this.watchdog);
     };
     worker.onerror = ({ message }) => this.stop(`The simulator crashed: ${message}`);
     worker.postMessage({ packed: { unpacker, clusters } });

@@ -1,11 +1,15 @@
 // The worker that runs the clusters, so that the page never waits. It receives the module first, and then questions. Where a
 // question comes with a program, that is what the nodes run.
 
+import { LimitError } from './own/guard.js';
 import { Nodes } from './own/nodes.js';
 import { run, start } from './program.js';
 
 /** The module, and the program that unpacks it. @typedef {{ unpacker: ArrayBuffer, clusters: ArrayBuffer }} Packed */
 /** @typedef {{ packed?: Packed, id: number, line: string, source?: string }} Request */
+
+/** The time between two signs of life for the page's watchdog, in milliseconds. */
+const HEARTBEAT_MS = 250;
 
 /** @type {Promise<WebAssembly.Module>} */
 let program;
@@ -18,7 +22,13 @@ let latest = 0;
 
 globalThis.addEventListener('unhandledrejection', (event) => {
   event.preventDefault();
-  nodes?.uncaught(event.reason);
+  nodes?.fail(event.reason);
+});
+
+// A callback of `queueMicrotask` throws outside of any call that the simulator makes.
+globalThis.addEventListener('error', (event) => {
+  event.preventDefault();
+  nodes?.fail(event.error);
 });
 
 /** @param {MessageEvent<Request>} event */
@@ -31,7 +41,8 @@ globalThis.onmessage = async ({ data }) => {
   const answer = await answerTo(data).catch((error) => {
     // The module may have stopped in the middle of something.
     ask = undefined;
-    return { error: error instanceof Error ? error.message : `${error}` };
+    const line = error instanceof LimitError ? error.line : undefined;
+    return { error: error instanceof Error ? error.message : `${error}`, line, output: nodes?.log.output };
   });
   postMessage({ id: data.id, answer });
 };
@@ -48,14 +59,20 @@ async function unpack({ unpacker, clusters }) {
 
 /** @param {Request} request */
 async function answerTo({ id, line, source }) {
+  nodes = undefined;
   ask ??= await start(await program);
   if (source === undefined) return JSON.parse(ask(line));
   const own = (nodes = new Nodes(source, RUNTIME));
   let answer = JSON.parse(ask(line));
+  let reportedAt = -Infinity;
   while (answer.nodes) {
+    if (performance.now() - reportedAt > HEARTBEAT_MS) {
+      reportedAt = performance.now();
+      postMessage({ isRunning: true });
+    }
     const acted = await own.act(answer);
     if (id !== latest) return { error: 'another run began' };
     answer = JSON.parse(ask(JSON.stringify(acted)));
   }
-  return { ...answer, notes: own.notes };
+  return { ...answer, output: own.log.output };
 }

@@ -34,12 +34,17 @@ pub const TASKS: [(&str, &str); 6] = [
 /// What a node in JavaScript can do.
 pub const API: &str = "book/own/api.md";
 
-/// What stands in the editor at first.
+/// The directory with the task text of each official challenge, such as `3c.md`.
+pub const TASK_TEXTS: &str = "book/own/tasks";
+
+/// The initial text of the editor.
 pub const START: &str = "\
-// Each node runs this program.
-// What `handle` returns is the reply to the request.
+// Every node runs this code.
+// `handle` returns the reply to a request.
 async function handle(request, cx) {
   switch (request.type) {
+    // case 'ping':
+    //   return { type: 'ping_ok' };
   }
 }
 ";
@@ -48,7 +53,7 @@ async function handle(request, cx) {
 #[derive(Debug, PartialEq, Serialize)]
 pub struct Test {
     /// The number of the challenge, such as `3d`.
-    name: String,
+    pub name: String,
     /// The cluster and its load, as a question has them.
     question: BTreeMap<&'static str, serde_json::Value>,
     /// What Fly.io's challenge asks for, by the names of `suites.toml`.
@@ -159,29 +164,56 @@ pub fn hints(lesson: &str) -> Vec<(String, String)> {
     steps.collect()
 }
 
-/// Returns the content of a page beside the running cluster.
-pub fn content([task, demands]: [Markup; 2], api: &Markup, hints: &[(&String, Markup)]) -> Markup {
+/// The rendered texts of a page.
+pub struct Texts<'a> {
+    /// The task of each official challenge, by its number.
+    pub tasks: Vec<(&'a str, Markup)>,
+    /// The requests and replies of the workload.
+    pub protocol: Markup,
+    /// What the checker requires.
+    pub demands: Markup,
+    /// The reference of the JavaScript API.
+    pub api: Markup,
+    /// The hints, each with its title.
+    pub hints: Vec<(&'a String, Markup)>,
+}
+
+/// Returns the content of a page beside the cluster. `next` is the address of the next workload's page.
+pub fn content(texts: &Texts, next: Option<&str>) -> Markup {
     html! {
-        details.task open { summary { "The task" } (task) }
-        div #editor {
-            div #numbers aria-hidden="true" {}
-            textarea #source spellcheck="false" autocapitalize="off" autocomplete="off" wrap="off" aria-label="The program of the nodes" {}
+        div #parts role="group" aria-label="Parts of the challenge" data-next=[next] {
+            @for (name, _) in &texts.tasks { button id={ "part-" (name) } { (name) } }
         }
-        div #tools role="group" aria-label="The program" {
-            button #run title="Ctrl+Enter" { "Run" }
-            button #seeds title="Runs the same test from 20 seeds" { "20 seeds" }
-            button #smaller hidden { "Find the smallest failure" }
-            button #download title="As a program for Node.js, which runs on Eddy and on Maelstrom" { "Download" }
-            button #reset { "Start again" }
+        @for (at, (name, task)) in texts.tasks.iter().enumerate() {
+            section.task id={ "task-" (name) } hidden[at > 0] { (task) }
         }
-        section #notes hidden { h2 { "What the nodes logged" } ol {} }
-        details { summary { "What a node can do" } (api) }
-        details { summary { "What the checker demands" } (demands) }
-        @if !hints.is_empty() {
-            section #hints {
-                @for (step, text) in hints { div.hint hidden { h3 { (step) } (text) } }
-                button #hint { "A hint" }
+        details #protocol open { summary { "Requests and replies" } (texts.protocol) }
+        div #coding {
+            div #editor {}
+            div #dock {
+                div #tools role="group" aria-label="Your code" {
+                    button #run disabled title="Runs the official test (Ctrl+Enter)" { "Run" }
+                    button #stop disabled { "Stop" }
+                    button #seeds disabled title="Runs the official test with 20 seeds" { "20 seeds" }
+                    button #download disabled title="Saves a Node.js program that runs on Eddy and on Maelstrom" { "Download" }
+                    button #reset disabled title="Restores the initial code" { "Reset" }
+                    button #smaller hidden { "Find the smallest failure" }
+                }
+                div #result role="status" { p { "Loading the simulator…" } }
+                p #unsaved hidden { "This browser does not let the page store your code. Download it before you leave." }
             }
+        }
+        section #notes hidden { h2 { "Log" } ol #log tabindex="0" {} }
+        div #reference {
+            @if !texts.hints.is_empty() {
+                section #hints {
+                    @for (step, text) in &texts.hints { div.hint hidden { h3 { (step) } (text) } }
+                    p { button #hint { "Show a hint" } }
+                }
+            }
+            details { summary { "API reference" } (texts.api) }
+            details { summary { "What the checker requires" } (texts.demands) }
+            p.quiet { "The editor is built with CodeMirror and acorn. See the " a href="../../licences.txt" { "licences" } "." }
         }
     }
 }

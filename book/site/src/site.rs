@@ -171,7 +171,15 @@ impl Site<'_> {
         let folder = Path::new("challenges").join(name);
         let page = folder.join("own.html");
         let task = own::task(&repository, protocol)?;
-        let task = task.map(|text| self.prose(&text, Path::new(protocol), &page));
+        let [protocol, demands] = task.map(|text| self.prose(&text, Path::new(protocol), &page));
+        let tests = own::tests(&repository, name)?;
+        let mut tasks = Vec::new();
+        for test in &tests {
+            let file = Path::new(own::TASK_TEXTS).join(format!("{}.md", test.name));
+            let text = fs::read_to_string(repository.join(&file))
+                .with_context(|| format!("{}", file.display()))?;
+            tasks.push((test.name.as_str(), self.prose(&text, &file, &page)));
+        }
         let api = fs::read_to_string(repository.join(own::API))?;
         let api = self.prose(&api, Path::new(own::API), &page);
         let lesson = fs::read_to_string(repository.join(&folder).join("README.md"))?;
@@ -182,6 +190,14 @@ impl Site<'_> {
             .collect();
         let at = own::TASKS.iter().position(|(task, _)| *task == name);
         let next = at.and_then(|at| own::TASKS.get(at + 1));
+        let next_page = next.map(|(next, _)| format!("../{next}/own.html"));
+        let texts = own::Texts {
+            tasks,
+            protocol,
+            demands,
+            api,
+            hints,
+        };
         let content = Page {
             title: &format!("Your own {name} · Glomers"),
             root: "../../",
@@ -190,10 +206,10 @@ impl Site<'_> {
                 a href="index.html" { "the lesson" }
                 span.others { @if let Some((next, _)) = next { a.after href={ "../" (next) "/own.html" } { (next) } } }
             },
-            content: own::content(task, &api, &hints),
+            content: own::content(&texts, next_page.as_deref()),
             cluster: Some(json!({
                 "challenge": name,
-                "tests": own::tests(&repository, name)?,
+                "tests": tests,
                 "start": own::START,
             })),
         };

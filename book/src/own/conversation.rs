@@ -20,8 +20,8 @@ const CATALOG: &str = r#""catalog""#;
 /// Answers questions, one line each. The line `"catalog"` asks for the [challenges](catalog::all).
 ///
 /// The answer to a question about [own nodes](Question::own) begins with a [`Happening`](super::Happening). The next
-/// line is then what the nodes did, an [`Acted`](super::Acted), and so on, until the [`Answer`] comes. A new question
-/// instead ends the run.
+/// line is then what the nodes did, an [`Acted`](super::Acted), and so on, until the [`Answer`] comes, with an
+/// additional list of `warnings`. A new question instead ends the run.
 #[derive(Default)]
 pub struct Conversation {
     suspended: Option<Suspended>,
@@ -29,8 +29,25 @@ pub struct Conversation {
 
 /// A run whose nodes act on the other side.
 struct Suspended {
-    run: Pin<Box<dyn Future<Output = Answer>>>,
+    run: Pin<Box<dyn Future<Output = OwnAnswer>>>,
     exchange: Rc<RefCell<Exchange>>,
+}
+
+/// The answer about own nodes. Their author also needs the warnings, some of which fail a challenge.
+#[derive(Serialize)]
+struct OwnAnswer {
+    #[serde(flatten)]
+    answer: Answer,
+    warnings: Vec<OwnWarning>,
+}
+
+/// A warning, as the page shows it.
+#[derive(Serialize)]
+struct OwnWarning {
+    kind: &'static str,
+    /// The first occurrence, as a sentence without a full stop.
+    text: String,
+    disproves_solution: bool,
 }
 
 impl Conversation {
@@ -84,7 +101,15 @@ impl Suspended {
         let run = async move {
             let nodes = question.setting.nodes;
             let run = simulation.run_elsewhere(nodes, &mut host, load).await;
-            Answer::of(&run, question)
+            let warnings = run.warnings().iter().map(|warning| OwnWarning {
+                kind: warning.kind.name(),
+                text: warning.first.clone(),
+                disproves_solution: warning.kind.disproves_solution(),
+            });
+            OwnAnswer {
+                warnings: warnings.collect(),
+                answer: Answer::of(&run, question),
+            }
         };
         Ok(Suspended {
             run: Box::pin(run),

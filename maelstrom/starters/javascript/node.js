@@ -18,6 +18,7 @@ async function background(cx) {}
 // The runtime: what `cx` can do. All runs on one thread, and functions interleave only where they await. So state needs
 // no lock.
 const { NodeError } = (() => {
+  const { console, process } = globalThis; // The code above may use these names.
   const self = { id: '', nodes: [], state: '' };
   const calls = new Map();
   let lastId = 0;
@@ -38,6 +39,35 @@ const { NodeError } = (() => {
     }
   }
 
+  function write(dest, body) {
+    process.stdout.write(JSON.stringify({ src: self.id, dest, body }) + '\n');
+  }
+
+  /** Throws if a body has no type, or holds a value that JSON would silently lose. `name` is what the error calls it. */
+  function checkBody(body, name) {
+    const hasType = typeof body?.type === 'string';
+    const mistake = lossIn(body) ?? (hasType ? undefined : " has no type; it must be an object such as { type: 'read_ok' }");
+    if (mistake) throw new TypeError(name + mistake, { cause: body });
+  }
+
+  /** Returns the path to the first value that JSON cannot hold, followed by what to do about it. */
+  function lossIn(value, depth = 0) {
+    if (typeof value === 'number') return Number.isNaN(value) ? ' is NaN; was undefined used in a calculation?' : undefined;
+    if (typeof value === 'string') return value.startsWith('[object Promise]') || value.endsWith('[object Promise]') ? ' was computed from a promise; is an await missing?' : undefined;
+    if (typeof value === 'bigint') return ' is a BigInt, which JSON cannot hold; send String(value) or Number(value)';
+    // JSON.stringify reports a circular structure better than a stack overflow would.
+    if (typeof value !== 'object' || value === null || value.toJSON || depth > 100) return undefined;
+    if (value instanceof Promise) return ' is a promise; is an await missing?';
+    if (value instanceof Set) return ' is a Set, which JSON turns into {}; send [...set]';
+    if (value instanceof Map) return ' is a Map, which JSON turns into {}; send Object.fromEntries(map) or [...map]';
+    if (typeof value.next === 'function') return ' is an iterator, which JSON turns into {}; send [...iterator]';
+    const isArray = Array.isArray(value);
+    for (const key of isArray ? value.keys() : Object.keys(value)) {
+      const loss = lossIn(value[key], depth + 1);
+      if (loss) return (isArray ? `[${key}]` : `.${key}`) + loss;
+    }
+  }
+
   /** What a node can do while it handles a request of `sender`. */
   class Context {
     constructor(sender) {
@@ -49,8 +79,9 @@ const { NodeError } = (() => {
 
     /** Sends a message, which the network may lose. */
     send(dest, body) {
-      if (typeof body?.type !== 'string') throw new TypeError(`a message needs a type: ${JSON.stringify(body)}`);
-      process.stdout.write(JSON.stringify({ src: self.id, dest, body }) + '\n');
+      if (typeof dest !== 'string') throw new TypeError(`the receiver must be a name such as 'n1', not ${typeof dest}`);
+      checkBody(body, 'message');
+      write(dest, body);
     }
 
     /** Sends a request and returns the reply. Throws a NodeError if that is an error, or does not come in time. */
@@ -84,6 +115,7 @@ const { NodeError } = (() => {
 
     /** Sends a request in the background, and repeats it until it is answered. It may arrive more than once. */
     deliver(dest, request) {
+      checkBody(request, 'message'); // Throws to the caller, whose line is the one to fix.
       this.retry(() => this.call(dest, request)).catch((error) => {
         console.error(`a message to ${dest} is not repeated:`, error);
       });
@@ -161,12 +193,18 @@ const { NodeError } = (() => {
     let reply;
     try {
       reply = await handle(request, cx);
-      reply ??= { type: 'error', code: 10, text: `handle returned no reply to ${request.type}` };
+      if (id === undefined) return;
+      if (reply === undefined || reply === null) {
+        const error = new NodeError(10, `handle returned no reply to ${request.type}`);
+        console.error(error);
+        throw error;
+      }
+      checkBody(reply, 'reply');
     } catch (error) {
       if (!(error instanceof NodeError)) console.error(`${JSON.stringify(request)} from ${src}:`, error);
-      reply = { type: 'error', code: error.code ?? 13, text: error.message ?? `${error}` };
+      reply = { type: 'error', code: error?.code ?? 13, text: error?.message ?? `${error}` };
     }
-    if (id !== undefined) cx.send(src, { ...reply, in_reply_to: id });
+    if (id !== undefined) write(src, { ...reply, in_reply_to: id });
   }
 
   require('readline').createInterface({ input: process.stdin }).on('line', (line) => {

@@ -1,103 +1,113 @@
-// The editor: a text field with the numbers of its lines. What was typed survives a reload.
+// The code editor. The browser stores its text after every change.
 
-import { by, element } from '../../../../maelstrom/src/report/assets/cluster/dom.js';
+import { acceptCompletion, autocompletion, closeBrackets, closeBracketsKeymap } from '@codemirror/autocomplete';
+import { defaultKeymap, history, historyKeymap, indentWithTab, isolateHistory, undo } from '@codemirror/commands';
+import { javascript, javascriptLanguage } from '@codemirror/lang-javascript';
+import { bracketMatching, indentOnInput, syntaxHighlighting } from '@codemirror/language';
+import { linter, setDiagnostics } from '@codemirror/lint';
+import { EditorView, drawSelection, keymap, lineNumbers } from '@codemirror/view';
+import { classHighlighter } from '@lezer/highlight';
+
+import { by } from '../../../../maelstrom/src/report/assets/cluster/dom.js';
+import { load, save } from '../progress.js';
+import { completeContext } from './completion.js';
+import { problemsOf } from './syntax.js';
 
 export class Editor {
   /**
-   * @param {string} key  under which the browser keeps the text
-   * @param {string} start  what is there at first
+   * @param {string} key  under which the text is stored
+   * @param {string} start  the initial text
    */
   constructor(key, start) {
-    this.key = `glomers.${key}`;
     this.start = start;
-    this.field = /** @type {HTMLTextAreaElement} */ (by('source'));
-    this.field.value = localStorage.getItem(this.key) ?? start;
-    this.field.oninput = () => this.changed();
-    this.field.onscroll = () => (by('numbers').scrollTop = this.field.scrollTop);
-    this.field.onkeydown = (event) => this.press(event);
-    this.changed();
+    this.onChange = () => {};
+    /** The errors of the last run, until the text changes. @type {import('@codemirror/lint').Diagnostic[]} */
+    this.failures = [];
+    this.view = new EditorView({
+      parent: by('editor'),
+      doc: load(key) ?? start,
+      extensions: [
+        lineNumbers(),
+        history(),
+        drawSelection(),
+        indentOnInput(),
+        bracketMatching(),
+        closeBrackets(),
+        autocompletion({ icons: false }),
+        javascript(),
+        javascriptLanguage.data.of({ autocomplete: completeContext }),
+        syntaxHighlighting(classHighlighter),
+        linter(() => this.diagnostics()),
+        keymap.of([
+          { key: 'Mod-Enter', run: () => (by('run').click(), true) },
+          { key: 'Tab', run: acceptCompletion },
+          ...closeBracketsKeymap,
+          ...defaultKeymap,
+          ...historyKeymap,
+          indentWithTab,
+          // Tab indents, so keyboard users need another way out.
+          { key: 'Escape', run: () => (by('run').focus(), true) },
+        ]),
+        EditorView.lineWrapping,
+        EditorView.contentAttributes.of({ 'aria-label': 'The code that every node runs' }),
+        EditorView.scrollMargins.of(() => ({ bottom: by('dock').offsetHeight })),
+        EditorView.updateListener.of(({ docChanged }) => {
+          if (!docChanged) return;
+          this.failures = [];
+          by('unsaved').hidden = save(key, this.text);
+          this.onChange();
+        }),
+      ],
+    });
   }
 
   get text() {
-    return this.field.value;
+    return this.view.state.doc.toString();
   }
 
-  /** Begins again with the text that was there at first. */
+  /** Restores the initial text, as one step that can be undone. */
   reset() {
-    this.field.focus();
-    this.field.select();
-    this.insert(this.start);
+    const changes = { from: 0, to: this.view.state.doc.length, insert: this.start };
+    this.view.dispatch({ changes, annotations: isolateHistory.of('full') });
+    this.view.focus();
   }
 
-  changed() {
-    localStorage.setItem(this.key, this.text);
-    const count = this.text.split('\n').length;
-    const numbers = by('numbers');
-    if (numbers.childElementCount !== count) {
-      numbers.replaceChildren(...Array.from({ length: count }, (_, i) => element('span', { textContent: `${i + 1}` })));
-    }
-    this.field.rows = Math.min(40, Math.max(12, count + 1));
-    this.mark([]);
+  undo() {
+    undo(this.view);
+  }
+
+  diagnostics() {
+    return [...problemsOf(this.text), ...this.failures];
   }
 
   /**
-   * Marks lines in which something is wrong.
-   * @param {number[]} lines
+   * Underlines the lines at which a run failed.
+   * @param {{ text: string, line?: number }[]} failures
    */
-  mark(lines) {
-    [...by('numbers').children].forEach((number, i) => number.classList.toggle('wrong', lines.includes(i + 1)));
+  mark(failures) {
+    this.failures = failures.flatMap(({ text, line }) =>
+      line ? { ...this.rangeOf(line), severity: /** @type {const} */ ('error'), message: text } : [],
+    );
+    this.view.dispatch(setDiagnostics(this.view.state, this.diagnostics()));
   }
 
   /**
-   * Brings a line into view.
+   * Moves the cursor to a line without selecting it.
    * @param {number} line
    */
   go(line) {
-    const before = this.text.split('\n').slice(0, line - 1).join('\n').length;
-    const place = line > 1 ? before + 1 : 0;
-    this.field.focus();
-    this.field.setSelectionRange(place, place + (this.text.split('\n')[line - 1] ?? '').length);
+    const { from } = this.rangeOf(line);
+    this.view.dispatch({ selection: { anchor: from }, effects: EditorView.scrollIntoView(from, { y: 'center' }) });
+    this.view.focus();
   }
 
-  /** Writes in place of the selection, so that it can be undone. @param {string} text */
-  insert(text) {
-    // The only way that keeps the history of changes.
-    document.execCommand('insertText', false, text);
+  /**
+   * Returns the range of a line without its indentation.
+   * @param {number} line
+   */
+  rangeOf(line) {
+    const { doc } = this.view.state;
+    const { to, text } = doc.line(Math.min(line, doc.lines));
+    return { from: to - text.trimStart().length, to };
   }
-
-  /** Indents as editors do. Escape leaves the field for those who use the keyboard alone. @param {KeyboardEvent} event */
-  press(event) {
-    const { selectionStart, value } = this.field;
-    const line = value.slice(value.lastIndexOf('\n', selectionStart - 1) + 1, selectionStart);
-    const indent = /^\s*/.exec(line)?.[0] ?? '';
-    if (event.key === 'Escape') by('run').focus();
-    else if (event.key === 'Tab' && !event.shiftKey) this.insert('  ');
-    else if (event.key === 'Enter' && !event.ctrlKey && !event.metaKey) this.insert(`\n${indent}${/[{([]\s*$/.test(line) ? '  ' : ''}`);
-    else if (event.key === '}' && /^\s+$/.test(line)) {
-      this.field.setSelectionRange(selectionStart - Math.min(2, indent.length), selectionStart);
-      this.insert('}');
-    } else return;
-    event.preventDefault();
-  }
-}
-
-/**
- * Returns what is wrong with the grammar of a program, with its line. Only a script element tells the line, so the program
- * becomes one that does nothing.
- * @param {string} source
- * @returns {{ text: string, line: number } | undefined}
- */
-export function grammarProblem(source) {
-  /** @type {{ text: string, line: number } | undefined} */
-  let problem;
-  const listen = (/** @type {ErrorEvent} */ event) => {
-    problem = { text: event.message.replace(/^Uncaught /, ''), line: event.lineno };
-    event.preventDefault();
-  };
-  addEventListener('error', listen);
-  const script = element('script', { textContent: `(function () { 'use strict'; ${source.replace(/^#!/, '//')}\n});` });
-  document.head.append(script);
-  script.remove();
-  removeEventListener('error', listen);
-  return problem;
 }

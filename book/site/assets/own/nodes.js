@@ -1,80 +1,77 @@
-// Nodes in JavaScript that take part in a simulation. Each runs the same text as under Node.js; the clock, the timers, the
-// random numbers and both ends of its pipes are those of the run. So a run repeats exactly.
+// Runs the reader's code as the nodes of a simulation.
 
-import { guarded } from './guard.js';
+import { format } from 'node-inspect-extracted';
+
+import { globalsOf } from './globals.js';
+import { Guard } from './guard.js';
+import { GUARD, LINE, instrument } from './instrument.js';
+import { Log } from './log.js';
+import { isStandalone, parseProgram } from './syntax.js';
 import { Timers } from './timers.js';
 
-/** @typedef {import('./timers.js').Timer} Timer */
 /**
- * What happens to the nodes at a moment; see `Happening` in `elsewhere.rs`.
- * @typedef {{ at: number, nodes: [number, 'kill' | 'pause' | 'resume' | { start: number } | { line: string } | { clock: number }][] }} Happening
+ * The events of one moment; see `Happening` in `elsewhere.rs`.
+ * @typedef {{ at: number, nodes: [number, NodeEvent][] }} Happening
+ * @typedef {'kill' | 'pause' | 'resume' | { start: number } | { line: string } | { clock: number }} NodeEvent
  */
 /**
- * What they did.
+ * What the nodes did in response; see `Acted` in `elsewhere.rs`.
  * @typedef {{ lines: [number, string][], log: [number, string][], ended: [number, string][], wake: number | null }} Acted
  */
-/** Something that a node wrote to its log. @typedef {{ node: string, at: number, text: string, line?: number }} Note */
 
-/** The names that a program finds in place of the browser's. */
-const NAMES = ['$turn', '$turns', 'process', 'require', 'console', 'Date', 'Math', 'performance', 'crypto', 'setTimeout', 'setInterval',
-  'setImmediate', 'clearTimeout', 'clearInterval', 'clearImmediate', 'globalThis', 'window', 'fetch', 'module', 'exports'];
-
-/** The name of the program in stack traces. */
-const FILE = 'node.js';
-/** The number of turns that all loops together may make at one moment. */
-const TURNS_MAX = 20_000_000;
-/** The same once a loop did not end. */
-const TURNS_MAX_LATER = 100_000;
-/** The notes that are kept. */
-const NOTES_MAX = 500;
-/** What the nodes' clocks show when a run begins: 1 January 2024. */
-const EPOCH_MS = 1_704_067_200_000;
+/** The characters of `state` lines that a run records. Later states are not shown. */
+const STATE_LENGTH_MAX = 30_000_000;
 
 export class Nodes {
   /**
-   * @param {string} source  what the reader wrote
-   * @param {string} runtime  the rest of the program; see `programOf`
+   * @param {string} source  the reader's code
+   * @param {string} runtime  the code that calls `handle` and provides `cx`
+   * @throws {SyntaxError}
    */
   constructor(source, runtime) {
-    const text = `(function (${NAMES.join(', ')}) {${guarded(programOf(source, runtime))}\n})\n//# sourceURL=${FILE}`;
-    /** @type {(...given: unknown[]) => void} */
-    // oxlint-disable-next-line no-eval -- it is what the reader wrote
-    this.program = (0, eval)(text);
-    this.lines = source.split('\n').length;
+    const tree = parseProgram(source);
+    const code = instrument(source, tree).replace(/^#!/, '//');
+    const body = isStandalone(tree) ? code : `'use strict';${code}\n;${runtime}`;
+    // `with` gives each node its own globals, which the reader's declarations may shadow, as in Node.js.
+    this.compile = new Function('globals', `with (globals) return function (${GUARD}) {${body}\n}`);
+    this.guard = new Guard();
     this.timers = new Timers();
+    this.log = new Log();
     /** @type {OwnNode[]} */
     this.nodes = [];
+    this.starts = 0;
+    this.stateLength = 0;
     /** The time since the cluster started, in microseconds. */
     this.now = 0;
-    this.turns = 0;
-    this.turnsMax = TURNS_MAX;
     /** @type {Acted} */
     this.acted = { lines: [], log: [], ended: [], wake: null };
-    /** What the nodes logged. @type {Note[]} */
-    this.notes = [];
   }
 
   /**
-   * Lets something happen, and returns what the nodes did.
+   * Delivers the events of a moment, fires the timers that are due, and returns what the nodes did.
    * @param {Happening} happening
    * @returns {Promise<Acted>}
+   * @throws {import('./guard.js').LimitError}
    */
   async act({ at, nodes }) {
-    [this.now, this.turns] = [at, 0];
+    this.now = at;
+    this.guard.beginRound(at);
     this.acted = { lines: [], log: [], ended: [], wake: null };
     for (const [index, event] of nodes) this.happen(index, event);
     for (let timer = this.timers.first; timer && timer.due <= at; timer = this.timers.first) {
       this.timers.take();
-      timer.node.run(timer.run);
+      this.guard.timerFired();
+      timer.run();
     }
     await settled();
+    if (this.guard.exceeded) throw this.guard.exceeded;
     this.acted.wake = this.timers.first?.due ?? null;
     return this.acted;
   }
 
   /**
    * @param {number} index
-   * @param {Happening['nodes'][0][1]} event
+   * @param {NodeEvent} event
    */
   happen(index, event) {
     const node = this.nodes[index];
@@ -85,47 +82,26 @@ export class Nodes {
     else if ('line' in event) node.run(() => node.receive(event.line));
     else {
       const started = new OwnNode(this, index, event.start);
-      [started.offset, this.nodes[index]] = [node?.offset ?? 0, started];
+      started.offset = node?.offset ?? 0;
+      this.nodes[index] = started;
       started.run(() => started.start());
     }
   }
 
   /**
-   * Notes an error that no function caught. The program goes on, and which node it was is not known.
+   * Records an error.
    * @param {unknown} error
+   * @param {string} [node]  unknown for a rejected promise that nothing awaits
    */
-  uncaught(error) {
-    this.note('', `an error that nothing caught: ${textOf(error)}`, this.lineOf(error));
-  }
-
-  /**
-   * @param {string} node
-   * @param {string} text
-   * @param {number} [line]
-   */
-  note(node, text, line) {
-    if (this.notes.length < NOTES_MAX && !text.startsWith('state {')) this.notes.push({ node, at: this.now, text, line });
-  }
-
-  /** Returns the line of the reader's program at which an error came up. @param {unknown} error */
-  lineOf(error) {
-    const stack = error instanceof Error ? error.stack ?? '' : '';
-    const places = stack.matchAll(new RegExp(`${FILE.replace('.', '\\.')}:(\\d+)`, 'g'));
-    return [...places].map(([, line]) => Number(line)).find((line) => line <= this.lines);
-  }
-
-  /**
-   * Counts a turn of a loop.
-   * @param {number} line
-   */
-  turn(line) {
-    if (++this.turns <= this.turnsMax) return true;
-    this.turnsMax = TURNS_MAX_LATER;
-    throw new Error(`the loop in line ${line} does not end`);
+  fail(error, node = '') {
+    if (this.guard.exceeded) return;
+    const isError = error instanceof Error;
+    const line = isError ? this.guard.lineOf(error) : undefined;
+    this.log.fail({ node, at: this.now, text: isError ? `${error}` : format(error), line });
   }
 }
 
-/** A node from its start to its end. */
+/** One life of a node, from its start until it is killed or crashes. */
 export class OwnNode {
   /**
    * @param {Nodes} world
@@ -135,14 +111,28 @@ export class OwnNode {
   constructor(world, index, seed) {
     this.world = world;
     this.index = index;
+    this.name = `n${index}`;
+    this.pid = 1000 + world.starts++;
+    this.startedAt = world.now;
     this.random = randomFrom(seed);
     this.isEnded = false;
-    /** What waits until the node is resumed, if it is paused. @type {(() => void)[] | null} */
+    /** The actions that wait while the node is paused. @type {(() => void)[] | null} */
     this.held = null;
-    /** What its wall clock is wrong by, in milliseconds. */
+    /** The error of its wall clock, in milliseconds. */
     this.offset = 0;
     /** @type {(line: string) => void} */
     this.receive = () => {};
+  }
+
+  /** Runs the top level of the program. */
+  start() {
+    const { guard } = this.world;
+    const globals = Object.defineProperty(globalsOf(this), LINE, { value: 1, writable: true });
+    try {
+      this.world.compile(globals)(guard);
+    } catch (error) {
+      throw guard.locate(error, globals[LINE]);
+    }
   }
 
   /** @param {() => void} action */
@@ -165,113 +155,54 @@ export class OwnNode {
     for (const action of held) this.run(action);
   }
 
-  /** Ends the node as Node.js ends a program with an error that nothing caught. @param {unknown} error */
+  /**
+   * Ends the node, as an uncaught error ends a process.
+   * @param {unknown} error
+   */
   end(error) {
     if (this.isEnded) return;
-    this.note(textOf(error), this.world.lineOf(error));
     this.isEnded = true;
-    this.world.acted.ended.push([this.index, `n${this.index} ended by itself: ${textOf(error)}`]);
+    this.world.fail(error, this.name);
+    const reason = error instanceof Error ? error : format(error);
+    this.world.acted.ended.push([this.index, `${this.name} crashed: ${reason}`]);
   }
 
   /**
-   * @param {string} text
-   * @param {number} [line]
+   * Starts a timer.
+   * @param {number} ms
+   * @param {() => void} action
    */
-  note(text, line) {
-    this.world.acted.log.push([this.index, text]);
-    this.world.note(`n${this.index}`, text, line);
+  after(ms, action) {
+    const { guard, timers, now } = this.world;
+    guard.timerSet(timers.pending + 1);
+    // As in Node.js, a delay that does not fit in 32 bits is one millisecond.
+    const delay = ms < 2 ** 31 ? ms : 1;
+    return timers.set(now + Math.round(delay * 1000), () => this.run(action));
   }
 
-  /** Runs the program from its first line. */
-  start() {
+  /** @param {string} text  for standard output, with one message per line */
+  write(text) {
+    if (this.isEnded) return;
+    for (const line of text.split('\n').filter(Boolean)) {
+      this.world.guard.message(line);
+      this.world.acted.lines.push([this.index, line]);
+    }
+  }
+
+  /** @param {unknown[]} values  the arguments of `console.error` */
+  log(values) {
     const { world } = this;
-    const write = (/** @type {string} */ text) => {
-      if (this.isEnded) return;
-      for (const line of `${text}`.split('\n')) if (line) world.acted.lines.push([this.index, line]);
-    };
-    const log = (/** @type {unknown[]} */ ...words) => this.note(words.map(textOf).join(' '), words.map((word) => world.lineOf(word)).find(Boolean));
-    const wallClock = () => EPOCH_MS + this.offset + Math.floor(world.now / 1000);
-    const set = (/** @type {Function} */ run, /** @type {number} */ ms = 0, /** @type {unknown[]} */ ...given) =>
-      world.timers.set(world.now + Math.round(Math.max(1, ms || 0) * 1000), this, () => run(...given));
-    const setInterval = (/** @type {Function} */ run, /** @type {number} */ ms = 0, /** @type {unknown[]} */ ...given) => {
-      /** @type {{ current: Timer, isOff: boolean }} */
-      const timer = { current: set(again, ms), isOff: false };
-      function again() {
-        run(...given);
-        if (!timer.isOff) timer.current = set(again, ms);
-      }
-      return timer;
-    };
-    const clear = (/** @type {any} */ timer) => {
-      if (!timer) return;
-      timer.isOff = true;
-      if (timer.current) timer.current.isOff = true;
-    };
-    const process = {
-      stdin: {}, stdout: { write }, stderr: { write: (/** @type {string} */ text) => log(text.trimEnd()) },
-      env: { EDDY_STATE: '1' }, argv: ['node', FILE], on: () => process,
-      exit: (/** @type {number} */ code = 0) => this.end(new Error(`process.exit(${code})`)),
-    };
-    const require = (/** @type {string} */ name) => {
-      if (name.replace('node:', '') !== 'readline') throw new Error(`a page has no module ${name}`);
-      const reader = { on: (/** @type {string} */ event, /** @type {(line: string) => void} */ react) => (event === 'line' && (this.receive = react), reader) };
-      return { createInterface: () => reader };
-    };
-    /** @type {Record<string, unknown>} */
-    const given = {
-      $turn: (/** @type {number} */ line) => world.turn(line),
-      $turns: (/** @type {number} */ line, /** @type {Iterable<unknown>} */ items) => counted(items, () => world.turn(line)),
-      process, require, console: { log, error: log, warn: log, info: log, debug: log },
-      Date: class extends Date {
-        constructor(/** @type {any[]} */ ...parts) {
-          // @ts-ignore: whatever a date takes.
-          super(...(parts.length ? parts : [wallClock()]));
-        }
-
-        static now() {
-          return wallClock();
-        }
-      },
-      Math: Object.assign(Object.create(Math), { random: this.random }),
-      performance: { now: () => world.now / 1000 },
-      crypto: { randomUUID: () => 'xxxxxxxx-xxxx-4xxx-axxx-xxxxxxxxxxxx'.replace(/x/g, () => Math.floor(this.random() * 16).toString(16)) },
-      setTimeout: set, setInterval, setImmediate: (/** @type {Function} */ run, /** @type {unknown[]} */ ...rest) => set(run, 0, ...rest),
-      clearTimeout: clear, clearInterval: clear, clearImmediate: clear,
-      module: { exports: {} }, exports: {},
-    };
-    world.program(...NAMES.map((name) => given[name]));
+    const [first] = values;
+    const state = typeof first === 'string' && first.startsWith('state') ? format(...values) : '';
+    if (state.startsWith('state {"')) {
+      world.stateLength += state.length;
+      if (world.stateLength <= STATE_LENGTH_MAX) world.acted.log.push([this.index, state]);
+      return;
+    }
+    const error = values.find((value) => value instanceof Error);
+    if (error) world.fail(error, this.name);
+    if (!world.guard.exceeded) world.log.print(this.name, world.now, values);
   }
-}
-
-/**
- * Returns the whole program: what the reader wrote, and the runtime, unless it is there already.
- * @param {string} source
- * @param {string} runtime
- */
-export function programOf(source, runtime) {
-  const isWhole = source.includes('createInterface');
-  // The first line of a file may name its interpreter.
-  const text = source.replace(/^#!/, '//');
-  return isWhole ? text : `'use strict'; ${text}\n\n${runtime}`;
-}
-
-/**
- * @template T
- * @param {Iterable<T>} items
- * @param {() => void} count
- */
-function* counted(items, count) {
-  for (const item of items) {
-    count();
-    yield item;
-  }
-}
-
-/** @param {unknown} value */
-function textOf(value) {
-  if (typeof value === 'string') return value;
-  if (value instanceof Error) return `${value.name}: ${value.message}`;
-  return JSON.stringify(value) ?? `${value}`;
 }
 
 /** Returns random numbers from 0 to 1 that follow from a seed (SplitMix32). @param {number} seed */
@@ -285,7 +216,7 @@ function randomFrom(seed) {
   };
 }
 
-/** Waits until all functions wait that can run now. */
+/** Resolves once all pending promise callbacks have run. */
 const settled = (() => {
   // Node.js has it, and browsers do not.
   const { setImmediate } = /** @type {any} */ (globalThis);
@@ -294,8 +225,9 @@ const settled = (() => {
   /** @type {(() => void)[]} */
   const waiting = [];
   port1.onmessage = () => waiting.shift()?.();
-  return () => new Promise((/** @type {(value?: unknown) => void} */ resolve) => {
-    waiting.push(resolve);
-    port2.postMessage(null);
-  });
+  return () =>
+    new Promise((/** @type {(value?: unknown) => void} */ resolve) => {
+      waiting.push(resolve);
+      port2.postMessage(null);
+    });
 })();

@@ -11,8 +11,11 @@ const SEEDS = 3;
  * Returns what went wrong, without its details.
  * @param {Answer} answer
  */
-export function failure({ verdict, story, explanation }) {
-  return verdict === 'valid' ? '' : story?.anomaly ?? (explanation ?? verdict).split(/[:\n]/, 2).join(':').replace(/\d+/g, '0');
+function failure({ error, verdict, story, explanation }) {
+  if (error !== undefined) return error;
+  return verdict === 'valid'
+    ? ''
+    : (story?.anomaly ?? (explanation ?? verdict).split(/[:\n]/, 2).join(':').replace(/\d+/g, '0'));
 }
 
 /**
@@ -33,7 +36,7 @@ export async function smallest(question, own, correct) {
     for (const smaller of candidates(best)) {
       for (let seed = 0; seed < SEEDS && !hasShrunk; seed++) {
         const candidate = { ...smaller, seed: (best.seed ?? 1) + seed };
-        if (!await fails(candidate)) continue;
+        if (!(await fails(candidate))) continue;
         [best, hasShrunk] = [candidate, true];
       }
       if (hasShrunk) break;
@@ -50,7 +53,12 @@ function* candidates(question) {
   const { nodes = 1, seconds = 1, rate = 1, faults = [], latency_ms = 0 } = question;
   if (faults.length) yield { ...question, faults: [] };
   for (const fewer of new Set([2, Math.ceil(nodes / 2), nodes - 1])) {
-    if (fewer < nodes && fewer > 0) yield { ...question, nodes: fewer, concurrency: question.concurrency && Math.min(question.concurrency, 2 * fewer) };
+    if (fewer < nodes && fewer > 0)
+      yield {
+        ...question,
+        nodes: fewer,
+        concurrency: question.concurrency && Math.min(question.concurrency, 2 * fewer),
+      };
   }
   if (seconds > 2) yield { ...question, seconds: Math.ceil(seconds / 2) };
   if (rate > 1) yield { ...question, rate: Math.ceil(rate / 4) };

@@ -1,28 +1,36 @@
 // Timers in simulated time.
 
-/** @typedef {{ due: number, number: number, node: import('./nodes.js').OwnNode, run: () => void, isOff: boolean }} Timer */
+/** @typedef {{ due: number, number: number, run: () => void, isOff: boolean }} Timer */
 
-/** The timers of all nodes, as a heap: the earliest is first, and of equal ones that which was set first. */
+/** The timers of all nodes, as a heap. Of two timers that are due at the same time, the older one fires first. */
 export class Timers {
   constructor() {
     /** @type {Timer[]} */
     this.heap = [];
     this.count = 0;
+    /** The number of timers that have neither fired nor been cancelled. */
+    this.pending = 0;
   }
 
   /**
    * @param {number} due  in microseconds
-   * @param {import('./nodes.js').OwnNode} node
    * @param {() => void} run
    * @returns {Timer}
    */
-  set(due, node, run) {
-    const timer = { due, number: this.count++, node, run, isOff: false };
+  set(due, run) {
+    const timer = { due, number: this.count++, run, isOff: false };
     const { heap } = this;
     let at = heap.length;
-    for (let above; at > 0 && isBefore(timer, heap[above = (at - 1) >> 1]); at = above) heap[at] = heap[above];
+    for (let above; at > 0 && isBefore(timer, heap[(above = (at - 1) >> 1)]); at = above) heap[at] = heap[above];
     heap[at] = timer;
+    this.pending++;
     return timer;
+  }
+
+  /** @param {Timer} timer */
+  cancel(timer) {
+    if (!timer.isOff) this.pending--;
+    timer.isOff = true;
   }
 
   /** The earliest timer that is still on. */
@@ -34,6 +42,7 @@ export class Timers {
   /** Removes the earliest timer. */
   take() {
     const { heap } = this;
+    this.cancel(heap[0]);
     const last = /** @type {Timer} */ (heap.pop());
     if (heap.length === 0) return;
     let at = 0;

@@ -1,200 +1,321 @@
-// The page on which readers write a node of their own, and have it judged by the official tests.
+// The page on which readers write a node and run the official tests against it.
 
 import { by, element } from '../../../../maelstrom/src/report/assets/cluster/dom.js';
+import { isSolved, load, markSolved, save } from '../progress.js';
 import { Scene } from '../scene.js';
-import { milliseconds } from '../verdict.js';
-import { Editor, grammarProblem } from './editor.js';
-import { programOf } from './nodes.js';
+import { programOf } from './download.js';
+import { isConclusive, objectionsTo, targetsOf } from './grade.js';
+import { button, showLog, showResult, showTargets } from './results.js';
 import { smallest } from './smaller.js';
+import { problemsOf } from './syntax.js';
 
 /** @typedef {import('../clusters.js').Answer} Answer */
 /** @typedef {import('../clusters.js').Question} Question */
-
-/** @typedef {{ name: string, question: Omit<Question, 'challenge'>, targets: Record<string, number> }} Test */
+/** @typedef {import('./grade.js').Test} Test */
+/** @typedef {import('./results.js').Result} Result */
 /** @typedef {{ challenge: string, tests: Test[], start: string }} About */
 
-/** The number of seeds that are tried at once. */
-const SEEDS = 20;
+/**
+ * Runs the reader's code, or the lesson's solution if the question is not `own`. Throws if the job was cancelled.
+ * @typedef {(question: Question) => Promise<Answer>} Ask
+ */
 
-/** The targets of Fly.io, with the figures that they limit. @type {Record<string, { text: string, names: string[], isLeast?: boolean, format: (value: number) => string }>} */
-const TARGETS = {
-  ok: { text: 'of the operations succeed', names: ['ok-fraction'], isLeast: true, format: (value) => `${+(value * 100).toFixed(2)} %` },
-  msgs_per_op: { text: 'messages for each operation', names: ['messages-per-op'], format: (value) => `${+value.toFixed(2)}` },
-  median: { text: 'until every node shows half of the values', names: ['stable-latency-median-ms', 'latency-median-ms'], format: milliseconds },
-  max: { text: 'until every node shows all values', names: ['stable-latency-max-ms', 'latency-max-ms'], format: milliseconds },
-};
+/** The seeds that a solution must pass. A seed whose faults had no effect does not count. */
+const SEEDS_REQUIRED = 5;
+/** The seeds that are tried at most, and by the "20 seeds" button. */
+const SEEDS_MAX = 20;
+
+/** Ends a job that the reader has stopped or replaced. */
+class Cancelled extends Error {}
 
 export class Workshop {
   /**
    * @param {About} about
+   * @param {import('./editor.js').Editor} editor
    * @param {import('../clusters.js').Clusters} clusters
    * @param {import('../clusters.js').Challenge} challenge
    */
-  constructor(about, clusters, challenge) {
+  constructor(about, editor, clusters, challenge) {
     this.about = about;
+    this.editor = editor;
     this.clusters = clusters;
-    this.challenge = challenge;
-    this.editor = new Editor(about.challenge, about.start);
+    this.scene = new Scene(challenge.requests, () => this.experiment(this.shown, false));
     this.test = about.tests[0];
-    /** The question that the page shows. @type {Question} */
-    this.question = this.official();
-    this.scene = new Scene(challenge.requests, () => this.run(false));
-    this.asked = 0;
-    by('steps').replaceChildren(...about.tests.map((test) => {
-      const button = element('button', { textContent: test.name, title: `Challenge ${test.name}` });
-      button.onclick = () => this.choose(test);
-      return button;
-    }));
-    by('run').onclick = () => this.run();
-    by('seeds').onclick = () => this.trySeeds();
-    by('smaller').onclick = () => this.shrink();
-    by('reset').onclick = () => this.editor.reset();
-    by('download').onclick = () => this.download();
-    this.editor.field.addEventListener('keydown', (event) => {
-      if (event.key === 'Enter' && (event.ctrlKey || event.metaKey)) this.run();
-    });
-    const hints = [...document.querySelectorAll('.hint')];
-    by('hint').onclick = () => {
-      const next = hints.find((hint) => /** @type {HTMLElement} */ (hint).hidden);
-      if (next) /** @type {HTMLElement} */ (next).hidden = false;
-      by('hint').hidden = hints.indexOf(/** @type {Element} */ (next)) === hints.length - 1;
+    /** The seed that is run first: the last one that failed, so that a fix is tested against it. */
+    this.seed = 1;
+    /** The run in the picture, without the reader's commands. */
+    this.shown = this.official();
+    /** The number of the current job. Changing it cancels the job. */
+    this.job = 0;
+    this.listen();
+    this.choose(this.testNamed(location.hash.slice(1)) ?? this.testNamed(load(`part.${about.challenge}`)) ?? this.test);
+  }
+
+  listen() {
+    const actions = {
+      run: () => this.run(),
+      stop: () => this.stop(),
+      seeds: () => this.grade(SEEDS_MAX),
+      smaller: () => this.shrink(),
+      download: () => this.download(),
+      reset: () => this.reset(),
     };
+    for (const [id, onclick] of Object.entries(actions)) Object.assign(by(id), { onclick, disabled: false });
+    for (const test of this.about.tests) by(`part-${test.name}`).onclick = () => this.choose(test);
+    addEventListener('hashchange', () => {
+      const test = this.testNamed(location.hash.slice(1));
+      if (test) this.choose(test);
+    });
+    this.editor.onChange = () => by('result').classList.add('outdated');
+  }
+
+  /** @param {string} [name] */
+  testNamed(name) {
+    return this.about.tests.find((test) => test.name === name);
   }
 
   /** @returns {Question} */
-  official() {
-    return { challenge: this.challenge.name, own: true, seed: 1, ...this.test.question };
+  official(seed = this.seed) {
+    return { ...this.test.question, challenge: this.about.challenge, own: true, seed };
   }
 
-  /** @param {Test} test */
+  /**
+   * Shows a part of the challenge. It runs nothing: saved code may be what froze the page before.
+   * @param {Test} test
+   */
   choose(test) {
+    this.cancel();
     this.test = test;
-    this.question = this.official();
+    this.seed = 1;
+    save(`part.${this.about.challenge}`, test.name);
+    history.replaceState(null, '', `#${test.name}`);
     this.scene.commands.set('');
-    return this.run();
+    this.showParts();
+    this.clear();
+    this.say({ outcome: 'idle', headline: `Press Run to test your code against challenge ${test.name}.` });
+  }
+
+  showParts() {
+    for (const { name } of this.about.tests) {
+      const part = by(`part-${name}`);
+      part.textContent = isSolved(name) ? `${name} ✓` : name;
+      part.setAttribute('aria-pressed', `${name === this.test.name}`);
+      by(`task-${name}`).hidden = name !== this.test.name;
+    }
+  }
+
+  /** Runs the official test, or one run with the reader's commands if there are any. */
+  run() {
+    return this.scene.commands.list.length ? this.experiment(this.official(), true) : this.grade(SEEDS_REQUIRED);
   }
 
   /**
-   * Runs the nodes, and shows what happened.
-   * @param {boolean} [isOther]  whether the program or the test may be another one, and not only the commands
+   * Runs the official test until a seed fails or enough have passed. Nothing else solves a challenge.
+   * @param {number} required  the number of seeds
    */
-  async run(isOther = true) {
-    const number = ++this.asked;
-    const source = this.editor.text;
-    const problem = grammarProblem(source);
-    this.editor.mark(problem ? [problem.line] : []);
-    if (problem) {
-      this.say(`Line ${problem.line}: ${problem.text}`, 'invalid');
-      this.editor.go(problem.line);
-      return;
-    }
-    this.say('The nodes run …');
-    const question = { ...this.question, commands: this.scene.commands.lines };
-    const answer = await this.clusters.ask(question, source);
-    if (number === this.asked) this.show(answer, isOther);
-  }
-
-  /**
-   * @param {Answer} answer
-   * @param {boolean} isOther
-   */
-  show(answer, isOther) {
-    if (answer.error !== undefined) {
-      this.say(answer.error, 'invalid');
-      return;
-    }
-    const { nodes, rate, latency_ms, seconds } = answer.setting;
-    this.scene.show(answer, isOther, this.test.name);
-    const faults = this.question.faults?.length ? `, ${this.question.faults.join(' and ')}` : '';
-    by('summary').textContent = `${nodes} ${nodes > 1 ? 'nodes' : 'node'}, ${rate} operations a second for ${seconds} s, ${latency_ms} ms from node to node${faults}; seed ${answer.seed}`;
-    by('smaller').hidden = answer.verdict === 'valid';
-    this.showTargets(answer);
-    this.showNotes(answer);
-    document.documentElement.dataset.shown = `${this.test.name} ${this.asked}`;
-  }
-
-  /** Shows the figures beside the targets, and the way to the next challenge. @param {Answer} answer */
-  showTargets({ verdict, figures }) {
-    const rows = Object.entries(TARGETS).flatMap(([name, target]) => {
-      const limit = this.test.targets[name];
-      const value = target.names.map((figure) => figures.find((it) => it.name === figure)?.value).find((it) => it !== undefined);
-      if (limit === undefined || value === undefined) return [];
-      return [{ target, limit, value, isMet: target.isLeast ? value >= limit : value < limit }];
-    });
-    const isSolved = verdict === 'valid' && rows.every(({ isMet }) => isMet);
-    const next = this.about.tests[this.about.tests.indexOf(this.test) + 1];
-    const follow = element('button', { textContent: `Go on with ${next?.name}` });
-    follow.onclick = () => this.choose(next);
-    const solved = element('p', { className: 'solved' }, element('b', {}, `${this.test.name} is solved.`), ' ', ...(next ? [follow] : []));
-    by('targets').replaceChildren(...(rows.length ? [element('table', {}, element('caption', {}, `What ${this.test.name} asks for`),
-      ...rows.map(({ target, limit, value, isMet }) => element('tr', {}, element('td', {}, target.text),
-        element('td', { className: 'n' }, `${target.isLeast ? 'at least' : 'less than'} ${target.format(limit)}`),
-        element('td', { className: `n ${isMet ? 'met' : 'missed'}` }, target.format(value), isMet ? ' ✓' : ' ✗'))))] : []),
-    ...(isSolved ? [solved] : []));
-  }
-
-  /** Shows what the nodes logged, each text once. @param {Answer} answer */
-  showNotes({ notes = [] }) {
-    /** @type {Map<string, { note: import('./nodes.js').Note, count: number }>} */
-    const different = new Map();
-    for (const note of notes) {
-      const key = note.line ? `${note.line} ${note.text.slice(-60)}` : note.text;
-      const known = different.get(key);
-      if (known) known.count++;
-      else different.set(key, { note, count: 1 });
-    }
-    this.editor.mark([...different.values()].flatMap(({ note }) => note.line ?? []));
-    by('notes').hidden = notes.length === 0;
-    by('notes').querySelector('ol')?.replaceChildren(...[...different.values()].slice(0, 30).map(({ note, count }) => {
-      const { node, at, text, line } = note;
-      const go = element('button', { textContent: `line ${line}` });
-      go.onclick = () => this.editor.go(line ?? 1);
-      return element('li', {}, element('span', { className: 'quiet' }, `${node} ${(at / 1e6).toFixed(3)} s `), ...(line ? [go, ' '] : []), text,
-        ...(count > 1 ? [element('span', { className: 'quiet' }, ` and ${count - 1} more`)] : []));
-    }));
-  }
-
-  /** Runs the same test from other seeds, and shows the first run that fails. */
-  async trySeeds() {
-    const number = ++this.asked;
-    for (let seed = 1; seed <= SEEDS; seed++) {
-      this.say(`Seed ${seed} of ${SEEDS} …`);
-      const answer = await this.clusters.ask({ ...this.question, seed, brief: true }, this.editor.text);
-      if (number !== this.asked) return;
-      if (answer.verdict !== 'valid') {
-        this.question = { ...this.question, seed };
-        await this.run();
-        return;
+  grade(required) {
+    const { test } = this;
+    this.scene.commands.set('');
+    return this.perform(`Running ${test.name} with seed ${this.seed}…`, async (ask) => {
+      const seeds = new Set([this.seed, ...Array.from({ length: SEEDS_MAX }, (_, i) => i + 1)]);
+      let passed = 0;
+      let conclusive = 0;
+      for (const seed of seeds) {
+        const isFirst = passed === 0;
+        const question = this.official(seed);
+        if (!isFirst) this.say({ outcome: 'running', headline: `${passed} passed. Running seed ${seed}…` });
+        const answer = await ask({ ...question, brief: !isFirst });
+        const hasFailed = answer.error !== undefined || objectionsTo(test, answer).length > 0;
+        if (isFirst) this.show(question, answer, true);
+        else if (hasFailed) this.show(question, await ask(question), true);
+        if (hasFailed) {
+          this.seed = seed;
+          return this.failure(`${test.name} is not solved${isFirst ? '' : `: seed ${seed} fails`}.`, answer);
+        }
+        passed++;
+        if (isConclusive(answer) && ++conclusive === required) break;
       }
+      markSolved(test.name);
+      this.showParts();
+      const headline = `${test.name} is solved: the official test passed with ${passed} seeds.`;
+      return { outcome: 'solved', headline, actions: this.nextSteps() };
+    });
+  }
+
+  nextSteps() {
+    const next = this.about.tests[this.about.tests.indexOf(this.test) + 1];
+    if (next) {
+      const advance = () => {
+        this.choose(next);
+        by('parts').scrollIntoView({ block: 'nearest' });
+      };
+      return [button(`Continue with ${next.name}`, advance)];
     }
-    this.say(`Valid from ${SEEDS} seeds.`, 'valid');
-  }
-
-  /** Looks for the smallest run that fails like this one. */
-  async shrink() {
-    const number = ++this.asked;
-    this.say('Looking for a smaller run that fails in the same way, and in which a correct node does not …');
-    const source = this.editor.text;
-    const { own: _, ...question } = this.question;
-    const found = await smallest(question, (smaller) => this.clusters.ask({ ...smaller, own: true }, source), (smaller) => this.clusters.ask(smaller));
-    if (number !== this.asked) return;
-    this.question = { ...found, own: true };
-    await this.run();
-  }
-
-  /** Saves the node as a program for Node.js. */
-  download() {
-    const program = `#!/usr/bin/env node\n${programOf(this.editor.text, RUNTIME)}`;
-    const address = URL.createObjectURL(new Blob([program], { type: 'text/javascript' }));
-    element('a', { href: address, download: `${this.challenge.name}.js` }).click();
-    URL.revokeObjectURL(address);
+    const { next: href } = by('parts').dataset;
+    return href ? [element('a', { href }, 'Next challenge')] : [];
   }
 
   /**
-   * @param {string} text
-   * @param {string} [verdict]
+   * Performs one run that differs from the official test, by its size or by the reader's commands.
+   * @param {Question} question
+   * @param {boolean} rewinds  whether playback starts again
    */
-  say(text, verdict) {
-    by('verdict').replaceChildren(element('p', { className: verdict === 'invalid' ? 'problem' : '' }, text));
+  experiment(question, rewinds) {
+    return this.perform('Running…', (ask) => this.tryOut(ask, question, rewinds));
   }
+
+  /**
+   * @param {Ask} ask
+   * @param {Question} question
+   * @param {boolean} rewinds
+   * @returns {Promise<Result>}
+   */
+  async tryOut(ask, question, rewinds) {
+    const answer = await ask({ ...question, commands: this.scene.commands.lines });
+    this.show(question, answer, rewinds);
+    const official = button('Run the official test', () => this.grade(SEEDS_REQUIRED));
+    if (answer.verdict === 'valid') {
+      return {
+        outcome: 'passed',
+        headline: 'This run is valid, but it is not the official test.',
+        actions: [official],
+      };
+    }
+    const again = button('Repeat this run', () => this.experiment(question, true));
+    return { ...this.failure('This run fails. It is not the official test.', answer), actions: [again, official] };
+  }
+
+  shrink() {
+    return this.perform('Looking for a smaller run that fails in the same way…', async (ask) => {
+      const question = { ...this.shown, commands: this.scene.commands.lines };
+      const found = await smallest(question, ask, (smaller) => ask({ ...smaller, own: false }));
+      const result = await this.tryOut(ask, found, true);
+      if (result.outcome !== 'failed') return result;
+      return { ...result, headline: `The smallest failure found has ${describe(found)}.` };
+    });
+  }
+
+  /**
+   * Runs a job on the current code in place of any other job, and shows its result.
+   * @param {string} headline  shown while the job runs
+   * @param {(ask: Ask) => Promise<Result>} work
+   */
+  async perform(headline, work) {
+    const job = ++this.job;
+    const source = this.editor.text;
+    if (!this.checkSyntax()) return;
+    this.say({ outcome: 'running', headline });
+    try {
+      const result = await work(async (question) => {
+        const answer = await this.clusters.ask(question, question.own ? source : undefined);
+        if (job !== this.job) throw new Cancelled();
+        return answer;
+      });
+      this.say(result);
+      by('result').classList.toggle('outdated', source !== this.editor.text);
+    } catch (error) {
+      if (!(error instanceof Cancelled)) throw error;
+    }
+  }
+
+  /** Returns whether the code can run, and shows why if it cannot. */
+  checkSyntax() {
+    const error = problemsOf(this.editor.text).find(({ severity }) => severity === 'error');
+    if (!error) return true;
+    this.cancel();
+    this.clear();
+    const details = [{ text: error.message, line: error.line }];
+    this.say({ outcome: 'failed', headline: 'The code cannot run.', details });
+    return false;
+  }
+
+  /**
+   * Describes a failed run. Mistakes in the code come first, because they explain what the checker found.
+   * @param {string} headline
+   * @param {Answer} answer
+   * @returns {Result}
+   */
+  failure(headline, answer) {
+    const suspicions = problemsOf(this.editor.text).map(({ message, line }) => ({ text: message, line }));
+    const reasons =
+      answer.error === undefined
+        ? objectionsTo(this.test, answer).map((text) => ({ text }))
+        : [{ text: answer.error, line: answer.line }];
+    return { outcome: 'failed', headline, details: [...suspicions, ...(answer.output?.failures ?? []), ...reasons] };
+  }
+
+  /**
+   * Shows a run in the picture, with its log and its errors.
+   * @param {Question} question
+   * @param {Answer} answer
+   * @param {boolean} rewinds
+   */
+  show(question, answer, rewinds) {
+    const failures = answer.output?.failures ?? [];
+    if (answer.error === undefined) {
+      this.shown = question;
+      document.body.classList.add('has-run');
+      this.scene.show(answer, rewinds, this.test.name);
+      by('summary').textContent = `Seed ${answer.seed}: ${describe(question)}`;
+      by('smaller').hidden = answer.verdict === 'valid';
+      showTargets(this.test.name, targetsOf(this.test, answer), answer.warnings ?? []);
+      this.editor.mark(failures);
+    } else {
+      this.clear();
+      this.editor.mark([...failures, { text: answer.error, line: answer.line }]);
+    }
+    showLog(answer.output);
+  }
+
+  /** Removes everything that belongs to an earlier run. */
+  clear() {
+    document.body.classList.remove('has-run');
+    this.scene.stage?.play(false);
+    by('summary').textContent = 'Your cluster appears here after a run.';
+    by('verdict').replaceChildren();
+    by('smaller').hidden = true;
+    this.editor.mark([]);
+    showLog();
+  }
+
+  cancel() {
+    this.job++;
+    if (this.clusters.waiting.size) this.clusters.stop('cancelled');
+  }
+
+  stop() {
+    this.cancel();
+    this.clear();
+    this.say({ outcome: 'idle', headline: 'Stopped.' });
+    by('run').focus();
+  }
+
+  reset() {
+    this.editor.reset();
+    this.choose(this.test);
+    this.say({ outcome: 'idle', headline: 'The code was reset.', actions: [button('Undo', () => this.undoReset())] });
+  }
+
+  undoReset() {
+    this.editor.undo();
+    this.choose(this.test);
+  }
+
+  download() {
+    if (!this.checkSyntax()) return;
+    const href = URL.createObjectURL(new Blob([programOf(this.editor.text, RUNTIME)], { type: 'text/javascript' }));
+    element('a', { href, download: `${this.about.challenge}.js` }).click();
+    URL.revokeObjectURL(href);
+  }
+
+  /** @param {Result} result */
+  say(result) {
+    showResult(result, (line) => this.editor.go(line));
+  }
+}
+
+/** @param {Question} question */
+function describe({ nodes, rate, seconds, latency_ms, faults = [] }) {
+  const size = `${nodes} ${nodes === 1 ? 'node' : 'nodes'}, ${rate} ops/s for ${seconds} s, ${latency_ms} ms latency`;
+  return [size, ...faults.map((fault) => `${fault} faults`)].join(', ');
 }

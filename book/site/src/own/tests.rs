@@ -57,15 +57,12 @@ fn every_challenge_has_a_task_and_hints() {
     }
 }
 
-/// Returns a command that plays the nodes of a solution, or `None` without Node.js.
+/// Returns a command that plays the nodes of a solution, or `None` without Node.js and the npm packages.
 fn act(name: &str, options: &[&str]) -> Option<Command> {
     let folder = repository().join("book/own");
     let is_there = Command::new("node").arg("--version").output().is_ok();
-    if !is_there {
-        let _ = writeln!(
-            std::io::stderr(),
-            "skipped: nodes in JavaScript need Node.js on the path"
-        );
+    if !is_there || !repository().join("book/node_modules").is_dir() {
+        eddy_bench::skip::skipped("nodes in JavaScript need Node.js and `npm ci --prefix book`");
         return None;
     }
     let solution = folder.join("solutions").join(name).with_extension("js");

@@ -1,0 +1,24 @@
+// The reader's code as a program for Node.js.
+
+import { isStandalone, parseProgram } from './syntax.js';
+
+/** Defines `require` if a package.json with `"type": "module"` makes the file a module. That needs Node.js 20.16. */
+const REQUIRE = "var require = typeof require === 'function' ? require : globalThis.process.getBuiltinModule;";
+
+/** Keeps the log off standard output, even before the runtime starts. */
+const CONSOLE = "globalThis.console = new (require('node:console').Console)(globalThis.process.stderr);";
+
+/**
+ * Returns the text of an executable file.
+ * @param {string} source  the reader's code, without syntax errors
+ * @param {string} runtime
+ */
+export function programOf(source, runtime) {
+  const tree = parseProgram(source);
+  const code = source.replace(/^#!.*\n?/, '');
+  const isStrict = tree.body.some((statement) => 'directive' in statement && statement.directive === 'use strict');
+  const parts = isStandalone(tree)
+    ? [isStrict ? "'use strict';" : '', REQUIRE, code]
+    : ["'use strict';", REQUIRE, CONSOLE, '', code, runtime];
+  return ['#!/usr/bin/env node', ...parts].join('\n');
+}
