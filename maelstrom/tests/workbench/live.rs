@@ -326,6 +326,14 @@ fn simulated_raft_shows_votes_safe_entries_and_the_next_leader() {
         "another node leads",
         &format!("{leads} !== '' && {leads} !== '{first}'"),
     );
+    page.run("document.documentElement.dataset.ready = 'stale'");
+    page.go(&format!("{}/", cluster.base));
+    page.until(
+        "a reload keeps the command",
+        &format!(
+            "document.documentElement?.dataset.ready === 'true' && document.querySelector('.command')?.textContent === 'kill {first}'"
+        ),
+    );
     assert_eq!(page.errors(), [""; 0]);
 }
 

@@ -14,13 +14,41 @@ import { Ask } from './ask.js';
 const setting = JSON.parse(by('setting').textContent ?? '');
 
 /**
+ * What survives a reload: the last run's seed, step and commands, and the time shown.
+ * @typedef {{ question?: Question, now?: number }} Session
+ */
+
+/** The key of the session. The address has a token that is new for each cluster. */
+const SESSION = `eddy.${location.pathname}`;
+
+/** @returns {Session} */
+function recall() {
+  try {
+    return JSON.parse(sessionStorage.getItem(SESSION) ?? '{}');
+  } catch {
+    return {};
+  }
+}
+
+/** @param {Session} session */
+function remember(session) {
+  try {
+    sessionStorage.setItem(SESSION, JSON.stringify({ ...recall(), ...session }));
+  } catch {
+    // Where storage is blocked, a reload starts from the beginning.
+  }
+}
+
+/**
  * @param {Question} question
  * @returns {Promise<Answer>}
  */
 async function ask(question) {
   try {
     const response = await fetch('run', { method: 'POST', body: JSON.stringify(question) });
-    return await response.json();
+    const answer = await response.json();
+    if (!answer.error) remember({ question });
+    return answer;
   } catch {
     return /** @type {Answer} */ ({ error: 'Eddy has ended: start it again.' });
   }
@@ -37,7 +65,10 @@ async function begin(question) {
   player.addBodies(first.bodies);
   const steering = new Steering(player, ask, question);
   steering.judge(first);
-  player.playback.play(!player.clock.isStill);
+  const { now } = recall();
+  if (now === undefined) player.playback.play(!player.clock.isStill);
+  else player.playback.seek(now);
+  addEventListener('pagehide', () => remember({ now: player.clock.now }));
   by('asks').hidden = false;
   const nodes = player.recording.named('node');
   const running = () => nodes.filter((node) => !stopOf(node, player.recording.faultsAt(player.clock.now)));
@@ -54,7 +85,7 @@ async function begin(question) {
 function chooseSteps(steering) {
   if (setting.steps.length < 2) return;
   const steps = element('select', { ariaLabel: 'Program' }, ...setting.steps.map(({ name, summary }) => element('option', { value: name, title: summary }, name)));
-  steps.value = String(setting.question.step ?? setting.steps[setting.steps.length - 1].name);
+  steps.value = String(steering.question.step ?? setting.steps[setting.steps.length - 1].name);
   steps.onchange = () => {
     steering.question = { ...steering.question, step: steps.value };
     steering.compute();
@@ -62,4 +93,4 @@ function chooseSteps(steering) {
   by('steer').prepend(steps);
 }
 
-begin(setting.question);
+begin(recall().question ?? setting.question);

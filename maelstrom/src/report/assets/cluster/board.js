@@ -5,6 +5,7 @@ import { element } from './dom.js';
 import { ruleOf } from './election.js';
 import { gridOf } from './grid.js';
 import { stopOf, toneOf } from './spots.js';
+import { takeoverOf } from './takeover.js';
 
 /** @typedef {import('./recording.js').Recording} Recording */
 /** @typedef {import('./states.js').State} State */
@@ -46,11 +47,11 @@ export class Board {
     const faults = this.recording.faultsAt(now);
     const stopped = states.map(([node]) => stopOf(node, faults));
     const room = Math.min(ENTRIES_MAX, Math.max(4, Math.floor((this.host.clientWidth - NAMES) / ENTRY)));
-    const rule = ruleOf(states, faults);
+    const rule = ruleOf(states, faults) || takeoverOf(states, faults);
     const key = JSON.stringify([states, stopped, room, rule]);
     if (key === this.shown) return;
     this.shown = key;
-    const grid = gridOf(states, room);
+    const grid = gridOf(states, room, (term) => this.recording.states.colourOf(term));
     this.host.replaceChildren(element('table', { className: 'logs' },
       grid && element('tr', {}, element('th'), element('th', {}, grid.title), ...grid.columns.map((name) => element('th', {}, name))),
       ...states.map(([node, state], i) => this.row(node, state, stopped[i], grid))), rule ? element('p', { className: 'rule' }, rule) : '');

@@ -4,6 +4,7 @@
 import { element } from './dom.js';
 import { byName } from './order.js';
 import { toneOf } from './spots.js';
+import { replicasOf } from './takeover.js';
 
 /** @typedef {import('./states.js').State} State */
 
@@ -18,14 +19,15 @@ import { toneOf } from './spots.js';
  * Returns the columns of these states; `undefined` if they have neither logs nor tables.
  * @param {[string, State][]} states
  * @param {number} room  the maximum number of columns; the last ones are shown
+ * @param {(term: string) => string} colourOf
  * @returns {Grid | undefined}
  */
-export function gridOf(states, room) {
+export function gridOf(states, room, colourOf) {
   if (states.some(([, { log }]) => log)) {
     const last = Math.max(0, ...states.map(([, { last: end }]) => end));
     const first = Math.max(1, last - room + 1);
     const columns = Array.from({ length: Math.min(room, last) }, (_, i) => `${first + i}`);
-    return { title: '', columns, cell: (_, state, column) => entryCell(state, Number(column)) };
+    return { title: '', columns, cell: (_, state, column) => entryCell(state, Number(column), colourOf) };
   }
   const title = states.flatMap(([, { tables }]) => tables)[0]?.name;
   if (title === undefined) return undefined;
@@ -37,8 +39,9 @@ export function gridOf(states, room) {
 /**
  * @param {State} state
  * @param {number} index
+ * @param {(term: string) => string} colourOf
  */
-function entryCell({ log, last, committed }, index) {
+function entryCell({ log, last, committed }, index, colourOf) {
   const entry = log?.find((found) => found.index === index);
   if (!entry) {
     // Entries that a node has and does not list are those before the end of its log.
@@ -47,7 +50,9 @@ function entryCell({ log, last, committed }, index) {
   }
   const { term, text, isSafe } = entry;
   const title = `entry ${index}${term && `, term ${term}`}: ${text || 'empty'}, ${isSafe ? 'committed' : 'not committed as far as this node knows'}`;
-  return element('td', { className: isSafe ? 'safe' : 'open', title }, term ? element('small', {}, term) : null, text);
+  const cell = element('td', { className: isSafe ? 'safe' : 'open', title }, term ? element('small', {}, term) : null, text);
+  cell.style.setProperty('--term', colourOf(term));
+  return cell;
 }
 
 /**
@@ -57,12 +62,13 @@ function entryCell({ log, last, committed }, index) {
  * @param {string} title
  * @param {string} key
  */
-function rowCell(node, { tables }, title, key) {
-  const table = tables.find(({ name }) => name === title);
+function rowCell(node, state, title, key) {
+  const table = state.tables.find(({ name }) => name === title);
   const [, ...values] = table?.rows.find(([name]) => name === key) ?? [];
   const { columns = [] } = table ?? {};
   const field = (/** @type {string} */ name) => values[columns.indexOf(name)];
   const leads = field('leader') === node || toneOf(field('role') ?? '') === 'leads';
   const all = values.map((value, i) => [columns[i], value].filter(Boolean).join(' ')).join(', ');
-  return element('td', { className: `of${leads ? ' leads' : ''}`, title: values.length ? `${key}: ${all}` : '' }, field('committed') ?? values[0]);
+  const isInSync = replicasOf(node, state).some((view) => view.key === key && view.inSync.includes(node));
+  return element('td', { className: `of${leads ? ' leads' : ''}${isInSync ? ' in-sync' : ''}`, title: values.length ? `${key}: ${all}` : '' }, field('committed') ?? values[0]);
 }

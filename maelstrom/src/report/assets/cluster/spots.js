@@ -80,8 +80,9 @@ export class Spots {
     set(word, { y: isSpoken ? -r * 0.36 + small * 1.15 : Math.min(18, r * 0.42), 'font-size': small.toFixed(1) });
     write(word, isLarge ? shortened(text, 12) : '');
     set(second, { y: -r * 0.36 + small * 2.25, 'font-size': (small * 0.92).toFixed(1) });
-    write(second, isSpoken ? term : '');
-    drawSquares(squares, isSpoken ? state : undefined, r);
+    // A long term, such as a timestamp, differs from the previous one at its end.
+    write(second, isSpoken ? term.replace(/^term .{2,}(.{4})$/, 'term …$1') : '');
+    drawSquares(squares, isSpoken ? state : undefined, r, this.recording.states);
   }
 
   /**
@@ -150,13 +151,15 @@ export function toneOf(role) {
  * @param {Element} host
  * @param {State | undefined} state
  * @param {number} r
+ * @param {import('./states.js').States} states
  */
-function drawSquares(host, state, r) {
+function drawSquares(host, state, r, states) {
   const entries = state?.log?.slice(-SQUARES) ?? [];
   while (host.childElementCount > entries.length) host.lastElementChild?.remove();
   while (host.childElementCount < entries.length) host.append(svg('rect', { rx: 1.5 }));
   const side = r * 0.18;
-  entries.forEach(({ index, isSafe }, i) => set(host.children[i], {
+  entries.forEach(({ index, term, isSafe }, i) => set(host.children[i], {
+    style: `--term: ${states.colourOf(term)}`,
     class: isSafe ? 'safe' : 'open', 'data-entry': index, width: side, height: side, y: r * 0.42, x: (i - entries.length / 2) * side * 1.3 + side * 0.15,
   }));
 }

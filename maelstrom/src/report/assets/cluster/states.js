@@ -33,6 +33,9 @@ import { byName, firstIndex } from './order.js';
 /** The fields that have a form of their own. */
 const FORMED = ['role', 'term', 'log', 'before', 'committed', 'has'];
 
+/** The number of colours `--type-N` in the style sheet. */
+const COLOURS = 5;
+
 export class States {
   constructor() {
     /** @type {Map<string, Course>} */
@@ -41,6 +44,8 @@ export class States {
     this.read = new Map();
     /** Whether some state has a role or a log, for which pictures make room. */
     this.hasForms = false;
+    /** The terms of log entries, numbered in the order of their appearance. @type {Map<string, number>} */
+    this.terms = new Map();
   }
 
   get isEmpty() {
@@ -60,6 +65,20 @@ export class States {
     course.times.splice(place, 0, at);
     course.said.splice(place, 0, said);
     this.hasForms ||= typeof said === 'object' && said !== null && ('role' in said || 'log' in said);
+    const { log } = Object(said);
+    for (const entry of Array.isArray(log) ? log : []) {
+      const term = text(entry?.term);
+      if (term && !this.terms.has(term)) this.terms.set(term, this.terms.size);
+    }
+  }
+
+  /**
+   * Returns the CSS colour of the log entries of a term. Terms that follow each other in a log differ in colour.
+   * @param {string} term
+   */
+  colourOf(term) {
+    const place = this.terms.get(term);
+    return place === undefined ? 'var(--link)' : `var(--type-${place % COLOURS})`;
   }
 
   /**

@@ -77,7 +77,11 @@ export class Traffic {
       const [from, to] = [spotOf(message.from), spotOf(message.to)];
       if (from && to && from !== to) dots.push({ message, from, to, share: this.progress(message, view, least), count: 1 });
     }
-    for (const dot of view.isQueue ? queued(dots, view.message ?? null) : dots) {
+    // Where words would overlap, the first one stays: that of the selected message, and that of a heartbeat last.
+    const rank = (/** @type {Dot} */ { message }) => (message === view.message ? 0 : this.recording.nameOf(message).word.startsWith('heartbeat') ? 2 : 1);
+    /** @type {{ x: number, y: number, width: number }[]} */
+    const labels = [];
+    for (const dot of view.isQueue ? queued(dots, view.message ?? null) : dots.sort((a, b) => rank(a) - rank(b))) {
       const isClients = dot.from.kind === 'clients' || dot.to.kind === 'clients';
       const way = route(dot.from, dot.to, spots.values());
       const word = isRoomy && this.stride === 1 ? this.word(dot, view) : '';
@@ -87,7 +91,10 @@ export class Traffic {
       const edge = word && !isClients ? Math.min(0.45, (Math.abs(dx) * widthOf(word) + Math.abs(dy) * 22) / 2 / length / length) : 0;
       const aside = isClients ? 3 : word ? Math.min(16, (12.5 * length) / (Math.abs(dx) || 1)) : Math.min(9, dot.from.r / 4);
       const [x, y] = pointOn(way, edge + dot.share * (1 - 2 * edge), aside);
-      this.dot(dot, view, x, y, word, isRoomy && this.stride === 1);
+      const width = widthOf(word);
+      const isCovered = !view.isQueue && labels.some((other) => Math.abs(other.x - x) < (other.width + width) / 2 && Math.abs(other.y - y) < 22);
+      if (word && !isCovered) labels.push({ x, y, width });
+      this.dot(dot, view, x, y, isCovered ? '' : word, isRoomy && this.stride === 1);
     }
     this.dots.sweep();
   }

@@ -69,15 +69,19 @@ export class Marks {
   mark(command) {
     const mark = element('button', { className: 'command', textContent: nameOf(command) });
     let [begun, moved] = [0, false];
+    /** How far from the command's time the pointer took hold of it, in pixels. */
+    let grip = 0;
     mark.onpointerdown = (event) => {
       mark.setPointerCapture(event.pointerId);
       [begun, moved, this.dragged] = [event.clientX, false, command];
+      const { left, width } = this.host.getBoundingClientRect();
+      grip = event.clientX - left - this.span.place(command.at * 1e6) * width;
     };
     mark.onpointermove = (event) => {
       if (!this.dragged || Math.abs(event.clientX - begun) < 4 && !moved) return;
       moved = true;
       const { left, width } = this.host.getBoundingClientRect();
-      const time = this.span.time(Math.min(1, Math.max(0, (event.clientX - left) / width)));
+      const time = this.span.time(Math.min(1, Math.max(0, (event.clientX - grip - left) / width)));
       this.marks.set(mark, this.move(this.dragged, Math.max(0, time / 1e6), false));
     };
     mark.onpointerup = mark.onpointercancel = () => {

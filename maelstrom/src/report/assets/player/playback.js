@@ -91,7 +91,11 @@ export class Playback {
     const until = firstIndex(found.length, (i) => found[i].sent > this.clock.now);
     let at = selection.message ? found.indexOf(selection.message) + direction : direction > 0 ? until : until - 1;
     while (!isShown(found[at])) at += direction;
-    if (found[at]) selection.goToMessage(found[at]);
+    if (!found[at]) return;
+    const from = this.clock.now;
+    selection.goToMessage(found[at]);
+    // A message is shown halfway, and a slow one gets there later than a fast one that was sent after it.
+    this.clock.now = direction > 0 ? Math.max(from, this.clock.now) : Math.min(from, this.clock.now);
   }
 
   /**

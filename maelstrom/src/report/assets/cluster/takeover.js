@@ -1,0 +1,83 @@
+// Who may take over a replicated log whose leader is gone, by Kafka's rule: only an in-sync replica, because only those
+// are certain to have every committed message.
+//
+// The rule applies to nodes that report a table whose rows have a `leader` and an `in_sync` list.
+
+import { byName } from './order.js';
+import { isCut } from './sides.js';
+import { stopOf } from './spots.js';
+
+/** @typedef {import('./recording.js').Fault} Fault */
+/** @typedef {import('./states.js').State} State */
+
+/**
+ * One node's view of who replicates a key.
+ * @typedef {{ node: string, key: string, leader: string, inSync: string[], version: number }} Replicas
+ */
+
+/** The most keys that a sentence names. */
+const KEYS_MAX = 4;
+
+/**
+ * Returns a node's view of each key.
+ * @param {string} node
+ * @param {State} state
+ * @returns {Replicas[]}
+ */
+export function replicasOf(node, { tables }) {
+  const table = tables.find(({ columns }) => columns.includes('in sync') && columns.includes('leader'));
+  if (!table) return [];
+  return table.rows.flatMap(([key, ...values]) => {
+    const field = (/** @type {string} */ name) => values[table.columns.indexOf(name)] ?? '';
+    const inSync = field('in sync').split(', ').filter(Boolean).sort(byName);
+    return inSync.length ? { node, key, leader: field('leader'), inSync, version: Number(field('version')) } : [];
+  });
+}
+
+/**
+ * Returns a sentence for each leader: its in-sync replicas, or who may replace it. Empty if the nodes report none.
+ * @param {[string, State][]} states  of all nodes
+ * @param {Fault[]} faults  those in force
+ */
+export function takeoverOf(states, faults) {
+  const views = states.flatMap(([node, state]) => replicasOf(node, state));
+  // A stopped node keeps its last state, whose keys may have gone out of use since.
+  const keys = new Set(views.filter(({ node }) => !stopOf(node, faults)).map(({ key }) => key));
+  /** The keys that share a leader and its replicas. @type {Map<string, { latest: Replicas, keys: string[] }>} */
+  const groups = new Map();
+  for (const key of [...keys].sort(byName)) {
+    const ofKey = views.filter((view) => view.key === key);
+    const newest = ofKey.reduce((best, view) => (view.version > best.version ? view : best));
+    // Only a restarted node itself knows that it has lost its messages.
+    const hasLost = (/** @type {string} */ node) =>
+      ofKey.some((view) => view.node === node && view.version === newest.version && !view.inSync.includes(node));
+    const latest = { ...newest, inSync: newest.inSync.filter((node) => !hasLost(node)) };
+    const id = `${latest.leader} ${latest.inSync}`;
+    groups.set(id, { latest, keys: [...(groups.get(id)?.keys ?? []), key] });
+  }
+  const nodes = states.map(([node]) => node);
+  return [...groups]
+    .sort(([a], [b]) => byName(a, b))
+    .map(([, group]) => sentenceOf(group, nodes, faults))
+    .join('\n');
+}
+
+/**
+ * @param {{ latest: Replicas, keys: string[] }} group
+ * @param {string[]} nodes
+ * @param {Fault[]} faults
+ */
+function sentenceOf({ latest: { leader, inSync }, keys }, nodes, faults) {
+  const more = keys.length > KEYS_MAX ? ` and ${keys.length - KEYS_MAX} more` : '';
+  const what = `${keys.length > 1 ? 'keys' : 'key'} ${keys.slice(0, KEYS_MAX).join(', ')}${more}`;
+  const others = nodes.filter((node) => node !== leader && !stopOf(node, faults));
+  const able = others.filter((node) => inSync.includes(node));
+  const isCutOff = able.length > 0 && able.every((node) => isCut(faults, leader, node) || isCut(faults, node, leader));
+  const trouble = stopOf(leader, faults) || (isCutOff ? 'cut off' : '');
+  if (!trouble) return `${leader} leads ${what}. In sync: ${inSync.join(', ')}.`;
+  const gone = `${leader}, the leader of ${what}, is ${trouble}.`;
+  if (!able.length) return `${gone} No in-sync replica is running, so no node may take over.`;
+  const behind = others.filter((node) => !inSync.includes(node));
+  const excluded = behind.length ? ` ${behind.join(' and ')} may not: not in sync.` : '';
+  return `${gone} ${able.join(' or ')} may take over: an in-sync replica has every committed message.${excluded}`;
+}
