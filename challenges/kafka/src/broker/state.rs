@@ -6,6 +6,7 @@ use std::rc::Rc;
 use glomers::prelude::*;
 
 use super::Broker;
+use crate::leadership::Leadership;
 
 /// Number of the last keys that are shown.
 const KEYS_MAX: usize = 12;
@@ -19,9 +20,13 @@ pub struct ShownState {
 }
 
 /// The log of a key.
-#[derive(Debug, Default, Serialize)]
+#[derive(Clone, Debug, Default, Serialize)]
 struct ShownLog {
     leader: Option<NodeId>,
+    /// The in-sync replicas, which are the only nodes that may take over.
+    in_sync: Vec<NodeId>,
+    /// The version of the leadership record, which tells whose view is the latest.
+    version: u64,
     committed: usize,
     /// Number of messages that not all replicas have, as far as this node knows.
     pending: usize,
@@ -35,17 +40,22 @@ impl Broker {
     pub fn shown(&self, nodes: &[NodeId]) -> ShownState {
         let mut logs: BTreeMap<Rc<str>, ShownLog> = BTreeMap::new();
         for shard in &self.shards {
-            let leader = shard.leadership.as_ref();
-            let leader = leader.map(|known| nodes[known.leader.node].clone());
+            let empty = self.empty_log(shard.leadership.as_ref(), nodes);
             let journal = &shard.journal;
             for (key, committed) in journal.lengths() {
-                let log = logs.entry(key.clone()).or_default();
-                (log.committed, log.leader) = (committed, leader.clone());
+                logs.insert(
+                    key.clone(),
+                    ShownLog {
+                        committed,
+                        ..empty.clone()
+                    },
+                );
             }
             for entry in journal.entries(journal.committed()..journal.len()) {
-                let log = logs.entry(entry.key.clone()).or_default();
+                let log = logs
+                    .entry(entry.key.clone())
+                    .or_insert_with(|| empty.clone());
                 log.pending += 1;
-                log.leader.clone_from(&leader);
             }
         }
         while logs.len() > KEYS_MAX {
@@ -61,6 +71,24 @@ impl Broker {
         ShownState {
             leads: led.map(|(key, _)| key.clone()).collect(),
             logs,
+        }
+    }
+
+    /// Returns a log without messages that has the leader and the in-sync replicas of a shard.
+    fn empty_log(&self, leadership: Option<&Leadership>, nodes: &[NodeId]) -> ShownLog {
+        let Some(leadership) = leadership else {
+            return ShownLog::default();
+        };
+        // A restarted node is not in sync, even if the record still names its earlier incarnation.
+        let in_sync = leadership
+            .in_sync
+            .iter()
+            .filter(|member| member.node != self.me.node || **member == self.me);
+        ShownLog {
+            leader: Some(nodes[leadership.leader.node].clone()),
+            in_sync: in_sync.map(|member| nodes[member.node].clone()).collect(),
+            version: leadership.version,
+            ..ShownLog::default()
         }
     }
 }
