@@ -9,7 +9,8 @@ use serde_json::{Value as Json, json};
 
 use super::processes::{Eddy, node};
 pub use browser::Browser;
-use cluster::{Cluster, ask_raw};
+pub use cluster::Cluster;
+use cluster::ask_raw;
 
 #[test]
 fn cluster_is_asked_broken_and_ended_over_http() {

@@ -7,9 +7,10 @@ use std::sync::OnceLock;
 
 use eddy_bench::host::SupervisedHost;
 use eddy_bench::skip::skipped;
-use serde_json::Value as Json;
+use serde_json::{Value as Json, json};
 
-use super::processes::{Eddy, Finished};
+use super::live::Cluster;
+use super::processes::Eddy;
 
 /// Returns the path of the Python interpreter. The `python3` on the `PATH` may be a slow wrapper script.
 fn python() -> Option<&'static str> {
@@ -41,8 +42,8 @@ fn stored(eddy: &Eddy, file: &str) -> String {
 }
 
 /// Returns the arguments of the last replay command in Eddy's output.
-fn replay_arguments(finished: &Finished) -> &str {
-    let mut lines = finished.text.lines().rev();
+fn replay_arguments(output: &str) -> &str {
+    let mut lines = output.lines().rev();
     let command = lines.find_map(|line| line.split_once(": eddy test "));
     command.expect("a replay command is printed").1
 }
@@ -67,7 +68,7 @@ fn printed_command_replays_a_run_with_faults_byte_for_byte() {
     assert!(before[2].contains("\"size\""));
     assert!(eddy.path("store/latest/node-data/n0/started").is_file());
 
-    eddy.run(&format!("test {}", replay_arguments(&first)))
+    eddy.run(&format!("test {}", replay_arguments(&first.text)))
         .expect(0, &[]);
     assert!(before == files.map(|file| stored(&eddy, file)));
 }
@@ -137,7 +138,7 @@ fn shrunk_run_has_one_lost_addition_and_replays() {
     let is_addition = |line: &&str| line.contains(":invoke") && line.contains(":add");
     assert_eq!(history.lines().filter(is_addition).count(), 1, "{history}");
 
-    eddy.run(&format!("test {}", replay_arguments(&shrunk)))
+    eddy.run(&format!("test {}", replay_arguments(&shrunk.text)))
         .expect(1, &[]);
     assert_eq!(stored(&eddy, "history.edn"), history);
 }
@@ -186,4 +187,27 @@ fn requests_overlap_without_latency() {
         "test --simulate -w unique-ids --bin ./node {options} -- racy"
     ))
     .expect(1, &["INVALID", "ids handed out more than once"]);
+}
+
+#[test]
+fn live_cluster_changes_when_a_fault_moves_and_its_last_run_replays() {
+    let Some(eddy) = eddy() else { return };
+    let options = "--simulate -w g-set --bin ./node --node-count 2 --time-limit 3 --seed 1 -- once";
+    let cluster = Cluster::start(&eddy, options);
+    let verdict_with_cut_at = |at: f64| {
+        let cut = json!({ "at": at, "do": "cut", "groups": [["n0"], ["n1"]] });
+        let (_, answer) =
+            cluster.post("run", &json!({ "commands": cut.to_string(), "seconds": 3 }));
+        answer["verdict"].clone()
+    };
+    assert_eq!(verdict_with_cut_at(2.9999), "valid");
+    assert_eq!(verdict_with_cut_at(0.000_123), "invalid");
+    cluster.interrupt();
+    let output = cluster.end();
+    let before = ["messages.jsonl", "history.edn"].map(|file| stored(&eddy, file));
+    assert!(before[1].contains(":time 123000"), "{}", before[1]);
+
+    eddy.run(&format!("test {}", replay_arguments(&output)))
+        .expect(1, &[]);
+    assert!(before == ["messages.jsonl", "history.edn"].map(|file| stored(&eddy, file)));
 }

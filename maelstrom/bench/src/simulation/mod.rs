@@ -78,7 +78,7 @@ pub use {
     parallel::on_all_cores,
     reduction::Reduction,
     shard::{Shard, ShardResult},
-    shrink::{Shrunk, shrink_beside, shrink_replays},
+    shrink::{Shrunk, shrink_beside, shrink_budget, shrink_replays},
 };
 
 use crate::host::{Host, NodeFactory, SimulatedHost};

@@ -102,7 +102,8 @@ fn smallest(failure: &Failure, described: &Scenario, scenario: &impl Fn(Seed)) -
     let run = failure.runs.checked_sub(1)?;
     let seed = failure.seed;
     let replay = described.replay(seed);
-    shrink::smallest(run, shrink::budget(), &replay, &|| scenario(seed))
+    let budget = shrink::shrink_budget().unwrap_or_else(|problem| panic!("{problem}"));
+    shrink::smallest(run, budget, &replay, &|| scenario(seed))
 }
 
 /// Runs all seeds, or until one fails. Seeds begin in order, and those that have begun are finished,
@@ -163,9 +164,14 @@ pub(super) fn message(panic: &(dyn Any + Send)) -> &str {
 
 /// Returns the number in an environment variable, if it is set.
 pub(super) fn number_from_env(name: &str) -> Option<u64> {
-    let text = std::env::var(name).ok()?;
-    Some(
+    try_number_from_env(name).unwrap_or_else(|problem| panic!("{problem}"))
+}
+
+/// Returns the same outside a test, where a malformed number is an error.
+pub(super) fn try_number_from_env(name: &str) -> Result<Option<u64>, String> {
+    let parse = |text: String| {
         text.parse()
-            .unwrap_or_else(|_| panic!("{name} must be a number, not {text}")),
-    )
+            .map_err(|_| format!("{name} must be a number, not {text}"))
+    };
+    std::env::var(name).ok().map(parse).transpose()
 }

@@ -44,8 +44,12 @@ pub(super) struct Smallest {
 
 /// Returns the number in `EDDY_SHRINK`, the budget of a search in multiples of the failing run's cost;
 /// 0 for no search.
-pub(super) fn budget() -> u64 {
-    super::seeds::number_from_env("EDDY_SHRINK").unwrap_or(DEFAULT_BUDGET)
+///
+/// # Errors
+///
+/// The variable is not a number.
+pub fn shrink_budget() -> Result<u64, String> {
+    Ok(super::seeds::try_number_from_env("EDDY_SHRINK")?.unwrap_or(DEFAULT_BUDGET))
 }
 
 /// Makes the failing run of a scenario smaller, tells it, and writes its page to the store that
@@ -125,15 +129,16 @@ pub struct Shrunk {
 }
 
 /// Shrinks a failing run on any deterministic host. `replay` performs the run with a reduction, and the search begins
-/// with `start`. Commands of a schedule are left out only if `start` lists them. The budget is that of `EDDY_SHRINK`.
+/// with `start`. Commands of a schedule are left out only if `start` lists them. The budget is as for [`shrink`].
 ///
 /// An error of `replay` rejects that reduction, and [`Interrupted`] ends the search with the smallest run so far.
 /// Returns `None` if the run has no failure that can be shrunk.
 pub fn shrink_replays(
+    budget: u64,
     start: Reduction,
     replay: &dyn Fn(&Reduction) -> Result<Run>,
 ) -> Option<Shrunk> {
-    search(start, budget(), &|reduction| match replay(reduction) {
+    search(start, budget, &|reduction| match replay(reduction) {
         Ok(run) => Ok(Some(Observed::of(&run, false))),
         Err(error) if error.is::<Interrupted>() => Err(Interrupted),
         Err(_) => Ok(None),

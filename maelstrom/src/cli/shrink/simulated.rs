@@ -11,9 +11,9 @@ use crate::cli::command_line::command_line;
 use crate::cli::console::{Verbosity, print};
 use crate::cli::options::TestPlan;
 use crate::cli::perform::perform;
-use crate::cli::test;
+use crate::cli::{test, usage};
 use crate::seed::Seed;
-use crate::simulation::{Kept, Reduction, Run, Shrunk, shrink_replays};
+use crate::simulation::{Kept, Reduction, Run, Shrunk, shrink_budget, shrink_replays};
 use eddy_bench::host::{Interrupted, Interrupts};
 use eddy_bench::trace::{counted, fault_intervals};
 
@@ -21,10 +21,15 @@ use eddy_bench::trace::{counted, fault_intervals};
 ///
 /// # Errors
 ///
-/// The program cannot be simulated.
+/// The program cannot be simulated, or `EDDY_SHRINK` is not a number.
 pub(in crate::cli) fn exactly(plan: &TestPlan, seed: Seed) -> Result<()> {
     let interrupts = Interrupts::watch()?;
     if interrupts.arrived() {
+        return Ok(());
+    }
+    let budget = shrink_budget().map_err(usage)?;
+    if budget == 0 {
+        print("\nNOT SHRUNK: EDDY_SHRINK is 0.");
         return Ok(());
     }
     let began = Instant::now();
@@ -33,7 +38,7 @@ pub(in crate::cli) fn exactly(plan: &TestPlan, seed: Seed) -> Result<()> {
     let whole = Cell::new(None);
     let spinner = spinner(plan, seed);
     let start = start(plan);
-    let shrunk = shrink_replays(start.clone(), &|reduction| {
+    let shrunk = shrink_replays(budget, start.clone(), &|reduction| {
         if whole.get().is_some() && limit.is_some_and(|limit| began.elapsed() > limit) {
             is_late.set(true);
             return Err(Interrupted.into());
