@@ -53,8 +53,7 @@ const G_SET: &str = "test -w g-set --bin ./node --node-count 2 --time-limit 4 --
 #[test]
 fn printed_command_replays_a_run_with_faults_byte_for_byte() {
     let Some(eddy) = eddy() else { return };
-    let options =
-        "--simulate --latency 20 --nemesis partition,pause,clock-skew --nemesis-interval 1";
+    let options = "--simulate --latency 20 --nemesis partition,pause,clock-skew --nemesis-interval 1 --seed 2";
     let first = eddy.run(&format!("{G_SET} {options} -- retry"));
     first.expect(0, &["simulated", "VALID"]);
     let files = [
@@ -146,16 +145,18 @@ fn shrunk_run_has_one_lost_addition_and_replays() {
 #[test]
 fn failing_run_that_does_not_replay_shows_the_first_differing_message() {
     let Some(eddy) = eddy() else { return };
-    eddy.run("test --simulate -w echo --bin ./node --node-count 1 --time-limit 1 -- count-runs")
-        .expect(
-            1,
-            &[
-                "The replay differs",
-                "is the first that differs",
-                "run 1",
-                "run 2",
-            ],
-        );
+    eddy.run(
+        "test --simulate -w echo --bin ./node --node-count 1 --time-limit 1 --seed 1 -- count-runs",
+    )
+    .expect(
+        1,
+        &[
+            "The replay differs",
+            "is the first that differs",
+            "run 1",
+            "run 2",
+        ],
+    );
 }
 
 #[test]
