@@ -55,8 +55,8 @@ std::arch::global_asm!(
     "dec qword ptr [{reads_left}]; js 4f",
     "cmp edi, 11; ja 2f",
     "mov eax, 0x921; bt eax, edi; jnc 2f",
-    "add qword ptr [{wall}], {wall_tick}; mov rax, qword ptr [{wall}]; jmp 3f",
-    "2: inc qword ptr [{monotonic}]; mov rax, qword ptr [{monotonic}]",
+    "add qword ptr [{wall}], {tick}; mov rax, qword ptr [{wall}]; jmp 3f",
+    "2: add qword ptr [{monotonic}], {tick}; mov rax, qword ptr [{monotonic}]",
     "3: xor edx, edx; mov ecx, 1000000000; div rcx",
     "mov [rsi], rax; mov [rsi + 8], rdx; xor eax, eax; ret",
     "4: mov eax, 228; syscall; ret",
@@ -65,7 +65,7 @@ std::arch::global_asm!(
     "dec qword ptr [{reads_left}]; js 2f",
     "test rdi, rdi; jz 2f",
     "test rsi, rsi; jnz 2f",
-    "add qword ptr [{wall}], {wall_tick}; mov rax, qword ptr [{wall}]",
+    "add qword ptr [{wall}], {tick}; mov rax, qword ptr [{wall}]",
     "xor edx, edx; mov ecx, 1000000000; div rcx; mov [rdi], rax",
     "mov eax, edx; xor edx, edx; mov ecx, 1000; div ecx; mov [rdi + 8], rax",
     "xor eax, eax; ret",
@@ -116,7 +116,7 @@ std::arch::global_asm!(
     wall = const SHARED_ADDRESS + clock::WALL as u64,
     monotonic = const SHARED_ADDRESS + clock::MONOTONIC as u64,
     reads_left = const SHARED_ADDRESS + clock::READS_LEFT as u64,
-    wall_tick = const clock::WALL_TICK,
+    tick = const clock::TICK,
 );
 
 // SAFETY: the assembly above defines the symbol as seven read-only blocks of 128 bytes.

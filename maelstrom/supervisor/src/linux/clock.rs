@@ -14,9 +14,10 @@ pub const READS_LEFT: usize = WALL + 16;
 /// The offset of space for arguments that the supervisor passes to a guest's system calls.
 pub const SCRATCH: usize = 8192;
 
-/// The nanoseconds that each read adds to the wall clock. Programs use timestamps as unique ids,
-/// often in microseconds. A read of the monotonic clock adds one nanosecond.
-pub const WALL_TICK: i64 = 1000;
+/// The nanoseconds that each read adds to a clock. Programs use timestamps as unique ids, often in
+/// microseconds, and .NET doubles a calibration loop until it takes more than one microsecond. A
+/// larger tick would put the clocks further ahead of virtual time.
+pub const TICK: i64 = 1100;
 
 /// The number of reads at one instant after which a thread is assumed to spin on the clock, and has
 /// to wait. Handling a message takes tens of reads. A larger number makes such spins slower.
@@ -98,12 +99,8 @@ impl Clock {
 
     /// Reads the clock `id` as the code in the guest does.
     pub fn read(&self, id: i32) -> Duration {
-        let (offset, tick) = if is_wall_clock(id) {
-            (WALL, WALL_TICK)
-        } else {
-            (MONOTONIC, 1)
-        };
-        let reading = self.memory.load(offset).saturating_add(tick);
+        let offset = if is_wall_clock(id) { WALL } else { MONOTONIC };
+        let reading = self.memory.load(offset).saturating_add(TICK);
         self.memory.store(offset, reading);
         self.memory
             .store(READS_LEFT, self.memory.load(READS_LEFT).saturating_sub(1));
@@ -119,8 +116,10 @@ impl Clock {
         is_spinning
     }
 
+    /// Returns the deadline at which the monotonic clock has advanced by `timeout`.
     pub fn after(&self, timeout: Duration) -> Deadline {
-        Deadline::At(self.now + timeout)
+        let reading = Duration::from_nanos(self.memory.load(MONOTONIC) as u64);
+        Deadline::At(self.now.max(reading.saturating_sub(MONOTONIC_ORIGIN)) + timeout)
     }
 
     /// Returns the exact virtual time of a deadline.

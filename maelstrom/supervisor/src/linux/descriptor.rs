@@ -31,6 +31,10 @@ impl Descriptor {
     /// Copies the descriptor `number` from the process that `pidfd` refers to.
     pub fn copy(pidfd: &OwnedFd, number: i32) -> io::Result<Descriptor> {
         let file = rustix::process::pidfd_getfd(pidfd, number, PidfdGetfdFlags::empty())?;
+        Descriptor::new(file)
+    }
+
+    pub fn new(file: OwnedFd) -> io::Result<Descriptor> {
         let stat = rustix::fs::fstat(&file)?;
         let has_peer = matches!(
             FileType::from_raw_mode(stat.st_mode),

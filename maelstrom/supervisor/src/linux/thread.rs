@@ -42,6 +42,8 @@ pub struct Thread {
     pub idle_polls: u32,
     /// The bytes of its current `write` that are already written.
     pub written: usize,
+    /// Both ends of the named pipe that it is opening, once its peer has arrived.
+    pub fifo: Option<Descriptor>,
 }
 
 impl Thread {
@@ -55,6 +57,7 @@ impl Thread {
             exit_futex: 0,
             idle_polls: 0,
             written: 0,
+            fifo: None,
         }
     }
 
@@ -174,11 +177,19 @@ pub enum Event {
     Files(Vec<(Descriptor, PollFlags)>),
     /// One of the signals in this mask is pending, even if it is blocked.
     Signals(u64),
+    /// Another thread opens the other end of a named pipe.
+    FifoPeer(FifoEnd),
     ChildExit,
     /// All other threads of the process have ended.
     LastThread,
     /// This child of a `vfork` executes a program or ends.
     VforkDone(Id),
+}
+
+pub struct FifoEnd {
+    /// The device and inode numbers.
+    pub inode: (u64, u64),
+    pub is_writer: bool,
 }
 
 #[derive(Clone, Copy)]

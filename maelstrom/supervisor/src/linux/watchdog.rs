@@ -3,6 +3,7 @@
 //! The supervisor waits for a guest without a timeout. A second thread samples that wait, and sends
 //! the guest a `SIGSTOP`, which the supervisor intercepts.
 
+use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::JoinHandle;
 use std::time::Duration;
@@ -16,8 +17,9 @@ use super::kernel::tracee::{Stop, Tracee};
 /// stops far more often. CPU time does not grow faster on a loaded machine.
 const MAX_COMPUTATION: Duration = Duration::from_secs(4);
 
-/// The CPU time at one virtual instant after which a guest spins, even though it stops.
-const MAX_INSTANT: Duration = Duration::from_secs(10);
+/// The CPU time at one virtual instant after which a guest spins, even though it stops. It
+/// includes the supervisor's time, which dominates in a loop of system calls.
+const MAX_INSTANT: Duration = Duration::from_secs(8);
 
 /// The real time for which a thread may sleep in one system call.
 const MAX_BLOCKED: Duration = Duration::from_secs(5);
@@ -56,9 +58,10 @@ impl Watchdog {
     pub fn start() -> io::Result<Watchdog> {
         let watched = Arc::default();
         let shared = Arc::clone(&watched);
+        let supervisor = Path::new("/proc").join(fs::read_link("/proc/thread-self")?);
         let thread = std::thread::Builder::new()
             .name("watchdog".to_owned())
-            .spawn(move || watch(&shared))?;
+            .spawn(move || watch(&shared, &supervisor))?;
         Ok(Watchdog { watched, thread })
     }
 
@@ -97,7 +100,8 @@ fn lock(watched: &Mutex<Watched>) -> MutexGuard<'_, Watched> {
     watched.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-fn watch(watched: &Mutex<Watched>) {
+/// Samples until the watchdog is dropped. `supervisor` is the `/proc` directory of its owner.
+fn watch(watched: &Mutex<Watched>, supervisor: &Path) {
     let mut sampler = Sampler::default();
     let mut interval = MAX_INTERVAL;
     loop {
@@ -107,7 +111,7 @@ fn watch(watched: &Mutex<Watched>) {
         if watched.is_finished {
             return;
         }
-        let alarm = sampler.sample(&watched, interval);
+        let alarm = sampler.sample(&watched, supervisor, interval);
         interval = (interval * 2).min(MAX_INTERVAL);
         if let (Some(alarm), Some(tracee)) = (alarm, watched.running) {
             watched.alarm = Some(alarm);
@@ -124,13 +128,20 @@ struct Sampler {
     instant: u64,
     /// The last sampled thread, with its CPU time then.
     last: Option<(Tracee, Duration)>,
+    /// The supervisor's CPU time when the instant was first sampled.
+    supervisor_start: Option<Duration>,
     step_cpu: Duration,
     instant_cpu: Duration,
     blocked: Duration,
 }
 
 impl Sampler {
-    fn sample(&mut self, watched: &Watched, interval: Duration) -> Option<Alarm> {
+    fn sample(
+        &mut self,
+        watched: &Watched,
+        supervisor: &Path,
+        interval: Duration,
+    ) -> Option<Alarm> {
         let (step, instant) = (watched.step, watched.instant);
         if instant != self.instant {
             *self = Sampler {
@@ -141,7 +152,9 @@ impl Sampler {
             return None;
         }
         let tracee = watched.running?;
-        let usage = Usage::of(tracee)?;
+        let usage = Usage::of(Path::new(&format!("/proc/{0}/task/{0}", tracee.0)))?;
+        let supervisor_now = Usage::of(supervisor)?.cpu_time;
+        let supervisor_cpu = supervisor_now - *self.supervisor_start.get_or_insert(supervisor_now);
         let used = match self.last.replace((tracee, usage.cpu_time)) {
             Some((last, before)) if last == tracee => usage.cpu_time.saturating_sub(before),
             _ => Duration::ZERO,
@@ -155,8 +168,8 @@ impl Sampler {
 
         if self.step_cpu >= MAX_COMPUTATION {
             Some(Alarm::Spin(self.step_cpu))
-        } else if self.instant_cpu >= MAX_INSTANT {
-            Some(Alarm::Spin(self.instant_cpu))
+        } else if self.instant_cpu + supervisor_cpu >= MAX_INSTANT {
+            Some(Alarm::Spin(self.instant_cpu + supervisor_cpu))
         } else if !usage.is_sleeping {
             self.blocked = Duration::ZERO;
             None
@@ -176,8 +189,8 @@ struct Usage {
 }
 
 impl Usage {
-    fn of(Tracee(id): Tracee) -> Option<Usage> {
-        let stat = fs::read(format!("/proc/{id}/task/{id}/stat")).ok()?;
+    fn of(thread: &Path) -> Option<Usage> {
+        let stat = fs::read(thread.join("stat")).ok()?;
         let stat = String::from_utf8_lossy(&stat);
         // The fields follow the thread's name, which may contain spaces and parentheses.
         let fields: Vec<&str> = stat.rsplit_once(") ")?.1.split(' ').collect();

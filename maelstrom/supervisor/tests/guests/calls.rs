@@ -78,6 +78,16 @@ fn thread_executes_a_program_after_the_main_thread_ended() {
 }
 
 #[test]
+fn named_pipe_is_opened_from_either_end_first() {
+    let script = r#"
+        cd "$(mktemp -d)"; mkfifo a b unopened
+        cat unopened & cat a & sleep 1; echo reader first > a
+        echo writer first > b & sleep 1; cat b
+        rm -r "$PWD""#;
+    assert_eq!(output(shell(script), 1), "reader first\nwriter first\n");
+}
+
+#[test]
 fn pipeline_with_a_slow_reader_loses_nothing() {
     let script = "seq 100000 | (sleep 60; wc -l); yes | head -n 1; date +%s";
     assert_eq!(output(shell(script), 1), "100000\ny\n1800000060\n");

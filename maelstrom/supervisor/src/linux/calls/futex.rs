@@ -1,5 +1,7 @@
 //! Futexes. Waiters never reach the kernel, so the supervisor keeps the queues.
 
+use std::time::Duration;
+
 use super::time::read_timespec;
 use crate::platform::clock::Deadline;
 use crate::platform::guest::Guest;
@@ -34,7 +36,11 @@ impl Guest {
         match operation & libc::FUTEX_CMD_MASK {
             libc::FUTEX_WAIT => {
                 let timeout = read_timespec(tracee, fourth)?;
-                self.await_futex(id, futex, timeout.map(|length| self.clock.after(length)))
+                let deadline = timeout.map(|length| match length {
+                    Duration::ZERO => Deadline::At(self.clock.now()),
+                    _ => self.clock.after(length),
+                });
+                self.await_futex(id, futex, deadline)
             }
             libc::FUTEX_WAIT_BITSET => {
                 futex.bitset = last as u32;

@@ -27,7 +27,7 @@ const MAX_RANDOM: usize = (32 << 20) - 1;
 const HIDDEN: [&str; 2] = ["/sys/fs/cgroup/", "/tmp/hsperfdata_"];
 
 /// No special path is longer than this, in bytes.
-const MAX_SPECIAL_PATH: usize = 128;
+const MAX_SPECIAL_PATH: usize = 256;
 
 impl Guest {
     pub(super) fn get_random(&mut self, id: Id) -> Handled {
@@ -102,7 +102,7 @@ impl Guest {
         let file = self.virtual_file(&path).map(file_with).transpose()?;
         let replacement = file.as_ref().map(path_for_guest);
         let Some(replacement) = replacement.or_else(|| self.with_real_ids(&path)) else {
-            return Ok(Outcome::PROCEED);
+            return self.open_real_file(id, call, &path, arguments[path_index + 1] as i32);
         };
         self.clock
             .memory

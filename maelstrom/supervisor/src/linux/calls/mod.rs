@@ -1,5 +1,6 @@
 //! Decides what happens at each system call that stops a guest.
 
+mod fifo;
 mod futex;
 mod io;
 mod machine;

@@ -49,7 +49,7 @@ impl Guest {
             self.clock.after(time)
         };
         let end = self.clock.time_of(deadline);
-        if end <= self.clock.now() {
+        if time.is_zero() || end <= self.clock.now() {
             return self.yield_now(id, Resume::Return(0));
         }
         let address = if is_absolute { 0 } else { remaining };

@@ -96,7 +96,7 @@ impl Guest {
             let interval = timer.interval.as_nanos();
             if let Some(into_period) = late.checked_rem(interval) {
                 let next = timer.interval - Duration::from_nanos(into_period as u64);
-                timer.deadline = Some(self.clock.after(next));
+                timer.deadline = Some(Deadline::At(now + next));
             }
             let count = 1 + late.checked_div(interval).unwrap_or(0) as u64;
             fired.push((*key, timer.action, count));
