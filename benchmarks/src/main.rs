@@ -18,6 +18,7 @@ mod histories;
 mod memory;
 mod processes;
 mod saturate;
+mod simulate;
 mod simulated;
 
 use std::path::PathBuf;
@@ -31,7 +32,7 @@ use figures::Table;
 #[derive(Parser)]
 #[command(about = "Measures the runtime and the workbench")]
 struct Options {
-    /// What to measure [default: all but analyze, check and saturate, which take minutes]
+    /// What to measure [default: all but analyze, check, saturate and simulate, which take minutes]
     #[arg(value_enum)]
     parts: Vec<Part>,
 
@@ -91,13 +92,18 @@ enum Part {
     Check,
     /// lin-kv and kafka on real processes with 1 to 1,000 clients
     Saturate,
+    /// eddy test --simulate on Go and Python nodes, beside real time
+    Simulate,
 }
 
 impl Part {
     /// Whether the part is measured: only on request if it takes minutes.
     fn is_selected(self, parts: &[Part]) -> bool {
         match parts.is_empty() {
-            true => !matches!(self, Part::Analyze | Part::Check | Part::Saturate),
+            true => !matches!(
+                self,
+                Part::Analyze | Part::Check | Part::Saturate | Part::Simulate
+            ),
             false => parts.contains(&self),
         }
     }
@@ -135,6 +141,7 @@ fn measure(options: &Options) -> Result<bool> {
             Part::Calls => calls::measure(&mut table, options.rounds)?,
             Part::Processes => processes::measure(&mut table, options.rounds)?,
             Part::Simulated => simulated::measure(&mut table, options.rounds)?,
+            Part::Simulate => simulate::measure(&mut table, options.rounds)?,
             Part::Memory => memory::measure(&mut table, options.messages)?,
             Part::Check => check::measure(options.rounds)?,
             Part::Saturate => {

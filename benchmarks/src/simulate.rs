@@ -1,0 +1,205 @@
+//! `eddy test --simulate` on Go and Python nodes, beside the same tests in real time.
+
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Instant;
+
+use anyhow::{Context, Result, ensure};
+use serde_json::Value;
+
+use crate::figures::{Table, Target, median};
+use crate::program;
+
+/// The options of the Gossip Glomers challenges.
+const CHALLENGE_3C: &str =
+    "-w broadcast --node-count 5 --time-limit 20 --rate 10 --nemesis partition";
+const CHALLENGE_3D: &str = "-w broadcast --node-count 25 --time-limit 20 --rate 100 --latency 100";
+
+const REPLAYS: usize = 20;
+
+/// A test of one node.
+#[derive(Clone, Copy)]
+struct Test<'a> {
+    node: &'a Path,
+    options: &'a str,
+    /// The arguments of the node.
+    arguments: &'a [&'a str],
+}
+
+struct Run {
+    seconds: f64,
+    stdout: Vec<u8>,
+    /// The working directory, which holds the stored run.
+    directory: tempfile::TempDir,
+}
+
+/// Measures simulated programs and adds their rows to the table.
+///
+/// # Errors
+///
+/// Go, Python or a built program is missing, or a run is not valid.
+pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
+    let sources = Path::new(env!("CARGO_MANIFEST_DIR")).join("nodes");
+    let build = tempfile::tempdir().context("a temporary directory")?;
+    let go = build_go(&sources.join("broadcast.go"), build.path())?;
+    let python = sources.join("broadcast.py");
+    let go_3c = Test {
+        node: &go,
+        options: CHALLENGE_3C,
+        arguments: &[],
+    };
+    let go_3d = Test {
+        options: CHALLENGE_3D,
+        arguments: &["star"],
+        ..go_3c
+    };
+    let python_3c = Test {
+        node: &python,
+        ..go_3c
+    };
+
+    compare_speed(table, "3c, Go", go_3c, rounds, 100.0)?;
+    let (real, simulated) = compare_speed(table, "3d, Go", go_3d, rounds, 10.0)?;
+    compare_metrics(table, &real, &simulated)?;
+    compare_speed(table, "3c, Python", python_3c, rounds, 20.0)?;
+
+    let seeds = go_3c.run("--simulate --seeds 100")?.seconds;
+    table.row("100 seeds of 3c, Go", "s", &[seeds], Target::AtMost(15.0));
+    let suites = run_eddy(&["suite", "broadcast", "--bench", "simulated"])?.seconds;
+    table.row("all broadcast suites", "s", &[suites], Target::AtMost(10.0));
+
+    for (name, test) in [("Go", go_3c), ("Python", python_3c)] {
+        table.row(
+            &format!("identical replays of 3c with all cores busy, {name}"),
+            "runs",
+            &[with_busy_cores(|| identical_replays(test))? as f64],
+            Target::AtLeast(REPLAYS as f64),
+        );
+    }
+    Ok(())
+}
+
+fn build_go(source: &Path, directory: &Path) -> Result<PathBuf> {
+    let node = directory.join("broadcast");
+    let status = Command::new("go")
+        .args(["build", "-o"])
+        .args([&node, source])
+        .status()
+        .context("starting go, which the benchmark `simulate` needs")?;
+    ensure!(status.success(), "go build ended with {status}");
+    Ok(node)
+}
+
+/// Adds the speed-up over real time. Returns the real-time run and a simulated one.
+fn compare_speed(
+    table: &mut Table,
+    name: &str,
+    test: Test<'_>,
+    rounds: u32,
+    target: f64,
+) -> Result<(Run, Run)> {
+    // The time limit sets the length of a real-time run, so one is enough.
+    let real = test.run("--seed 1")?;
+    let mut runs = (0..rounds)
+        .map(|_| test.run("--simulate --seed 1"))
+        .collect::<Result<Vec<Run>>>()?;
+    let seconds: Vec<f64> = runs.iter().map(|run| run.seconds).collect();
+    let speedups: Vec<f64> = seconds.iter().map(|time| real.seconds / time).collect();
+    let what = format!(
+        "{name}: {:.2} s simulated, {:.1} s in real time",
+        median(&seconds),
+        real.seconds
+    );
+    table.row(&what, "× faster", &speedups, Target::AtLeast(target));
+    Ok((real, runs.swap_remove(0)))
+}
+
+fn compare_metrics(table: &mut Table, real: &Run, simulated: &Run) -> Result<()> {
+    let both = |name: &str| anyhow::Ok([real.metric(name)?, simulated.metric(name)?]);
+    let [expected, actual] = both("msgs/op")?;
+    table.row(
+        &format!("  msgs/op: {actual:.2} simulated, {expected:.2} in real time"),
+        "% apart",
+        &[100.0 * (actual / expected - 1.0).abs()],
+        Target::AtMost(5.0),
+    );
+    for name in ["median", "max"] {
+        let [expected, actual] = both(&format!("{name} ms"))?;
+        table.row(
+            &format!("  {name} stable latency: {actual} simulated, {expected} in real time"),
+            "ms apart",
+            &[(actual - expected).abs()],
+            Target::AtMost(25.0),
+        );
+    }
+    Ok(())
+}
+
+/// Returns how many of the replays have the same messages as a first run.
+fn identical_replays(test: Test<'_>) -> Result<usize> {
+    let messages = || {
+        let run = test.run("--simulate --seed 1")?;
+        std::fs::read(run.directory.path().join("store/latest/messages.jsonl"))
+            .context("reading the messages of a run")
+    };
+    let first = messages()?;
+    (0..REPLAYS)
+        .map(|_| Ok(usize::from(messages()? == first)))
+        .sum()
+}
+
+fn with_busy_cores<T>(work: impl FnOnce() -> T) -> T {
+    let is_done = AtomicBool::new(false);
+    std::thread::scope(|scope| {
+        for _ in 0..std::thread::available_parallelism().map_or(1, usize::from) {
+            scope.spawn(|| while !is_done.load(Ordering::Relaxed) {});
+        }
+        let result = work();
+        is_done.store(true, Ordering::Relaxed);
+        result
+    })
+}
+
+impl Test<'_> {
+    fn run(self, more_options: &str) -> Result<Run> {
+        let node = self.node.to_string_lossy();
+        let mut words = vec!["test", "--json", "--bin", &node];
+        words.extend(self.options.split(' ').chain(more_options.split(' ')));
+        words.push("--");
+        words.extend(self.arguments);
+        run_eddy(&words)
+    }
+}
+
+impl Run {
+    fn metric(&self, name: &str) -> Result<f64> {
+        let results: Value = serde_json::from_slice(&self.stdout).context("parsing the results")?;
+        results["figures"][name]
+            .as_f64()
+            .with_context(|| format!("the results have no metric {name}"))
+    }
+}
+
+fn run_eddy(words: &[&str]) -> Result<Run> {
+    let directory = tempfile::tempdir().context("a temporary directory")?;
+    let begin = Instant::now();
+    let output = Command::new(program("eddy")?)
+        .args(words)
+        .current_dir(directory.path())
+        .output()
+        .context("starting eddy")?;
+    let seconds = begin.elapsed().as_secs_f64();
+    ensure!(
+        output.status.success(),
+        "eddy {} ended with {}: {}",
+        words.join(" "),
+        output.status,
+        String::from_utf8_lossy(&output.stderr)
+    );
+    Ok(Run {
+        seconds,
+        stdout: output.stdout,
+        directory,
+    })
+}
