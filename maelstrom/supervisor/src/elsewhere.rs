@@ -29,6 +29,10 @@ impl Guest {
         match *self {}
     }
 
+    pub fn unread_stdin(&self) -> usize {
+        match *self {}
+    }
+
     pub fn next_wake(&self) -> Option<Duration> {
         match *self {}
     }

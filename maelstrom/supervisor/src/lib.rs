@@ -95,6 +95,11 @@ impl Guest {
         self.0.write_stdin(bytes);
     }
 
+    /// Returns how many bytes of input are buffered because the guest's pipe has not taken them yet.
+    pub fn unread_stdin(&self) -> usize {
+        self.0.unread_stdin()
+    }
+
     /// Returns the virtual time at which the guest has to run next, which may be in the past.
     /// Returns `None` if the guest waits only for input, or has ended.
     pub fn next_wake(&self) -> Option<Duration> {

@@ -109,6 +109,10 @@ impl Guest {
         }
     }
 
+    pub fn unread_stdin(&self) -> usize {
+        self.streams.input.len()
+    }
+
     pub fn next_wake(&self) -> Option<Duration> {
         self.due.into_iter().chain(self.next_timeout).min()
     }

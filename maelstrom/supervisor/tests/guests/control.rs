@@ -27,7 +27,9 @@ fn input_larger_than_the_pipe_arrives() {
     let input = "a line of input\n".repeat(50_000);
     let mut guest = start(Command::new("cat"), 0);
     guest.write_stdin(input.as_bytes());
+    assert_eq!(guest.unread_stdin(), input.len());
     assert!(finish(&mut guest).unwrap() == input);
+    assert_eq!(guest.unread_stdin(), 0);
     assert_eq!(guest.exit_status(), None);
 }
 
