@@ -56,6 +56,8 @@ pub mod terminal;
 pub mod time_limit;
 #[doc(hidden)]
 pub mod trace;
+#[doc(hidden)]
+pub mod traffic;
 pub mod workload;
 
 use eddy_judge::sort;

@@ -1,0 +1,243 @@
+//! The step of a lesson that addresses the largest cost in a run's traffic.
+
+use serde::Serialize;
+
+use super::{Path, Spread, Traffic};
+
+/// The share of the messages from which a cost is worth a step. Our final broadcast solution stays below it, and every
+/// earlier step is above it.
+const NOTABLE_SHARE: f64 = 0.25;
+
+/// The mean number of values per message below which messages count as not batched.
+const BATCHED_VALUES_MIN: f64 = 2.0;
+
+/// The values per second below which batching does not pay: a batch every 200 ms would hold fewer than two.
+const BATCHABLE_RATE_MIN: f64 = 10.0;
+
+/// The share of a path's time from which a wait at one node is more than a scheduling delay.
+const NOTABLE_WAIT: f64 = 0.1;
+
+/// The hops of the longest path through a star.
+const STAR_HOPS: usize = 2;
+
+/// A step of a lesson, and why it is the next one to take.
+#[derive(Debug, Serialize)]
+pub struct Advice {
+    /// What the run shows.
+    pub finding: String,
+    /// What to do about it.
+    pub remedy: String,
+    /// The step, by the name that `--strategy` takes.
+    pub step: &'static str,
+}
+
+impl Advice {
+    fn new(step: &'static str, finding: String, remedy: &str) -> Advice {
+        Advice {
+            finding,
+            remedy: remedy.to_owned(),
+            step,
+        }
+    }
+}
+
+/// Returns the step of the workload's lesson that addresses the largest cost, or `None` if no cost stands out.
+///
+/// `max_latency_ms` is the test's limit for the maximum latency, if it has one.
+pub fn advise(traffic: &Traffic, workload: &str, max_latency_ms: Option<f64>) -> Option<Advice> {
+    match workload {
+        "broadcast" => broadcast(traffic, max_latency_ms),
+        "g-counter" => counter(traffic),
+        "kafka" => kafka(traffic),
+        "txn-rw-register" => registers(traffic),
+        _ => None,
+    }
+}
+
+fn percent(share: f64) -> String {
+    format!("{:.0}%", 100.0 * share)
+}
+
+/// Correctness comes first, then a limit that no tuning can meet, then the number of messages, then latency.
+fn broadcast(traffic: &Traffic, max_latency_ms: Option<f64>) -> Option<Advice> {
+    let Some(spread) = &traffic.values else {
+        return acknowledgements(traffic.share(traffic.replies));
+    };
+    let slowest = spread.slowest.as_ref();
+    let waste = largest_waste(traffic, spread);
+    // A detour around a partition says nothing about the topology.
+    let undisturbed = slowest.filter(|_| traffic.dropped == 0);
+    let too_long = || long_path(undisturbed?, max_latency_ms?);
+    lost_values(traffic, spread).or_else(|| match waste {
+        Some(waste) if waste.step == "star" => Some(waste),
+        waste => too_long().or(waste).or_else(|| double_wait(undisturbed?)),
+    })
+}
+
+fn lost_values(traffic: &Traffic, spread: &Spread) -> Option<Advice> {
+    (spread.incomplete > 0 && traffic.dropped > 0).then(|| {
+        let finding = format!(
+            "The network dropped {} messages, and {} of {} values never reached every node.",
+            traffic.dropped, spread.incomplete, spread.values
+        );
+        Advice::new(
+            "retry",
+            finding,
+            "Retry each message until it is acknowledged.",
+        )
+    })
+}
+
+fn long_path(path: &Path, limit_ms: f64) -> Option<Advice> {
+    (path.hops.len() > STAR_HOPS && path.network_ms() >= limit_ms).then(|| {
+        let finding = format!(
+            "The slowest value needs {} hops and {:.0} ms in the network alone, and the limit is {limit_ms} ms.",
+            path.hops.len(),
+            path.network_ms()
+        );
+        let remedy = "Use a shallower tree. In a star, every path has at most two hops.";
+        Advice::new("star", finding, remedy)
+    })
+}
+
+fn largest_waste(traffic: &Traffic, spread: &Spread) -> Option<Advice> {
+    let costs = &spread.costs;
+    let share = |messages: f64| messages / traffic.messages as f64;
+    let spent_on = |messages: f64, what: &str| {
+        format!(
+            "{} of the messages are spent on {what}.",
+            percent(share(messages))
+        )
+    };
+    let duplicates = Advice::new(
+        "star",
+        spent_on(
+            costs.duplicates,
+            "values that the receiver already has from another node",
+        ),
+        "Send values along a spanning tree, such as a star, and never back to their sender. Each node then receives \
+         each value once.",
+    );
+    let resent = Advice::new(
+        "retry",
+        spent_on(
+            costs.resent,
+            "values that the same sender has already delivered",
+        ),
+        "Send a value again only if it is still unacknowledged after a timeout that is longer than a round trip.",
+    );
+    let empty = Advice::new(
+        "batches",
+        spent_on(costs.empty, "exchanges that carry no value"),
+        "Send a batch only when a value is waiting for that neighbour.",
+    );
+    let mut candidates = vec![
+        (costs.duplicates, duplicates),
+        (costs.resent, resent),
+        (costs.empty, empty),
+    ];
+    if spread.per_message() < BATCHED_VALUES_MIN && spread.per_second >= BATCHABLE_RATE_MIN {
+        candidates.push((costs.useful + costs.acknowledgements, unbatched(spread)));
+    } else {
+        let advice = acknowledgements(share(costs.acknowledgements));
+        candidates.extend(advice.map(|advice| (costs.acknowledgements, advice)));
+    }
+    candidates
+        .into_iter()
+        .filter(|(messages, _)| share(*messages) >= NOTABLE_SHARE)
+        .max_by(|(a, _), (b, _)| a.total_cmp(b))
+        .map(|(_, advice)| advice)
+}
+
+fn unbatched(spread: &Spread) -> Advice {
+    let finding = format!(
+        "A message carries {:.1} values on average, although clients add {:.0} values per second.",
+        spread.per_message(),
+        spread.per_second
+    );
+    let mut remedy = "Collect values for a short time and send them in one batch.".to_owned();
+    let hops = spread.slowest.as_ref().map_or(0, |path| path.hops.len());
+    if hops > STAR_HOPS {
+        remedy += &format!(
+            " A value then waits before each hop, and the slowest path has {hops}, so flatten the tree if latency \
+             matters."
+        );
+    }
+    Advice::new("batches", finding, &remedy)
+}
+
+fn acknowledgements(share: f64) -> Option<Advice> {
+    (share >= NOTABLE_SHARE).then(|| {
+        Advice::new(
+            "rounds",
+            format!(
+                "{} of the messages are only acknowledgements.",
+                percent(share)
+            ),
+            "Piggyback acknowledgements on the messages that travel in the other direction anyway.",
+        )
+    })
+}
+
+fn double_wait(path: &Path) -> Option<Advice> {
+    let total_ms = path.waiting_ms() + path.network_ms();
+    let waits = path.hops.iter().map(|hop| hop.waiting_ms);
+    let waits = waits.filter(|&ms| ms >= NOTABLE_WAIT * total_ms).count();
+    (waits >= 2 && path.waiting_ms() > path.network_ms() / 2.0).then(|| {
+        let finding = format!(
+            "The slowest value waits at {waits} nodes, for {:.0} of its {total_ms:.0} ms.",
+            path.waiting_ms()
+        );
+        let remedy = "Time each batch to arrive just before the next node sends its own, so that a value waits once.";
+        Advice::new("timed", finding, remedy)
+    })
+}
+
+/// Returns a finding if the average operation makes a request to a service, which is two messages.
+fn service_per_operation(traffic: &Traffic) -> Option<String> {
+    let per_op = traffic.per_op(traffic.with_services);
+    let share = traffic.share(traffic.with_services);
+    (per_op >= 2.0 && share >= 0.5).then(|| {
+        let requests = per_op / 2.0;
+        format!("An operation makes {requests:.1} requests to a key-value service on average.")
+    })
+}
+
+fn counter(traffic: &Traffic) -> Option<Advice> {
+    // A failed compare-and-set wastes a read, the attempt and both replies.
+    let contention = traffic.share(4 * traffic.errors);
+    if traffic.with_services > 0 && contention >= 0.5 {
+        let finding = format!("{} requests fail with an error.", traffic.errors);
+        let remedy = "Give each node a key of its own, so that updates do not conflict.";
+        return Some(Advice::new("own-key", finding, remedy));
+    }
+    let remedy = "Give each node a key of its own, answer reads from memory, and refresh the other nodes' totals in \
+                  the background.";
+    Some(Advice::new(
+        "memory",
+        service_per_operation(traffic)?,
+        remedy,
+    ))
+}
+
+fn kafka(traffic: &Traffic) -> Option<Advice> {
+    let remedy =
+        "Give each log a leader that assigns offsets in memory, and forward requests to it.";
+    Some(Advice::new(
+        "leader",
+        service_per_operation(traffic)?,
+        remedy,
+    ))
+}
+
+fn registers(traffic: &Traffic) -> Option<Advice> {
+    let per_op = traffic.per_op(traffic.messages - traffic.with_services);
+    // Most transactions write, so sending each write set at once costs more than this even without replies.
+    (per_op >= 0.5).then(|| {
+        Advice::new(
+            "rounds",
+            format!("Nodes exchange {per_op:.1} messages per transaction."),
+            "Collect the write sets of many transactions and replicate them in one message.",
+        )
+    })
+}

@@ -1,0 +1,250 @@
+//! Where the messages between servers go: what can be measured without knowing the protocol of the nodes.
+
+mod advice;
+mod fields;
+mod net_journal;
+mod spread;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+
+use serde::Serialize;
+use serde_json::{Map, Value as Json};
+
+use crate::sort::Sort;
+use crate::trace::{EndpointRole, MessageRow, MessageTable, role};
+
+pub use advice::{Advice, advise};
+pub use net_journal::{NET_JOURNAL, read_net_journal};
+pub use spread::{Hop, Path, Spread, Untraceable};
+
+/// The messages between servers in one run. As in Maelstrom, services count as servers.
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub struct Traffic {
+    /// The number of operations that clients began.
+    pub operations: usize,
+    /// The number of messages.
+    pub messages: usize,
+    /// The size of their bodies.
+    pub bytes: usize,
+    /// The number of bodies that were too long to read in full. `bytes` counts only their beginning.
+    pub truncated: usize,
+    /// The messages by type, the most frequent first.
+    pub types: Vec<TypeCount>,
+    /// The messages that answer another one.
+    pub replies: usize,
+    /// The replies that report an error, such as a failed compare-and-set.
+    pub errors: usize,
+    /// The messages that repeat an unanswered one.
+    pub retries: usize,
+    /// Those retries whose earlier attempt arrived and whose reply, if there was one, arrived too.
+    pub needless_retries: usize,
+    /// The messages that the network dropped.
+    pub dropped: usize,
+    /// The messages to or from a service.
+    pub with_services: usize,
+    /// The node that sent and received the most messages.
+    pub busiest: Option<NodeCount>,
+    /// How the clients' values spread, in the workloads that add values to a set.
+    pub values: Option<Spread>,
+    /// Why the values of such a workload could not be followed.
+    pub untraceable: Option<Untraceable>,
+}
+
+/// The messages of one type.
+#[derive(Debug, Serialize)]
+pub struct TypeCount {
+    /// The type, followed by the service if one takes part: `read (seq-kv)`.
+    pub name: String,
+    /// The number of messages.
+    pub messages: usize,
+    /// The size of their bodies.
+    pub bytes: usize,
+}
+
+/// The messages of one node.
+#[derive(Debug, Serialize)]
+pub struct NodeCount {
+    /// The name of the node.
+    pub node: String,
+    /// The number of messages that it sent or received.
+    pub messages: usize,
+    /// The mean of that number over all nodes.
+    pub mean: f64,
+}
+
+/// A message between servers.
+struct Message<'a> {
+    row: &'a MessageRow,
+    kind: &'a str,
+    is_reply: bool,
+}
+
+impl Traffic {
+    /// Measures the messages of a run of `workload` in which clients began this many operations.
+    pub fn of(table: &MessageTable, workload: &str, operations: usize) -> Traffic {
+        let roles: Vec<EndpointRole> = table.endpoints.iter().map(|name| role(name)).collect();
+        let messages: Vec<Message<'_>> = table
+            .rows
+            .iter()
+            .filter(|row| ![roles[row.src], roles[row.dest]].contains(&EndpointRole::Client))
+            .map(|row| Message::of(table, row))
+            .collect();
+        let count = |is_counted: &dyn Fn(&Message<'_>) -> bool| {
+            messages
+                .iter()
+                .filter(|message| is_counted(message))
+                .count()
+        };
+        let types = by_type(table, &messages);
+        let retried = retried(table, &messages);
+        let is_needless = |earlier: &&&MessageRow| {
+            let reply = earlier.answer.map(|reply| &table.rows[reply]);
+            !is_dropped(earlier) && !reply.is_some_and(is_dropped)
+        };
+        let (values, untraceable) = match Spread::of(table, &messages, workload) {
+            Ok(spread) => (spread, None),
+            Err(reason) => (None, Some(reason)),
+        };
+        Traffic {
+            operations,
+            messages: messages.len(),
+            bytes: types.iter().map(|kind| kind.bytes).sum(),
+            truncated: count(&|message| table.is_cut_off(message.row)),
+            types,
+            replies: count(&|message| message.is_reply),
+            errors: count(&|message| message.kind == "error"),
+            retries: retried.len(),
+            needless_retries: retried.iter().filter(is_needless).count(),
+            dropped: count(&|message| is_dropped(message.row)),
+            with_services: count(&|message| service(table, message.row).is_some()),
+            busiest: busiest(table, &messages),
+            values,
+            untraceable,
+        }
+    }
+
+    /// Returns the fraction of all messages that `count` of them are.
+    pub fn share(&self, count: usize) -> f64 {
+        count as f64 / self.messages.max(1) as f64
+    }
+
+    /// Returns `count` divided by the number of operations.
+    pub fn per_op(&self, count: usize) -> f64 {
+        count as f64 / self.operations.max(1) as f64
+    }
+}
+
+impl<'a> Message<'a> {
+    fn of(table: &'a MessageTable, row: &'a MessageRow) -> Message<'a> {
+        let kind = table.kinds[row.kind].as_str();
+        // Many nodes acknowledge without `in_reply_to`, with a type such as `gossip_ok` or `ack`.
+        let last_word = kind.rsplit(['_', '-']).next().unwrap_or_default();
+        let body = table.body(row);
+        let answers = body.contains("\"in_reply_to\"") && {
+            let id = fields(table, row).remove("in_reply_to");
+            // Go writes 0 or null for a field that is not set.
+            id.is_some_and(|id| !id.is_null() && id != 0)
+        };
+        Message {
+            row,
+            kind,
+            is_reply: answers || ["ok", "ack"].contains(&last_word),
+        }
+    }
+}
+
+/// Returns the fields of a body. A body that was truncated has none.
+fn fields(table: &MessageTable, row: &MessageRow) -> Map<String, Json> {
+    serde_json::from_str(table.body(row)).unwrap_or_default()
+}
+
+fn is_dropped(row: &MessageRow) -> bool {
+    row.received_us.is_none() && row.fate.is_some()
+}
+
+/// Returns the service that sends or receives a message.
+fn service<'a>(table: &'a MessageTable, row: &MessageRow) -> Option<&'a str> {
+    table
+        .ends(row)
+        .into_iter()
+        .find(|name| role(name) == EndpointRole::Service)
+}
+
+fn by_type(table: &MessageTable, messages: &[Message<'_>]) -> Vec<TypeCount> {
+    let mut counts: BTreeMap<(&str, Option<&str>), (usize, usize)> = BTreeMap::new();
+    for Message { row, kind, .. } in messages {
+        let (messages, bytes) = counts.entry((kind, service(table, row))).or_default();
+        *messages += 1;
+        *bytes += table.body(row).len();
+    }
+    let mut types: Vec<TypeCount> = counts
+        .into_iter()
+        .map(|((kind, service), (messages, bytes))| {
+            let kind = if kind.is_empty() { "(no type)" } else { kind };
+            TypeCount {
+                name: service.map_or_else(|| kind.to_owned(), |name| format!("{kind} ({name})")),
+                messages,
+                bytes,
+            }
+        })
+        .collect();
+    types.order_by_key(|kind| std::cmp::Reverse(kind.messages));
+    types
+}
+
+/// Returns the earlier attempt of each retry. A retry has the same sender, receiver and content as a request whose
+/// reply has not arrived yet.
+///
+/// Types that never get a reply are left out, because a heartbeat is not a retry. So are requests to services, because
+/// two operations often read the same key at once.
+fn retried<'a>(table: &MessageTable, messages: &[Message<'a>]) -> Vec<&'a MessageRow> {
+    let mut is_answered = vec![false; table.kinds.len()];
+    for Message { row, .. } in messages {
+        is_answered[row.kind] |= row.answer.is_some();
+    }
+    let mut last_attempts = foldhash::HashMap::default();
+    let mut retried = Vec::new();
+    for &Message { row, is_reply, .. } in messages {
+        if is_reply || !is_answered[row.kind] || service(table, row).is_some() {
+            continue;
+        }
+        let mut content = fields(table, row);
+        if content.remove("msg_id").is_none() {
+            continue;
+        }
+        let attempt = (row.src, row.dest, Json::Object(content).to_string());
+        if let Some(earlier) = last_attempts.insert(attempt, row) {
+            let answered_us = earlier.answer.and_then(|at| table.rows[at].received_us);
+            if answered_us.is_none_or(|answered_us| answered_us > row.sent_us) {
+                retried.push(earlier);
+            }
+        }
+    }
+    retried
+}
+
+fn busiest(table: &MessageTable, messages: &[Message<'_>]) -> Option<NodeCount> {
+    let mut counts = vec![0; table.endpoints.len()];
+    for Message { row, .. } in messages {
+        counts[row.src] += 1;
+        counts[row.dest] += usize::from(row.dest != row.src);
+    }
+    let nodes = nodes(table);
+    let node = *nodes.iter().rev().max_by_key(|&&node| counts[node])?;
+    let total: usize = nodes.iter().map(|&node| counts[node]).sum();
+    (total > 0).then(|| NodeCount {
+        node: table.endpoints[node].clone(),
+        messages: counts[node],
+        mean: total as f64 / nodes.len() as f64,
+    })
+}
+
+/// Returns the endpoints that are nodes, in the order of their names.
+fn nodes(table: &MessageTable) -> Vec<usize> {
+    let mut nodes = table.order();
+    nodes.retain(|&endpoint| role(&table.endpoints[endpoint]) == EndpointRole::Node);
+    nodes
+}

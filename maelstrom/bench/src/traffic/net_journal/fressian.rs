@@ -1,0 +1,220 @@
+//! Reads Fressian, the binary format of Maelstrom's message journal, as far as JSON data needs it.
+
+use anyhow::{Context, Result, bail};
+use serde_json::Value as Json;
+
+/// The greatest nesting of values, which is that of `serde_json`.
+const DEPTH_MAX: usize = 128;
+
+/// The code that ends a list of unknown length.
+const END_OF_LIST: u8 = 0xfd;
+
+/// The error at the end of the input.
+#[derive(Debug)]
+pub struct Truncated;
+
+impl std::fmt::Display for Truncated {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("the file ends in the middle of a value")
+    }
+}
+
+impl std::error::Error for Truncated {}
+
+/// Reads one value after the other. A keyword becomes a string, and a struct becomes the list of its fields.
+pub struct Reader<'a> {
+    input: &'a [u8],
+    /// The values that later ones may refer to by their index.
+    cache: Vec<Json>,
+    /// The number of fields of each type of struct that has occurred.
+    structs: Vec<usize>,
+    depth: usize,
+}
+
+impl<'a> Reader<'a> {
+    /// Creates a reader of these bytes.
+    pub fn new(input: &'a [u8]) -> Reader<'a> {
+        Reader {
+            input,
+            cache: Vec::new(),
+            structs: Vec::new(),
+            depth: 0,
+        }
+    }
+
+    /// Reads the next value.
+    ///
+    /// # Errors
+    ///
+    /// [`Truncated`] if the input ends first, or another error if the input is not Fressian that holds JSON data.
+    pub fn value(&mut self) -> Result<Json> {
+        if self.depth == DEPTH_MAX {
+            bail!("values are nested more than {DEPTH_MAX} deep");
+        }
+        let code = self.bytes(1)?[0];
+        self.depth += 1;
+        let value = self.value_of(code);
+        self.depth -= 1;
+        value
+    }
+
+    fn value_of(&mut self, code: u8) -> Result<Json> {
+        Ok(match code {
+            0x00..=0x3f => code.into(),
+            0x40..=0x5f => self.packed_integer(code, 0x50, 1)?,
+            0x60..=0x6f => self.packed_integer(code, 0x68, 2)?,
+            0x70..=0x73 => self.packed_integer(code, 0x72, 3)?,
+            0x74..=0x77 => self.packed_integer(code, 0x76, 4)?,
+            0x78..=0x7b => self.packed_integer(code, 0x7a, 5)?,
+            0x7c..=0x7f => self.packed_integer(code, 0x7e, 6)?,
+            0xf8 => self.packed_integer(0, 0, 8)?,
+            0xff => (-1).into(),
+            0xfa => f64::from_be_bytes(self.bytes(8)?.try_into()?).into(),
+            0xfb => 0.0.into(),
+            0xfc => 1.0.into(),
+            0xf5 => true.into(),
+            0xf6 => false.into(),
+            0xf7 => Json::Null,
+            0xc6 => self.big_integer()?,
+            0xda..=0xe1 => self.text(usize::from(code - 0xda))?.into(),
+            0xe2 | 0xe3 => self.long_text(code == 0xe2)?.into(),
+            // A keyword is its namespace and its name.
+            0xca => match [self.value()?, self.value()?] {
+                [Json::String(space), Json::String(name)] => format!("{space}/{name}").into(),
+                [_, name] => name,
+            },
+            0xe4..=0xeb => self.list(usize::from(code - 0xe4))?,
+            0xec => {
+                let length = self.size()?;
+                self.list(length)?
+            }
+            0xed => self.closed_list()?,
+            0xc0 => self.map()?,
+            0xc1 => self.value()?,
+            0x80..=0x9f => self.cached(usize::from(code - 0x80))?,
+            0xcc => {
+                let index = self.size()?;
+                self.cached(index)?
+            }
+            0xcd => {
+                // The value gets its index before the values within it do.
+                let index = self.cache.len();
+                self.cache.push(Json::Null);
+                self.cache[index] = self.value()?;
+                self.cached(index)?
+            }
+            0xef => {
+                let (_tag, fields) = (self.value()?, self.size()?);
+                self.structs.push(fields);
+                self.fields(self.structs.len() - 1)?
+            }
+            0xa0..=0xaf => self.fields(usize::from(code - 0xa0))?,
+            0xf0 => {
+                let index = self.size()?;
+                self.fields(index)?
+            }
+            _ => bail!("unexpected Fressian code {code:#04x}"),
+        })
+    }
+
+    fn bytes(&mut self, count: usize) -> Result<&'a [u8]> {
+        let (bytes, rest) = self.input.split_at_checked(count).ok_or(Truncated)?;
+        self.input = rest;
+        Ok(bytes)
+    }
+
+    fn size(&mut self) -> Result<usize> {
+        let size = self
+            .value()?
+            .as_u64()
+            .context("expected a length or an index")?;
+        Ok(size.try_into()?)
+    }
+
+    /// Reads an integer whose highest bits are the distance of its code from `zero`.
+    fn packed_integer(&mut self, code: u8, zero: u8, length: usize) -> Result<Json> {
+        let high = i64::from(code) - i64::from(zero);
+        let low = self.bytes(length)?.iter();
+        Ok(low
+            .fold(high, |value, &byte| value << 8 | i64::from(byte))
+            .into())
+    }
+
+    /// Reads an integer beyond 64 bits, approximately.
+    fn big_integer(&mut self) -> Result<Json> {
+        let length = match self.bytes(1)?[0] {
+            code @ 0xd0..=0xd7 => usize::from(code - 0xd0),
+            _ => self.size()?,
+        };
+        let digits = self.bytes(length)?;
+        let sign = if digits.first().is_some_and(|&first| first >= 0x80) {
+            -1.0
+        } else {
+            0.0
+        };
+        Ok(digits
+            .iter()
+            .fold(sign, |value: f64, &byte| value * 256.0 + f64::from(byte))
+            .into())
+    }
+
+    fn text(&mut self, length: usize) -> Result<String> {
+        Ok(String::from_utf8_lossy(self.bytes(length)?).into_owned())
+    }
+
+    fn long_text(&mut self, is_continued: bool) -> Result<String> {
+        let length = self.size()?;
+        let mut text = self.text(length)?;
+        if is_continued {
+            text += self
+                .value()?
+                .as_str()
+                .context("expected the rest of a string")?;
+        }
+        Ok(text)
+    }
+
+    fn list(&mut self, length: usize) -> Result<Json> {
+        (0..length).map(|_| self.value()).collect()
+    }
+
+    fn closed_list(&mut self) -> Result<Json> {
+        let mut items = Vec::new();
+        while self.input.first() != Some(&END_OF_LIST) {
+            items.push(self.value()?);
+        }
+        self.bytes(1)?;
+        Ok(items.into())
+    }
+
+    fn map(&mut self) -> Result<Json> {
+        let Json::Array(items) = self.value()? else {
+            bail!("expected the entries of a map");
+        };
+        let mut items = items.into_iter();
+        let entries = std::iter::from_fn(|| match (items.next()?, items.next()?) {
+            (Json::String(key), value) => Some((key, value)),
+            (key, value) => Some((key.to_string(), value)),
+        });
+        Ok(entries.collect())
+    }
+
+    fn cached(&self, index: usize) -> Result<Json> {
+        self.cache
+            .get(index)
+            .cloned()
+            .context("a value refers to an unknown one")
+    }
+
+    /// Reads the fields of a struct. One with a single field only wraps it, as for a vector.
+    fn fields(&mut self, kind: usize) -> Result<Json> {
+        match *self
+            .structs
+            .get(kind)
+            .context("a struct has an unknown type")?
+        {
+            1 => self.value(),
+            fields => self.list(fields),
+        }
+    }
+}

@@ -1,0 +1,162 @@
+//! The messages of a Maelstrom run, from its `net-journal` directory.
+//!
+//! The directory has one file for each thread that sent or received. A file is a sequence of events, each with its
+//! number, its time in nanoseconds, `send` or `recv`, and the message: its number, sender, receiver and body.
+
+mod fressian;
+
+use std::fs;
+use std::path::Path;
+
+use anyhow::{Context, Result};
+use serde::Deserialize;
+use serde_json::{Value as Json, json};
+
+use crate::net::Fate;
+use crate::sort::Sort;
+use crate::trace::MessageTable;
+use fressian::{Reader, Truncated};
+
+/// The name of the directory in a run.
+pub const NET_JOURNAL: &str = "net-journal";
+
+/// Maelstrom does not record drops. A message that has not arrived after this time counts as dropped, and a younger one
+/// as still in flight when the run ended.
+const IN_FLIGHT_MAX_US: i64 = 2_000_000;
+
+#[derive(Deserialize)]
+struct Event {
+    id: u64,
+    time_ns: i64,
+    kind: Kind,
+    message: Message,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "lowercase")]
+enum Kind {
+    Send,
+    Recv,
+}
+
+#[derive(Deserialize)]
+struct Message {
+    id: u64,
+    src: String,
+    dest: String,
+    body: Json,
+}
+
+/// Reads the journal in a directory. An incomplete last event, as a killed run leaves it, is ignored.
+///
+/// # Errors
+///
+/// A file cannot be read or has another format. The error names it.
+pub fn read_net_journal(directory: &Path) -> Result<MessageTable> {
+    let mut events = Vec::new();
+    for entry in fs::read_dir(directory).with_context(|| directory.display().to_string())? {
+        let file = entry?.path();
+        if file
+            .extension()
+            .is_some_and(|extension| extension == "fressian")
+        {
+            let read = fs::read(&file)
+                .map_err(Into::into)
+                .and_then(|bytes| read_events(&bytes));
+            events.extend(read.with_context(|| format!("Maelstrom's journal {}", file.display()))?);
+        }
+    }
+    table_of(events)
+}
+
+fn read_events(bytes: &[u8]) -> Result<Vec<Event>> {
+    let mut reader = Reader::new(bytes);
+    let mut events = Vec::new();
+    loop {
+        match reader.value() {
+            Ok(event) => events.push(serde_json::from_value(event).context("expected an event")?),
+            Err(error) if error.is::<Truncated>() => return Ok(events),
+            Err(error) => return Err(error),
+        }
+    }
+}
+
+/// Translates events into the lines of Eddy's message log, in which messages are numbered in the order of sending.
+fn table_of(mut events: Vec<Event>) -> Result<MessageTable> {
+    events.order_by_key(|event| event.id);
+    let mut table = MessageTable::default();
+    let mut numbers = foldhash::HashMap::default();
+    let mut end_us = 0;
+    for Event {
+        time_ns,
+        kind,
+        message,
+        ..
+    } in events
+    {
+        end_us = time_ns / 1000;
+        let line = match (kind, numbers.get(&message.id)) {
+            (Kind::Send, _) => {
+                let number = table.rows.len();
+                numbers.insert(message.id, number);
+                json!([
+                    end_us,
+                    number,
+                    message.src,
+                    message.dest,
+                    null,
+                    message.body
+                ])
+            }
+            (Kind::Recv, Some(number)) => json!([end_us, number]),
+            // The sender's file was cut off.
+            (Kind::Recv, None) => continue,
+        };
+        table.add(&line.to_string())?;
+    }
+    for row in &mut table.rows {
+        if row.fate.is_none() && end_us - row.sent_us > IN_FLIGHT_MAX_US {
+            (row.fate, row.ended_us) = (Some(Fate::Partitioned), Some(row.sent_us));
+        }
+    }
+    Ok(table)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Five events in the layout of Maelstrom's journal, written by the Clojure library that Maelstrom uses.
+    const JOURNAL: &[u8] = include_bytes!("example.fressian");
+
+    #[test]
+    fn journal_becomes_a_table_with_bodies_replies_and_drops() {
+        let table = table_of(read_events(JOURNAL).unwrap()).unwrap();
+        let [request, dropped, reply] = &table.rows[..] else {
+            panic!("{:?}", table.rows);
+        };
+        assert_eq!(table.ends(request), ["n0", "n1"]);
+        assert_eq!(
+            (request.sent_us, request.received_us),
+            (1000, Some(101_000))
+        );
+        assert_eq!(
+            (request.answer, reply.fate),
+            (Some(2), Some(Fate::Received))
+        );
+        assert_eq!(dropped.fate, Some(Fate::Partitioned));
+        let data = json!({
+            "values": [0, 63, 64, -1, -70, 5000, 600_000, 40_000_000_000_i64, i64::MIN],
+            "rest": { "7": true, "text": "longer than seven bytes", "ratio": 0.5, "none": null },
+        });
+        assert_eq!(Json::Object(table.data(request)), data);
+    }
+
+    #[test]
+    fn truncated_journal_keeps_its_complete_events_and_garbage_is_an_error() {
+        assert_eq!(read_events(&JOURNAL[..JOURNAL.len() - 1]).unwrap().len(), 4);
+        for garbage in [&b"hello"[..], &[0xe5; 1000], &[0x85], &[0xa3]] {
+            assert!(read_events(garbage).is_err(), "{garbage:?}");
+        }
+    }
+}

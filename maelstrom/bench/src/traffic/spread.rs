@@ -1,0 +1,234 @@
+//! How the clients' values spread from node to node.
+
+use foldhash::{HashMap, HashSet};
+use serde::Serialize;
+
+use super::fields::{Observed, values_in};
+use super::{Message, nodes};
+use crate::sort::Sort;
+use crate::trace::{MessageRow, MessageTable};
+
+/// Why values cannot be followed through the messages.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Untraceable {
+    /// Some messages are too long to read in full.
+    LongMessages,
+    /// The messages do not contain the values as plain integers.
+    NotInMessages,
+}
+
+/// How the values spread.
+#[derive(Debug, Default, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub struct Spread {
+    /// The number of values that clients added.
+    pub values: usize,
+    /// The number of values that clients added per second.
+    pub per_second: f64,
+    /// The number of values that no message brought to some node.
+    pub incomplete: usize,
+    /// The number of messages that arrived with at least one value.
+    pub carriers: usize,
+    /// How often a value arrived at a node.
+    pub deliveries: usize,
+    /// How often a value arrived that the node already had, from a sender that had not delivered it before.
+    pub duplicates: usize,
+    /// How often a value arrived that the same sender had already delivered to the node.
+    pub resent: usize,
+    /// The path of the value that took longest to reach its last node.
+    pub slowest: Option<Path>,
+    /// What the messages were spent on.
+    #[serde(skip)]
+    pub(super) costs: Costs,
+}
+
+/// The messages that arrived, by what they achieved. A message with several values is divided among them, and a reply
+/// counts with its request unless the request brought something new.
+#[derive(Debug, Default)]
+pub(super) struct Costs {
+    /// Messages with values that were new to the receiver.
+    pub useful: f64,
+    /// Replies to useful messages.
+    pub acknowledgements: f64,
+    /// Messages with values that had already come from another node.
+    pub duplicates: f64,
+    /// Messages with values that had already come from the same node.
+    pub resent: f64,
+    /// Messages without any value.
+    pub empty: f64,
+}
+
+/// The path of a value from the node that a client gave it to.
+#[derive(Debug, Serialize)]
+pub struct Path {
+    /// The value.
+    pub value: i64,
+    /// The messages that carried it.
+    pub hops: Vec<Hop>,
+}
+
+/// One message on a path.
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub struct Hop {
+    /// The sender.
+    pub from: String,
+    /// The receiver.
+    pub to: String,
+    /// How long the sender had the value before it sent this message.
+    pub waiting_ms: f64,
+    /// How long the message was in the network.
+    pub network_ms: f64,
+}
+
+impl Path {
+    /// Returns the time that the value spent in the network.
+    pub fn network_ms(&self) -> f64 {
+        self.hops.iter().map(|hop| hop.network_ms).sum()
+    }
+
+    /// Returns the time that the value waited at nodes.
+    pub fn waiting_ms(&self) -> f64 {
+        self.hops.iter().map(|hop| hop.waiting_ms).sum()
+    }
+}
+
+/// When a node first had a value, and the message that brought it unless a client did.
+#[derive(Clone, Copy)]
+struct Receipt<'a> {
+    at_us: i64,
+    by: Option<&'a MessageRow>,
+}
+
+/// The first receipt of each value at each node.
+type Receipts<'a> = HashMap<(usize, i64), Receipt<'a>>;
+
+impl Spread {
+    /// Follows the values through the messages. Returns `None` if the workload has no values or nothing was sent.
+    pub(super) fn of(
+        table: &MessageTable,
+        messages: &[Message<'_>],
+        workload: &str,
+    ) -> Result<Option<Spread>, Untraceable> {
+        let observed = Observed::of(table, workload);
+        let Some(observed) = observed.filter(|it| !it.origins.is_empty() && !messages.is_empty())
+        else {
+            return Ok(None);
+        };
+        let values = values_in(table, messages, &observed)?;
+        let origins = &observed.origins;
+        let mut receipts: Receipts<'_> = origins
+            .iter()
+            .map(|(&value, origin)| {
+                let at_us = origin.at_us;
+                ((origin.node, value), Receipt { at_us, by: None })
+            })
+            .collect();
+        let mut spread = Spread::deliver(messages, &values, &mut receipts);
+
+        let nodes = nodes(table);
+        let is_incomplete =
+            |&&value: &&i64| nodes.iter().any(|&n| !receipts.contains_key(&(n, value)));
+        let times = || origins.values().map(|origin| origin.at_us);
+        let span_us = times().max().unwrap_or(0) - times().min().unwrap_or(0);
+        spread.values = origins.len();
+        spread.per_second = (origins.len() - 1) as f64 * 1e6 / span_us.max(1) as f64;
+        spread.incomplete = origins.keys().filter(is_incomplete).count();
+        spread.slowest = receipts
+            .iter()
+            .filter(|(_, receipt)| receipt.by.is_some())
+            .map(|(&(node, value), receipt)| (receipt.at_us - origins[&value].at_us, value, node))
+            .max()
+            .and_then(|(_, value, node)| path(table, &receipts, value, node));
+        Ok(Some(spread))
+    }
+
+    /// Delivers the messages in the order of their arrival, and counts what each achieves.
+    fn deliver<'a>(
+        messages: &[Message<'a>],
+        values: &[Vec<i64>],
+        receipts: &mut Receipts<'a>,
+    ) -> Spread {
+        let mut arrivals: Vec<(i64, usize)> = messages
+            .iter()
+            .enumerate()
+            .filter_map(|(index, message)| Some((message.row.received_us?, index)))
+            .collect();
+        arrivals.order();
+        let mut spread = Spread::default();
+        let mut delivered = HashSet::default();
+        let mut bare_replies = 0.0;
+        for (at_us, index) in arrivals {
+            let Message { row, is_reply, .. } = messages[index];
+            let values = &values[index];
+            if values.is_empty() {
+                *if is_reply {
+                    &mut bare_replies
+                } else {
+                    &mut spread.costs.empty
+                } += 1.0;
+                continue;
+            }
+            spread.carriers += 1;
+            spread.deliveries += values.len();
+            let part = 1.0 / values.len() as f64;
+            for &value in values {
+                if !delivered.insert((row.src, row.dest, value)) {
+                    spread.resent += 1;
+                    spread.costs.resent += part;
+                } else if receipts.contains_key(&(row.dest, value)) {
+                    spread.duplicates += 1;
+                    spread.costs.duplicates += part;
+                } else {
+                    let by = Some(row);
+                    receipts.insert((row.dest, value), Receipt { at_us, by });
+                    spread.costs.useful += part;
+                }
+            }
+        }
+        spread.costs.add_replies(bare_replies);
+        spread
+    }
+
+    /// Returns the mean number of values in a message that has any.
+    pub fn per_message(&self) -> f64 {
+        self.deliveries as f64 / self.carriers.max(1) as f64
+    }
+}
+
+impl Costs {
+    /// Divides replies evenly among the other messages. Many replies do not name their request.
+    fn add_replies(&mut self, replies: f64) {
+        let requests = self.useful + self.duplicates + self.resent + self.empty;
+        let per_request = replies / requests.max(1.0);
+        self.acknowledgements = self.useful * per_request;
+        for wasted in [&mut self.duplicates, &mut self.resent, &mut self.empty] {
+            *wasted *= 1.0 + per_request;
+        }
+    }
+}
+
+/// Follows a value back from a node to its origin. Returns `None` if a node sent the value before any message shows
+/// that it had it.
+fn path(table: &MessageTable, receipts: &Receipts<'_>, value: i64, node: usize) -> Option<Path> {
+    let milliseconds = |micros: i64| micros as f64 / 1000.0;
+    let mut hops = Vec::new();
+    let mut receipt = receipts[&(node, value)];
+    while let Some(row) = receipt.by {
+        let before = *receipts.get(&(row.src, value))?;
+        if before.at_us > row.sent_us || hops.len() > table.endpoints.len() {
+            return None;
+        }
+        let [from, to] = table.ends(row).map(str::to_owned);
+        hops.push(Hop {
+            from,
+            to,
+            waiting_ms: milliseconds(row.sent_us - before.at_us),
+            network_ms: milliseconds(receipt.at_us - row.sent_us),
+        });
+        receipt = before;
+    }
+    hops.reverse();
+    Some(Path { value, hops })
+}

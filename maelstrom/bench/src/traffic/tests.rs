@@ -1,0 +1,228 @@
+//! Tests on small clusters whose messages are known exactly.
+
+use std::collections::{BTreeSet, VecDeque};
+
+use serde_json::{Value as Json, json};
+
+use super::*;
+
+const HOP_MS: i64 = 100;
+const VALUES: i64 = 40;
+
+/// Writes the log of a run.
+#[derive(Default)]
+struct Log {
+    lines: Vec<String>,
+    last_id: u64,
+}
+
+impl Log {
+    /// Logs a message that arrives after `took_ms`, or is dropped. Returns its `msg_id`.
+    fn send(&mut self, at_ms: i64, ends: [&str; 2], mut body: Json, took_ms: Option<i64>) -> u64 {
+        self.last_id += 1;
+        let id = self.last_id;
+        body["msg_id"] = json!(id);
+        let sent = json!([at_ms * 1000, id, ends[0], ends[1], null, body]);
+        let fate = match took_ms {
+            Some(took_ms) => json!([(at_ms + took_ms) * 1000, id]),
+            None => json!([at_ms * 1000, id, "partitioned"]),
+        };
+        self.lines
+            .extend([sent, fate].map(|line| format!("{line}\n")));
+        id
+    }
+
+    fn call(&mut self, at_ms: i64, [src, dest]: [&str; 2], body: Json) {
+        let id = self.send(at_ms, [src, dest], body, Some(HOP_MS));
+        let reply = json!({ "type": "thanks", "in_reply_to": id });
+        self.send(at_ms + HOP_MS, [dest, src], reply, Some(HOP_MS));
+    }
+
+    fn add(&mut self, at_ms: i64, node: &str, value: i64) {
+        let body = json!({ "type": "broadcast", "message": value });
+        self.send(at_ms, ["c1", node], body, Some(0));
+    }
+
+    fn read(&mut self, at_ms: i64, node: &str, values: impl Iterator<Item = i64>) {
+        let body = json!({ "type": "read_ok", "messages": values.collect::<Vec<_>>() });
+        self.send(at_ms, [node, "c1"], body, Some(0));
+    }
+
+    fn traffic(&self, workload: &str) -> Traffic {
+        let table = MessageTable::read(self.lines.concat().as_bytes()).unwrap();
+        Traffic::of(&table, workload, VALUES as usize)
+    }
+}
+
+/// Gives n0 a value every 20 ms. Each node passes a new value on at once over its other links, in this body.
+fn flood(links: &[(usize, usize)], body: impl Fn(i64) -> Json) -> Log {
+    let mut log = Log::default();
+    let name = |node: usize| format!("n{node}");
+    for value in 0..VALUES {
+        log.add(20 * value, "n0", value);
+        let mut reached = BTreeSet::from([0]);
+        let mut senders = VecDeque::from([(0, 0, 20 * value)]);
+        while let Some((node, parent, at_ms)) = senders.pop_front() {
+            let both_ways = links.iter().flat_map(|&(a, b)| [(a, b), (b, a)]);
+            for (_, next) in both_ways.filter(|&(a, b)| a == node && b != parent) {
+                log.call(at_ms, [&name(node), &name(next)], body(value));
+                if reached.insert(next) {
+                    senders.push_back((next, node, at_ms + HOP_MS));
+                }
+            }
+        }
+    }
+    for &(_, node) in links {
+        log.read(9000, &name(node), 0..VALUES);
+    }
+    log
+}
+
+fn gossip(value: i64) -> Json {
+    json!({ "type": "gossip", "value": value, "epoch": 0 })
+}
+
+fn step(traffic: &Traffic, limit_ms: Option<f64>) -> Option<&'static str> {
+    advise(traffic, "broadcast", limit_ms).map(|advice| advice.step)
+}
+
+const LINE: [(usize, usize); 3] = [(0, 1), (1, 2), (2, 3)];
+
+#[test]
+fn flooding_a_mesh_is_advised_to_use_a_star() {
+    let mesh = [(0, 1), (0, 2), (0, 3), (1, 2), (1, 3), (2, 3)];
+    let traffic = flood(&mesh, gossip).traffic("broadcast");
+    assert_eq!((traffic.messages, traffic.replies), (720, 360));
+    let spread = traffic.values.as_ref().unwrap();
+    assert_eq!(
+        (spread.deliveries, spread.duplicates, spread.resent),
+        (360, 240, 0)
+    );
+    assert_eq!(step(&traffic, None), Some("star"));
+}
+
+#[test]
+fn tree_is_advised_to_batch_unless_its_hops_alone_miss_the_limit() {
+    let traffic = flood(&LINE, gossip).traffic("broadcast");
+    let path = traffic.values.as_ref().unwrap().slowest.as_ref().unwrap();
+    assert_eq!(
+        (path.hops.len(), path.network_ms(), path.waiting_ms()),
+        (3, 300.0, 0.0)
+    );
+    assert_eq!(traffic.busiest.as_ref().unwrap().node, "n1");
+    assert_eq!(step(&traffic, Some(600.0)), Some("batches"));
+    assert_eq!(step(&traffic, Some(250.0)), Some("star"));
+}
+
+#[test]
+fn values_are_found_in_any_plain_encoding_and_counters_are_not_taken_for_them() {
+    let encodings: [fn(i64) -> Json; 4] = [
+        |value| json!({ "set": { value.to_string(): true } }),
+        |value| json!({ "by": { "n0": [value as f64] } }),
+        |value| json!({ "entries": [[value / 7, value]] }),
+        |value| json!({ "value": value, "seen": (value - 3).max(0), "clock": [value / 9, 0] }),
+    ];
+    for encoding in encodings {
+        let traffic = flood(&LINE, encoding).traffic("broadcast");
+        let spread = traffic.values.unwrap();
+        let found = (spread.deliveries, spread.duplicates + spread.resent);
+        assert_eq!(found, (120, 0), "{}", encoding(8));
+    }
+}
+
+#[test]
+fn encoded_values_are_reported_as_untraceable() {
+    let traffic = flood(
+        &LINE,
+        |value| json!({ "bits": format!("x{value}"), "round": value / 2 }),
+    )
+    .traffic("broadcast");
+    assert_eq!(traffic.untraceable, Some(Untraceable::NotInMessages));
+    assert!(traffic.values.is_none());
+}
+
+/// Gives n1 a value every 20 ms, which travels to n2 through n0 in batches. `first` is the first value of a batch.
+fn batches(first: impl Fn(i64) -> i64, is_acknowledged: bool) -> Traffic {
+    let mut log = Log::default();
+    for batch in 0..VALUES / 10 {
+        let end = 10 * batch + 10;
+        (end - 10..end).for_each(|value| log.add(20 * value, "n1", value));
+        let body = json!({ "type": "batch", "values": (first(batch)..end).collect::<Vec<_>>() });
+        for (at_ms, ends) in [(20 * end, ["n1", "n0"]), (20 * end + 250, ["n0", "n2"])] {
+            if is_acknowledged {
+                log.call(at_ms, ends, body.clone());
+            } else {
+                log.send(at_ms, ends, body.clone(), Some(HOP_MS));
+            }
+        }
+    }
+    log.read(9000, "n2", 0..VALUES);
+    log.traffic("broadcast")
+}
+
+#[test]
+fn batches_are_advised_by_what_they_still_waste() {
+    let acknowledged = batches(|batch| 10 * batch, true);
+    let spread = acknowledged.values.as_ref().unwrap();
+    let path = spread.slowest.as_ref().unwrap();
+    assert_eq!(spread.per_message(), 10.0);
+    assert_eq!((path.network_ms(), path.waiting_ms()), (200.0, 350.0));
+    assert_eq!(step(&acknowledged, None), Some("rounds"));
+    assert_eq!(
+        step(&batches(|batch| 10 * batch, false), None),
+        Some("timed")
+    );
+    assert_eq!(step(&batches(|_| 0, true), None), Some("retry"));
+}
+
+#[test]
+fn value_that_a_partition_loses_outweighs_every_cost() {
+    let mut log = flood(&LINE, gossip);
+    log.add(9500, "n0", VALUES);
+    log.send(9500, ["n0", "n1"], gossip(VALUES), None);
+    let traffic = log.traffic("broadcast");
+    assert_eq!(traffic.values.as_ref().unwrap().incomplete, 1);
+    assert_eq!(step(&traffic, None), Some("retry"));
+}
+
+#[test]
+fn only_a_repeat_of_an_unanswered_request_is_a_retry() {
+    let mut log = Log::default();
+    let ends = ["n0", "n1"];
+    log.send(0, ends, gossip(1), None);
+    // A retry after a loss, a premature retry, and a new request after the reply.
+    for at_ms in [1000, 1150, 2000] {
+        log.call(at_ms, ends, gossip(1));
+    }
+    for at_ms in [0, 10] {
+        log.send(at_ms, ends, json!({ "type": "heartbeat" }), Some(HOP_MS));
+    }
+    let traffic = log.traffic("lin-kv");
+    assert_eq!(
+        (traffic.retries, traffic.needless_retries, traffic.dropped),
+        (2, 1, 1)
+    );
+}
+
+#[test]
+fn request_to_a_service_for_every_operation_gets_the_step_of_its_workload() {
+    let mut log = Log::default();
+    for at_ms in 0..VALUES {
+        log.call(at_ms, ["n0", "lin-kv"], json!({ "type": "read", "key": 1 }));
+    }
+    for (workload, expected) in [
+        ("kafka", Some("leader")),
+        ("g-counter", Some("memory")),
+        ("echo", None),
+    ] {
+        let traffic = log.traffic(workload);
+        assert_eq!(
+            (&*traffic.types[0].name, traffic.retries),
+            ("read (lin-kv)", 0)
+        );
+        assert_eq!(
+            advise(&traffic, workload, None).map(|advice| advice.step),
+            expected
+        );
+    }
+}
