@@ -2,22 +2,19 @@
 //!
 //! `make frontier` prints the tables of the README and writes `frontier.svg` beside it.
 
-mod plot;
-
 use std::io::{self, Write, stdout};
 use std::path::Path;
 
 use broadcast::{Broadcast, Strategy, Windows};
 use eddy::check::Verdict;
 use eddy::check::set_full::SetAnalysis;
+use eddy::drawing::frontier::{Frontier, Kind, Limit, Point, Span};
 use eddy::nemesis::{Fault, Partition};
 use eddy::net::Latency;
 use eddy::seed::Seed;
 use eddy::simulation::{Load, Run, Simulation, ms, secs};
 use eddy::workload;
 use glomers::{Context, IntoNode};
-
-use plot::{Kind, Point};
 
 /// The number of seeds of each measurement. The tables show the worst figure of all seeds.
 const SEEDS: u64 = 5;
@@ -30,10 +27,13 @@ const PUBLISHED: [(&str, f64, f64); 4] = [
     ("star, 100 and 500 ms (DnMllr)", 1.99, 678.0),
 ];
 
+/// The limits of challenges 3d and 3e: messages per operation and greatest latency in ms.
+const LIMITS: [(&str, f64, f64); 2] = [("3d", 30.0, 600.0), ("3e", 20.0, 2000.0)];
+
 fn main() -> io::Result<()> {
     let mut out = stdout();
     let mut points: Vec<Point> = PUBLISHED
-        .map(|(name, messages, max_ms)| Point::new(name, Kind::Published, messages, max_ms))
+        .map(|(name, messages, max_ms)| point(name, Kind::Published, messages, max_ms))
         .into();
     writeln!(
         out,
@@ -41,7 +41,7 @@ fn main() -> io::Result<()> {
     )?;
     writeln!(out, "|---|---|---|---|---|")?;
     let mut step = |name: &'static str, kind: Kind, figures: Figures, partitioned: Figures| {
-        points.push(Point::new(name, kind, figures.messages, figures.max_ms));
+        points.push(point(name, kind, figures.messages, figures.max_ms));
         writeln!(
             out,
             "| {name} | {:.2} | {:.0} | {:.0} | {} |",
@@ -70,10 +70,10 @@ fn main() -> io::Result<()> {
     ];
     for (name, windows) in profiles {
         let (fault_free, partitioned) = both(move |cx: &Context| Broadcast::new(cx, windows));
-        step(name, Kind::Rounds, fault_free, partitioned)?;
+        step(name, Kind::Solution, fault_free, partitioned)?;
     }
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("frontier.svg");
-    std::fs::write(path, plot::svg(&points))?;
+    std::fs::write(path, chart(points).to_svg())?;
 
     writeln!(out, "\n| nodes | latency | msgs/op | median ms | max ms |")?;
     writeln!(out, "|---|---|---|---|---|")?;
@@ -92,6 +92,33 @@ fn main() -> io::Result<()> {
         )?;
     }
     Ok(())
+}
+
+fn point(name: &str, kind: Kind, messages: f64, max_ms: f64) -> Point {
+    Point {
+        name: name.to_owned(),
+        kind,
+        is_correct: true,
+        msgs_per_op: Span::at(messages),
+        latencies: vec![Span::at(max_ms)],
+    }
+}
+
+fn chart(points: Vec<Point>) -> Frontier {
+    let limit = |(challenge, msgs_per_op, max_ms)| Limit {
+        name: format!("Fly.io's limit, {challenge}"),
+        msgs_per_op,
+        latencies: vec![max_ms],
+    };
+    Frontier {
+        title: "Our broadcast strategies and published solutions".to_owned(),
+        subtitle: format!(
+            "Ours: the worst of {SEEDS} simulated runs of challenge 3d. Others: as their authors report."
+        ),
+        panels: vec!["maximum latency (ms)".to_owned()],
+        points,
+        limits: LIMITS.map(limit).into(),
+    }
 }
 
 /// The worst figures of several runs.

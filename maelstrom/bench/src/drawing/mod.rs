@@ -4,6 +4,7 @@
 //! that they belong to.
 
 mod cycle;
+pub mod frontier;
 mod grid;
 mod pen;
 mod placement;

@@ -1,0 +1,428 @@
+//! A chart of messages per operation against latency, on which programs are points and limits are boxes.
+
+use crate::svg::{Svg, px};
+use crate::trace::rounded;
+
+/// The chart has a background of its own, so it is legible even if the page and the browser disagree about the theme.
+const STYLE: &str = "\
+svg{--paper:#fff;--ink:#1f2328;--quiet:#59636e;--grid:#e4e8ec;--limit:#1a7f37;--step:#0969da;--solution:#8250df;--own:#bc4c00}
+@media (prefers-color-scheme:dark){svg{--paper:#0d1117;--ink:#f0f6fc;--quiet:#9198a1;--grid:#262c36;--limit:#3fb950;--step:#58a6ff;--solution:#d2a8ff;--own:#ffa657}}
+text{font:12px system-ui,-apple-system,'Segoe UI','DejaVu Sans',sans-serif;fill:var(--c,var(--quiet))}
+.paper{fill:var(--paper)}.grid{stroke:var(--grid)}.mid{text-anchor:middle}.end{text-anchor:end}
+.title{--c:var(--ink);font-size:16px;font-weight:600}.heading{--c:var(--ink);font-weight:600}
+.limit{--c:var(--limit)}rect.limit{fill:var(--c);fill-opacity:.07;stroke:var(--c);stroke-dasharray:5 4}
+.step{--c:var(--step)}.solution{--c:var(--solution)}.own{--c:var(--own)}.other{--c:var(--quiet)}
+text.solution,text.own{font-weight:600}.range{stroke:var(--c);stroke-width:1.5}.leader{stroke:var(--c);stroke-opacity:.5}
+.mark{fill:var(--c);stroke:var(--c);stroke-width:1.5}.mark.wrong{fill:var(--paper)}";
+
+const WIDTH: f64 = 880.0;
+const HEIGHT: f64 = 480.0;
+
+/// The top and the bottom of the panels.
+const TOP: f64 = 92.0;
+const BOTTOM: f64 = 404.0;
+
+/// The room to the left of a panel for the values of its axis, and the margin of the chart.
+const AXIS_WIDTH: f64 = 44.0;
+const MARGIN: f64 = 16.0;
+
+/// A generous mean width of a character and the height of a line, since the reader's font is unknown.
+const CHAR_WIDTH: f64 = 7.0;
+const LINE_HEIGHT: f64 = 13.0;
+
+/// The distance from a point at which its label is tried first, and the further distances, which get a leader line.
+const LABEL_DISTANCES: [f64; 4] = [8.0, 20.0, 34.0, 50.0];
+
+/// A chart with one panel for each kind of latency.
+pub struct Frontier {
+    /// The title.
+    pub title: String,
+    /// How the points were measured.
+    pub subtitle: String,
+    /// The heading of each panel, such as `median latency (ms)`.
+    pub panels: Vec<String>,
+    /// The programs.
+    pub points: Vec<Point>,
+    /// The limits.
+    pub limits: Vec<Limit>,
+}
+
+/// Whose program a point is, which decides its shape and its colour.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Kind {
+    /// The user's program.
+    Own,
+    /// Our final solution.
+    Solution,
+    /// An earlier step of our lesson.
+    Step,
+    /// A solution that someone else has published.
+    Published,
+}
+
+/// The values of a metric in several runs.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct Span {
+    /// The least value.
+    pub low: f64,
+    /// The median.
+    pub median: f64,
+    /// The greatest value.
+    pub high: f64,
+}
+
+/// A program.
+pub struct Point {
+    /// Its label.
+    pub name: String,
+    /// Whose it is.
+    pub kind: Kind,
+    /// Whether it passes the checker. If not, its mark is hollow.
+    pub is_correct: bool,
+    /// Messages per operation.
+    pub msgs_per_op: Span,
+    /// The latency for each panel, in milliseconds.
+    pub latencies: Vec<Span>,
+}
+
+/// The limits of a challenge.
+pub struct Limit {
+    /// The label.
+    pub name: String,
+    /// The greatest number of messages per operation.
+    pub msgs_per_op: f64,
+    /// The greatest latency for each panel, in milliseconds.
+    pub latencies: Vec<f64>,
+}
+
+impl Span {
+    /// Creates the span of a single value.
+    pub fn at(value: f64) -> Span {
+        Span {
+            low: value,
+            median: value,
+            high: value,
+        }
+    }
+}
+
+impl Kind {
+    const ALL: [Kind; 4] = [Kind::Own, Kind::Solution, Kind::Step, Kind::Published];
+
+    fn class(self) -> &'static str {
+        match self {
+            Kind::Own => "own",
+            Kind::Solution => "solution",
+            Kind::Step => "step",
+            Kind::Published => "other",
+        }
+    }
+
+    fn legend(self) -> &'static str {
+        match self {
+            Kind::Own => "your program",
+            Kind::Solution => "our solution",
+            Kind::Step => "a step of the lesson",
+            Kind::Published => "a published solution",
+        }
+    }
+}
+
+impl Frontier {
+    /// Returns the chart as an SVG document that follows the reader's light or dark theme.
+    pub fn to_svg(&self) -> String {
+        let label = format!("{}. {}", self.title, self.subtitle);
+        let attributes = [("role", "img".to_owned()), ("aria-label", label)];
+        let mut svg = Svg::new(WIDTH, HEIGHT, &attributes, STYLE);
+        svg.rect("paper", (0.0, 0.0), (WIDTH, HEIGHT)).empty();
+        svg.text("title", (MARGIN, 28.0), &self.title);
+        svg.text("subtitle", (MARGIN, 48.0), &self.subtitle);
+        for panel in 0..self.panels.len() {
+            self.draw_panel(&mut svg, panel);
+        }
+        self.draw_legend(&mut svg);
+        svg.finish()
+    }
+
+    fn draw_panel(&self, svg: &mut Svg, panel: usize) {
+        let width = (WIDTH - MARGIN) / self.panels.len() as f64;
+        let start = MARGIN + width * panel as f64;
+        let (left, right) = (start + AXIS_WIDTH, start + width - MARGIN);
+        let ends = |span: Span| [span.low, span.high];
+        let (points, limits) = (&self.points, &self.limits);
+        let xs = points.iter().flat_map(|point| ends(point.msgs_per_op));
+        let xs = xs.chain(limits.iter().map(|limit| limit.msgs_per_op));
+        let ys = points.iter().flat_map(|point| ends(point.latencies[panel]));
+        let ys = ys.chain(limits.iter().map(|limit| limit.latencies[panel]));
+        let (x, y) = (Axis::around(xs, left, right), Axis::around(ys, BOTTOM, TOP));
+
+        svg.text("heading", (start, TOP - 14.0), &self.panels[panel]);
+        let caption = "messages per operation";
+        svg.text(
+            "heading mid",
+            ((left + right) / 2.0, BOTTOM + 36.0),
+            caption,
+        );
+        for tick in x.ticks() {
+            let at = x.place(tick);
+            svg.line("grid", (at, TOP), (at, BOTTOM));
+            svg.text("mid", (at, BOTTOM + 16.0), &rounded(tick, 4));
+        }
+        for tick in y.ticks() {
+            let at = y.place(tick);
+            svg.line("grid", (left, at), (right, at));
+            svg.text("end", (left - 6.0, at + 4.0), &rounded(tick, 4));
+        }
+
+        let mut labels = Labels {
+            frame: Area::between((left, TOP), (right + MARGIN, BOTTOM)),
+            taken: Vec::new(),
+        };
+        for limit in limits {
+            let corner = (x.place(limit.msgs_per_op), y.place(limit.latencies[panel]));
+            svg.rect("limit", (left, BOTTOM), corner).empty();
+            let area = Area::of_text(&limit.name, (corner.0 - 2.0, corner.1 - 3.0), (-1.0, -1.0));
+            svg.text("limit end", (area.right, area.baseline()), &limit.name);
+            labels.taken.push(area);
+        }
+        let centre = |point: &Point| {
+            let latency = point.latencies[panel];
+            (x.place(point.msgs_per_op.median), y.place(latency.median))
+        };
+        for point in points {
+            let (at, class) = (centre(point), point.kind.class());
+            let [low_x, high_x] = ends(point.msgs_per_op).map(|value| x.place(value));
+            let [low_y, high_y] = ends(point.latencies[panel]).map(|value| y.place(value));
+            svg.line(&format!("range {class}"), (low_x, at.1), (high_x, at.1));
+            svg.line(&format!("range {class}"), (at.0, low_y), (at.0, high_y));
+            draw_mark(svg, point.kind, point.is_correct, at);
+            let mark = Area::between((at.0 - 5.0, at.1 - 5.0), (at.0 + 5.0, at.1 + 5.0));
+            labels.taken.push(mark);
+        }
+        for kind in Kind::ALL {
+            for point in points.iter().filter(|point| point.kind == kind) {
+                labels.draw(svg, &point.name, kind.class(), centre(point));
+            }
+        }
+    }
+
+    fn draw_legend(&self, svg: &mut Svg) {
+        let has = |kind: &Kind| self.points.iter().any(|point| point.kind == *kind);
+        let kinds = Kind::ALL.into_iter().filter(has);
+        let mut entries: Vec<_> = kinds.map(|kind| (kind, true, kind.legend())).collect();
+        if self.points.iter().any(|point| !point.is_correct) {
+            entries.push((Kind::Published, false, "hollow: incorrect"));
+        }
+        let (mut x, y) = (MARGIN + 6.0, HEIGHT - 18.0);
+        for (kind, is_correct, text) in entries {
+            draw_mark(svg, kind, is_correct, (x, y));
+            svg.text("legend", (x + 11.0, y + 4.0), text);
+            x += 32.0 + CHAR_WIDTH * text.len() as f64;
+        }
+        let hint = "lower and further left is better";
+        svg.text("end", (WIDTH - MARGIN, y + 4.0), hint);
+    }
+}
+
+/// Draws a diamond, a square or a circle, so that kinds differ by more than their colour.
+fn draw_mark(svg: &mut Svg, kind: Kind, is_correct: bool, (x, y): (f64, f64)) {
+    let wrong = if is_correct { "" } else { " wrong" };
+    let shape = match kind {
+        Kind::Own => "m0-6l6 6-6 6-6-6z",
+        Kind::Solution => "m-4-4h8v8h-8z",
+        Kind::Step | Kind::Published => "m-4 0a4 4 0 1 0 8 0a4 4 0 1 0-8 0z",
+    };
+    svg.element("path")
+        .with("class", format!("mark {}{wrong}", kind.class()))
+        .with("d", format!("M{} {}{shape}", px(x), px(y)))
+        .empty();
+}
+
+/// An axis. It is logarithmic unless it has to show zero.
+struct Axis {
+    is_logarithmic: bool,
+    low: f64,
+    high: f64,
+    /// The positions of `low` and `high`.
+    pixels: (f64, f64),
+}
+
+impl Axis {
+    /// Creates an axis with some room around these values.
+    fn around(values: impl Iterator<Item = f64>, from: f64, to: f64) -> Axis {
+        let (least, greatest) = values.fold((f64::INFINITY, 0.0f64), |(least, greatest), value| {
+            (least.min(value), greatest.max(value))
+        });
+        let is_logarithmic = least > 0.0 && least.is_finite();
+        let (low, high) = if is_logarithmic {
+            (least / 1.6, greatest * 1.6)
+        } else {
+            let high = if greatest > 0.0 { 1.15 * greatest } else { 1.0 };
+            (-0.05 * high, high)
+        };
+        Axis {
+            is_logarithmic,
+            low,
+            high,
+            pixels: (from, to),
+        }
+    }
+
+    fn place(&self, value: f64) -> f64 {
+        let scaled = |value: f64| {
+            if self.is_logarithmic {
+                value.ln()
+            } else {
+                value
+            }
+        };
+        let share = (scaled(value) - scaled(self.low)) / (scaled(self.high) - scaled(self.low));
+        self.pixels.0 + share * (self.pixels.1 - self.pixels.0)
+    }
+
+    fn ticks(&self) -> Vec<f64> {
+        let round = |digits: &'static [f64]| {
+            (-4..9).flat_map(move |power| digits.iter().map(move |digit| digit * 10f64.powi(power)))
+        };
+        let mut ticks: Vec<f64> = if !self.is_logarithmic {
+            let step = round(&[1.0, 2.0, 5.0]).find(|step| 6.0 * step >= self.high);
+            (0..=6)
+                .map(|i| f64::from(i) * step.unwrap_or(self.high))
+                .collect()
+        } else if self.high / self.low > 2000.0 {
+            round(&[1.0]).collect()
+        } else {
+            round(&[1.0, 2.0, 5.0]).collect()
+        };
+        ticks.retain(|tick| (self.low..=self.high).contains(tick));
+        ticks
+    }
+}
+
+/// A rectangle in pixels.
+#[derive(Clone, Copy)]
+struct Area {
+    left: f64,
+    top: f64,
+    right: f64,
+    bottom: f64,
+}
+
+impl Area {
+    fn between((left, top): (f64, f64), (right, bottom): (f64, f64)) -> Area {
+        Area {
+            left,
+            top,
+            right,
+            bottom,
+        }
+    }
+
+    /// Returns the area of a text that extends from a point in a direction whose components are -1, 0 or 1.
+    fn of_text(text: &str, (x, y): (f64, f64), (dx, dy): (f64, f64)) -> Area {
+        let width = CHAR_WIDTH * text.chars().count() as f64;
+        let left = x + (dx - 1.0) * width / 2.0;
+        let top = y + (dy - 1.0) * LINE_HEIGHT / 2.0;
+        Area::between((left, top), (left + width, top + LINE_HEIGHT))
+    }
+
+    fn baseline(self) -> f64 {
+        self.bottom - 2.5
+    }
+
+    /// Returns the number of pixels that two areas share.
+    fn overlap(self, other: Area) -> f64 {
+        let width = self.right.min(other.right) - self.left.max(other.left);
+        let height = self.bottom.min(other.bottom) - self.top.max(other.top);
+        width.max(0.0) * height.max(0.0)
+    }
+}
+
+/// Places labels where they cover neither marks nor each other.
+struct Labels {
+    frame: Area,
+    taken: Vec<Area>,
+}
+
+impl Labels {
+    /// The directions in which a label is tried: right, left, above, below, then the diagonals.
+    const DIRECTIONS: [(f64, f64); 8] = [
+        (1.0, 0.0),
+        (-1.0, 0.0),
+        (0.0, -1.0),
+        (0.0, 1.0),
+        (1.0, -1.0),
+        (1.0, 1.0),
+        (-1.0, -1.0),
+        (-1.0, 1.0),
+    ];
+
+    fn draw(&mut self, svg: &mut Svg, text: &str, class: &str, at: (f64, f64)) {
+        let anchor =
+            |distance: f64, (dx, dy): (f64, f64)| (at.0 + dx * distance, at.1 + dy * distance);
+        let area =
+            |distance, direction| Area::of_text(text, anchor(distance, direction), direction);
+        let hidden = |&(distance, direction): &(f64, (f64, f64))| {
+            let area = area(distance, direction);
+            let outside = area.overlap(area) - area.overlap(self.frame);
+            let covered: f64 = self.taken.iter().map(|&other| area.overlap(other)).sum();
+            (outside + covered).round() as u64
+        };
+        let (distance, direction) = LABEL_DISTANCES
+            .into_iter()
+            .flat_map(|distance| Labels::DIRECTIONS.map(|direction| (distance, direction)))
+            .min_by_key(hidden)
+            .expect("there are places to try");
+        let (anchor, area) = (anchor(distance, direction), area(distance, direction));
+        if distance > LABEL_DISTANCES[0] {
+            svg.line(&format!("leader {class}"), at, anchor);
+        }
+        let alignment = ["end ", "mid ", ""][(direction.0 + 1.0) as usize];
+        svg.text(
+            &format!("{alignment}{class}"),
+            (anchor.0, area.baseline()),
+            text,
+        );
+        self.taken.push(area);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn labels_of_points_at_the_same_place_do_not_overlap() {
+        let mut labels = Labels {
+            frame: Area::between((0.0, 0.0), (300.0, 300.0)),
+            taken: Vec::new(),
+        };
+        let mut svg = Svg::new(300.0, 300.0, &[], "");
+        for _ in 0..4 {
+            labels.draw(&mut svg, "write-sets", "step", (20.0, 150.0));
+        }
+        for (index, &area) in labels.taken.iter().enumerate() {
+            assert_eq!(area.overlap(labels.frame), area.overlap(area));
+            assert!(
+                labels.taken[..index]
+                    .iter()
+                    .all(|&other| area.overlap(other) == 0.0)
+            );
+        }
+    }
+
+    #[test]
+    fn axis_is_linear_if_it_has_to_show_zero() {
+        let ticks = |values: &[f64]| Axis::around(values.iter().copied(), 0.0, 1.0).ticks();
+        assert_eq!(
+            ticks(&[90.0, 2000.0]),
+            [100.0, 200.0, 500.0, 1000.0, 2000.0]
+        );
+        assert_eq!(ticks(&[0.0, 6.1]), [0.0, 2.0, 4.0, 6.0]);
+        assert!(
+            Axis::around([0.0].into_iter(), 0.0, 1.0)
+                .place(0.0)
+                .is_finite()
+        );
+    }
+}
