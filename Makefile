@@ -25,7 +25,7 @@ help: ## Lists the targets
 	@sed -nE 's/^name = "(.*)"/\1/p' maelstrom/suites.toml | paste -sd ' ' - | fold -sw 76 | sed 's/^/  /'
 	@echo 'NAME of sim-NAME and check-NAME is a package in challenges/; check-NAME also takes eddy and glomers.'
 	@echo
-	@echo 'For test-NAME:  BENCH=eddy|maelstrom|both  REPEAT=10  ARGS="--seed 7 --nemesis partition"'
+	@echo 'For test-NAME:  BENCH=eddy|simulated|maelstrom|both  REPEAT=10  ARGS="--seed 7 --nemesis partition"'
 	@echo 'For sim:       SEEDS=1000, or SEED=7 for a single seed'
 	@echo '               SHARD=3/16 RESULTS=FILE for one of sixteen machines, see scripts/shards/'
 
@@ -109,6 +109,17 @@ test-%: ## Runs one challenge, such as test-broadcast or test-broadcast-3d; test
 	@echo '== compiling $*: up to three minutes the first time'
 	$(CARGO) build --release --locked $$(scripts/suite-packages $*)
 	$(SUITE) $* $(if $(ARGS),-- $(ARGS))
+
+# Unlike test-NAME, this simulates unless BENCH is given. With ARGS=--measure, our steps run too.
+compare-%: ## Ranks the steps of a lesson with a chart, such as compare-broadcast; BIN=./mine adds yours
+	$(CARGO) build --release --locked $$(scripts/suite-packages $*)
+	$(EDDY) rank $* $(if $(filter-out file,$(origin BENCH)),--bench $(BENCH)) $(BIN:%=--bin %) $(ARGS)
+
+# The chart is drawn by an eddy that has the new results compiled in, so it takes a second build.
+.PHONY: reference
+reference: ## Regenerates the results of our steps that ship with eddy, and docs/broadcast.svg
+	UPDATE_EXPECT=1 $(TESTS) workbench -- --ignored reference::
+	UPDATE_EXPECT=1 $(TESTS) workbench -- reference::chart
 
 .PHONY: test-list-append
 test-list-append: test-txn-list-append ## The same as test-txn-list-append

@@ -11,13 +11,11 @@ use crate::report::{Comparison, RunDirectory, list_runs, runs_json};
 
 #[derive(Args)]
 pub(super) struct CompareOptions {
-    /// The directory of a run, such as store/broadcast/20261125T183000.000+0000
-    a: PathBuf,
+    /// The directories of two or more runs, such as store/latest. Changes are relative to the first
+    #[arg(value_name = "RUN", required = true)]
+    runs: Vec<PathBuf>,
 
-    /// The directory of another run, of the same program or of another
-    b: PathBuf,
-
-    /// Write the comparison as a page
+    /// Also write the comparison as an HTML page
     #[arg(long, value_name = "FILE")]
     html: Option<PathBuf>,
 
@@ -42,7 +40,13 @@ pub(super) struct ListOptions {
 }
 
 pub(super) fn compare(options: &CompareOptions) -> Result<u8> {
-    for path in [&options.a, &options.b] {
+    if let [only] = &options.runs[..] {
+        let only = only.display();
+        return Err(usage(format_args!(
+            "expected at least one more run to compare with {only}"
+        )));
+    }
+    for path in &options.runs {
         if !path.is_dir() {
             return Err(usage(format_args!(
                 "{} is not a directory: expected the directory of a run, such as store/latest",
@@ -50,8 +54,12 @@ pub(super) fn compare(options: &CompareOptions) -> Result<u8> {
             )));
         }
     }
-    let [a, b] = [&options.a, &options.b].map(|path| RunDirectory::open(path));
-    let comparison = Comparison::of([&a, &b])?;
+    let runs: Vec<RunDirectory> = options
+        .runs
+        .iter()
+        .map(|path| RunDirectory::open(path))
+        .collect();
+    let comparison = Comparison::of(&runs.iter().collect::<Vec<_>>())?;
     if let Some(path) = &options.html {
         std::fs::write(path, comparison.to_page())
             .with_context(|| format!("{}", path.display()))?;

@@ -19,10 +19,13 @@ mod new;
 mod node_names;
 mod options;
 mod perform;
+mod rank;
 mod record;
 mod recorder;
+mod reference;
 mod replay;
 mod run_plan;
+mod scorecard;
 mod seeds;
 mod serve;
 mod shrink;
@@ -30,6 +33,7 @@ mod suite;
 mod summary;
 mod targets;
 mod test;
+mod traffic;
 mod unjudged;
 mod values;
 mod warnings;
@@ -45,6 +49,7 @@ use clap_complete::Shell;
 
 pub(crate) use console::print;
 pub use options::TestOptions;
+pub use reference::{reference_run, reference_seeds};
 
 use crate::Workbench;
 use eddy_bench::stderr::say;
@@ -98,12 +103,18 @@ enum Command {
     Live(Box<live::LiveOptions>),
     /// Runs the official tests or your own suites, and checks their metrics against targets
     Suite(suite::SuiteOptions),
+    /// Runs challenges 1 to 6c on a directory of programs, and reports which are solved
+    Scorecard(scorecard::ScorecardOptions),
+    /// Ranks your program among the steps of our lesson by messages and latency, with a chart
+    Rank(rank::RankOptions),
+    /// Breaks down the messages of a stored run, and suggests what to improve next
+    Traffic(traffic::TrafficOptions),
     /// Checks a stored run or a history file again
     Analyze(analyze::AnalyzeOptions),
-    /// Judges any history by a model: a register, a queue, a lock, transactions
+    /// Checks any history against a model, such as a register, queue or lock
     #[command(after_help = check::help())]
     Check(check::CheckOptions),
-    /// Shows two runs side by side: options, figures, latencies, verdicts
+    /// Shows stored runs side by side: options, metrics, latencies and verdicts
     Compare(compare::CompareOptions),
     /// Lists stored runs with their verdicts
     List(compare::ListOptions),
@@ -197,6 +208,9 @@ fn execute(cli: Cli, bench: &Workbench) -> ExitCode {
         Command::Test(options) => test::run(*options, bench),
         Command::Live(options) => live::run(*options, bench),
         Command::Suite(options) => suite::run(&options, bench),
+        Command::Scorecard(options) => scorecard::run(&options, bench),
+        Command::Rank(options) => rank::run(&options, bench),
+        Command::Traffic(options) => traffic::run(&options),
         Command::Analyze(options) => analyze::run(&options, bench),
         Command::Check(options) => check::run(&options),
         Command::Compare(options) => compare::compare(&options),

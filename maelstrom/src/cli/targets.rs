@@ -5,7 +5,9 @@ use super::options::TestPlan;
 use crate::Workbench;
 use crate::check::Results;
 use crate::history::History;
-use crate::suite::{Metrics, Suite, beside_official_targets};
+use crate::report::RunRecord;
+use crate::seed::Seed;
+use crate::suite::{Conditions, Metrics, OfficialTest, Suite, beside_official_targets};
 
 /// Returns the built-in suites whose test is that of `plan`, whatever the node program.
 pub(super) fn suites_of(plan: &TestPlan, bench: &Workbench) -> Vec<Suite> {
@@ -15,6 +17,26 @@ pub(super) fn suites_of(plan: &TestPlan, bench: &Workbench) -> Vec<Suite> {
         of_suite.is_ok_and(|other| facts(&other) == facts(plan))
     };
     known.filter(is_same).collect()
+}
+
+/// Returns the tests of Fly.io's challenges, in their order.
+pub(super) fn official_tests() -> Vec<OfficialTest> {
+    let test = |suite: Suite| {
+        let plan = Task::new(suite.clone(), "node".into())
+            .plan(&Workbench::new())
+            .ok()?;
+        let faults = plan.options.faults();
+        let interval = plan.options.nemesis_interval.as_secs_f64();
+        let conditions = Conditions::of(&RunRecord {
+            latency_dist: Some(plan.options.latency_dist.to_string()),
+            fault_interval_s: (!faults.is_empty()).then_some(interval),
+            faults,
+            ..RunRecord::new(plan.workload.name(), &plan.settings, Seed(0))
+        })?;
+        Some(OfficialTest { suite, conditions })
+    };
+    let suites = Suite::for_any_program(Suite::named("all").unwrap_or_default());
+    suites.into_iter().filter_map(test).collect()
 }
 
 /// Returns everything that makes two tests the same, apart from the node program and the seed.

@@ -19,6 +19,7 @@ use self::run::Runs;
 use super::page::{self, encoded};
 use super::{Comparison, RunDirectory};
 use crate::http::{HTML, Method, Request, Response, Site, TEXT};
+use crate::suite::OfficialTest;
 
 /// The style of pictures among the files of a directory.
 const PICTURE_STYLE: &str = "img { max-width: 100%; background: white }";
@@ -27,6 +28,8 @@ const PICTURE_STYLE: &str = "img { max-width: 100%; background: white }";
 pub struct Browser {
     root: PathBuf,
     runs: Runs,
+    /// The tests that count in the table of students.
+    tests: Vec<OfficialTest>,
 }
 
 impl Browser {
@@ -40,7 +43,13 @@ impl Browser {
             .canonicalize()
             .with_context(|| format!("there is no store at {}", root.display()))?;
         let runs = Runs::default();
-        Ok(Browser { root, runs })
+        let tests = Vec::new();
+        Ok(Browser { root, runs, tests })
+    }
+
+    /// Sets the tests that count in the table of students.
+    pub fn with_tests(self, tests: Vec<OfficialTest>) -> Browser {
+        Browser { tests, ..self }
     }
 
     /// Returns the file or directory of this name; `None` outside the store.
@@ -94,9 +103,9 @@ impl Browser {
         let (Some((a, a_address)), Some((b, b_address))) = (named("a"), named("b")) else {
             return Response::refusal(404, "There are no such runs to compare.");
         };
-        match Comparison::of([&a, &b]) {
+        match Comparison::of(&[&a, &b]) {
             Ok(mut comparison) => {
-                comparison.addresses = [a_address, b_address];
+                comparison.addresses = vec![a_address, b_address];
                 Response::html(comparison.to_page())
             }
             Err(error) => Response::refusal(500, &format!("{error:#}")),
@@ -117,11 +126,12 @@ impl Site for Browser {
         match relative {
             "compare" => return self.compare(request.uri().query().unwrap_or_default()),
             "students" => {
-                let content = students::content(&runs());
+                let content = students::content(&runs(), &self.tests);
                 return page_of("Students", students::STYLE, &page::home(), &content);
             }
             "students.csv" => {
-                return Response::of("text/csv; charset=utf-8", students::csv(&runs()));
+                let csv = students::csv(&runs(), &self.tests);
+                return Response::of("text/csv; charset=utf-8", csv);
             }
             _ => {}
         }

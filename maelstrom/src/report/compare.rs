@@ -1,4 +1,4 @@
-//! Two runs side by side: the differences in their options, figures and verdicts.
+//! Runs side by side: the differences in their options, metrics and verdicts.
 
 #[cfg(test)]
 mod tests;
@@ -13,7 +13,7 @@ use serde_json::{Value as Json, json};
 use super::runs::end_of;
 use super::{RunDirectory, RunEntry, RunRecord, RunState, page};
 use crate::history::History;
-use crate::suite::{Figure, Metrics, aligned};
+use crate::suite::{Figure, Metrics, aligned, applicable_options, wrapped};
 
 /// The quantiles of latencies that are compared.
 const QUANTILES: [(&str, f64); 4] = [
@@ -23,20 +23,23 @@ const QUANTILES: [(&str, f64); 4] = [
     ("max", 1.0),
 ];
 
-/// The longest cell of the text form, in characters. The page shows cells in full.
-const MAX_CELL_CHARS: usize = 60;
+/// The characters that a line of the text form has for its values. The page shows them in full.
+const MAX_FACT_CHARS: usize = 72;
+
+/// The characters that a cell may have however many runs share the line.
+const MIN_CELL_CHARS: usize = 22;
 
 /// Why operations take long although clients have no latency.
 const REQUESTS_WAIT: &str = "Requests wait behind earlier messages to the same node, as in Maelstrom. So messages \
     between nodes, which have a latency, delay operations, even reads.";
 
-/// Two runs side by side. They may be of different programs and workloads.
+/// Two or more runs side by side. They may be of different programs and workloads.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Comparison {
     /// The parts, in order.
     pub sections: Vec<Section>,
     /// The addresses of the pages of the runs: by default those of their files.
-    pub addresses: [String; 2],
+    pub addresses: Vec<String>,
 }
 
 /// A part of a comparison, such as the figures.
@@ -50,15 +53,15 @@ pub struct Section {
     pub note: Option<&'static str>,
 }
 
-/// A property of both runs.
+/// A property of every run.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ComparedRow {
     /// The name of the property.
     pub name: String,
     /// Its value in each run; `–` where a run does not have it.
-    pub values: [String; 2],
-    /// The change from the first run to the second, of numbers only.
-    pub change: String,
+    pub values: Vec<String>,
+    /// The change from the first run to each run, of numbers only. It is empty for the first run.
+    pub changes: Vec<String>,
 }
 
 /// A finished run, as far as it can be read.
@@ -96,13 +99,16 @@ impl Run {
 }
 
 impl Comparison {
-    /// Compares two runs.
+    /// Compares two or more runs with the first.
     ///
     /// # Errors
     ///
     /// A directory has no history, or a file cannot be read; the error names it.
-    pub fn of(directories: [&RunDirectory; 2]) -> Result<Comparison> {
-        let runs = [Run::read(directories[0])?, Run::read(directories[1])?];
+    pub fn of(directories: &[&RunDirectory]) -> Result<Comparison> {
+        let runs = directories
+            .iter()
+            .map(|directory| Run::read(directory))
+            .collect::<Result<Vec<Run>>>()?;
         let records = runs.iter().filter_map(Run::record);
         let has_latency = records.map(|record| record.latency_ms).any(|ms| ms > 0.0);
         let note = has_latency.then_some(REQUESTS_WAIT);
@@ -112,40 +118,80 @@ impl Comparison {
             ("figures", figures(&runs), None),
             ("latencies of ok operations (ms)", latencies(&runs), note),
         ];
-        let addresses = directories.map(|run| {
+        let addresses = directories.iter().map(|run| {
             let path = std::path::absolute(run.path()).unwrap_or_else(|_| run.path().to_owned());
             page::encoded(&path.join("index.html").to_string_lossy())
         });
         let section = |(title, rows, note)| Section { title, rows, note };
         Ok(Comparison {
             sections: sections.map(section).into(),
-            addresses,
+            addresses: addresses.collect(),
         })
     }
 
-    /// Returns the comparison as aligned text.
+    /// Returns the comparison as text: a paragraph for each run, then a table with a column for each.
     pub fn to_text(&self) -> String {
-        let mut lines = Vec::new();
-        for (i, section) in self.sections.iter().enumerate() {
-            if i > 0 {
-                lines.push(Vec::new());
-                lines.push(vec![section.title.to_owned()]);
-            }
+        let (runs, rest) = self.sections.split_first().expect("the runs come first");
+        let count = self.addresses.len();
+        let mut about = Vec::new();
+        for index in 0..count {
+            let known = runs
+                .rows
+                .iter()
+                .filter(|row| !["", "–"].contains(&&*row.values[index]));
+            about.extend(known.enumerate().map(|(line, row)| {
+                let letter = if line == 0 {
+                    letter(index)
+                } else {
+                    String::new()
+                };
+                vec![
+                    letter,
+                    row.name.clone(),
+                    short(&row.values[index], MAX_FACT_CHARS),
+                ]
+            }));
+        }
+        let mut lines = vec![
+            [String::new()]
+                .into_iter()
+                .chain((0..count).map(letter))
+                .collect(),
+        ];
+        for (index, section) in rest.iter().enumerate() {
+            lines.extend((index > 0).then(Vec::new));
+            lines.push(vec![section.title.to_owned()]);
             if section.rows.is_empty() {
                 lines.push(vec!["  none".to_owned()]);
             }
             for row in &section.rows {
-                let [a, b] = row.values.each_ref().map(|value| short(value));
-                lines.push(vec![format!("  {}", row.name), a, b, row.change.clone()]);
+                let cells = row
+                    .cells()
+                    .map(|cell| short(&cell, (MAX_FACT_CHARS / count).max(MIN_CELL_CHARS)));
+                lines.push(
+                    [format!("  {}", row.name)]
+                        .into_iter()
+                        .chain(cells)
+                        .collect(),
+                );
             }
-            lines.extend(section.note.map(|note| vec![format!("  {note}")]));
+            lines.extend(section.note.map(|note| vec![wrapped(note, "  ")]));
         }
-        aligned(&lines)
+        format!("{}\n{}", aligned(&about), aligned(&lines))
     }
 
-    /// Returns the comparison as JSON: for each section its rows by name.
+    /// Returns the comparison as JSON: for each section its rows. `a`, `b` and `change` are about the first two runs.
     pub fn to_json(&self) -> Json {
-        let row = |row: &ComparedRow| json!({ "name": row.name, "a": row.values[0], "b": row.values[1], "change": row.change });
+        let row = |row: &ComparedRow| {
+            json!({
+                "name": row.name,
+                "a": row.values[0],
+                "b": row.values[1],
+                "change": row.changes[1],
+                "values": row.values,
+                "changes": row.changes,
+            })
+        };
         let section = |section: &Section| {
             let rows: Json = section.rows.iter().map(row).collect();
             (section.title.to_owned(), rows)
@@ -156,19 +202,42 @@ impl Comparison {
     /// Returns the comparison as an HTML page.
     pub fn to_page(&self) -> String {
         let (runs, rest) = self.sections.split_first().expect("the runs come first");
+        let title = match self.addresses.len() {
+            2 => "Two runs compared".to_owned(),
+            count => format!("{count} runs compared"),
+        };
         let content = html! {
-            h1 { "Two runs compared" }
-            div.runs { @for i in 0..2 { (run_markup(runs, i, &self.addresses[i])) } }
+            h1 { (title) }
+            div.runs { @for (i, address) in self.addresses.iter().enumerate() { (run_markup(runs, i, address)) } }
             @for section in rest { (section_markup(section, runs)) }
         };
-        page::render("Two runs compared · Eddy", STYLE, &page::home(), &content)
+        page::render(&format!("{title} · Eddy"), STYLE, &page::home(), &content)
     }
 }
 
 const STYLE: &str = include_str!("assets/compare.css");
 
-/// The names of the runs on the page.
-const NAMES: [&str; 2] = ["A", "B"];
+impl ComparedRow {
+    /// Returns the value in each run, followed by its change.
+    fn cells(&self) -> impl Iterator<Item = String> {
+        self.values
+            .iter()
+            .zip(&self.changes)
+            .map(|(value, change)| {
+                if change.is_empty() {
+                    value.clone()
+                } else {
+                    format!("{value} ({change})")
+                }
+            })
+    }
+}
+
+/// Returns the name of a run: A to Z, and then its number.
+fn letter(index: usize) -> String {
+    let letter = ('A'..='Z').nth(index);
+    letter.map_or_else(|| (index + 1).to_string(), String::from)
+}
 
 /// Returns what a run is and how it ended, as a card.
 fn run_markup(runs: &Section, i: usize, address: &str) -> Markup {
@@ -183,7 +252,7 @@ fn run_markup(runs: &Section, i: usize, address: &str) -> Markup {
     html! {
         article {
             h2 {
-                b { (NAMES[i]) } " "
+                b { (letter(i)) } " "
                 a href=(address) { (value("workload")) " " (value("started")) } " "
                 (page::badge(&verdict))
             }
@@ -202,12 +271,13 @@ fn section_markup(section: &Section, runs: &Section) -> Markup {
             p.quiet { "none" }
         } @else {
             div.scroll { table {
-                thead { tr { th {} @for name in NAMES { th.n { (name) } } th.n { "change" } } }
-                @for ComparedRow { name, values, change } in section.rows.iter().filter(is_new) {
+                thead { tr { th {} @for i in 0..section.rows[0].values.len() { th.n { (letter(i)) } } } }
+                @for ComparedRow { name, values, changes } in section.rows.iter().filter(is_new) {
                     tr {
                         th { (name) }
-                        @for value in values { td.n { (value) } }
-                        td.n { (change) }
+                        @for (value, change) in values.iter().zip(changes) {
+                            td.n { (value) @if !change.is_empty() { " " span.quiet { "(" (change) ")" } } }
+                        }
                     }
                 }
             } }
@@ -216,17 +286,17 @@ fn section_markup(section: &Section, runs: &Section) -> Markup {
     }
 }
 
-/// Returns a property of both runs.
-fn row(name: &str, runs: &[Run; 2], value: impl Fn(&Run) -> Option<String>) -> ComparedRow {
+/// Returns a property of every run.
+fn row(name: &str, runs: &[Run], value: impl Fn(&Run) -> Option<String>) -> ComparedRow {
     let value = |run| value(run).unwrap_or("–".to_owned());
     ComparedRow {
         name: name.to_owned(),
-        values: runs.each_ref().map(value),
-        change: String::new(),
+        values: runs.iter().map(value).collect(),
+        changes: vec![String::new(); runs.len()],
     }
 }
 
-fn identity(runs: &[Run; 2]) -> Vec<ComparedRow> {
+fn identity(runs: &[Run]) -> Vec<ComparedRow> {
     type Fact = fn(&Run) -> Option<String>;
     let facts: [(&str, Fact); 8] = [
         ("run", |run| Some(run.path.clone())),
@@ -243,8 +313,16 @@ fn identity(runs: &[Run; 2]) -> Vec<ComparedRow> {
     rows.filter(|row| row.values.iter().any(is_known)).collect()
 }
 
-fn options(runs: &[Run; 2]) -> Vec<ComparedRow> {
-    let options = |run: &Run| run.record().map_or_else(Vec::new, RunRecord::options);
+fn options(runs: &[Run]) -> Vec<ComparedRow> {
+    let applicable = |record: &RunRecord| {
+        let options = applicable_options(record);
+        RunRecord {
+            options,
+            ..record.clone()
+        }
+        .options()
+    };
+    let options = |run: &Run| run.record().map_or_else(Vec::new, applicable);
     let mut names: Vec<String> = Vec::new();
     for (name, _) in runs.iter().flat_map(options) {
         if !names.contains(&name) {
@@ -255,34 +333,35 @@ fn options(runs: &[Run; 2]) -> Vec<ComparedRow> {
         let of_name = |run: &Run| options(run).into_iter().find(|(known, _)| known == name);
         row(name, runs, |run| of_name(run).map(|(_, value)| value))
     });
-    rows.filter(|row| row.values[0] != row.values[1]).collect()
+    rows.filter(|row| row.values.iter().any(|value| *value != row.values[0]))
+        .collect()
 }
 
-fn figures(runs: &[Run; 2]) -> Vec<ComparedRow> {
+fn figures(runs: &[Run]) -> Vec<ComparedRow> {
     let metrics = runs.iter().filter_map(|run| run.metrics.as_ref());
     let own = metrics.flat_map(|metrics| metrics.figures.keys());
     let own = own.filter(|figure| matches!(figure, Figure::Workload(_)));
     let own: BTreeSet<&Figure> = own.collect();
     let rows = Figure::COMMON.iter().chain(own).filter_map(|figure| {
         let value = |run: &Run| run.metrics.as_ref()?.figures.get(figure).copied();
-        compared(figure.name(), runs.each_ref().map(value))
+        compared(figure.name(), runs.iter().map(value))
     });
     let operations = |run: &Run| Some(run.history.pairs().count() as f64);
-    let operations = compared("operations", runs.each_ref().map(operations));
+    let operations = compared("operations", runs.iter().map(operations));
     operations.into_iter().chain(rows).collect()
 }
 
-fn latencies(runs: &[Run; 2]) -> Vec<ComparedRow> {
+fn latencies(runs: &[Run]) -> Vec<ComparedRow> {
     let operations = runs.iter().flat_map(|run| run.history.clients());
     let functions: BTreeSet<&str> = operations.map(|operation| &*operation.f).collect();
     let all = (functions.len() != 1).then_some(None);
     let groups = all.into_iter().chain(functions.into_iter().map(Some));
     let mut rows = Vec::new();
     for f in groups {
-        let latencies = runs.each_ref().map(|run| run.history.ok_latencies(f));
+        let latencies: Vec<_> = runs.iter().map(|run| run.history.ok_latencies(f)).collect();
         for (name, quantile) in QUANTILES {
             let ms = latencies
-                .each_ref()
+                .iter()
                 .map(|latencies| latencies.quantile_ms(quantile));
             rows.extend(compared(&format!("{} {name}", f.unwrap_or("all")), ms));
         }
@@ -290,19 +369,21 @@ fn latencies(runs: &[Run; 2]) -> Vec<ComparedRow> {
     rows
 }
 
-/// Returns the row of a number; `None` if neither run has it.
-fn compared(name: &str, values: [Option<f64>; 2]) -> Option<ComparedRow> {
-    if values == [None, None] {
+/// Returns the row of a number, or `None` if no run has it.
+fn compared(name: &str, values: impl Iterator<Item = Option<f64>>) -> Option<ComparedRow> {
+    let values: Vec<Option<f64>> = values.collect();
+    if values.iter().all(Option::is_none) {
         return None;
     }
-    let shown = |value: Option<f64>| value.map_or("–".to_owned(), number);
+    let shown = |value: &Option<f64>| value.map_or("–".to_owned(), number);
+    let changed = |value: &Option<f64>| Some(change(values[0]?, (*value)?));
     Some(ComparedRow {
         name: name.to_owned(),
-        values: values.map(shown),
-        change: match values {
-            [Some(from), Some(to)] => change(from, to),
-            _ => String::new(),
-        },
+        values: values.iter().map(shown).collect(),
+        changes: values
+            .iter()
+            .map(|value| changed(value).unwrap_or_default())
+            .collect(),
     })
 }
 
@@ -325,15 +406,15 @@ fn number(value: f64) -> String {
 
 /// Returns the first line of a cell, cut off where it is too long for a screen. Of a path the end
 /// is kept, which is more specific than its beginning.
-fn short(text: &str) -> String {
+fn short(text: &str, chars_max: usize) -> String {
     let line = text.lines().next().unwrap_or_default();
     let length = line.chars().count();
-    if length <= MAX_CELL_CHARS {
+    if length <= chars_max {
         return line.to_owned();
     }
-    let kept = MAX_CELL_CHARS - 1;
+    let kept = chars_max - 1;
     match line.contains(' ') {
-        true => shortened(line, MAX_CELL_CHARS),
+        true => shortened(line, chars_max),
         false => format!("…{}", line.chars().skip(length - kept).collect::<String>()),
     }
 }

@@ -12,8 +12,11 @@
 //! ours = { ok = 1.0, msgs_per_op = 20, max = 600, lost-count = 0 }
 //! ```
 
+mod assessment;
 mod bench;
 mod load;
+mod official;
+mod reference;
 mod row;
 mod summary;
 mod table;
@@ -26,14 +29,17 @@ use anyhow::{Context, Result, bail};
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer};
 
+pub use assessment::{Assessment, flaw};
 pub use bench::Bench;
 pub use eddy_bench::metrics::{Figure, Metrics};
 pub use load::Load;
+pub use official::{Conditions, OfficialTest, applicable_options};
+pub use reference::{Reference, ReferenceRun, default_seeds};
 pub use row::{Row, Trial, beside_official_targets};
 pub use summary::summary;
 pub use table::Table;
-pub use text::aligned;
-pub use upstream::Upstream;
+pub use text::{aligned, bound, number, wrapped};
+pub use upstream::{Upstream, is_executable};
 
 /// The built-in suites.
 const SUITES: &str = include_str!("../../suites.toml");

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use eddy_bench::names::similar;
 use eddy_bench::runner::Warning;
+use eddy_bench::store::{RunDirectory, RunEntry};
 use eddy_bench::trace::rounded;
 use serde_json::{Value as Json, json};
 
@@ -23,6 +24,8 @@ pub struct Trial {
     pub seed: Option<u64>,
     /// The verdict and the metrics, or why the run aborted.
     pub result: Result<Metrics, String>,
+    /// Whether the run aborted because the program does something that cannot be simulated.
+    pub is_unsupported: bool,
     /// Why the verdict is not valid.
     pub explanation: Option<String>,
     /// What Eddy noticed, whatever the verdict.
@@ -39,10 +42,20 @@ impl Trial {
         Trial {
             seed: None,
             result,
+            is_unsupported: false,
             explanation: None,
             warnings: Vec::new(),
             replay: None,
             load: None,
+        }
+    }
+
+    /// Creates the trial of a stored run, with the cause of a failure as far as its directory shows it.
+    pub fn stored(metrics: Metrics) -> Trial {
+        let directory = metrics.directory.as_deref().map(RunDirectory::open);
+        Trial {
+            explanation: directory.and_then(|directory| RunEntry::read(&directory).cause),
+            ..Trial::of(Ok(metrics))
         }
     }
 
@@ -74,6 +87,7 @@ impl Trial {
 }
 
 /// A suite on one test harness, run once or several times.
+#[derive(Clone)]
 pub struct Row {
     /// The suite.
     pub suite: Suite,
@@ -210,7 +224,7 @@ fn misses<'a>(suite: &Suite, runs: impl Iterator<Item = &'a Metrics> + Clone) ->
 /// Returns a sentence for each of these targets that a run misses. `kind` says whose targets they are.
 ///
 /// A run misses the target of a metric that it lacks, unless it reports that it had nothing to measure.
-pub fn missed<'a>(
+fn missed<'a>(
     runs: impl Iterator<Item = &'a Metrics> + Clone,
     targets: &BTreeMap<Figure, f64>,
     kind: &str,

@@ -3,6 +3,7 @@
 #![expect(clippy::disallowed_methods, reason = "processes run in real time")]
 
 mod check;
+mod comparing;
 mod console;
 mod interruption;
 mod limited;
@@ -10,6 +11,7 @@ mod limits;
 mod live;
 mod maelstrom_scripts;
 mod processes;
+mod reference;
 mod reports;
 mod scripts;
 mod serve;

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 use std::time::SystemTime;
 
+use eddy_bench::runner::{Warning, WarningKind};
 use jiff::civil::DateTime;
 
 use crate::report::runs::{find_runs, is_run};
@@ -18,6 +19,8 @@ pub(super) struct Run {
     pub path: String,
     /// How it ended, and why.
     pub entry: RunEntry,
+    /// What Eddy noticed, whatever the verdict.
+    pub warnings: Vec<Warning>,
 }
 
 impl Run {
@@ -27,9 +30,13 @@ impl Run {
         if path.iter().count() != 2 || !is_run(place) {
             return None;
         }
+        let directory = RunDirectory::open(place);
+        let results = directory.results_json().unwrap_or_default();
+        let warnings = results["warnings"].as_array().into_iter().flatten();
         Some(Run {
             path: path.to_str()?.to_owned(),
-            entry: RunEntry::read(&RunDirectory::open(place)),
+            entry: RunEntry::read(&directory),
+            warnings: warnings.filter_map(warning).collect(),
         })
     }
 
@@ -64,6 +71,16 @@ impl Run {
             Err(_) => self.time().to_owned(),
         }
     }
+}
+
+/// Reads a warning from `results.json`.
+fn warning(json: &serde_json::Value) -> Option<Warning> {
+    Some(Warning {
+        kind: WarningKind::from_name(json["kind"].as_str()?)?,
+        node: json["node"].as_str().map(str::to_owned),
+        count: json["count"].as_u64()?,
+        first: json["first"].as_str()?.to_owned(),
+    })
 }
 
 fn modified(path: &Path) -> Option<SystemTime> {

@@ -31,7 +31,7 @@ fn different_options_figures_latencies_and_verdicts_are_compared() {
     let bad = "0 invoke add 1\n0 ok add 1\n0 invoke read nil\n1 invoke add 2\n1 fail add 2\n0 ok read [1]";
     let a = run(&place.path().join("a"), good, 5.0, true);
     let b = run(&place.path().join("b"), bad, 10.0, true);
-    let comparison = Comparison::of([&a, &b]).unwrap();
+    let comparison = Comparison::of(&[&a, &b]).unwrap();
     let rows: Vec<&ComparedRow> = comparison.sections.iter().flat_map(|s| &s.rows).collect();
     let find = |name: &str| *rows.iter().find(|row| row.name == name).unwrap();
     let values = |name: &str| find(name).values.clone();
@@ -42,15 +42,15 @@ fn different_options_figures_latencies_and_verdicts_are_compared() {
         "only differences are shown"
     );
     assert_eq!(values("ok-fraction"), ["1", "0.667"]);
-    assert_eq!(find("ok-fraction").change, "-33.3 %");
+    assert_eq!(find("ok-fraction").changes[1], "-33.3 %");
     assert_eq!(values("read max"), ["10", "30"]);
-    assert_eq!(find("read max").change, "× 3");
+    assert_eq!(find("read max").changes[1], "× 3");
 
     let text = comparison.to_text();
     assert!(text.contains("\noptions that differ\n  rate"), "{text}");
     let page = comparison.to_page();
     assert!(
-        page.contains("<td class=\"n\">0.667</td>") && page.contains("/b/index.html\""),
+        page.contains("<td class=\"n\">0.667 ") && page.contains("/b/index.html\""),
         "{page}"
     );
     assert_eq!(comparison.to_json()["options that differ"][0]["a"], "5");
@@ -63,7 +63,7 @@ fn run_without_results_is_compared_as_far_as_possible() {
     let a = run(&place.path().join("a"), text, 5.0, false);
     let b = run(&place.path().join("b"), text, 5.0, false);
     b.write_failure("Node n0 exited").unwrap();
-    let comparison = Comparison::of([&a, &b]).unwrap();
+    let comparison = Comparison::of(&[&a, &b]).unwrap();
     let mut rows = comparison.sections[0].rows.iter();
     let verdict = rows.find(|row| row.name == "verdict").unwrap();
     assert_eq!(verdict.values, ["still running", "BROKE OFF"]);
@@ -72,10 +72,55 @@ fn run_without_results_is_compared_as_far_as_possible() {
 }
 
 #[test]
+fn every_further_run_is_compared_with_the_first() {
+    let place = tempfile::tempdir().unwrap();
+    let add = "0 invoke add 1\n0 ok add 1\n";
+    let runs = [(1, 5.0), (1, 5.0), (3, 9.0)].into_iter().enumerate();
+    let runs: Vec<RunDirectory> = runs
+        .map(|(i, (adds, rate))| {
+            run(
+                &place.path().join(i.to_string()),
+                &add.repeat(adds),
+                rate,
+                false,
+            )
+        })
+        .collect();
+    let comparison = Comparison::of(&runs.iter().collect::<Vec<_>>()).unwrap();
+    let json = comparison.to_json();
+    assert_eq!(
+        json["options that differ"][0]["values"],
+        json!(["5", "5", "9"])
+    );
+    assert_eq!(json["figures"][0]["changes"], json!(["", "", "× 3"]));
+    assert!(comparison.to_text().contains("3 (× 3)\n"));
+    assert!(comparison.to_page().contains("3 runs compared"));
+}
+
+#[test]
+fn options_of_other_workloads_in_a_maelstrom_run_are_not_differences() {
+    let place = tempfile::tempdir().unwrap();
+    let text = "0 invoke add 1\n0 ok add 1";
+    let eddy = run(&place.path().join("eddy"), text, 5.0, false);
+    let maelstrom = run(&place.path().join("maelstrom"), text, 5.0, false);
+    let mut record = maelstrom.record().unwrap().unwrap();
+    record
+        .options
+        .insert("max-txn-length".to_owned(), "4".to_owned());
+    std::fs::write(
+        maelstrom.file("test.json"),
+        serde_json::to_string(&record).unwrap(),
+    )
+    .unwrap();
+    let comparison = Comparison::of(&[&eddy, &maelstrom]).unwrap();
+    assert_eq!(comparison.sections[1].rows, []);
+}
+
+#[test]
 fn long_cells_keep_the_end_of_a_path_and_the_beginning_of_a_sentence() {
     let path = "x".repeat(100) + "/latest";
-    assert!(short(&path).ends_with("/latest") && short(&path).starts_with('…'));
+    assert!(short(&path, 60).ends_with("/latest") && short(&path, 60).starts_with('…'));
     let sentence = "21 values are missing ".repeat(9);
-    assert!(short(&sentence).starts_with("21 values") && short(&sentence).ends_with('…'));
-    assert_eq!(short("a\nb"), "a");
+    assert!(short(&sentence, 60).starts_with("21 values") && short(&sentence, 60).ends_with('…'));
+    assert_eq!(short("a\nb", 60), "a");
 }

@@ -1,11 +1,13 @@
 //! Runs suites on a test harness. `eddy suite`, `eddy scorecard` and `eddy rank` share this.
 
+mod simulated;
+
 use std::ffi::OsString;
 use std::io::{self, IsTerminal};
 use std::path::PathBuf;
 
 use anyhow::{Result, anyhow};
-use eddy_bench::host::Interrupted;
+use eddy_bench::host::{CannotSimulate, Interrupted, SupervisedHost};
 use eddy_bench::stderr::say;
 
 use super::console::Verbosity;
@@ -50,6 +52,13 @@ impl Task {
         self.plan_on(Bench::Eddy, workbench)
     }
 
+    fn has_same_runs(&self, other: &Task) -> bool {
+        self.program == other.program
+            && self.suite.args == other.suite.args
+            && self.suite.options == other.suite.options
+            && (self.runs, self.first_seed) == (other.runs, other.first_seed)
+    }
+
     fn plan_on(&self, bench: Bench, workbench: &Workbench) -> Result<TestPlan> {
         let mut words: Vec<OsString> = vec!["--bin".into(), self.program.clone().into()];
         if bench == Bench::Simulated {
@@ -78,12 +87,47 @@ impl<'a> Harness<'a> {
     ///
     /// It cannot. The error is a usage error and says what to do instead.
     pub fn open(bench: Bench, workbench: &'a Workbench) -> Result<Harness<'a>> {
+        if bench == Bench::Simulated {
+            SupervisedHost::check_available().map_err(|problem| {
+                usage(format_args!(
+                    "{problem:#}\nWith --bench eddy, the tests run in real time instead."
+                ))
+            })?;
+        }
         let maelstrom = (bench == Bench::Maelstrom).then(Upstream::find);
         Ok(Harness {
             bench,
             workbench,
             maelstrom: maelstrom.transpose().map_err(usage)?,
         })
+    }
+
+    /// Runs tasks whose results matter more than their files: simulated runs are not stored, since they can be
+    /// replayed, and tasks that differ only in their targets share their runs. Returns a row for each task.
+    ///
+    /// # Errors
+    ///
+    /// The user interrupted a run.
+    pub fn measure(&self, tasks: &[Task]) -> Result<Vec<Row>> {
+        let mut distinct: Vec<Task> = Vec::new();
+        let mut sources = Vec::new();
+        for task in tasks {
+            let known = distinct.iter().position(|other| other.has_same_runs(task));
+            sources.push(known.unwrap_or(distinct.len()));
+            distinct.extend(known.is_none().then(|| task.clone()));
+        }
+        let mut rows = Vec::new();
+        let report = &mut |row| rows.push(row);
+        if self.bench == Bench::Simulated {
+            simulated::run_tasks(self, &distinct, simulated::in_memory, report)?;
+        } else {
+            run_tasks(std::slice::from_ref(self), &distinct, report)?;
+        }
+        let row = |(task, source): (&Task, usize)| Row {
+            suite: task.suite.clone(),
+            ..rows[source].clone()
+        };
+        Ok(tasks.iter().zip(sources).map(row).collect())
     }
 
     /// Returns a row without runs, and the plan of its test.
@@ -121,7 +165,7 @@ impl<'a> Harness<'a> {
             let trial = match (&self.maelstrom, &plan) {
                 (Some(maelstrom), _) => maelstrom
                     .run(&task.program, options, args)
-                    .map(|metrics| Trial::of(Ok(metrics))),
+                    .map(Trial::stored),
                 (None, Ok(plan)) => {
                     let progress = Verbosity::Progress(format!("{title}  "));
                     stored_run(plan, plan.options.seed_of(round), progress)
@@ -149,7 +193,7 @@ impl<'a> Harness<'a> {
 /// Receives each row as soon as its runs are over.
 pub(super) type Report<'a> = dyn FnMut(Row) + Send + 'a;
 
-/// Runs every task on every harness, and reports the rows in the order of the tasks.
+/// Runs every task on every harness, stores the runs, and reports the rows in the order of the tasks.
 ///
 /// # Errors
 ///
@@ -159,6 +203,12 @@ pub(super) fn run_tasks(
     tasks: &[Task],
     report: &mut Report<'_>,
 ) -> Result<()> {
+    if let [harness] = harnesses
+        && harness.bench == Bench::Simulated
+    {
+        let quietly = |plan: &TestPlan, seed| stored_run(plan, seed, Verbosity::Quiet);
+        return simulated::run_tasks(harness, tasks, quietly, report);
+    }
     for (index, task) in tasks.iter().enumerate() {
         let title = format!("{} of {}: {}", index + 1, tasks.len(), task.suite.name);
         for harness in harnesses {
@@ -171,7 +221,10 @@ pub(super) fn run_tasks(
 /// Turns the error of a run into an aborted trial, unless the user interrupted the run.
 fn or_aborted(trial: Result<Trial>) -> Result<Trial> {
     match trial {
-        Err(error) if !error.is::<Interrupted>() => Ok(Trial::of(Err(format!("{error:#}")))),
+        Err(error) if !error.is::<Interrupted>() => Ok(Trial {
+            is_unsupported: error.is::<CannotSimulate>(),
+            ..Trial::of(Err(format!("{error:#}")))
+        }),
         other => other,
     }
 }

@@ -1,0 +1,170 @@
+//! `eddy scorecard`, `eddy rank`, `eddy traffic` and simulated suites, as a user runs them.
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
+use std::process::Command;
+
+use serde_json::Value as Json;
+use tempfile::TempDir;
+
+/// A broadcast node that sends each value to all other nodes once, so that a partition loses it. It needs only a shell.
+const WITHOUT_RETRIES: &str = r#"#!/bin/sh
+number() { found=${line#*\"$1\":}; found=${found%%[!0-9]*}; }
+text() { found=${line#*\"$1\":\"}; found=${found%%\"*}; }
+send() { echo "{\"src\":\"$me\",\"dest\":\"$1\",\"body\":{$2}}"; }
+while read -r line; do
+    text src; src=$found; text dest; me=$found; text type; type=$found; extra=
+    case $type in
+        init) peers=$(echo "$line" | sed 's/.*"node_ids":\[//; s/\].*//; s/[",]/ /g') ;;
+        read) extra=",\"messages\":[${values#,}]" ;;
+        gossip) number message; values=$values,$found; continue ;;
+        broadcast)
+            number message; values=$values,$found
+            for peer in $peers; do
+                [ "$peer" = "$me" ] || send "$peer" "\"type\":\"gossip\",\"message\":$found"
+            done ;;
+    esac
+    number msg_id
+    send "$src" "\"type\":\"${type}_ok\",\"in_reply_to\":$found$extra"
+done
+"#;
+
+/// A program in place of Maelstrom, whose runs of 3d are valid and need 24 messages per operation.
+const STAND_IN: &str = r#"#!/bin/sh
+run=store/broadcast/run$$
+mkdir -p $run
+echo '{:valid? true, :net {:servers {:msgs-per-op 24.0}},
+ :workload {:valid? true, :stable-latencies {0.5 175, 1 211}}}' > $run/results.edn
+echo '{:index 0, :time 1000000, :type :invoke, :process 0, :f :read, :value nil}' > $run/history.edn
+rm -f store/latest
+ln -s broadcast/run$$ store/latest
+"#;
+
+fn workplace() -> TempDir {
+    let directory = tempfile::tempdir().unwrap();
+    for (name, text) in [
+        ("maelstrom-broadcast", WITHOUT_RETRIES),
+        ("maelstrom", STAND_IN),
+    ] {
+        let path = directory.path().join(name);
+        fs::write(&path, text).unwrap();
+        fs::set_permissions(path, fs::Permissions::from_mode(0o755)).unwrap();
+    }
+    directory
+}
+
+/// Runs Eddy, checks its exit code, and returns its standard output, or its standard error after a usage error.
+fn eddy(place: &TempDir, arguments: &str, code: i32) -> String {
+    let output = Command::new(env!("CARGO_BIN_EXE_eddy"))
+        .args(arguments.split(' '))
+        .current_dir(place.path())
+        .env("MAELSTROM", place.path().join("maelstrom"))
+        .output()
+        .unwrap();
+    let [stdout, stderr] = [output.stdout, output.stderr].map(|it| String::from_utf8(it).unwrap());
+    assert_eq!(output.status.code(), Some(code), "{stdout}{stderr}");
+    if code == 254 { stderr } else { stdout }
+}
+
+fn can_simulate() -> bool {
+    let available = eddy_bench::host::SupervisedHost::check_available();
+    available
+        .inspect_err(|_| eddy_bench::skip::skipped("simulation needs ptrace on x86-64 Linux"))
+        .is_ok()
+}
+
+#[test]
+fn node_without_retries_solves_3b_but_not_3c() {
+    if !can_simulate() {
+        return;
+    }
+    let place = workplace();
+    let card = eddy(&place, "scorecard --only 1,3b,3c --seeds 2 --json", 1);
+    let card: Json = serde_json::from_str(&card).unwrap();
+    let rows = card["challenges"].as_array().unwrap();
+    let statuses: Vec<&Json> = rows.iter().map(|row| &row["status"]).collect();
+    assert_eq!(
+        statuses,
+        ["not attempted", "solved", "not solved"],
+        "{card:#}"
+    );
+    assert!(rows[1]["metrics"]["msgs/op"]["ours"].as_f64().unwrap() > 0.0);
+    assert!(!place.path().join("store").exists());
+}
+
+#[test]
+fn simulated_suite_is_reproducible_and_its_traffic_shows_the_lost_values() {
+    if !can_simulate() {
+        return;
+    }
+    let place = workplace();
+    let metrics = || {
+        eddy(
+            &place,
+            "suite 3c --bin maelstrom-broadcast --bench simulated --json out.json",
+            1,
+        );
+        let rows = fs::read_to_string(place.path().join("out.json")).unwrap();
+        serde_json::from_str::<Json>(&rows).unwrap()[0]["runs"][0]["figures"].take()
+    };
+    let first = metrics();
+    assert!(first["lost-count"].as_f64().unwrap() > 0.0);
+    assert_eq!(first, metrics());
+    let report = eddy(&place, "traffic", 0);
+    assert!(report.contains("never reached every node"), "{report}");
+    assert!(
+        report.ends_with("\"retry\" in challenges/broadcast/README.md\n"),
+        "{report}"
+    );
+}
+
+#[test]
+fn scorecard_and_ranking_apply_the_limits_on_maelstrom() {
+    let place = workplace();
+    let card = eddy(
+        &place,
+        "scorecard --only 3d,3e --bench maelstrom --markdown",
+        1,
+    );
+    for part in [
+        "| 3d broadcast | ✅ solved |",
+        "| 3e broadcast | ❌ not solved |",
+        "limit of 20",
+    ] {
+        assert!(card.contains(part), "{card}");
+    }
+    let table = eddy(
+        &place,
+        "rank 3d --bin maelstrom-broadcast --bench maelstrom --seeds 1",
+        0,
+    );
+    let own = table.lines().find(|line| line.starts_with('→')).unwrap();
+    let cells: Vec<&str> = own.split_whitespace().collect();
+    assert_eq!(
+        cells,
+        ["→", "maelstrom-broadcast", "24.00", "175", "211", "✓", "✗"]
+    );
+    assert!(
+        table.contains("yours on Maelstrom and ours in simulation"),
+        "{table}"
+    );
+    let chart = fs::read_to_string(place.path().join("store/rank/broadcast.svg")).unwrap();
+    assert_eq!(chart.matches(">maelstrom-broadcast</text>").count(), 2);
+}
+
+#[test]
+fn bad_arguments_are_refused_with_what_was_expected() {
+    let place = workplace();
+    for (arguments, expected) in [
+        ("scorecard --only 4", "maelstrom-counter"),
+        ("scorecard maelstrom-broadcast", "is not a directory"),
+        ("scorecard --only 7", "there is no suite 7"),
+        ("rank echo", "expected one of broadcast-3d"),
+        ("rank broadcast --seeds 9", "--measure"),
+        ("rank broadcast --bin nowhere", "cannot run nowhere"),
+        ("traffic", "there is no run at store/latest"),
+    ] {
+        let error = eddy(&place, arguments, 254);
+        assert!(error.contains(expected), "{arguments}: {error}");
+    }
+}
