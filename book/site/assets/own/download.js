@@ -3,10 +3,10 @@
 import { isStandalone, parseProgram } from './syntax.js';
 
 /** Defines `require` if a package.json with `"type": "module"` makes the file a module. That needs Node.js 20.16. */
-const REQUIRE = "var require = typeof require === 'function' ? require : globalThis.process.getBuiltinModule;";
+const REQUIRE = "if (typeof require === 'undefined') globalThis.require = globalThis.process.getBuiltinModule;";
 
 /** Keeps the log off standard output, even before the runtime starts. */
-const CONSOLE = "globalThis.console = new (require('node:console').Console)(globalThis.process.stderr);";
+const CONSOLE = "for (const name of ['log', 'info', 'debug']) globalThis.console[name] = globalThis.console.error;";
 
 /**
  * Returns the text of an executable file.

@@ -54,9 +54,9 @@ export function objectionsTo(test, answer) {
   const { verdict, story, explanation, warnings = [] } = answer;
   const disproofs = warnings.filter(({ disproves_solution }) => disproves_solution).map(({ text }) => `${text}.`);
   if (verdict !== 'valid') {
-    const lines = (explanation ?? '').split('\n').map((line) => line.trim().replace(/^workload: /, ''));
+    const lines = (explanation ?? '').split('\n').map((line) => line.trim().replace(/^(workload|stats): /, ''));
     const reason = story?.headline ?? lines.find((line) => line && !line.endsWith(':')) ?? '';
-    return [`The checker's verdict is ${verdict}. ${reason}`, ...disproofs];
+    return [`The run is ${verdict === 'unknown' ? 'inconclusive' : verdict}: ${reason}`, ...disproofs];
   }
   const missed = targetsOf(test, answer).filter(({ isMet }) => !isMet);
   return [...disproofs, ...missed.map(({ label, goal, result }) => `${label}: ${result}, but the target is ${goal}.`)];

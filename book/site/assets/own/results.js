@@ -41,6 +41,9 @@ export function showResult({ outcome, headline, details = [], actions = [] }, on
   document.body.dataset.outcome = outcome;
   by('result').classList.remove('outdated');
   by('result').replaceChildren(element('p', {}, element('b', {}, headline), ...actions), element('ul', {}, ...items));
+  // A longer result can grow past the bottom of the screen.
+  const { top, bottom } = by('dock').getBoundingClientRect();
+  if (outcome !== 'idle' && top < innerHeight && bottom > innerHeight) scrollBy(0, bottom - innerHeight);
 }
 
 /**

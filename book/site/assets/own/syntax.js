@@ -35,7 +35,8 @@ export function parseProgram(source) {
 export function isStandalone(tree) {
   let readsInput = false;
   full(tree, (node) => {
-    readsInput ||= propertyOf(node) === 'stdin';
+    const isImported = node.type === 'Identifier' && node.name === 'createInterface';
+    readsInput ||= isImported || ['stdin', 'createInterface'].includes(propertyOf(node));
   });
   return readsInput;
 }

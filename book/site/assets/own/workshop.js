@@ -130,14 +130,14 @@ export class Workshop {
         else if (hasFailed) this.show(question, await ask(question), true);
         if (hasFailed) {
           this.seed = seed;
-          return this.failure(`${test.name} is not solved${isFirst ? '' : `: seed ${seed} fails`}.`, answer);
+          return this.failure(`Challenge ${test.name} is not solved${isFirst ? '' : `: seed ${seed} fails`}.`, answer);
         }
         passed++;
         if (isConclusive(answer) && ++conclusive === required) break;
       }
       markSolved(test.name);
       this.showParts();
-      const headline = `${test.name} is solved: the official test passed with ${passed} seeds.`;
+      const headline = `Challenge ${test.name} is solved: the official test passed with ${passed} seeds.`;
       return { outcome: 'solved', headline, actions: this.nextSteps() };
     });
   }
