@@ -19,7 +19,7 @@ use crate::edn::{InOrder, Value};
 use crate::history::History;
 use crate::sort::Sort;
 use crate::store::anomalies;
-use crate::story::Story;
+use crate::story::{Replay, Story};
 use crate::trace::{MessageTable, NodeState};
 use crate::workload::{Settings, Workload};
 
@@ -127,6 +127,15 @@ impl Results {
         let clients = clients.into_iter().flat_map(|[clients, _]| clients);
         let clients = clients.map(|(process, name)| (process, name.to_owned()));
         self.clients = clients.collect();
+    }
+
+    /// Derives the story of a deterministic run, and tests its cause by replays. [`tell_story`](Results::tell_story)
+    /// keeps the outcome.
+    #[doc(hidden)]
+    pub fn test_story(&mut self, history: &History, messages: &MessageTable, replay: Replay<'_>) {
+        if !self.is_interrupted() {
+            self.story = Story::tested(self, history, messages, replay);
+        }
     }
 
     /// Adds to the picture of the story what nodes said of themselves, in the order of time.

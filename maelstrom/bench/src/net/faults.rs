@@ -12,7 +12,8 @@ use std::time::Duration;
 
 use rand::RngExt;
 
-use super::message::EndpointId;
+use super::Intervention;
+use super::message::{EndpointId, Message};
 use crate::decisions::Kept;
 use crate::seed::ChaCha8Rng;
 
@@ -68,6 +69,9 @@ pub struct Faults {
     counts: FaultCounts,
     kept: Kept,
     affected_count: u64,
+    intervention: Option<Intervention>,
+    /// The time at which the history began, on the network's clock.
+    pub(super) origin: Duration,
 }
 
 impl Faults {
@@ -107,6 +111,23 @@ impl Faults {
         self.kept = kept;
     }
 
+    /// Makes the run an experiment.
+    #[doc(hidden)]
+    pub fn intervene(&mut self, intervention: Intervention) {
+        self.intervention = Some(intervention);
+    }
+
+    /// Returns whether an experiment suspends all faults at this time of the network's clock.
+    pub(crate) fn are_suspended(&self, now: Duration) -> bool {
+        let at = now.saturating_sub(self.origin);
+        matches!(self.intervention, Some(Intervention::SuspendFaults(from, to)) if (from..=to).contains(&at))
+    }
+
+    /// Returns whether an experiment protects a message from faults.
+    fn protects(&self, now: Duration, message: &Message) -> bool {
+        self.intervention == Some(Intervention::Deliver(message.id)) || self.are_suspended(now)
+    }
+
     /// Returns how many times a fault affected a message, those that were spared included.
     pub fn affected_count(&self) -> u64 {
         self.affected_count
@@ -124,14 +145,15 @@ impl Faults {
         FaultId(self.next_id)
     }
 
-    /// Whether `receiver` does not hear `sender`; counts the message as dropped if so.
-    pub(super) fn is_partitioned(&mut self, sender: EndpointId, receiver: EndpointId) -> bool {
+    /// Whether the receiver of a message does not hear its sender; counts the message as dropped if so.
+    pub(super) fn is_partitioned(&mut self, now: Duration, message: &Message) -> bool {
+        let (sender, receiver) = (message.src, message.dest);
         let is_blocked = self.cuts.values().any(|blocked| {
             blocked
                 .get(&receiver)
                 .is_some_and(|senders| senders.contains(&sender))
         });
-        let is_dropped = is_blocked && !self.spares_next();
+        let is_dropped = is_blocked && !self.spares_next() && !self.protects(now, message);
         self.counts.dropped += u64::from(is_dropped);
         is_dropped
     }
@@ -144,9 +166,21 @@ impl Faults {
     /// Draws the delays after which the copies of one message arrive; none if it is lost.
     pub(super) fn delivery_delays(
         &mut self,
+        now: Duration,
+        message: &Message,
         latency: Duration,
         rng: &mut ChaCha8Rng,
     ) -> Vec<Duration> {
+        // A protected message uses up the same random numbers, so that the faults of later messages stay the same.
+        let delays = self.sample_delays(latency, rng);
+        if self.protects(now, message) {
+            vec![latency]
+        } else {
+            delays
+        }
+    }
+
+    fn sample_delays(&mut self, latency: Duration, rng: &mut ChaCha8Rng) -> Vec<Duration> {
         let mut delays = vec![latency];
         let faults: Vec<LinkFault> = self.links.values().copied().collect();
         for fault in faults {

@@ -17,6 +17,7 @@ mod backlog;
 mod endpoint;
 mod faults;
 mod in_flight;
+mod intervention;
 mod journal;
 mod latency;
 mod message;
@@ -34,6 +35,8 @@ use std::time::Duration;
 pub use endpoint::Role;
 pub use faults::{Blocked, Cut, FaultCounts, FaultId, Faults, LinkFault};
 pub use in_flight::InFlight;
+#[doc(hidden)]
+pub use intervention::Intervention;
 pub use journal::{Counts, Event, EventKind, Journal, Recording, Traffic};
 pub use latency::{Distribution, Latency};
 pub use message::{Body, EndpointId, Message};
@@ -190,6 +193,7 @@ impl Net {
 
     /// Notes in the log of messages that the history begins at `origin`.
     pub fn begin_history(&mut self, origin: Duration) {
+        self.faults.borrow_mut().origin = origin;
         if let Some(log) = &mut self.journal.log {
             log.origin(origin);
         }
@@ -232,7 +236,7 @@ impl Net {
             return id;
         }
         let mut faults = self.faults.borrow_mut();
-        let delays = faults.delivery_delays(latency, &mut self.fault_rng);
+        let delays = faults.delivery_delays(now, &message, latency, &mut self.fault_rng);
         drop(faults);
         match delays.len() {
             0 => self.journal.log_fate(now, message.id, Fate::Lost),
@@ -362,7 +366,7 @@ impl Net {
             && self.traffic(&message) == Traffic::Server
         {
             // A partition drops what is sent while it lasts. What is on its way arrives.
-            match self.faults.borrow_mut().is_partitioned(message.src, dest) {
+            match self.faults.borrow_mut().is_partitioned(now, &message) {
                 true => self.journal.log_fate(now, message.id, Fate::Partitioned),
                 false => in_flight.insert(deadline, message),
             }
@@ -389,8 +393,11 @@ impl Net {
                 return;
             };
             // Decided when the pump takes the message, before it waits for it to be due.
-            let src = envelope.message.src;
-            if self.faults.borrow_mut().is_partitioned(src, id) {
+            if self
+                .faults
+                .borrow_mut()
+                .is_partitioned(now, &envelope.message)
+            {
                 let id = envelope.message.id;
                 self.journal.log_fate(now, id, Fate::Partitioned);
                 continue;

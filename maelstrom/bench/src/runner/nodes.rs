@@ -267,6 +267,13 @@ impl Run<'_> {
 
     /// Does to a node what the nemesis wants.
     pub(super) fn take_action(&mut self, action: Action) -> Result<()> {
+        let is_repair = matches!(
+            action,
+            Action::Restart(_) | Action::Resume(_) | Action::SetClock(_, 0)
+        );
+        if !is_repair && self.net.faults().borrow().are_suspended(self.host.now()) {
+            return Ok(());
+        }
         match action {
             Action::Kill(node) if !self.down[node] => {
                 self.kills += 1;

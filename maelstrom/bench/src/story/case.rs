@@ -1,17 +1,18 @@
-//! The records of a run, as the tellers of stories look things up in them.
+//! The records of a run, and the questions that explanations ask of them.
 
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 use std::time::Duration;
 
+use super::Record;
+use super::access::{self, Access};
 use super::phrases::list;
-use super::service::{self, Access};
-use super::{Record, Story};
-use crate::check::Results;
+use crate::check::{Contradiction, Results};
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation, Process};
 use crate::net::Fate;
+use crate::service::NAMES;
 use crate::trace::{FaultInterval, MessageRow, MessageTable, fault_intervals};
 
 /// The messages of a run that recorded none.
@@ -23,18 +24,20 @@ pub(super) struct Case<'a> {
     pub history: &'a History,
     pub table: &'a MessageTable,
     pub faults: Vec<FaultInterval>,
+    pub contradictions: Vec<Contradiction>,
     /// The row of the request of each operation, by the index of its invocation.
     requests: OnceCell<BTreeMap<usize, usize>>,
     accesses: OnceCell<Vec<Vec<Access>>>,
 }
 
-/// A story, and how little it explains: the one with the smallest number is told.
-pub(super) type Told = (usize, Story);
+/// The number of reads among which those that show an element are looked for.
+const READS_SEARCHED: usize = 1000;
 
-/// Returns the story that explains most; among equal ones the shortest.
-pub(super) fn clearest(stories: impl Iterator<Item = Told>) -> Option<Story> {
-    let clearest = stories.min_by_key(|(rank, story)| (*rank, story.events.len()));
-    clearest.map(|(_, story)| story)
+/// A read of a set, which shows an element or misses it.
+pub(super) struct Sighting<'a> {
+    pub read: &'a Operation,
+    pub node: String,
+    pub has: bool,
 }
 
 impl<'a> Case<'a> {
@@ -48,8 +51,67 @@ impl<'a> Case<'a> {
             history,
             table: table.unwrap_or(&NO_MESSAGES),
             faults: fault_intervals(history),
+            contradictions: results.contradictions(),
             requests: OnceCell::new(),
             accesses: OnceCell::new(),
+        }
+    }
+
+    /// Returns the entry of the history that a cause refers to.
+    pub fn operation(&self, index: usize) -> &'a Operation {
+        self.history
+            .get(index)
+            .expect("the index is that of an entry")
+    }
+
+    /// Returns the number of a node in the message table.
+    pub fn endpoint(&self, name: &str) -> Option<usize> {
+        self.table
+            .endpoints
+            .iter()
+            .position(|endpoint| endpoint == name)
+    }
+
+    /// Returns the position among the faults of a node's last kill between two times.
+    pub fn last_kill(&self, node: &str, from: Duration, to: Duration) -> Option<usize> {
+        let mut faults = self.faults.iter();
+        faults.rposition(|fault| {
+            fault.name == "kill" && (from..=to).contains(&fault.from) && fault.hits(node)
+        })
+    }
+
+    /// Returns the last reads of a set, the latest first.
+    pub fn sightings(&self, element: &Value) -> Vec<Sighting<'a>> {
+        let reads = self
+            .history
+            .clients()
+            .rev()
+            .filter(|op| op.kind == Kind::Ok && op.f == "read");
+        let sightings = reads.take(READS_SEARCHED).map(|read| Sighting {
+            read,
+            node: self.node(read),
+            has: read.value.as_seq().unwrap_or_default().contains(element),
+        });
+        sightings.collect()
+    }
+
+    /// Returns a sentence with a capital letter, unless it begins with the name of a node or service.
+    pub fn capitalized(&self, text: &str) -> String {
+        let word = text.split([' ', ',']).next().unwrap_or_default();
+        let named_by = |op: &Operation| op.value.get("node").and_then(Value::as_str) == Some(word);
+        let is_name = NAMES.contains(&word)
+            || self
+                .results
+                .settings()
+                .nodes
+                .iter()
+                .any(|node| node == word)
+            || self.endpoint(word).is_some()
+            || (self.table.rows.is_empty() && self.history.clients().any(named_by));
+        let mut letters = text.chars();
+        match letters.next() {
+            Some(first) if !is_name => first.to_uppercase().chain(letters).collect(),
+            _ => text.to_owned(),
         }
     }
 
@@ -140,7 +202,7 @@ impl<'a> Case<'a> {
 
     /// Returns what nodes read and wrote at services, by service and key.
     pub fn accesses(&self) -> &[Vec<Access>] {
-        self.accesses.get_or_init(|| service::accesses(self.table))
+        self.accesses.get_or_init(|| access::all(self.table))
     }
 
     /// Returns the row of the first request of an operation.
@@ -177,6 +239,11 @@ impl<'a> Case<'a> {
         let mut faults = self.faults.iter().filter(|fault| fault.name == kind);
         faults.rfind(|fault| fault.hits(receiver) && fault.is_between(sent, ended))
     }
+}
+
+/// Returns what an operation on a counter added or read.
+pub(super) fn amount(operation: &Operation) -> i128 {
+    operation.value.as_int().unwrap_or_default().into()
 }
 
 /// Returns the time of a message, which is zero before the history began.

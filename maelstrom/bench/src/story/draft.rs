@@ -10,10 +10,13 @@ use crate::sort::Sort;
 use crate::trace::{FaultInterval, MessageRow};
 
 /// A story of nodes over time. Events may be added in any order.
+#[derive(Clone)]
 pub(super) struct Draft<'a> {
     pub case: &'a Case<'a>,
     pub subject: Subject<'a>,
     pub events: Vec<Event>,
+    /// A grid or a cycle to show instead of the timeline. It refers to the events by their numbers.
+    pub picture: Option<Picture>,
     timeline: Timeline,
 }
 
@@ -23,13 +26,19 @@ impl<'a> Draft<'a> {
             case,
             subject: Subject::default(),
             events: Vec::new(),
+            picture: None,
             timeline: Timeline::default(),
         }
     }
 
     /// Adds an event, and returns its number for the marks that belong to it.
     pub fn event(&mut self, at: Duration, place: &str, text: String, record: Record) -> usize {
-        self.events.push(Event::new(at, place, &text, record));
+        self.events.push(Event {
+            at,
+            place: place.to_owned(),
+            text,
+            record,
+        });
         self.events.len() - 1
     }
 
@@ -116,8 +125,27 @@ impl<'a> Draft<'a> {
         self.message(message, tone, label, text)
     }
 
-    /// Adds an operation at its node, in the words that all stories have for it.
+    /// Returns the operations among the events.
+    pub fn operations(&self) -> Vec<usize> {
+        self.events.iter().filter_map(Event::operation).collect()
+    }
+
+    /// Adds the operation with this index, as [`tell`](Draft::tell) does.
+    pub fn tell_index(&mut self, index: usize, tone: Tone) -> usize {
+        self.tell(self.case.operation(index), tone)
+    }
+
+    /// Adds an operation at its node, in the words that all stories have for it, unless it is an event already.
     pub fn tell(&mut self, operation: &Operation, tone: Tone) -> usize {
+        let (invocation, completion) = self.case.whole(operation);
+        let index = completion.unwrap_or(invocation).index;
+        if let Some(event) = self
+            .events
+            .iter()
+            .position(|event| event.operation() == Some(index))
+        {
+            return event;
+        }
         let (at, words) = phrases::told(self.case, operation, self.subject);
         self.operation(operation, at, tone, words)
     }
@@ -172,12 +200,11 @@ impl<'a> Draft<'a> {
         self.mark((event, Tone::Plain, &fault.name), shape, nodes, time);
     }
 
-    /// Adds the last kill of a node between two times, if there was one. Returns its time.
-    pub fn last_kill(&mut self, node: &str, after: Duration, until: Duration) -> Option<Duration> {
-        let mut kills = self.case.faults.iter().filter(|fault| fault.name == "kill");
-        let kill = kills.rfind(|kill| (after..=until).contains(&kill.from) && kill.hits(node))?;
-        self.fault(kill, Some([node; 2]));
-        Some(kill.from)
+    /// Adds the fault that dropped a message, and returns it.
+    pub fn culprit(&mut self, message: &MessageRow) -> Option<&'a FaultInterval> {
+        let fault = self.case.culprit(message)?;
+        self.fault(fault, Some(self.case.table.ends(message)));
+        Some(fault)
     }
 
     /// States which two events contradict each other.
@@ -213,23 +240,49 @@ impl<'a> Draft<'a> {
         }
     }
 
-    /// Puts the events in the order of time.
+    /// Puts the events in the order of time; those of a cycle stay in its order.
     pub fn finish(mut self, anomaly: &str, claim: &str, cause: Option<String>) -> Story {
-        self.add_messages();
-        let mut order: Vec<usize> = (0..self.events.len()).collect();
-        order.order_by_key(|&event| {
-            let Event { at, record, .. } = self.events[event];
-            (at.as_micros(), self.case.rank(record))
-        });
-        let place = |event: usize| order.iter().position(|&at| at == event).unwrap_or(0);
-        let mut timeline = self.timeline;
-        for mark in &mut timeline.marks {
-            mark.event = place(mark.event);
+        if self.picture.is_none() {
+            self.add_messages();
         }
-        timeline.clash = timeline.clash.map(|(a, b)| (place(a), place(b)));
-        timeline.value = self.subject.member.map(ToString::to_string);
-        let events: Vec<Event> = order.iter().map(|&at| self.events[at].clone()).collect();
+        let case = self.case;
+        let mut picture = self.picture.unwrap_or(Picture::Timeline(self.timeline));
+        let mut order: Vec<usize> = (0..self.events.len()).collect();
+        if !matches!(picture, Picture::Cycle(_)) {
+            order.order_by_key(|&event| {
+                let Event { at, record, .. } = self.events[event];
+                (at.as_micros(), case.rank(record))
+            });
+        }
+        let place = |event: usize| order.iter().position(|&at| at == event).unwrap_or(0);
+        match &mut picture {
+            Picture::Timeline(timeline) => {
+                for mark in &mut timeline.marks {
+                    mark.event = place(mark.event);
+                }
+                timeline.clash = timeline.clash.map(|(a, b)| (place(a), place(b)));
+                timeline.value = self.subject.member.map(ToString::to_string);
+            }
+            Picture::Grid(grid) => grid
+                .rows
+                .iter_mut()
+                .for_each(|row| row.event = place(row.event)),
+            Picture::Cycle(_) => {}
+        }
+        let events = order.iter().map(|&at| Event {
+            text: case.capitalized(&self.events[at].text),
+            ..self.events[at].clone()
+        });
+        let events: Vec<Event> = events.collect();
         debug_assert!(events.len() <= EVENTS_MAX, "a story is short: {events:?}");
-        Story::new(anomaly, claim, cause, events, Picture::Timeline(timeline))
+        Story {
+            anomaly: anomaly.to_owned(),
+            claim: case.capitalized(claim),
+            cause,
+            cause_name: None,
+            evidence: None,
+            events,
+            picture,
+        }
     }
 }

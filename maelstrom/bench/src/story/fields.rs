@@ -65,6 +65,8 @@ pub struct ValueFields<'a> {
     given: BTreeMap<String, Givers>,
     /// The rows and fields in which the followed values occur, in the order of sending.
     occurrences: Occurrences,
+    /// The values whose occurrences are complete.
+    followed: BTreeSet<String>,
     trusted: BTreeSet<Field>,
     /// Whether servers sent each other no messages.
     is_silent: bool,
@@ -91,6 +93,7 @@ impl<'a> ValueFields<'a> {
             table,
             given: given(history, table, facts),
             occurrences: BTreeMap::new(),
+            followed: BTreeSet::new(),
             trusted: BTreeSet::new(),
             is_silent: traffic.is_empty(),
         };
@@ -99,7 +102,8 @@ impl<'a> ValueFields<'a> {
         let values: BTreeSet<String> = values.iter().chain(references).cloned().collect();
         let candidates = fields_of(&fields.occurring(&traffic, &values));
         let (probes, refuted) = fields.sample(&traffic, &candidates);
-        fields.occurrences = fields.occurring(&traffic, &(&values | &probes));
+        fields.followed = &values | &probes;
+        fields.occurrences = fields.occurring(&traffic, &fields.followed);
         fields.trusted = &fields_of(&fields.occurrences) - &refuted;
         while let Some(field) = fields.refuted() {
             fields.trusted.remove(&field);
@@ -111,6 +115,11 @@ impl<'a> ValueFields<'a> {
     /// not to carry that value; or whether there are no messages at all.
     pub fn are_known(&self) -> bool {
         !self.trusted.is_empty() || self.is_silent
+    }
+
+    /// Returns the values that were asked for, and those that were followed to test the fields.
+    pub(super) fn followed(&self) -> impl Iterator<Item = &String> {
+        self.followed.iter()
     }
 
     /// Returns how one of the values spread that [`learn`](ValueFields::learn) was called with.

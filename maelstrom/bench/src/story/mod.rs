@@ -1,28 +1,26 @@
 //! What went wrong in a run, as a story: one sentence that names the node, and the few events that matter.
 //!
-//! A story is derived from what the checker proves and from the recorded messages and faults. Each event
-//! stands on one record of the run, and a sentence that the records do not bear out is not said. Console,
-//! pages, `results.json` and shrunk runs all print the same [`Story`]; a [`Picture`] says how to draw it.
+//! ```text
+//! anomaly  →  detect  →  experiment  →  render
+//! ```
+//!
+//! `anomaly` finds the contradicting operations. The detectors read the records and return possible causes as data. In a
+//! simulated run, an experiment tests each cause that blames a fault. The renderer words the first cause that holds.
+//! Console, pages, `results.json` and shrunk runs all print the same [`Story`]; a [`Picture`] says how to draw it.
 
+mod access;
+mod anomaly;
 mod case;
-mod causes;
-mod chronicle;
-mod counts;
-mod cycle;
-mod disorder;
+mod cause;
+mod detect;
 mod draft;
+mod experiment;
 mod fields;
-mod log;
-mod lost;
-mod merge;
 mod phrases;
 mod picture;
-mod register;
+mod render;
 mod said;
-mod service;
 mod spread;
-mod stock;
-mod sum;
 
 #[cfg(test)]
 mod tests;
@@ -32,6 +30,7 @@ use std::time::Duration;
 
 use serde_json::{Value as Json, json};
 
+pub use experiment::{Evidence, Replay};
 pub use fields::{Facts, ValueFields, element, entry};
 pub use phrases::value_in_words;
 pub use picture::{Cell, Grid, GridRow, Mark, Part, Picture, Shape, Timeline, Tone, Transaction};
@@ -39,10 +38,10 @@ pub(crate) use said::LEADING;
 pub use spread::{Receipt, Spread};
 
 use self::case::Case;
+use self::experiment::Experiments;
 use crate::check::{Results, Verdict};
 use crate::edn::Value;
 use crate::history::History;
-use crate::service::NAMES;
 use crate::trace::{MessageTable, fault_intervals};
 
 /// The greatest number of events of a story. With its headline it has at most 12 lines.
@@ -55,8 +54,12 @@ pub struct Story {
     pub anomaly: String,
     /// What is wrong, in a sentence without its full stop: `n2 never got the value 22`.
     pub claim: String,
-    /// How it came about as far as the records show it: the second half of the sentence.
+    /// The second half of the sentence: the cause if one is known, or else more about the contradiction.
     pub cause: Option<String>,
+    /// The kind of cause, such as `lost-update`; `None` if no cause is known.
+    pub cause_name: Option<&'static str>,
+    /// What supports the cause, or what replays showed if there is none.
+    pub evidence: Option<Evidence>,
     /// What happened, in the order of time.
     pub events: Vec<Event>,
     /// How to draw it.
@@ -99,31 +102,6 @@ impl Record {
 }
 
 impl Story {
-    fn new(
-        anomaly: &str,
-        claim: &str,
-        cause: Option<String>,
-        events: Vec<Event>,
-        picture: Picture,
-    ) -> Story {
-        let (name, rest) = claim.split_once(' ').unwrap_or_default();
-        let are_several = |text: &str| text.trim_start().starts_with("and ");
-        // The subject of both halves may be the same node.
-        let cause = cause.map(|cause| match cause.strip_prefix(name) {
-            Some(end) if is_name(name) && !are_several(rest) && !are_several(end) => {
-                format!("it{end}")
-            }
-            _ => cause,
-        });
-        Story {
-            anomaly: anomaly.to_owned(),
-            claim: capital(claim),
-            cause,
-            events,
-            picture,
-        }
-    }
-
     /// Tells what the workload's checker found first; `None` if it found nothing wrong. Without messages
     /// the story has operations and faults only.
     pub fn of(
@@ -131,21 +109,50 @@ impl Story {
         history: &History,
         messages: Option<&MessageTable>,
     ) -> Option<Story> {
+        // A story that replays have tested cannot be derived from the records again.
+        let tested = results
+            .story()
+            .filter(|story| story.replay_summary().is_some());
+        tested
+            .cloned()
+            .or_else(|| Story::explain(results, history, messages, None))
+    }
+
+    /// Tells the same about a deterministic run, and tests causes by replaying it.
+    pub fn tested(
+        results: &Results,
+        history: &History,
+        messages: &MessageTable,
+        replay: Replay<'_>,
+    ) -> Option<Story> {
+        Story::explain(results, history, Some(messages), Some(replay))
+    }
+
+    fn explain(
+        results: &Results,
+        history: &History,
+        messages: Option<&MessageTable>,
+        replay: Option<Replay<'_>>,
+    ) -> Option<Story> {
         if results.workload().verdict() != Verdict::Invalid {
             return None;
         }
         let case = Case::new(results, history, messages);
-        let tellers = [
-            lost::tell,
-            register::tell,
-            disorder::tell,
-            cycle::tell,
-            log::tell,
-            sum::tell,
-            stock::tell,
-            chronicle::tell,
-        ];
-        tellers.into_iter().find_map(|tell| tell(&case))
+        let examples = anomaly::examples(&case);
+        let clearest = examples.first()?;
+        let mut experiments = replay.map(|replay| Experiments::new(&case, replay));
+        for (cause, position) in detect::causes(&case, &examples) {
+            let example = &examples[position];
+            let evidence = match &mut experiments {
+                Some(experiments) => experiments.test(example, &cause),
+                None => (!cause.needs_replay()).then_some(Evidence::Records),
+            };
+            if evidence.is_some() {
+                return Some(render::story(example.clone(), Some(&cause), evidence));
+            }
+        }
+        let evidence = experiments.as_mut().and_then(Experiments::without_faults);
+        Some(render::story(clearest.clone(), None, evidence))
     }
 
     /// Tells what the story of a run leaves out: a cycle of transactions for each anomaly that has one, or the log of
@@ -153,10 +160,11 @@ impl Story {
     pub fn further(results: &Results, history: &History) -> Vec<Story> {
         let case = Case::new(results, history, None);
         let told = results.story().map(|story| &*story.anomaly);
-        let mut further = cycle::tell_all(&case);
-        further.extend(log::tell_all(&case));
-        further.retain(|story| Some(&*story.anomaly) != told);
+        let further =
+            anomaly::cycles_and_logs(&case).filter(|anomaly| Some(&*anomaly.name) != told);
         further
+            .map(|anomaly| render::story(anomaly, None, None))
+            .collect()
     }
 
     /// Tells the first operations and the faults of a run, in which no checker of a workload found an anomaly.
@@ -167,7 +175,7 @@ impl Story {
         claim: String,
     ) -> Story {
         let case = Case::new(results, history, messages);
-        chronicle::tell_all(&case, &claim)
+        anomaly::first_operations(&case).finish("", &claim, None)
     }
 
     /// Returns the whole sentence: what is wrong, and how it came about.
@@ -178,13 +186,14 @@ impl Story {
         }
     }
 
+    /// Returns what replays of the run showed, in a sentence; `None` if it was not replayed.
+    pub fn replay_summary(&self) -> Option<String> {
+        render::evidence(self.evidence?)
+    }
+
     /// Returns the operations among the events.
     pub fn operations(&self) -> Vec<usize> {
-        let operations = self.events.iter().filter_map(|event| match event.record {
-            Record::Operation(index) => Some(index),
-            Record::Message(_) | Record::Fault(_) => None,
-        });
-        operations.collect()
+        self.events.iter().filter_map(Event::operation).collect()
     }
 
     /// Returns the kinds of the faults among the events, such as `partition`.
@@ -211,17 +220,15 @@ impl Story {
     /// Returns the story as `results.json` has it.
     pub fn to_json(&self) -> Json {
         let events: Vec<Json> = self.events.iter().map(Event::to_json).collect();
-        json!({ "anomaly": self.anomaly, "headline": self.headline(), "events": events })
+        json!({ "anomaly": self.anomaly, "headline": self.headline(), "cause": self.cause_name, "replay": self.replay_summary(), "events": events })
     }
 }
 
 impl Event {
-    fn new(at: Duration, place: &str, text: &str, record: Record) -> Event {
-        Event {
-            at,
-            place: place.to_owned(),
-            text: capital(text),
-            record,
+    fn operation(&self) -> Option<usize> {
+        match self.record {
+            Record::Operation(index) => Some(index),
+            Record::Message(_) | Record::Fault(_) => None,
         }
     }
 
@@ -235,20 +242,6 @@ impl Event {
         json[name] = number.into();
         json
     }
-}
-
-/// Returns a sentence with a capital letter, unless it begins with the name of a node or service.
-fn capital(text: &str) -> String {
-    match text.chars().next() {
-        Some(first) if !is_name(text.split(' ').next().unwrap_or_default()) => {
-            first.to_uppercase().chain(text.chars().skip(1)).collect()
-        }
-        _ => text.to_owned(),
-    }
-}
-
-fn is_name(word: &str) -> bool {
-    word.ends_with(|c: char| c.is_ascii_digit()) || NAMES.contains(&word)
 }
 
 /// Describes the way of each value from node to node in a line, and why it did not reach the others. Values

@@ -109,16 +109,20 @@ impl<'a> Spread<'a> {
 
     /// Says in half a sentence why the value did not come to a node.
     pub fn attempts(&self, node: usize) -> String {
-        let (table, attempts) = (self.table, self.missing_to(node));
-        let Some(last) = attempts.last().map(|&row| &table.rows[row]) else {
-            return "no node sent it there".to_owned();
-        };
-        let ([from, _], fate) = (table.ends(last), table.fate(last));
-        match attempts.len() {
-            1 => format!("{from} sent it once, {fate}, and no node sent it again"),
-            count => {
-                format!("{count} messages with it did not arrive, the last one because {fate}")
-            }
-        }
+        failed_attempts(self.table, &self.missing_to(node))
+    }
+}
+
+/// Says in half a sentence what became of the messages that should have brought a value to a node.
+pub(super) fn failed_attempts(table: &MessageTable, attempts: &[usize]) -> String {
+    let Some(last) = attempts.last().map(|&row| &table.rows[row]) else {
+        return "no node sent it there".to_owned();
+    };
+    let ([from, _], fate) = (table.ends(last), table.fate(last));
+    match attempts.len() {
+        1 => format!("{from} sent it once, {fate}, and no node sent it again"),
+        count => format!(
+            "{count} messages with it did not arrive, the last one because {fate}, and no node sent it again"
+        ),
     }
 }

@@ -3,13 +3,15 @@
 use super::*;
 use crate::workload::GSet;
 
-/// Tells a run whose messages are lines of `MILLISECONDS FROM TO TYPE FIELDS`, which arrive at once. The history has an
+/// Tells a run whose messages are lines of `MILLISECONDS FROM TO TYPE FIELDS`, which arrive at once, or are dropped
+/// if the line starts with `x`. The history has an
 /// entry every 10 ms, so the time of a client's request names its operation. A message answers the oldest open request in
 /// the other direction, if its type is that of an answer.
 fn told(workload: &dyn Workload, history: &str, messages: &str) -> Story {
     let (mut log, mut open) = (Vec::new(), Vec::new());
     for (id, line) in messages.trim().lines().enumerate() {
-        let words: Vec<&str> = line.split_whitespace().collect();
+        let dropped = line.trim().strip_prefix("x ");
+        let words: Vec<&str> = dropped.unwrap_or(line).split_whitespace().collect();
         let [ms, from, to, kind] = *words.first_chunk().expect(line);
         let ms: u64 = ms.parse().expect(line);
         let mut body: Json = format!("{{{}}}", words[4..].concat()).parse().expect(line);
@@ -23,7 +25,10 @@ fn told(workload: &dyn Workload, history: &str, messages: &str) -> Story {
         }
         let operation = from.starts_with('c').then_some(ms / 10);
         log.push(json!([ms * 1000, id, from, to, operation, body]).to_string());
-        log.push(json!([ms * 1000, id]).to_string());
+        let fate = dropped.map_or(json!([ms * 1000, id]), |_| {
+            json!([ms * 1000, id, "partitioned"])
+        });
+        log.push(fate.to_string());
     }
     let log: Vec<&str> = log.iter().map(String::as_str).collect();
     tell(workload, history, &log)
@@ -126,7 +131,7 @@ fn repeated_addition_is_a_cause_if_the_copies_make_the_sum() {
     let cause = |read| told(&GCounter, &adds([3, 4], read), messages).cause;
     assert_eq!(
         cause("10").unwrap(),
-        "n0 sent it additions such as 3 twice, and it counted every copy"
+        "n0 sent an addition of 3 twice, and n2 counted both copies"
     );
     assert_eq!(cause("9"), None);
 }
@@ -164,11 +169,15 @@ fn lists_in_different_orders_are_told_by_the_copies_that_crossed() {
         1 ok txn [[:r 9 [2 1]]]";
     let messages = r#"
         0 c0 n0 txn
+        1 n0 c0 txn_ok
         10 c1 n1 txn
+        11 n1 c1 txn_ok
         31 n0 n1 copy "key": 9, "new": [1]
         32 n1 n0 copy "key": 9, "new": [2]
         40 c0 n0 txn
-        60 c1 n1 txn"#;
+        41 n0 c0 txn_ok
+        60 c1 n1 txn
+        61 n1 c1 txn_ok"#;
     assert_eq!(
         told(&TxnListAppend, history, messages).cause.unwrap(),
         "1 came to n0 first, and 2 to n1, and each kept that order"
@@ -248,4 +257,91 @@ fn old_answer_explains_too_little_and_not_too_much() {
         cause("0")
     );
     assert!(!cause("9").contains("seq-kv"), "{}", cause("9"));
+}
+
+#[test]
+fn dropped_addition_explains_too_little_and_not_too_much() {
+    let messages = r#"
+        x 1 n0 n2 plus "by": 3
+        11 n1 n2 plus "by": 4
+        40 c2 n2 read"#;
+    let cause = |read| told(&GCounter, &adds([3, 4], read), messages).cause_name;
+    assert_eq!(cause("4"), Some("additions-dropped"));
+    assert_eq!(cause("10"), None);
+}
+
+#[test]
+fn retry_after_a_dropped_acknowledgement_explains_too_much() {
+    let messages = r#"
+        1 n0 n2 plus "by": 3
+        x 2 n2 n0 plus_ok
+        x 11 n1 n2 plus "by": 4
+        21 n0 n2 plus "by": 3
+        31 n1 n2 plus "by": 4
+        40 c2 n2 read"#;
+    assert_eq!(
+        told(&GCounter, &adds([3, 4], "10"), messages)
+            .cause
+            .unwrap(),
+        "the acknowledgement of an addition of 3 was dropped, n0 retried, and n2 counted both copies"
+    );
+}
+
+#[test]
+fn stale_read_is_blamed_on_the_node_that_served_it() {
+    let history = "
+        0 invoke write [3 7]
+        0 ok write [3 7]
+        1 invoke write [3 8]
+        1 ok write [3 8]
+        2 invoke read [3 nil]
+        2 ok read [3 7]";
+    let story = |on_n0: &str| {
+        let messages = format!(
+            r#"20 c1 n1 write "key": 3, "value": 8
+            x 21 n1 n2 copy "key": 3, "value": 8
+            22 n1 c1 write_ok
+            40 c2 n2 read "key": 3
+            41 n2 n0 read "key": 3{on_n0}
+            44 n0 n2 read_ok "value": 7
+            45 n2 c2 read_ok "value": 7"#
+        );
+        told(&LinKv, history, &messages)
+    };
+    assert_eq!(
+        story("").cause.unwrap(),
+        "n0 answered the forwarded read from its own state, without asking another node"
+    );
+    assert_eq!(
+        story("\n42 n0 n1 confirm\n43 n1 n0 confirm_ok").cause_name,
+        None
+    );
+}
+
+#[test]
+fn polls_that_always_skip_the_requested_offset_are_a_cause() {
+    let history = r#"
+        0 invoke send [[:send "k" 5]]
+        0 ok send [[:send "k" [0 5]]]
+        0 invoke send [[:send "k" 6]]
+        0 ok send [[:send "k" [1 6]]]
+        0 invoke poll [[:poll]]
+        0 ok poll [[:poll {"k" [[1 6]]}]]
+        0 invoke send [[:send "k" 7]]
+        0 ok send [[:send "k" [2 7]]]
+        0 invoke send [[:send "k" 8]]
+        0 ok send [[:send "k" [3 8]]]
+        0 invoke poll [[:poll]]
+        0 ok poll [[:poll {"k" [[3 8]]}]]"#;
+    let story = |second: i64| {
+        let polls = format!(
+            "40 c0 n0 poll \"offsets\": {{\"k\": 0}}\n100 c0 n0 poll \"offsets\": {{\"k\": {second}}}"
+        );
+        told(&Kafka, history, &polls)
+    };
+    assert_eq!(
+        story(2).cause.unwrap(),
+        "n0 answered a poll from offset 0 starting at offset 1, and no poll of the key returned the offset that it asked for"
+    );
+    assert_eq!(story(3).cause_name, None);
 }

@@ -1,6 +1,7 @@
 //! For each kind of anomaly a small run, its sentence, and what the records allow to say about it.
 
 mod causes;
+mod experiments;
 
 use super::*;
 use crate::check;
@@ -50,17 +51,17 @@ fn tell_with(settings: &Settings, workload: &dyn Workload, history: &str, log: &
 
 pub(super) const LOST: &str = "
     0 invoke broadcast 7
-    0 ok broadcast 7
+    0 info broadcast 7
     nemesis info start-partition :one
     nemesis info start-partition [:isolated {\"n2\" #{\"n0\" \"n1\"}}]
     1 invoke broadcast 8
     1 ok broadcast 8
     nemesis info stop-partition nil
     nemesis info stop-partition :network-healed
-    0 invoke read nil
-    0 ok read [7 8]
+    1 invoke read nil
+    1 ok read [8]
     2 invoke read nil
-    2 ok read [7]";
+    2 ok read []";
 
 const REQUESTS: [&str; 4] = [
     r#"[1000,1,"c5","n0",0,{"type":"broadcast","message":7}]"#,
@@ -126,6 +127,34 @@ fn equal_number_in_another_field_does_not_carry_the_value() {
 }
 
 #[test]
+fn messages_are_not_blamed_if_values_also_travel_in_an_unknown_form() {
+    // n2 shows 7, although no message seems to have carried it there.
+    let history = LOST
+        .replace("2 ok read []", "2 ok read [7]")
+        .replace("1 ok read [8]", "1 ok read [7 8]");
+    let log = [
+        r#"[40200,3,"n1","n2",null,{"type":"share","value":8}]"#,
+        r#"[41200,3,"partitioned"]"#,
+    ];
+    assert_eq!(
+        tell(&Broadcast, &history, &[&REQUESTS[..], &log].concat()).cause_name,
+        None
+    );
+}
+
+#[test]
+fn name_of_a_node_is_never_capitalized() {
+    let settings = Settings::new(&Echo, vec!["alpha".to_owned()]);
+    let story = tell_with(
+        &settings,
+        &Echo,
+        "0 invoke echo 1\n0 ok echo {:echo 2}",
+        &[],
+    );
+    assert_eq!(story.headline(), "alpha answered the echo 1 with 2.");
+}
+
+#[test]
 fn without_messages_only_what_the_history_shows_is_said() {
     let story = tell(&Broadcast, LOST, &[]);
     assert_eq!(
@@ -149,7 +178,7 @@ fn node_that_is_not_known_is_left_out() {
         tell(&Broadcast, LOST),
         [
             "Client 2 did not read the value 8: it had been acknowledged.",
-            "Client 1 sent 8, and it was acknowledged. Client 0 read: 8 is there. Client 2 read: 8 is missing."
+            "Client 1 sent 8, and it was acknowledged. Client 1 read: 8 is there. Client 2 read: 8 is missing."
         ]
     );
     let log = "
@@ -195,17 +224,19 @@ fn stale_read_is_told_by_the_copy_that_came_late() {
         r#"[20000,2,"c0","n0",2,{"type":"write","key":3,"value":8,"msg_id":1}]"#,
         "[20000,2]",
         r#"[20100,3,"n0","n1",null,{"type":"copy","key":3,"value":8}]"#,
-        r#"[40000,4,"c1","n1",4,{"type":"read","key":3,"msg_id":2}]"#,
-        "[40000,4]",
-        r#"[41000,5,"n1","c1",null,{"type":"read_ok","value":7,"in_reply_to":2}]"#,
-        "[41000,5]",
+        r#"[20200,4,"n0","c0",null,{"type":"write_ok","in_reply_to":1}]"#,
+        "[20200,4]",
+        r#"[40000,5,"c1","n1",4,{"type":"read","key":3,"msg_id":2}]"#,
+        "[40000,5]",
+        r#"[41000,6,"n1","c1",null,{"type":"read_ok","value":7,"in_reply_to":2}]"#,
+        "[41000,6]",
         "[62000,3]",
     ];
     let story = tell(&LinKv, history, &log);
     assert_eq!(
         story.headline(),
-        "n1 still had 7 in key 3, 10 ms after 8 had been written: the message with 8 from n0 arrived 12 ms \
-         after the answer."
+        "n1 still had 7 in key 3, 10 ms after 8 had been written: n1 answered the read from its own state, and the \
+         message with 8 from n0 arrived 21 ms later."
     );
     // The same without a copy to that node.
     let log = log.map(|line| line.replace("\"n0\",\"n1\"", "\"n0\",\"n2\""));
@@ -213,7 +244,7 @@ fn stale_read_is_told_by_the_copy_that_came_late() {
     let story = tell(&LinKv, history, &log);
     assert_eq!(
         story.cause.as_deref(),
-        Some("it answered without asking another node")
+        Some("n1 answered the read from its own state, without asking another node")
     );
 }
 
@@ -246,7 +277,7 @@ fn duplicate_id_is_told_by_both_nodes() {
     let story = tell(&UniqueIds, history, &[]);
     assert_eq!(
         story.headline(),
-        "n0 handed out the id 5 twice: it was killed in between."
+        "n0 handed out the id 5 twice: n0 was killed in between."
     );
 }
 
@@ -258,7 +289,7 @@ fn wrong_echo_is_one_event() {
 }
 
 #[test]
-fn impossible_sum_is_told_by_the_addition_that_is_missing() {
+fn addition_of_the_missing_amount_is_not_blamed() {
     let history = "
         0 invoke add 5
         0 ok add 5
@@ -269,10 +300,7 @@ fn impossible_sum_is_told_by_the_addition_that_is_missing() {
         2 invoke read nil :final? true
         2 ok read 5 :final? true";
     let story = tell(&GCounter, history, &[]);
-    assert_eq!(
-        story.headline(),
-        "n2 counts 5 in the end instead of 8: what is missing is the 3 that client 1 added on n1."
-    );
+    assert_eq!(story.headline(), "n2 counts 5 in the end instead of 8.");
 }
 
 #[test]
@@ -315,8 +343,7 @@ fn lost_message_of_a_log_is_a_gap_between_offsets() {
     let story = tell(&Kafka, history, &[]);
     assert_eq!(
         story.headline(),
-        "n1 lost message 6 of key k: it was acknowledged at offset 1, and no poll returned it, although \
-         polls got further."
+        "No poll returned message 6 of key k: n1 had acknowledged it at offset 1, and polls got further."
     );
     let Picture::Grid(grid) = &story.picture else {
         panic!("a log is drawn as a grid");
@@ -418,7 +445,7 @@ fn value_that_a_neighbour_keeps_to_itself_is_told_by_the_neighbour() {
 }
 
 #[test]
-fn nodes_that_decide_alone_are_told_by_their_partition() {
+fn local_read_in_a_partition_is_told_by_the_partition() {
     let history = "
         1 invoke write [3 7]
         1 ok write [3 7]
@@ -443,7 +470,7 @@ fn nodes_that_decide_alone_are_told_by_their_partition() {
     let story = tell(&LinKv, history, &log);
     assert_eq!(
         story.cause.as_deref(),
-        Some("a partition separated n0 from n1, and each of them decided alone")
+        Some("n1 answered the read from its own state, while a partition separated it from n0")
     );
 }
 
@@ -512,7 +539,7 @@ fn lists_in_different_orders_are_no_cycle() {
 }
 
 #[test]
-fn sales_on_both_sides_of_a_partition_are_told_by_it() {
+fn partition_is_not_blamed_without_messages() {
     let history = "
         0 invoke restock {:restock \"r1\" :product \"p\" :quantity 3}
         0 ok restock {:restock \"r1\" :product \"p\" :quantity 3 :node \"n0\"}
@@ -525,6 +552,6 @@ fn sales_on_both_sides_of_a_partition_are_told_by_it() {
     let story = tell(&Orders, history, &[]);
     assert_eq!(
         story.headline(),
-        "n1 sold 1 more of p than there were: a partition separated n0 from n1."
+        "n1 sold 1 more of p than there were: n0 and n1 took orders for it."
     );
 }

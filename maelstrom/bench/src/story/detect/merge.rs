@@ -7,11 +7,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Map, Value as Json};
 
-use super::case::Case;
 use super::counts::{Counts, Format, sum};
 use crate::history::{Kind, Operation};
 use crate::sort::Sort;
-use crate::trace::{EndpointRole, MessageRow, MessageTable, role};
+use crate::story::case::Case;
+use crate::story::cause::{Merge, Rule};
+use crate::trace::{EndpointRole, MessageTable, role};
 
 /// The number of messages in which fields with sums are looked for, and the greatest number of formats that are tried.
 const SAMPLED_MESSAGES: usize = 40;
@@ -24,26 +25,10 @@ const STATES_SEARCHED: usize = 4;
 /// A field holds sums if at most one of so many messages has something else in it.
 const OTHERS_MAX: usize = 10;
 
-/// The message after which a node was wrong for the first time.
-#[derive(Clone)]
-pub(super) struct Merge<'a> {
-    pub message: &'a MessageRow,
-    /// What its receiver had counted before.
-    pub before: i128,
-    pub received: i128,
-    /// What its receiver counted then.
-    pub after: i128,
-    pub right: i128,
-    /// The additions that its sender or its receiver knew.
-    pub adds: Vec<&'a Operation>,
-    /// What would make the merge right, if only one way of merging explains the run.
-    pub assumption: Option<&'static str>,
-}
-
 /// Finds the message after which a node was wrong for the first time.
-pub(super) fn find<'a>(case: &'a Case<'_>) -> Option<Merge<'a>> {
+pub(super) fn find(case: &Case<'_>) -> Option<Merge> {
     let run = Run::new(case);
-    let mut found: Vec<Merge<'a>> = Vec::new();
+    let mut found: Vec<Merge> = Vec::new();
     for format in run.formats() {
         for rule in [Rule::Greater, Rule::Add, Rule::Replace] {
             for keeps_own in [false, true] {
@@ -55,23 +40,17 @@ pub(super) fn find<'a>(case: &'a Case<'_>) -> Option<Merge<'a>> {
         }
     }
     let mut first = found.first()?.clone();
-    let told = |merge: &Merge<'_>| (merge.message.id, merge.after);
+    let told = |merge: &Merge| (merge.message, merge.after);
     if found.iter().any(|other| told(other) != told(&first)) {
         return None;
     }
-    let mut assumptions = found.iter().map(|merge| merge.assumption);
-    if assumptions.any(|other| other != first.assumption) {
-        first.assumption = None;
+    if found
+        .iter()
+        .any(|other| (other.rule, other.by_node) != (first.rule, first.by_node))
+    {
+        first.rule = None;
     }
     Some(first)
-}
-
-/// How a node merges a received count with its own.
-#[derive(Clone, Copy)]
-enum Rule {
-    Greater,
-    Add,
-    Replace,
 }
 
 impl Rule {
@@ -80,16 +59,6 @@ impl Rule {
             Rule::Greater => own.max(received),
             Rule::Add => own + received,
             Rule::Replace => received,
-        }
-    }
-
-    /// Returns what would make the rule right, in half a sentence.
-    fn assumption(self, by_node: bool) -> &'static str {
-        match (self, by_node) {
-            (Rule::Greater, false) => "as if the greater sum contained the other one",
-            (Rule::Greater, true) => "as if the count of a node could only grow",
-            (Rule::Add, _) => "as if it had counted none of that before",
-            (Rule::Replace, _) => "as if what arrives last were always the newest and complete",
         }
     }
 }
@@ -204,7 +173,7 @@ struct State {
 
 /// Replays a run of nodes that merge by a rule; they may ignore what others send of their own count. Returns the message
 /// after which a node was wrong, if the rule explains every read.
-fn replay<'a>(run: &Run<'a>, format: &Format, rule: Rule, keeps_own: bool) -> Option<Merge<'a>> {
+fn replay(run: &Run<'_>, format: &Format, rule: Rule, keeps_own: bool) -> Option<Merge> {
     let table = run.table;
     // The states of each node in the order of time, and what the senders of messages on their way knew, by row.
     let mut states: BTreeMap<usize, Vec<State>> = BTreeMap::new();
@@ -251,16 +220,16 @@ fn replay<'a>(run: &Run<'a>, format: &Format, rule: Rule, keeps_own: bool) -> Op
                 }
                 let (after, right) = (sum(&state.counts), run.right(&state.known));
                 if wrong.is_none() && was_right && after != right {
-                    let adds = run.known(&state.known).map(|(add, _)| add).collect();
-                    let assumption = Some(rule.assumption(format.by_node));
+                    let adds = run.known(&state.known).map(|(add, _)| add.index).collect();
                     wrong = Some(Merge {
-                        message,
+                        message: row,
                         before,
                         received,
                         after,
                         right,
                         adds,
-                        assumption,
+                        rule: Some(rule),
+                        by_node: format.by_node,
                     });
                 }
             }
@@ -316,12 +285,12 @@ mod tests {
     fn wrong_sum_is_told_by_the_message_that_was_merged_wrongly() {
         assert_eq!(
             told(r#""sum":3"#, 4),
-            "n1 counts 4 in the end instead of 7: it had 4, received 3 from n0, and then counted 4 instead of 7, \
+            "n1 counts 4 in the end instead of 7: n1 had 4, received 3 from n0, and then counted 4 instead of 7, \
              as if the greater sum contained the other one."
         );
         assert_eq!(
             told(r#""sum":3"#, 3),
-            "n1 counts 3 in the end instead of 7: it had 4, received 3 from n0, and then counted 3 instead of 7, \
+            "n1 counts 3 in the end instead of 7: n1 had 4, received 3 from n0, and then counted 3 instead of 7, \
              as if what arrives last were always the newest and complete."
         );
     }

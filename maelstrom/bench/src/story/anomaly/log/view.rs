@@ -9,7 +9,7 @@ use crate::story::phrases::list;
 
 /// What an operation saw of a log: its messages by offset.
 #[derive(Clone)]
-pub(super) struct View<'a> {
+pub(in crate::story) struct View<'a> {
     pub operation: &'a Operation,
     pub is_send: bool,
     pub messages: Vec<(i64, &'a Value)>,

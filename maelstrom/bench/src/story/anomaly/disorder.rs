@@ -2,17 +2,16 @@
 
 use std::collections::BTreeSet;
 
-use super::case::{Case, Told, clearest};
-use super::causes::{self, Question};
-use super::draft::Draft;
-use super::fields::{Facts, ValueFields, entry};
-use super::phrases::{Use, excerpt};
 use super::register::replaced;
-use super::{Story, Tone};
+use super::{Anomaly, Symptom, Unaware};
 use crate::check::{Contradiction, Flaw};
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
 use crate::sort::Sort;
+use crate::story::Tone;
+use crate::story::case::Case;
+use crate::story::draft::Draft;
+use crate::story::phrases::{Use, excerpt};
 
 /// The number of keys and of lists of a key among which the clearest example is looked for.
 const KEYS_MAX: usize = 8;
@@ -21,14 +20,19 @@ const LISTS_MAX: usize = 60;
 /// The number of transactions that replaced the same version and are shown.
 const UPDATES_MAX: usize = 3;
 
-pub(super) fn tell(case: &Case<'_>) -> Option<Story> {
-    let found = case.results.contradictions();
+pub(super) fn find<'a>(case: &'a Case<'a>) -> Vec<Anomaly<'a>> {
+    let found = &case.contradictions;
     let of = |flaw: Flaw| found.iter().filter(move |found| found.flaw == flaw);
     let mut keys = BTreeSet::new();
     let disputed = of(Flaw::Disordered).filter(|found| keys.insert(found.key.clone()));
     let disputed = disputed.take(KEYS_MAX);
-    let told = clearest(disputed.filter_map(|found| tell_dispute(case, found)));
-    told.or_else(|| of(Flaw::Overwritten).find_map(|found| tell_replaced(case, found)))
+    let mut examples: Vec<Anomaly<'a>> = disputed
+        .filter_map(|found| tell_dispute(case, found))
+        .collect();
+    if examples.is_empty() {
+        examples.extend(of(Flaw::Overwritten).find_map(|found| tell_replaced(case, found)));
+    }
+    examples
 }
 
 /// A read of a list.
@@ -39,7 +43,7 @@ fn elements(list: &Value) -> &[Value] {
 }
 
 /// Tells of the two shortest lists of a key that contradict each other.
-fn tell_dispute(case: &Case<'_>, found: &Contradiction) -> Option<Told> {
+fn tell_dispute<'a>(case: &'a Case<'a>, found: &'a Contradiction) -> Option<Anomaly<'a>> {
     let key = found.key.as_ref()?;
     let answers = case.history.clients().filter(|op| op.kind == Kind::Ok);
     let reads = answers.flat_map(|read| {
@@ -78,11 +82,19 @@ fn tell_dispute(case: &Case<'_>, found: &Contradiction) -> Option<Told> {
             draft.operation(append, at, Tone::Plain, [label, text]);
         }
     }
-    let cause = appends[0].zip(appends[1]).and_then(|appends| {
-        let question = Question(appends.into(), Some((key, None, parting[0])));
-        let crossed = (!is_lost).then(|| tell_arrivals(&mut draft, key, [first, second], parting));
-        let crossed = crossed.flatten().map(|cause| (1, cause));
-        crossed.or_else(|| causes::tell(&mut draft, &question))
+    let unaware = appends[0].zip(appends[1]).map(|(first, second)| {
+        Symptom::Unaware(Unaware {
+            first,
+            second,
+            key,
+            old: None,
+            new: parting[0],
+        })
+    });
+    let disordered = (!is_lost).then_some(Symptom::Disordered {
+        key,
+        reads: [first, second],
+        elements: parting,
     });
     let [x, y] = [(x, parting[0]), (y, parting[1])].map(|(list, at)| excerpt(list, Some(at)));
     let events = [(first, &x, Tone::Holds), (second, &y, Tone::Wrong)].map(|(read, list, tone)| {
@@ -101,43 +113,10 @@ fn tell_dispute(case: &Case<'_>, found: &Contradiction) -> Option<Told> {
         }
         (true, false) => format!("key {name} lost the {lost}: {a} read {x}, and {b} {y} later"),
     };
-    let (rank, cause) = cause.map_or((usize::MAX, None), |(rank, cause)| (rank, Some(cause)));
-    Some((rank, draft.finish(&found.anomaly, &claim, cause)))
-}
-
-/// Tells how two elements came to the nodes of two reads, if each node got that one first which it shows first. Returns it
-/// in half a sentence.
-fn tell_arrivals(
-    draft: &mut Draft<'_>,
-    key: &Value,
-    reads: [&Operation; 2],
-    [x, y]: [&Value; 2],
-) -> Option<String> {
-    let (case, table) = (draft.case, draft.case.table);
-    let entries = [entry(key, x)?, entry(key, y)?];
-    let fields = ValueFields::learn(case.history, table, Facts::Entries, &entries)?;
-    let [of_x, of_y] = [fields.spread(&entries[0])?, fields.spread(&entries[1])?];
-    let receipts = |read| {
-        let node = table.rows[case.request(read)?].dest;
-        Some([
-            (of_x.received.get(&node)?, x),
-            (of_y.received.get(&node)?, y),
-        ])
-    };
-    let (first, second) = (receipts(reads[0])?, receipts(reads[1])?);
-    if first[0] > first[1] || second[0] < second[1] {
-        return None;
-    }
-    for (receipt, element) in first.into_iter().chain(second) {
-        if let Some(row) = receipt.row {
-            let what = format!("{element} for key {key}");
-            draft.delivery(&table.rows[row], Tone::Past, &element.words(), &what);
-        }
-    }
-    let [a, b] = reads.map(|read| case.node(read));
-    Some(format!(
-        "{x} came to {a} first, and {y} to {b}, and each kept that order"
-    ))
+    Some(Anomaly {
+        symptoms: unaware.into_iter().chain(disordered).collect(),
+        ..Anomaly::new(&found.anomaly, claim, draft)
+    })
 }
 
 /// Returns the transaction that appended an element, or wrote a value.
@@ -152,22 +131,29 @@ fn appended<'a>(case: &Case<'a>, key: &Value, element: &Value) -> Option<&'a Ope
 }
 
 /// Tells of transactions that read one version of a key, and then replaced it.
-fn tell_replaced(case: &Case<'_>, found: &Contradiction) -> Option<Story> {
+fn tell_replaced<'a>(case: &'a Case<'a>, found: &'a Contradiction) -> Option<Anomaly<'a>> {
     let (key, version) = (found.key.as_ref()?, found.values.first()?);
     let mut operations = case.operations(&found.operations);
     operations.truncate(UPDATES_MAX);
-    let both = *operations.first_chunk()?;
+    let both: [&Operation; 2] = *operations.first_chunk()?;
     let mut draft = Draft::new(case);
     draft.subject.key = Some(key);
-    let change = (key, None, Use::of(case, both[0], key)?.set?);
-    let cause = causes::tell(&mut draft, &Question(both, Some(change)));
-    let neither = || "neither transaction saw what the other wrote".to_owned();
-    let cause = cause.map_or_else(neither, |(_, cause)| cause);
+    let unaware = Unaware {
+        first: both[0],
+        second: both[1],
+        key,
+        old: None,
+        new: Use::of(case, both[0], key)?.set?,
+    };
     let events = both.map(|operation| draft.tell(operation, Tone::Wrong));
     for operation in &operations[2..] {
         draft.tell(operation, Tone::Wrong);
     }
     draft.clash(events[0], events[1]);
     let claim = replaced(case, key, version, &operations);
-    Some(draft.finish(&found.anomaly, &claim, Some(cause)))
+    Some(Anomaly {
+        detail: Some("neither transaction saw what the other wrote".to_owned()),
+        symptoms: vec![Symptom::Unaware(unaware)],
+        ..Anomaly::new(&found.anomaly, claim, draft)
+    })
 }

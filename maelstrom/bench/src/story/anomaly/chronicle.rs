@@ -1,13 +1,13 @@
 //! A story without a plot of its own: the operations that prove a finding, or all operations of a small
 //! run, in the order of time.
 
-use super::case::{Case, interval};
-use super::causes::{self, Question};
-use super::draft::Draft;
-use super::phrases::echoed;
-use super::{EVENTS_MAX, Shape, Story, Tone};
+use super::{Anomaly, Symptom};
 use crate::edn::Value;
-use crate::history::{Kind, Operation};
+use crate::history::Operation;
+use crate::story::case::{Case, interval};
+use crate::story::draft::Draft;
+use crate::story::phrases::echoed;
+use crate::story::{EVENTS_MAX, Shape, Tone};
 use crate::trace::shortened;
 
 /// The greatest length of a claim, in characters.
@@ -16,27 +16,37 @@ const CLAIM_CHARS_MAX: usize = 220;
 /// The greatest length of a value in a claim, in characters.
 const VALUE_CHARS_MAX: usize = 80;
 
-/// Identifiers are taken for the time if they differ from it by less than this part of the run.
-const CLOCK_PRECISION: i128 = 8;
+/// The most operations of a contradiction. The rest of the events are left for a cause.
+const OPERATIONS_MAX: usize = EVENTS_MAX - 2;
 
 /// Tells the operations of the first contradiction.
-pub(super) fn tell(case: &Case<'_>) -> Option<Story> {
-    let found = case.results.contradictions().into_iter().next()?;
+pub(super) fn find<'a>(case: &'a Case<'a>) -> Option<Anomaly<'a>> {
+    let found = case.contradictions.first()?;
     let entries = case.operations(&found.operations);
     let mut operations: Vec<&Operation> = entries.iter().map(|entry| case.whole(entry).0).collect();
     operations.dedup_by_key(|operation| operation.index);
     let mut draft = Draft::new(case);
     let clash = match &*found.anomaly {
-        "duplicate-id" => duplicate(&mut draft, found.values.first()?, &operations),
+        "duplicate-id" => duplicate(case, found.values.first()?, &operations),
         "two-leaders-in-a-term" => two_leaders(case, &operations),
         "split-brain" => split_brain(&mut draft, &entries),
-        "term-went-back" => term_went_back(&mut draft, &operations),
+        "term-went-back" => term_went_back(case, &operations),
         _ => None,
     };
-    if let Some((operations, claim, cause)) = clash {
+    if let Some(Clash {
+        operations,
+        claim,
+        detail,
+        symptom,
+    }) = clash
+    {
         let events = operations.map(|operation| draft.tell(operation, Tone::Wrong));
         draft.clash(events[0], events[1]);
-        return Some(draft.finish(&found.anomaly, &claim, cause));
+        return Some(Anomaly {
+            detail,
+            symptoms: Vec::from_iter(symptom),
+            ..Anomaly::new(&found.anomaly, claim, draft)
+        });
     }
     let mut claim = claim(&found.text);
     if let Some(echo) = operations
@@ -51,15 +61,15 @@ pub(super) fn tell(case: &Case<'_>) -> Option<Story> {
         };
         operations.truncate(1);
     }
-    for operation in operations.into_iter().take(EVENTS_MAX) {
+    for operation in operations.into_iter().take(OPERATIONS_MAX) {
         draft.tell(operation, Tone::Wrong);
     }
     let is_told = !draft.events.is_empty();
-    is_told.then(|| draft.finish(&found.anomaly, &claim, None))
+    is_told.then(|| Anomaly::new(&found.anomaly, claim, draft))
 }
 
 /// Tells the first operations of a run and its faults, whatever the verdict is.
-pub(super) fn tell_all(case: &Case<'_>, claim: &str) -> Story {
+pub(in crate::story) fn first_operations<'a>(case: &'a Case<'a>) -> Draft<'a> {
     let mut draft = Draft::new(case);
     for fault in case.faults.iter().take(EVENTS_MAX / 2) {
         draft.fault(fault, None);
@@ -68,19 +78,20 @@ pub(super) fn tell_all(case: &Case<'_>, claim: &str) -> Story {
     for (invocation, _) in case.history.pairs().take(room) {
         draft.tell(invocation, Tone::Plain);
     }
-    draft.finish("", claim, None)
+    draft
 }
 
-/// Two answers that cannot both be right, what is wrong, and why.
-type Clash<'a> = ([&'a Operation; 2], String, Option<String>);
+/// Two answers that cannot both be right.
+struct Clash<'a> {
+    operations: [&'a Operation; 2],
+    claim: String,
+    detail: Option<String>,
+    symptom: Option<Symptom<'a>>,
+}
 
 /// An identifier was handed out twice.
-fn duplicate<'a>(
-    draft: &mut Draft<'_>,
-    id: &Value,
-    receivers: &[&'a Operation],
-) -> Option<Clash<'a>> {
-    let (case, first) = (draft.case, *receivers.first()?);
+fn duplicate<'a>(case: &Case<'_>, id: &Value, receivers: &[&'a Operation]) -> Option<Clash<'a>> {
+    let first = *receivers.first()?;
     let id = shortened(&id.words(), VALUE_CHARS_MAX);
     // Two nodes that clash show more than one that repeats itself.
     let mut others = receivers.iter();
@@ -91,37 +102,14 @@ fn duplicate<'a>(
         Some(_) => format!("{} the id {id}", who(["both handed out", "both got"])),
         None => format!("{} the id {id} twice", who(["handed out", "got"])),
     };
-    let question = Question(both, None);
-    let reasons = [causes::lost_update, causes::refusal, causes::kill];
-    let cause = reasons.iter().find_map(|reason| reason(draft, &question));
     let [from, to] = both.map(|op| case.answer(op).map_or(op.time, |done| done.time));
     let after = interval(to.saturating_sub(from));
-    let cause = cause.unwrap_or_else(|| match clock_unit(case) {
-        Some(unit) => format!("ids are the time in {unit}, and these were given {after} apart"),
-        None => format!("{after} apart"),
-    });
-    Some((both, claim, Some(cause)))
-}
-
-/// Returns the unit in which identifiers are the time, if all of them are.
-fn clock_unit(case: &Case<'_>) -> Option<&'static str> {
-    let answers = case.history.clients().filter(|op| op.kind == Kind::Ok);
-    let ids = answers.map(|op| Some((i128::from(op.value.as_int()?), op.time.as_nanos() as i128)));
-    let ids: Vec<(i128, i128)> = ids.collect::<Option<_>>()?;
-    let length = ids.last()?.1 - ids.first()?.1;
-    let units = [
-        (1_000_000_000, "seconds"),
-        (1_000_000, "milliseconds"),
-        (1000, "microseconds"),
-        (1, "nanoseconds"),
-    ];
-    let is_time = |unit: i128| {
-        let starts = || ids.iter().map(|(id, at)| id * unit - at);
-        let spread = starts().max().unwrap_or(0) - starts().min().unwrap_or(0);
-        spread * CLOCK_PRECISION < length
-    };
-    let found = units.into_iter().find(|(unit, _)| is_time(*unit));
-    found.map(|(_, name)| name)
+    Some(Clash {
+        operations: both,
+        claim,
+        detail: Some(format!("{after} apart")),
+        symptom: Some(Symptom::SameId(both)),
+    })
 }
 
 /// Returns the node that answered the question who leads, the one that it named, and the term.
@@ -136,13 +124,18 @@ fn two_leaders<'a>(case: &Case<'_>, replies: &[&'a Operation]) -> Option<Clash<'
     let operations = *replies.first_chunk()?;
     let [first, second] = operations.map(|reply| named(case, reply));
     let ([a, first, term], [b, second, _]) = (first?, second?);
-    let cause = match (a == b, a == first && b == second) {
+    let detail = match (a == b, a == first && b == second) {
         (true, _) => format!("{a} named one after the other"),
         (_, true) => "each of them named itself".to_owned(),
         _ => format!("according to {a} and {b}"),
     };
     let claim = format!("{first} and {second} were both leader of term {term}");
-    Some((operations, claim, Some(cause)))
+    Some(Clash {
+        operations,
+        claim,
+        detail: Some(detail),
+        symptom: None,
+    })
 }
 
 /// Two reigns overlap, each from its first claim to its last.
@@ -166,19 +159,28 @@ fn split_brain<'a>(draft: &mut Draft<'_>, replies: &[&'a Operation]) -> Option<C
     }
     let [a_end, b_end] = [a_last, b_last].map(|last| case.whole(last).0.time);
     let ms = a_end.min(b_end).saturating_sub(from).as_secs_f64() * 1000.0;
-    let cause = format!("in the terms {first} and {second}, for at least {ms:.0} ms");
+    let detail = format!("in the terms {first} and {second}, for at least {ms:.0} ms");
     let claim = format!("{a} and {b} led at the same time");
-    Some(([a_first, b_first], claim, Some(cause)))
+    Some(Clash {
+        operations: [a_first, b_first],
+        claim,
+        detail: Some(detail),
+        symptom: None,
+    })
 }
 
 /// A node answered with a smaller term than before.
-fn term_went_back<'a>(draft: &mut Draft<'_>, replies: &[&'a Operation]) -> Option<Clash<'a>> {
+fn term_went_back<'a>(case: &Case<'_>, replies: &[&'a Operation]) -> Option<Clash<'a>> {
     let operations = *replies.first_chunk()?;
-    let [old, new] = operations.map(|reply| named(draft.case, reply));
+    let [old, new] = operations.map(|reply| named(case, reply));
     let ([node, _, old], [_, _, new]) = (old?, new?);
-    let cause = causes::kill(draft, &Question(operations, None));
     let claim = format!("{node} went back from term {old} to term {new}");
-    Some((operations, claim, cause))
+    Some(Clash {
+        operations,
+        claim,
+        detail: None,
+        symptom: Some(Symptom::Forgot(operations)),
+    })
 }
 
 /// Returns the first example of a text, or else its first line, without the references to operations in brackets,
@@ -215,7 +217,7 @@ mod tests {
             .collect();
         assert_eq!(
             tell(&UniqueIds, &history.join("\n"), &[]).headline(),
-            "n0 and n1 both handed out the id 5030: ids are the time in milliseconds, and these were given 20 ms apart."
+            "n0 and n1 both handed out the id 5030: ids are the time in milliseconds."
         );
     }
 }

@@ -1,18 +1,18 @@
 //! Orders that were accepted although nothing was left.
 
-use super::case::Case;
-use super::causes::{self, Question};
-use super::draft::Draft;
-use super::{Story, Tone};
+use super::{Anomaly, Symptom};
 use crate::history::Operation;
+use crate::story::Tone;
+use crate::story::case::Case;
+use crate::story::draft::Draft;
 use crate::workload::OrdersAnalysis;
 
 /// The greatest number of restocks and orders that are shown; the last ones matter.
 const MOVEMENTS_MAX: usize = 8;
 
-pub(super) fn tell(case: &Case<'_>) -> Option<Story> {
+pub(super) fn find<'a>(case: &'a Case<'a>) -> Option<Anomaly<'a>> {
     let analysis = case.results.workload_as::<OrdersAnalysis>()?;
-    let is_it = case.results.contradictions().first()?.anomaly == "oversold";
+    let is_it = case.contradictions.first()?.anomaly == "oversold";
     let oversold = analysis.oversold().filter(|_| is_it)?;
     let (product, movements) = (&oversold.product, &oversold.movements);
     let mut draft = Draft::new(case);
@@ -44,12 +44,7 @@ pub(super) fn tell(case: &Case<'_>) -> Option<Story> {
         sales.extend(movement.order.as_ref().map(|_| (event, operation)));
     }
     let (&(last, second), earlier) = sales.split_last()?;
-    let why = earlier.iter().rev().find_map(|&(event, first)| {
-        let question = Question([first, second], None);
-        Some((event, causes::alone(&mut draft, &question)?))
-    });
-    let (first, cause) = why.map_or((None, None), |(event, cause)| (Some(event), Some(cause)));
-    if let Some(first) = first.or(earlier.last().map(|(event, _)| *event)) {
+    if let Some(&(first, _)) = earlier.last() {
         draft.clash(first, last);
     }
     let sellers: Vec<&Operation> = sales.iter().map(|(_, operation)| *operation).collect();
@@ -57,6 +52,12 @@ pub(super) fn tell(case: &Case<'_>) -> Option<Story> {
     let are_several = sellers.iter().any(|sale| case.node(sale) != seller);
     let took = are_several.then(|| case.who(&sellers, ["took orders for it"; 2]));
     let claim = format!("{seller} sold {} more of {product} than there were", -stock);
-    let cause = cause.or(took);
-    Some(draft.finish("oversold", &claim, cause))
+    Some(Anomaly {
+        detail: took,
+        symptoms: earlier
+            .iter()
+            .map(|&(_, first)| Symptom::Oversold([first, second]))
+            .collect(),
+        ..Anomaly::new("oversold", claim, draft)
+    })
 }

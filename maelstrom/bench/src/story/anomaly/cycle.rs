@@ -2,14 +2,15 @@
 
 use std::collections::BTreeSet;
 
-use super::case::Case;
-use super::phrases::list;
-use super::picture::{Part, Transaction};
-use super::{Event, Picture, Record, Story};
+use super::Anomaly;
 use crate::check::txn::{Dependency, TxnAnalysis, step_in_words};
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
 use crate::sort::Sort;
+use crate::story::case::Case;
+use crate::story::draft::Draft;
+use crate::story::phrases::list;
+use crate::story::{Part, Picture, Record, Transaction};
 use crate::trace::shortened;
 
 /// The greatest number of transactions in a story.
@@ -24,12 +25,8 @@ const ELEMENTS_SHOWN: usize = 5;
 /// The greatest length of an operation in a picture, in characters.
 const PART_CHARS_MAX: usize = 34;
 
-pub(super) fn tell(case: &Case<'_>) -> Option<Story> {
-    tell_all(case).into_iter().next()
-}
-
 /// Tells a cycle of each anomaly that counts, the shortest first.
-pub(super) fn tell_all(case: &Case<'_>) -> Vec<Story> {
+pub(super) fn find<'a>(case: &'a Case<'a>) -> Vec<Anomaly<'a>> {
     let analysis = case.results.workload_as::<TxnAnalysis>();
     let mut cycles = analysis.map_or_else(Vec::new, TxnAnalysis::cycles);
     cycles.retain(|(_, links)| (2..=TRANSACTIONS_MAX).contains(&links.len()));
@@ -129,10 +126,10 @@ impl Cycle<'_> {
         }
     }
 
-    fn tell(&self, case: &Case<'_>, anomaly: &str) -> Story {
+    fn tell<'a>(&self, case: &'a Case<'a>, anomaly: &str) -> Anomaly<'a> {
         let count = self.operations.len();
         let name = |number: usize| format!("T{}", number % count + 1);
-        let (mut events, mut transactions, mut reasons) = (Vec::new(), Vec::new(), Vec::new());
+        let (mut draft, mut transactions, mut reasons) = (Draft::new(case), Vec::new(), Vec::new());
         for (number, (operation, link)) in self.operations.iter().zip(self.links).enumerate() {
             let (first, second) = (name(number), name(number + 1));
             let [sentence, reason] = reason(link, &first, &second);
@@ -145,7 +142,7 @@ impl Cycle<'_> {
             let text = format!("{but}{first} comes before {second}: {sentence}{proof}.");
             let begin = case.whole(operation).0.time;
             let record = Record::Operation(operation.index);
-            events.push(Event::new(begin, &case.node(operation), &text, record));
+            draft.event(begin, &case.node(operation), text, record);
             transactions.push(Transaction {
                 client: case.client(operation) + &case.place(operation, " on "),
                 parts: self.parts(number),
@@ -153,9 +150,12 @@ impl Cycle<'_> {
             });
             reasons.push(sentence);
         }
-        let (claim, cause) = self.claim(case, &reasons);
-        let picture = Picture::Cycle(transactions);
-        Story::new(anomaly, &claim, Some(cause), events, picture)
+        let (claim, detail) = self.claim(case, &reasons);
+        draft.picture = Some(Picture::Cycle(transactions));
+        Anomaly {
+            detail: Some(detail),
+            ..Anomaly::new(anomaly, claim, draft)
+        }
     }
 
     /// Returns the operations of a transaction; of many those that prove a link.

@@ -1,13 +1,14 @@
 //! An operation on a register that no order of the others explains: mostly a stale read.
 
-use super::case::{Case, Told, clearest, interval};
-use super::causes::{self, Question};
-use super::draft::Draft;
-use super::phrases::{Use, excerpt};
-use super::{Shape, Story, Tone, service};
+use super::{Anomaly, Symptom, Unaware};
 use crate::check::{Contradiction, Flaw};
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
+use crate::sort::Sort;
+use crate::story::case::{Case, interval};
+use crate::story::draft::Draft;
+use crate::story::phrases::{Use, excerpt};
+use crate::story::{Shape, Tone};
 
 /// The greatest number of operations of a story without a simpler explanation.
 const OPERATIONS_MAX: usize = 6;
@@ -15,12 +16,14 @@ const OPERATIONS_MAX: usize = 6;
 /// The number of keys among which the one with the clearest story is looked for.
 const KEYS_MAX: usize = 6;
 
-pub(super) fn tell(case: &Case<'_>) -> Option<Story> {
-    let found = case.results.contradictions();
+pub(super) fn find<'a>(case: &'a Case<'a>) -> Vec<Anomaly<'a>> {
+    let found = &case.contradictions;
     let stale = found.iter().filter(|found| found.flaw == Flaw::Stale);
     let registers = stale.take(KEYS_MAX);
     let registers = registers.filter_map(|found| Register::new(case, found));
-    clearest(registers.map(|register| register.tell()))
+    let mut examples: Vec<Anomaly<'a>> = registers.map(|register| register.tell()).collect();
+    examples.order_by_key(|example| example.draft.events.len());
+    examples
 }
 
 /// An operation on a register.
@@ -65,8 +68,8 @@ struct Plot<'r, 'a> {
     holds: Option<&'r Call<'a>>,
     /// The operation of which the node should have known.
     newer: Option<&'r Call<'a>>,
-    /// The cause if the records show no other.
-    cause: Option<&'static str>,
+    /// More about the contradiction.
+    detail: Option<&'static str>,
 }
 
 impl<'a> Register<'a> {
@@ -105,7 +108,7 @@ impl<'a> Register<'a> {
         others.filter(move |call| call.used.set == Some(value) && !call.is_refused)
     }
 
-    fn tell(&self) -> Told {
+    fn tell(&self) -> Anomaly<'a> {
         let (case, stuck) = (self.case, &self.stuck);
         let plots = [
             Self::invented,
@@ -113,26 +116,32 @@ impl<'a> Register<'a> {
             Self::stale,
             Self::two_values,
         ];
-        let mut ranked = plots.iter().enumerate();
-        let plot = ranked.find_map(|(rank, plot)| Some((rank, plot(self)?)));
-        let (rank, plot) = plot.unwrap_or_else(|| (plots.len(), self.unexplained()));
+        let plot = plots
+            .iter()
+            .find_map(|plot| plot(self))
+            .unwrap_or_else(|| self.unexplained());
         let mut draft = Draft::new(case);
         draft.subject.key = Some(self.key);
         for call in &plot.before {
             draft.tell(call.invocation, Tone::Past);
         }
-        let why = plot.newer.and_then(|newer| {
-            let change = (self.key, stuck.used.found, newer.shows()?);
-            let operations = [newer.invocation, stuck.invocation];
-            causes::tell(&mut draft, &Question(operations, Some(change)))
+        let unaware = plot.newer.and_then(|newer| {
+            Some(Symptom::Unaware(Unaware {
+                first: newer.invocation,
+                second: stuck.invocation,
+                key: self.key,
+                old: stuck.used.found,
+                new: newer.shows()?,
+            }))
         });
-        let why = why.or_else(|| {
-            let calls = self.others.iter().chain([stuck]).rev();
-            let changes = calls.filter(|call| call.answer.and(call.used.set).is_some());
-            changes.take(OPERATIONS_MAX).find_map(|call| {
-                let parts = [self.key, call.used.found?, call.used.set?];
-                let cause = service::tell_unchecked_write(&mut draft, call.invocation, parts)?;
-                Some((plots.len(), cause))
+        let calls = self.others.iter().chain([stuck]).rev();
+        let changes = calls.filter(|call| call.answer.and(call.used.set).is_some());
+        let swaps = changes.take(OPERATIONS_MAX).filter_map(|call| {
+            Some(Symptom::Swap {
+                operation: call.invocation,
+                key: self.key,
+                from: call.used.found?,
+                to: call.used.set?,
             })
         });
         let holds = plot.holds.map(|holds| {
@@ -147,11 +156,11 @@ impl<'a> Register<'a> {
         if let Some(holds) = holds {
             draft.clash(holds, wrong);
         }
-        let (rank, cause) = match why {
-            Some((rank, cause)) => (rank, Some(cause)),
-            None => (10 + rank, plot.cause.map(str::to_owned)),
-        };
-        (rank, draft.finish("not-linearizable", &plot.claim, cause))
+        Anomaly {
+            detail: plot.detail.map(str::to_owned),
+            symptoms: unaware.into_iter().chain(swaps).collect(),
+            ..Anomaly::new("not-linearizable", plot.claim, draft)
+        }
     }
 
     /// A value was read although no operation sets it.
@@ -162,7 +171,7 @@ impl<'a> Register<'a> {
         self.setters(value).next().is_none().then(|| Plot {
             claim: self.had("had", "found"),
             holds: refused,
-            cause: Some(match refused {
+            detail: Some(match refused {
                 Some(_) => "the only operation that sets it was refused",
                 None => "no client had written it",
             }),
@@ -185,7 +194,7 @@ impl<'a> Register<'a> {
             before,
             holds: first,
             newer: first,
-            cause: None,
+            detail: None,
         })
     }
 
@@ -214,7 +223,7 @@ impl<'a> Register<'a> {
             before: Vec::from_iter(self.setters(value).max_by_key(|call| call.answered())),
             holds: Some(newer),
             newer: Some(newer),
-            cause: None,
+            detail: None,
         })
     }
 
@@ -237,7 +246,7 @@ impl<'a> Register<'a> {
             before: Vec::from_iter(writer),
             holds: Some(other),
             newer: writer,
-            cause: Some("no operation at that time explains both"),
+            detail: Some("no operation at that time explains both"),
         })
     }
 
@@ -250,7 +259,7 @@ impl<'a> Register<'a> {
         Plot {
             claim: self.had("had", "found"),
             before,
-            cause: Some("no order of the operations on the key explains it"),
+            detail: Some("no order of the operations on the key explains it"),
             ..Plot::default()
         }
     }

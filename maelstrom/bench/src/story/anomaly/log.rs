@@ -1,21 +1,20 @@
 //! Messages of a log that were lost, repeated or out of order, offset by offset.
 
-mod view;
+pub(super) mod view;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use self::view::{View, keys, last_is_never_polled};
-use super::case::{Case, Told, clearest};
-use super::causes::{self, Question};
-use super::draft::Draft;
-use super::phrases::{list, told};
-use super::picture::{Cell, Grid, GridRow};
-use super::{Event, Picture, Record, Story, Tone};
+use super::{Anomaly, Symptom, Unaware};
 use crate::check::Contradiction;
 use crate::check::log::LogAnalysis;
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
 use crate::sort::Sort;
+use crate::story::case::Case;
+use crate::story::draft::Draft;
+use crate::story::phrases::{list, told};
+use crate::story::{Cell, Event, Grid, GridRow, Picture, Record, Tone};
 
 /// The greatest number of offsets that are shown.
 const OFFSETS_MAX: usize = 9;
@@ -26,11 +25,22 @@ const OPERATIONS_MAX: usize = 6;
 /// The anomaly of an offset with several messages.
 const CLASH: &str = "inconsistent-offsets";
 
+/// The anomalies that a wrong poll can produce by itself.
+const POLL_ANOMALIES: [&str; 7] = [
+    "lost-write",
+    "unreached",
+    "unseen",
+    "poll-skip",
+    "int-poll-skip",
+    "nonmonotonic-poll",
+    "int-nonmonotonic-poll",
+];
+
 /// The number of offsets that were given twice among which the one with the clearest story is looked for.
 const CLASHES_MAX: usize = 8;
 
-pub(super) fn tell(case: &Case<'_>) -> Option<Story> {
-    let mut found = case.results.contradictions().into_iter();
+pub(super) fn find<'a>(case: &'a Case<'a>) -> Vec<Anomaly<'a>> {
+    let mut found = case.contradictions.iter();
     let clash = found.find(|found| found.anomaly == CLASH);
     let keys = clash.iter().flat_map(|_| keys(case));
     let clashes = keys.flat_map(|key| {
@@ -39,16 +49,22 @@ pub(super) fn tell(case: &Case<'_>) -> Option<Story> {
         sends.filter_map(move |it| Some((key, [latest.insert(it.range(), it.clone())?, it])))
     });
     let clashes = clashes.take(CLASHES_MAX);
-    let told = clashes.filter_map(|(key, pair)| tell_same_offset(case, key, pair.each_ref()));
-    clearest(told).or_else(|| tell_all(case).next())
+    let same_offsets = clashes.map(|(key, pair)| tell_same_offset(case, key, pair.each_ref()));
+    // The grid comes first, since it shows more where no cause is known.
+    find_all(case).take(1).chain(same_offsets).collect()
 }
 
-/// Tells two sends that got the same offset, if the records show why. Other anomalies follow from that.
-fn tell_same_offset(case: &Case<'_>, key: &Value, pair: [&View<'_>; 2]) -> Option<Told> {
+/// Tells two sends that got the same offset. Other anomalies follow from that.
+fn tell_same_offset<'a>(case: &'a Case<'a>, key: &'a Value, pair: [&View<'a>; 2]) -> Anomaly<'a> {
     let (mut draft, sends) = (Draft::new(case), pair.map(|send| send.operation));
-    let (offset, first) = pair[0].messages[0];
-    let why = |change| causes::tell(&mut draft, &Question(sends, change));
-    let (rank, cause) = [Some((key, None, first)), None].into_iter().find_map(why)?;
+    let (offset, new) = pair[0].messages[0];
+    let unaware = Unaware {
+        first: sends[0],
+        second: sends[1],
+        key,
+        old: None,
+        new,
+    };
     let [a, b] = pair.map(|send| {
         let label = format!("{} at offset {offset}", send.messages[0].1.words());
         let words = [label, send.sent(case, &key.words())];
@@ -57,18 +73,20 @@ fn tell_same_offset(case: &Case<'_>, key: &Value, pair: [&View<'_>; 2]) -> Optio
     draft.clash(a, b);
     let (gave, key) = (case.who(&sends, ["gave", "got"]), key.words());
     let claim = format!("{gave} offset {offset} of key {key} twice");
-    Some((rank, draft.finish(CLASH, &claim, Some(cause))))
+    Anomaly {
+        symptoms: vec![Symptom::Unaware(unaware)],
+        ..Anomaly::new(CLASH, claim, draft)
+    }
 }
 
 /// Tells each anomaly of a log, the most important first.
-pub(super) fn tell_all<'a>(case: &'a Case<'_>) -> impl Iterator<Item = Story> + 'a {
+pub(super) fn find_all<'a>(case: &'a Case<'a>) -> impl Iterator<Item = Anomaly<'a>> {
     let is_log = case.results.workload_as::<LogAnalysis>().is_some();
-    let found = case.results.contradictions().into_iter();
-    let found = found.filter(move |_| is_log);
-    found.filter_map(|found| tell_one(case, &found))
+    let found = case.contradictions.iter().filter(move |_| is_log);
+    found.filter_map(|found| tell_one(case, found))
 }
 
-fn tell_one(case: &Case<'_>, found: &Contradiction) -> Option<Story> {
+fn tell_one<'a>(case: &'a Case<'a>, found: &'a Contradiction) -> Option<Anomaly<'a>> {
     let key = found.key.as_ref()?;
     let views: Vec<View<'_>> = View::of_key(case, key);
     let messages = views.iter().flat_map(|view| &view.messages);
@@ -107,10 +125,43 @@ fn tell_one(case: &Case<'_>, found: &Contradiction) -> Option<Story> {
         rows: rows.collect(),
     });
     let seen = chosen.iter().map(|view| subject.event(view));
-    let events = refused.into_iter().chain(seen).collect();
-    let (claim, cause) = subject.claim(&chosen);
-    let anomaly = &found.anomaly;
-    Some(Story::new(anomaly, &claim, Some(cause), events, picture))
+    let mut draft = Draft::new(case);
+    draft.events = refused.into_iter().chain(seen).collect();
+    draft.picture = Some(picture);
+    let mut symptoms = Vec::new();
+    if POLL_ANOMALIES.contains(&&*found.anomaly) {
+        symptoms.push(Symptom::BadPolls {
+            key,
+            proof: &found.operations,
+        });
+        // The poll that proves the anomaly should have returned the message of a send that was over.
+        let poll = views
+            .iter()
+            .rfind(|view| !view.is_send && found.operations.contains(&view.operation.index));
+        let missed = poll.and_then(|poll| {
+            let mut sends = views
+                .iter()
+                .filter(|view| view.is_send && found.values.contains(view.messages[0].1));
+            let began = case.whole(poll.operation).0.index;
+            let send = sends.find(|send| {
+                send.operation.index < began && !poll.messages.contains(&send.messages[0])
+            })?;
+            Some(Symptom::Unpolled(Unaware {
+                first: send.operation,
+                second: poll.operation,
+                key,
+                old: None,
+                new: send.messages[0].1,
+            }))
+        });
+        symptoms.extend(missed);
+    }
+    let (claim, detail) = subject.claim(&chosen);
+    Some(Anomaly {
+        detail: Some(detail),
+        symptoms,
+        ..Anomaly::new(&found.anomaly, claim, draft)
+    })
 }
 
 /// The messages that the story is about.
@@ -161,7 +212,12 @@ impl Subject<'_> {
         })?;
         let (at, [_, text]) = told(self.case, send, Default::default());
         let record = Record::Operation(send.index);
-        Some(Event::new(at, &self.case.node(send), &text, record))
+        Some(Event {
+            at,
+            place: self.case.node(send),
+            text,
+            record,
+        })
     }
 
     /// Returns what an operation saw at an offset.
@@ -205,7 +261,12 @@ impl Subject<'_> {
             format!("{did}: {}.", what.join(", with "))
         };
         let record = Record::Operation(operation.index);
-        Event::new(operation.time, &case.node(operation), &text, record)
+        Event {
+            at: operation.time,
+            place: case.node(operation),
+            text,
+            record,
+        }
     }
 
     /// Returns what is wrong, and the second half of the sentence.
@@ -227,9 +288,11 @@ impl Subject<'_> {
         let message = format!("message {messages} of key {key}");
         match &*found.anomaly {
             "lost-write" => {
-                let unseen = "and no poll returned it, although polls got further";
-                let cause = format!("it was acknowledged at offset {offsets}, {unseen}");
-                (format!("{} {message}", sent(["lost"; 2])), cause)
+                let had = sent(["had acknowledged it", "had it acknowledged"]);
+                (
+                    format!("no poll returned {message}"),
+                    format!("{had} at offset {offsets}, and polls got further"),
+                )
             }
             "unreached" => {
                 let first = found.values.first().map(Value::words).unwrap_or_default();
@@ -255,7 +318,7 @@ impl Subject<'_> {
             "poll-skip" | "int-poll-skip" => {
                 let left_out = polled(["left out", "missed"]);
                 let claim = format!("{left_out} messages of key {key} in a poll");
-                (claim, format!("after {messages}"))
+                (claim, format!("the gap is next to messages {messages}"))
             }
             "nonmonotonic-poll" | "int-nonmonotonic-poll" => {
                 let cause = format!("a client polled messages {messages} in this order");

@@ -1,0 +1,69 @@
+//! What nodes read from and wrote to the key-value services.
+
+use std::collections::BTreeMap;
+
+use serde_json::Value as Json;
+
+use super::case::{Case, time};
+use crate::history::Operation;
+use crate::sort::Sort;
+use crate::trace::{EndpointRole, MessageTable, role};
+
+/// The code of the error with which services answer a read of a key that does not exist.
+const NO_KEY: i64 = 20;
+
+/// A request to a service that was answered.
+pub(super) struct Access {
+    pub node: usize,
+    pub request: usize,
+    pub answer: usize,
+    /// The value that was read or written.
+    pub value: Json,
+    pub is_read: bool,
+}
+
+impl Access {
+    /// Returns whether the node of an operation made this access while it handled the operation.
+    pub fn is_of(&self, case: &Case<'_>, operation: &Operation) -> bool {
+        let (invocation, Some(done)) = case.whole(operation) else {
+            return false;
+        };
+        let request = &case.table.rows[self.request];
+        let is_then = (invocation.time..=done.time).contains(&time(request.sent_us));
+        is_then && case.table.ends(request)[0] == case.node(operation)
+    }
+}
+
+/// Returns the accesses to each key of each service, in the order in which they were served.
+pub(super) fn all(table: &MessageTable) -> Vec<Vec<Access>> {
+    let mut by_key: BTreeMap<(usize, String), Vec<Access>> = BTreeMap::new();
+    for (request, row) in table.rows.iter().enumerate() {
+        let is_service = role(table.ends(row)[1]) == EndpointRole::Service;
+        let Some(answer) = row.answer.filter(|_| is_service) else {
+            continue;
+        };
+        let body = |row| Json::Object(table.body(row).parse().unwrap_or_default());
+        let (mut asked, mut answered) = (body(row), body(&table.rows[answer]));
+        let is_read = table.kinds[row.kind] == "read";
+        let value = match &*table.kinds[table.rows[answer].kind] {
+            "read_ok" => answered["value"].take(),
+            "write_ok" => asked["value"].take(),
+            "cas_ok" => asked["to"].take(),
+            "error" if is_read && answered["code"] == NO_KEY => Json::Null,
+            _ => continue,
+        };
+        let key = (row.dest, asked["key"].to_string());
+        by_key.entry(key).or_default().push(Access {
+            node: row.src,
+            request,
+            answer,
+            value,
+            is_read,
+        });
+    }
+    let mut accesses: Vec<Vec<Access>> = by_key.into_values().collect();
+    for accesses in &mut accesses {
+        accesses.order_by_key(|access| table.rows[access.request].received_us);
+    }
+    accesses
+}

@@ -1,0 +1,115 @@
+//! A counter whose final reads do not show the sum.
+
+use super::{Anomaly, Symptom};
+use crate::check::counter::CounterAnalysis;
+use crate::history::{Kind, Operation};
+use crate::story::Tone;
+use crate::story::case::{Case, amount};
+use crate::story::draft::Draft;
+
+/// The most additions of a run that are all shown.
+const ADDS_MAX: usize = 4;
+
+pub(super) fn find<'a>(case: &'a Case<'a>) -> Vec<Anomaly<'a>> {
+    let Some(analysis) = case.results.workload_as::<CounterAnalysis>() else {
+        return Vec::new();
+    };
+    let wrong = analysis.errors.iter().take(READS_MAX);
+    wrong.map(|wrong| example(case, analysis, wrong)).collect()
+}
+
+/// The number of wrong reads among which the one with the clearest cause is looked for.
+const READS_MAX: usize = 5;
+
+fn example<'a>(
+    case: &'a Case<'a>,
+    analysis: &'a CounterAnalysis,
+    wrong: &'a Operation,
+) -> Anomaly<'a> {
+    let mut draft = Draft::new(case);
+    let adds = case.history.pairs().map(|(operation, _)| operation);
+    let adds: Vec<&Operation> = adds.filter(|operation| operation.f == "add").collect();
+    if adds.len() <= ADDS_MAX {
+        for add in adds {
+            draft.tell(add, Tone::Plain);
+        }
+    }
+    let detail = first_impossible_read(case, wrong).map(|(read, limit)| {
+        draft.tell(read, Tone::Wrong);
+        let counted = case.who(&[read], ["already counted", "had already read"]);
+        let (value, at) = (&read.value, read.time.as_secs_f64());
+        format!(
+            "{counted} {value} at {at:.3} s, when the additions so far could not go beyond {limit}"
+        )
+    });
+    let right = analysis.final_reads.iter().rev().find(|read| {
+        let mut errors = analysis.errors.iter();
+        errors.all(|error| error.index != read.index) && case.node(read) != case.node(wrong)
+    });
+    let holds = right.map(|read| draft.tell(read, Tone::Holds));
+    let event = draft.tell(wrong, Tone::Wrong);
+    if let Some(holds) = holds {
+        draft.clash(holds, event);
+    }
+    let certain = analysis.certain;
+    let sum = match analysis.uncertain_count {
+        0 => format!("instead of {certain}"),
+        1 => format!("although {certain} were acknowledged, and one addition is uncertain"),
+        count => {
+            format!("although {certain} were acknowledged, and {count} additions are uncertain")
+        }
+    };
+    let counts = case.who(&[wrong], ["counts", "read"]);
+    Anomaly {
+        detail,
+        symptoms: vec![Symptom::WrongSum { read: wrong }],
+        ..Anomaly::new(
+            "wrong-sum",
+            format!("{counts} {} in the end {sum}", wrong.value),
+            draft,
+        )
+    }
+}
+
+/// Returns the first read before the wrong one that exceeds all additions so far, or all subtractions, with that limit.
+fn first_impossible_read<'a>(case: &Case<'a>, wrong: &Operation) -> Option<(&'a Operation, i128)> {
+    let (mut low, mut high) = (0, 0);
+    let mut operations = case
+        .history
+        .clients()
+        .take_while(|op| op.index < wrong.index);
+    operations.find_map(|op| {
+        let value = amount(op);
+        if (&*op.f, op.kind) == ("add", Kind::Invoke) {
+            low += value.min(0);
+            high += value.max(0);
+        }
+        let is_read = (&*op.f, op.kind) == ("read", Kind::Ok);
+        let limit = if value > high { high } else { low };
+        (is_read && !(low..=high).contains(&value)).then_some((op, limit))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::story::tests::tell;
+    use crate::workload::GCounter;
+
+    #[test]
+    fn wrong_sum_is_told_by_the_first_read_beyond_all_additions() {
+        let history = "
+            0 invoke add 5
+            0 ok add 5
+            1 invoke read nil
+            1 ok read 10
+            0 invoke add 1
+            0 ok add 1
+            1 invoke read nil :final? true
+            1 ok read 11 :final? true";
+        assert_eq!(
+            tell(&GCounter, history, &[]).headline(),
+            "n1 counts 11 in the end instead of 6: n1 already counted 10 at 0.030 s, when the additions so far could \
+             not go beyond 5."
+        );
+    }
+}

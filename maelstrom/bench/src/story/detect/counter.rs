@@ -1,0 +1,308 @@
+//! Why a counter is wrong. A cause must move the sum in the direction of the error: a lost addition cannot raise it.
+//! Causes that concern messages between nodes must account for the wrong read exactly.
+
+use std::collections::BTreeMap;
+
+use serde_json::Value as Json;
+
+use super::service::{self, Overwrite};
+use crate::check::counter::CounterAnalysis;
+use crate::history::{Kind, Operation};
+use crate::story::access::Access;
+use crate::story::case::{Case, amount, time};
+use crate::story::cause::{Cause, Row};
+use crate::trace::{EndpointRole, role};
+
+/// A wrong read, and the additions of the run.
+struct Count<'a> {
+    case: &'a Case<'a>,
+    read: &'a Operation,
+    node: String,
+    /// The read minus the sum of the acknowledged additions.
+    error: i128,
+    /// The invocations of the additions that may have taken effect.
+    adds: Vec<&'a Operation>,
+}
+
+pub(super) fn causes(case: &Case<'_>, read: &Operation) -> Vec<Option<Cause>> {
+    let Some(analysis) = case.results.workload_as::<CounterAnalysis>() else {
+        return Vec::new();
+    };
+    let adds = case.history.pairs().filter(|(add, done)| {
+        add.f == "add" && amount(add) != 0 && done.is_none_or(|done| done.kind != Kind::Fail)
+    });
+    let count = Count {
+        case,
+        read,
+        node: case.node(read),
+        error: amount(read) - analysis.certain,
+        adds: adds.map(|(add, _)| add).collect(),
+    };
+    let may_lack = |add: &&&Operation| count.may_lack(amount(add));
+    let lacks_any = count.adds.iter().any(|add| may_lack(&add));
+    vec![
+        service::lost_update(case, |found| count.loses_add(found)),
+        count
+            .adds
+            .iter()
+            .filter(may_lack)
+            .find_map(|add| service::ignored_refusal(case, add)),
+        lacks_any
+            .then(|| service::stale_read(case, read, None))
+            .flatten(),
+        count.overwrote_after_restart(),
+        count.stored_twice(),
+        count.deltas().values().find_map(|deltas| {
+            count
+                .counted_twice(deltas)
+                .or_else(|| count.dropped(deltas))
+        }),
+        count.own_additions_only(),
+    ]
+}
+
+/// Returns the number that a service holds. A key that does not exist yet counts as 0.
+fn number(access: &Access) -> Option<i128> {
+    access
+        .value
+        .as_i64()
+        .or(access.value.is_null().then_some(0))
+        .map(i128::from)
+}
+
+/// A message to the node, and the sum of the numbers in one of its fields.
+#[derive(Clone, Copy)]
+struct Delta {
+    row: Row,
+    amount: i128,
+}
+
+impl Count<'_> {
+    /// Returns whether losing this amount moves the sum in the direction of the error.
+    fn may_lack(&self, amount: i128) -> bool {
+        amount.signum() == -self.error.signum()
+    }
+
+    fn own_sum(&self) -> i128 {
+        let own = self
+            .adds
+            .iter()
+            .filter(|add| self.case.node(add) == self.node);
+        own.map(|add| amount(add)).sum()
+    }
+
+    /// Returns whether an overwrite undid an addition. A node may well write over its own sum, so then both writes have
+    /// to be what was read plus one addition.
+    fn loses_add(&self, found: &Overwrite<'_>) -> bool {
+        let change = |read: Option<&Access>, write: &Access| Some(number(write)? - number(read?)?);
+        let is_add = |read: Option<&Access>, write: &Access| {
+            self.adds
+                .iter()
+                .any(|add| change(read, write) == Some(amount(add)) && write.is_of(self.case, add))
+        };
+        let can_cause = match change(found.base, found.lost) {
+            Some(lost) => self.may_lack(lost),
+            None => self.adds.iter().any(|add| self.may_lack(amount(add))),
+        };
+        can_cause
+            && (found.lost.node != found.write.node
+                || is_add(found.base, found.lost) && is_add(Some(found.read), found.write))
+    }
+
+    fn overwrote_after_restart(&self) -> Option<Cause> {
+        let (case, table) = (self.case, self.case.table);
+        let only_grows = self.adds.iter().all(|add| amount(add) > 0);
+        case.accesses()
+            .iter()
+            .filter(|_| only_grows && self.error < 0)
+            .find_map(|accesses| {
+                let writes = accesses.iter().filter(|access| !access.is_read);
+                writes.clone().zip(writes.skip(1)).find_map(|(old, new)| {
+                    let [from, to] =
+                        [old, new].map(|write| time(table.rows[write.request].sent_us));
+                    let is_lowered = old.node == new.node && number(new)? < number(old)?;
+                    let kill = case
+                        .last_kill(&table.endpoints[new.node], from, to)
+                        .filter(|_| is_lowered)?;
+                    Some(Cause::OverwroteAfterRestart {
+                        old: old.request,
+                        new: new.request,
+                        kill,
+                    })
+                })
+            })
+    }
+
+    /// Finds more writes that add an amount than clients asked for, if each write to the key is one addition.
+    fn stored_twice(&self) -> Option<Cause> {
+        let (case, table) = (self.case, self.case.table);
+        case.accesses().iter().find_map(|accesses| {
+            let mut applied: BTreeMap<(usize, i128), Vec<Row>> = BTreeMap::new();
+            let (mut stored, mut found) = (0, None);
+            for write in accesses.iter().filter(|access| !access.is_read) {
+                let change = number(write)? - stored;
+                stored += change;
+                if change == 0 {
+                    continue;
+                }
+                let sent = time(table.rows[write.request].sent_us);
+                let asked = self
+                    .adds_of(write.node, change)
+                    .filter(|add| add.time <= sent);
+                let add = asked.clone().last()?.index;
+                let earlier = applied.entry((write.node, change)).or_default();
+                if let Some(&first) = earlier
+                    .last()
+                    .filter(|_| earlier.len() >= asked.count() && self.may_lack(-change))
+                {
+                    found.get_or_insert(Cause::StoredTwice {
+                        add,
+                        first,
+                        again: write.request,
+                    });
+                }
+                earlier.push(write.request);
+            }
+            found
+        })
+    }
+
+    fn adds_of(&self, node: usize, value: i128) -> impl Iterator<Item = &Operation> + Clone {
+        let name = &self.case.table.endpoints[node];
+        self.adds
+            .iter()
+            .copied()
+            .filter(move |add| amount(add) == value && self.case.node(add) == *name)
+    }
+
+    /// Returns the messages from other nodes to the node, by type and field, with the sum of the field's numbers.
+    fn deltas(&self) -> BTreeMap<(usize, String), Vec<Delta>> {
+        fn collect(value: &Json, path: String, sums: &mut BTreeMap<String, i128>) {
+            match value {
+                Json::Object(fields) => fields
+                    .iter()
+                    .for_each(|(name, field)| collect(field, format!("{path}.{name}"), sums)),
+                Json::Array(items) => items
+                    .iter()
+                    .for_each(|item| collect(item, path.clone(), sums)),
+                other => *sums.entry(path).or_default() += other.as_i64().map_or(0, i128::from),
+            }
+        }
+        let table = self.case.table;
+        let mut deltas: BTreeMap<_, Vec<Delta>> = BTreeMap::new();
+        for (row, message) in table.rows.iter().enumerate() {
+            let [from, to] = table.ends(message);
+            if to == self.node && role(from) == EndpointRole::Node {
+                let mut sums = BTreeMap::new();
+                collect(&Json::Object(table.data(message)), String::new(), &mut sums);
+                for (path, amount) in sums.into_iter().filter(|(_, amount)| *amount != 0) {
+                    deltas
+                        .entry((message.kind, path))
+                        .or_default()
+                        .push(Delta { row, amount });
+                }
+            }
+        }
+        deltas
+    }
+
+    /// Returns whether the read is the node's own additions plus every copy that it received.
+    fn counts_every_copy(&self, deltas: &[Delta]) -> bool {
+        let received = deltas.iter().map(|delta| {
+            let message = &self.case.table.rows[delta.row];
+            let copies =
+                i128::from(self.has_arrived(delta)) * (1 + i128::from(message.is_duplicated));
+            copies * delta.amount
+        });
+        self.own_sum() + received.sum::<i128>() == amount(self.read)
+    }
+
+    fn has_arrived(&self, delta: &Delta) -> bool {
+        self.case.table.rows[delta.row]
+            .received_us
+            .is_some_and(|at| time(at) <= self.read.time)
+    }
+
+    fn counted_twice(&self, deltas: &[Delta]) -> Option<Cause> {
+        let table = self.case.table;
+        let arrived: Vec<&Delta> = deltas
+            .iter()
+            .filter(|delta| self.has_arrived(delta))
+            .collect();
+        if !self.counts_every_copy(deltas) {
+            return None;
+        }
+        let suspects = arrived
+            .iter()
+            .enumerate()
+            .filter(|(_, delta)| self.may_lack(-delta.amount));
+        let pairs = suspects.filter_map(|(position, again)| {
+            let message = &table.rows[again.row];
+            let (amount, again) = (again.amount, again.row);
+            if message.is_duplicated {
+                return Some(Cause::CountedTwice {
+                    amount,
+                    first: again,
+                    again,
+                });
+            }
+            // The sender delivered this amount more often than clients had added it there. A batch matches no addition,
+            // so it must repeat a message whose acknowledgement was dropped.
+            let asked = self
+                .adds_of(message.src, amount)
+                .filter(|add| add.time <= time(message.sent_us))
+                .count();
+            let earlier = arrived[..position]
+                .iter()
+                .filter(|it| it.amount == amount)
+                .map(|it| it.row);
+            let copies: Vec<Row> = earlier
+                .filter(|&row| table.rows[row].src == message.src)
+                .collect();
+            let unacknowledged = copies.iter().rfind(|&&row| {
+                let first = &table.rows[row];
+                let is_dropped = first
+                    .answer
+                    .is_some_and(|answer| table.rows[answer].received_us.is_none());
+                is_dropped && table.data(first) == table.data(message)
+            });
+            let first = *unacknowledged.or(copies.last().filter(|_| asked > 0))?;
+            (copies.len() >= asked).then_some(Cause::CountedTwice {
+                amount,
+                first,
+                again,
+            })
+        });
+        pairs.into_iter().next()
+    }
+
+    fn dropped(&self, deltas: &[Delta]) -> Option<Cause> {
+        let dropped = deltas.iter().filter(|delta| !self.has_arrived(delta));
+        let all: i128 = self.adds.iter().map(|add| amount(add)).sum();
+        let lost: i128 = dropped.clone().map(|delta| delta.amount).sum();
+        let example = dropped.clone().find(|delta| self.may_lack(delta.amount))?;
+        // With retries, the same addition is dropped several times, so the dropped amounts may exceed what is missing.
+        let missing = all - amount(self.read);
+        let accounts =
+            lost == missing || (lost.signum() == missing.signum() && lost.abs() > missing.abs());
+        (self.counts_every_copy(deltas) && accounts).then(|| Cause::AdditionsDropped {
+            amount: example.amount,
+            message: example.row,
+            count: dropped.count(),
+        })
+    }
+
+    fn own_additions_only(&self) -> Option<Cause> {
+        let table = self.case.table;
+        let own = self.own_sum();
+        let mut ends = table.rows.iter().map(|row| table.ends(row));
+        let has_heard = ends.len() == 0
+            || ends.any(|[from, to]| to == self.node && role(from) != EndpointRole::Client);
+        (self.case.knows_nodes(&[self.read]) && own != 0 && own == amount(self.read)).then(|| {
+            Cause::OwnAdditionsOnly {
+                node: self.node.clone(),
+                has_heard,
+            }
+        })
+    }
+}

@@ -1,0 +1,59 @@
+//! How nodes make identifiers, where that explains a duplicate.
+
+use crate::edn::Value;
+use crate::history::{Kind, Operation};
+use crate::story::case::Case;
+use crate::story::cause::Cause;
+
+/// Identifiers are taken for the time if they differ from it by less than this part of the run.
+const CLOCK_PRECISION: i128 = 8;
+
+/// The number of equal identifiers with which two nodes must start. Fewer may be equal by chance.
+const SEQUENCE_MIN: usize = 3;
+
+const UNITS: [(i128, &str); 4] = [
+    (1_000_000_000, "seconds"),
+    (1_000_000, "milliseconds"),
+    (1000, "microseconds"),
+    (1, "nanoseconds"),
+];
+
+fn answers<'a>(case: &Case<'a>) -> impl Iterator<Item = &'a Operation> {
+    case.history.clients().filter(|op| op.kind == Kind::Ok)
+}
+
+/// Checks whether all identifiers follow the clock.
+pub(super) fn clock(case: &Case<'_>) -> Option<Cause> {
+    let ids = answers(case).map(|op| {
+        let id = op
+            .value
+            .as_int()
+            .map(i128::from)
+            .or_else(|| op.value.as_str()?.parse::<i64>().ok().map(i128::from));
+        Some((id?, op.time.as_nanos() as i128))
+    });
+    let ids: Vec<(i128, i128)> = ids.collect::<Option<_>>()?;
+    let length = ids.last()?.1 - ids.first()?.1;
+    let (_, unit) = UNITS.into_iter().find(|(nanos, _)| {
+        let starts = || ids.iter().map(|(id, at)| id * nanos - at);
+        let spread = starts().max().unwrap_or(0) - starts().min().unwrap_or(0);
+        // A counter keeps pace with a clock too if the rate is right, but it starts near zero.
+        spread * CLOCK_PRECISION < length && ids[0].0 > ids.len() as i128
+    })?;
+    Some(Cause::ClockIds { unit })
+}
+
+/// Checks whether the two nodes started with the same identifiers.
+pub(super) fn same_sequence(case: &Case<'_>, both: [&Operation; 2]) -> Option<Cause> {
+    let nodes = [case.known_node(both[0])?, case.known_node(both[1])?];
+    let [start, other] = nodes.each_ref().map(|node| {
+        let own = answers(case).filter(|op| case.node(op) == *node);
+        own.take(SEQUENCE_MIN)
+            .map(|op| op.value.clone())
+            .collect::<Vec<Value>>()
+    });
+    let is_sequence =
+        start.len() == SEQUENCE_MIN && start.windows(2).all(|pair| pair[0] != pair[1]);
+    (nodes[0] != nodes[1] && is_sequence && start == other)
+        .then_some(Cause::SameIdSequence { start })
+}

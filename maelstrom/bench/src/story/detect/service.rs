@@ -1,0 +1,175 @@
+//! Causes at the key-value services: updates that were lost or refused there, and stale reads.
+
+use serde_json::Value as Json;
+
+use crate::edn::Value;
+use crate::history::Operation;
+use crate::story::access::Access;
+use crate::story::case::Case;
+use crate::story::cause::Cause;
+use crate::story::fields::scalars;
+use crate::trace::{EndpointRole, MessageRow, MessageTable, role};
+
+/// Returns the last access of a node that was answered when it sent a request, if that was a read.
+fn read_before<'x>(
+    table: &MessageTable,
+    earlier: &'x [Access],
+    access: &Access,
+) -> Option<&'x Access> {
+    let sent = table.rows[access.request].sent_us;
+    let last = earlier.iter().rfind(|other| {
+        let answered = table.rows[other.answer].received_us;
+        other.node == access.node && answered.is_some_and(|at| at <= sent)
+    });
+    last.filter(|last| last.is_read)
+}
+
+/// A write that replaced another one, of which its node did not know.
+pub(super) struct Overwrite<'a> {
+    /// The read before the write that was lost, if there was one.
+    pub base: Option<&'a Access>,
+    pub lost: &'a Access,
+    /// The read of an older value, and the write that was made of it.
+    pub read: &'a Access,
+    pub write: &'a Access,
+}
+
+impl Overwrite<'_> {
+    /// Returns whether each of the two writes belongs to one of two operations.
+    pub fn is_between(&self, case: &Case<'_>, [a, b]: [&Operation; 2]) -> bool {
+        let are_of = |a, b| self.lost.is_of(case, a) && self.write.is_of(case, b);
+        are_of(a, b) || are_of(b, a)
+    }
+
+    /// Returns whether an element vanished that an operation had put into a collection.
+    pub fn drops(&self, case: &Case<'_>, operation: &Operation, element: &Value) -> bool {
+        let element = element.to_plain_json();
+        let count = |access: &Access| scalars(&access.value).filter(|it| **it == element).count();
+        let is_own = self.lost.is_of(case, operation) && self.lost.value != element;
+        is_own && count(self.lost) > count(self.write)
+    }
+}
+
+/// Finds the clearest of the overwrites that `is_about` accepts.
+pub(super) fn lost_update(
+    case: &Case<'_>,
+    is_about: impl Fn(&Overwrite<'_>) -> bool,
+) -> Option<Cause> {
+    let table = case.table;
+    let overwrites = case.accesses().iter().flat_map(|accesses| {
+        (0..accesses.len()).filter_map(|at| {
+            let (earlier, write) = (&accesses[..at], &accesses[at]);
+            let is_blind = table.kinds[table.rows[write.request].kind] == "write";
+            let lost = is_blind.then(|| earlier.iter().rfind(|access| !access.is_read))??;
+            let read = read_before(table, earlier, write)?;
+            let base = read_before(table, earlier, lost);
+            let same = base.filter(|base| base.value == read.value && base.request != read.request);
+            let is_lost = lost.value != read.value && (lost.value != write.value || same.is_some());
+            let found = Overwrite {
+                base,
+                lost,
+                read,
+                write,
+            };
+            (is_lost && is_about(&found)).then_some((same, lost, read, write))
+        })
+    });
+    // It is clearest if two nodes read the same value, one soon after the other, and wrote different ones.
+    let (same, lost, read, write) = overwrites.min_by_key(|(same, lost, read, write)| {
+        let first = same.unwrap_or(read);
+        let is_dull = read.value.is_null() || [&read.value, &lost.value].contains(&&write.value);
+        let distance = write.request.abs_diff(first.request);
+        (same.is_none(), lost.node == write.node, is_dull, distance)
+    })?;
+    Some(Cause::LostUpdate {
+        same_read: same.map(|same| same.request),
+        read: read.request,
+        lost: lost.request,
+        write: write.request,
+    })
+}
+
+/// Checks whether a node made a plain write of a client's compare-and-set, when the service held another value than the
+/// expected one.
+pub(super) fn unchecked_write(
+    case: &Case<'_>,
+    cas: &Operation,
+    parts: [&Value; 3],
+) -> Option<Cause> {
+    let table = case.table;
+    let [key, from, to] = parts.map(Value::to_plain_json);
+    // A node may turn a numeric key into a string.
+    let name = |key: &Json| key.as_str().map_or_else(|| key.to_string(), str::to_owned);
+    let key_of = |access: &Access| table.data(&table.rows[access.request]).get("key").map(name);
+    let accesses = case
+        .accesses()
+        .iter()
+        .find(|all| key_of(&all[0]) == Some(name(&key)))?;
+    let writes = accesses.iter().filter(|access| !access.is_read);
+    let pairs = writes.clone().zip(writes.skip(1));
+    let mut own = pairs.filter(|(_, write)| write.value == to && write.is_of(case, cas));
+    let (held, write) = own.next().filter(|(held, _)| held.value != from)?;
+    let is_plain = own.next().is_none() && table.kinds[table.rows[write.request].kind] == "write";
+    is_plain.then(|| Cause::UncheckedWrite {
+        held: held.request,
+        write: write.request,
+        expected: parts[1].clone(),
+    })
+}
+
+/// Checks whether a node acknowledged a write, although a service had refused its compare-and-set and it had done
+/// nothing else that could store the write.
+pub(super) fn ignored_refusal(case: &Case<'_>, operation: &Operation) -> Option<Cause> {
+    let table = case.table;
+    let request = case
+        .answer(operation)
+        .filter(|done| done.f != "read")
+        .and(case.request(operation))?;
+    let (node, end) = (table.rows[request].dest, table.rows[request].answer?);
+    let is = |row: &MessageRow, kinds: &[&str]| kinds.contains(&&*table.kinds[row.kind]);
+    let mut refusal = None;
+    for row in table.rows[request..end]
+        .iter()
+        .filter(|row| row.src == node)
+    {
+        match role(table.ends(row)[1]) {
+            EndpointRole::Service if is(row, &["cas", "write"]) => {
+                let answer = row.answer.filter(|answer| *answer < end)?;
+                refusal = Some(is(&table.rows[answer], &["error"]).then_some(answer)?);
+            }
+            EndpointRole::Node if refusal.is_some() => return None,
+            _ => {}
+        }
+    }
+    Some(Cause::IgnoredRefusal {
+        operation: operation.index,
+        refusal: refusal?,
+    })
+}
+
+/// Finds a read of a replaced value that was the last thing a node did with a key during an operation. If an element is
+/// given, only the newer value has it.
+pub(super) fn stale_read(
+    case: &Case<'_>,
+    operation: &Operation,
+    element: Option<&Value>,
+) -> Option<Cause> {
+    let element = element.map(Value::to_plain_json);
+    case.accesses().iter().find_map(|accesses| {
+        let last = accesses
+            .iter()
+            .rposition(|access| access.is_of(case, operation))?;
+        let (read, newer) = (
+            &accesses[last],
+            accesses[..last].iter().rfind(|access| !access.is_read)?,
+        );
+        let matters = element.iter().all(|element| {
+            let has = |access: &Access| scalars(&access.value).any(|value| value == element);
+            has(newer) && !has(read)
+        });
+        (read.is_read && newer.value != read.value && matters).then_some(Cause::StaleServiceRead {
+            newer: newer.request,
+            read: read.request,
+        })
+    })
+}

@@ -1,0 +1,225 @@
+//! What became of an element of a set on its way to a node that lacks it.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use serde_json::Value as Json;
+
+use crate::edn::Value;
+use crate::history::Kind;
+use crate::story::anomaly::Missing;
+use crate::story::case::{Case, Sighting, time};
+use crate::story::cause::{Cause, Row, Way};
+use crate::story::fields::{ValueFields, element};
+use crate::story::spread::Spread;
+use crate::trace::{EndpointRole, MessageRow, MessageTable, role};
+
+/// Returns whether the fields account for every followed element that a node shows in its last read. If they do not,
+/// elements also travel in a form that Eddy cannot read, such as ranges, and the absence of a message proves nothing.
+pub(super) fn explains_reads(case: &Case<'_>, fields: &ValueFields<'_>) -> bool {
+    let mut nodes = BTreeSet::new();
+    let reads = case
+        .history
+        .clients()
+        .rev()
+        .filter(|op| op.kind == Kind::Ok && op.f == "read");
+    let last_reads = reads.filter_map(|read| Some((case.endpoint(&case.node(read))?, read)));
+    let shown: Vec<(usize, BTreeSet<String>)> = last_reads
+        .filter(|(node, _)| nodes.insert(*node))
+        .map(|(node, read)| {
+            (
+                node,
+                read.value
+                    .as_seq()
+                    .unwrap_or_default()
+                    .iter()
+                    .filter_map(element)
+                    .collect(),
+            )
+        })
+        .collect();
+    fields.are_known()
+        && fields.followed().all(|value| {
+            fields.spread(value).is_none_or(|spread| {
+                shown
+                    .iter()
+                    .all(|(node, set)| !set.contains(value) || spread.received.contains_key(node))
+            })
+        })
+}
+
+/// Follows the messages that carry an element.
+pub(super) fn fate(
+    case: &Case<'_>,
+    fields: &ValueFields<'_>,
+    missing: Missing<'_>,
+) -> Option<Cause> {
+    let spread = fields.spread(&element(missing.element)?)?;
+    let node = case.endpoint(&case.node(missing.read))?;
+    let sightings = case.sightings(missing.element);
+    if let Some(receipt) = spread.received.get(&node) {
+        return Some(after_arrival(
+            case,
+            missing,
+            &sightings,
+            spread.way_to(node)?.into(),
+            time(receipt.at_us),
+        ));
+    }
+    let attempts = spread.missing_to(node);
+    match attempts.last() {
+        Some(&last) => {
+            let way = spread
+                .way_to(case.table.rows[last].src)
+                .unwrap_or_default()
+                .into();
+            Some(Cause::NeverResent { way, attempts })
+        }
+        None => not_forwarded(case.table, &spread, &sightings, node).or(Some(Cause::NeverSent)),
+    }
+}
+
+fn after_arrival(
+    case: &Case<'_>,
+    missing: Missing<'_>,
+    sightings: &[Sighting<'_>],
+    way: Way,
+    received: Duration,
+) -> Cause {
+    let (node, read_at) = (case.node(missing.read), missing.read.time);
+    if received >= read_at {
+        return Cause::ArrivedLate { way, received };
+    }
+    let own: Vec<&Sighting<'_>> = sightings
+        .iter()
+        .filter(|sighting| sighting.node == node)
+        .collect();
+    let last_shown = own
+        .iter()
+        .find(|own| own.has && own.read.time < read_at)
+        .map(|own| own.read.time);
+    // The element vanished between the last read that shows it and the next one, so only a kill in between counts.
+    let had = last_shown.unwrap_or(received).max(received);
+    let next_read = own.iter().rfind(|own| case.whole(own.read).0.time > had);
+    if let Some(kill) = case.last_kill(&node, had, next_read.map_or(read_at, |own| own.read.time)) {
+        return Cause::KilledWithElement {
+            way,
+            kill,
+            received,
+        };
+    }
+    match replacement(case, missing.element, &node, &own) {
+        Some(message) => Cause::SetReplaced { way, message },
+        None => Cause::Discarded {
+            way,
+            received,
+            was_shown: last_shown.is_some(),
+        },
+    }
+}
+
+/// Finds a neighbour that shows the element. Neighbours exchanged messages with the node, or else are adjacent in the
+/// topology, which nodes may ignore.
+fn not_forwarded(
+    table: &MessageTable,
+    spread: &Spread<'_>,
+    sightings: &[Sighting<'_>],
+    node: usize,
+) -> Option<Cause> {
+    let topology = table
+        .rows
+        .iter()
+        .find(|row| table.kinds[row.kind] == "topology");
+    let topology = topology
+        .map(|row| Json::Object(table.data(row)))
+        .unwrap_or_default();
+    let adjacent = topology["topology"][&table.endpoints[node]].as_array();
+    let mut nodes = BTreeSet::new();
+    let holders = sightings
+        .iter()
+        .filter(|sighting| sighting.has && nodes.insert(&sighting.node));
+    let causes = holders.filter_map(|holder| {
+        let neighbour = table.endpoints.iter().position(|end| *end == holder.node)?;
+        let mut links = table.rows.iter().map(|row| [row.src, row.dest]);
+        let talks = links.any(|link| link == [node, neighbour] || link == [neighbour, node]);
+        let is_adjacent =
+            adjacent.is_some_and(|adjacent| adjacent.contains(&(&*holder.node).into()));
+        Some(Cause::NotForwarded {
+            is_only_in_topology: !talks,
+            way: spread
+                .way_to(neighbour)
+                .filter(|_| talks || is_adjacent)?
+                .into(),
+            neighbour: holder.node.clone(),
+            shown_by: holder.read.index,
+        })
+    });
+    causes.min()
+}
+
+/// Returns the message after which a node that had shown or sent the element has only the elements of that message, and
+/// what clients added since. A node that takes the union would have more.
+fn replacement(
+    case: &Case<'_>,
+    element: &Value,
+    node: &str,
+    reads: &[&Sighting<'_>],
+) -> Option<Row> {
+    let table = case.table;
+    let text = |value: &Value| value.to_plain_json().to_string();
+    let element = text(element);
+    let last_sent = || {
+        let mut sent = table
+            .rows
+            .iter()
+            .rev()
+            .filter(|row| table.ends(row)[0] == node);
+        let last = sent.find(|row| sets(table, row).iter().any(|set| set.contains(&element)));
+        last.map(|row| time(row.sent_us))
+    };
+    let had = reads
+        .iter()
+        .find(|sighting| sighting.has)
+        .map(|seen| seen.read.time)
+        .or_else(last_sent)?;
+    let after = reads
+        .iter()
+        .rfind(|sighting| sighting.read.time > had)?
+        .read;
+    let shown: BTreeSet<String> = after
+        .value
+        .as_seq()
+        .unwrap_or_default()
+        .iter()
+        .map(text)
+        .collect();
+    table.rows.iter().rposition(|row| {
+        let [from, to] = table.ends(row);
+        let is_from_peer = to == node && role(from) == EndpointRole::Node;
+        let Some(since) = row
+            .received_us
+            .map(time)
+            .filter(|at| is_from_peer && (had..=after.time).contains(at))
+        else {
+            return false;
+        };
+        let adds = case.history.pairs().filter(|(add, done)| {
+            add.f != "read" && done.is_none_or(|done| done.time >= since) && case.node(add) == node
+        });
+        let added: BTreeSet<String> = adds.map(|(add, _)| text(&add.value)).collect();
+        sets(table, row).iter().any(|set| {
+            !set.is_empty()
+                && set.is_subset(&shown)
+                && shown.difference(set).all(|value| added.contains(value))
+        })
+    })
+}
+
+/// Returns the arrays among the fields of a message as sets.
+fn sets(table: &MessageTable, row: &MessageRow) -> Vec<BTreeSet<String>> {
+    let data = table.data(row);
+    let arrays = data.values().filter_map(Json::as_array);
+    arrays
+        .map(|items| items.iter().map(Json::to_string).collect())
+        .collect()
+}

@@ -1,0 +1,157 @@
+//! Tests of causes: a deterministic run is replayed without what a cause blames.
+//!
+//! A run may fail in several places, so one change need not make it pass. A cause also holds if its own anomaly
+//! disappears and the run passes without any fault. The second replay guards against an anomaly that merely moved,
+//! because every change alters the timing of what follows.
+
+use std::time::Duration;
+
+use super::anomaly::{Anomaly, Symptom};
+use super::case::Case;
+use super::cause::Cause;
+use crate::check::counter::CounterAnalysis;
+use crate::check::{Results, Verdict};
+use crate::history::{History, Kind, Operation};
+use crate::net::Intervention;
+
+/// The most replays that test causes, not counting the one without faults. A replay of a Python node takes about a
+/// second, and the user is waiting.
+const REPLAYS_MAX: usize = 4;
+
+const NO_FAULTS: Intervention = Intervention::SuspendFaults(Duration::ZERO, Duration::MAX);
+
+/// Performs a run again with one change, and returns its results and history; `None` if the replay aborted.
+pub type Replay<'a> = &'a dyn Fn(Intervention) -> Option<(Results, History)>;
+
+/// What supports the second half of a headline.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Evidence {
+    /// The recorded messages and faults show the cause.
+    Records,
+    /// The run passes when it is replayed with this change.
+    ReplayPasses(Intervention),
+    /// The anomaly disappears with this change, and the run passes without any fault.
+    ReplayCures(Intervention),
+    /// No cause is known, and the run passes without faults.
+    NeedsFaults,
+    /// No cause is known, and the run fails without faults too.
+    NeedsNoFaults,
+}
+
+/// The replays of one run.
+pub(super) struct Experiments<'a> {
+    case: &'a Case<'a>,
+    replay: Replay<'a>,
+    done: Vec<(Intervention, Option<(Results, History)>)>,
+}
+
+impl<'a> Experiments<'a> {
+    pub fn new(case: &'a Case<'_>, replay: Replay<'a>) -> Self {
+        Experiments {
+            case,
+            replay,
+            done: Vec::new(),
+        }
+    }
+
+    /// Returns the evidence for a cause; `None` if a replay refutes it, or it cannot be tested any more.
+    pub fn test(&mut self, anomaly: &Anomaly<'_>, cause: &Cause) -> Option<Evidence> {
+        let case = self.case;
+        let Some(intervention) = cause.intervention(case) else {
+            return (!cause.needs_replay()).then_some(Evidence::Records);
+        };
+        let (results, history) = self.outcome(intervention)?;
+        if passes(results) {
+            return Some(Evidence::ReplayPasses(intervention));
+        }
+        let is_cured =
+            !cause.needs_replay() && !recurs(&Case::new(results, history, None), case, anomaly);
+        (is_cured && self.without_faults() == Some(Evidence::NeedsFaults))
+            .then_some(Evidence::ReplayCures(intervention))
+    }
+
+    /// Returns whether the failure needs faults; `None` if the run had none, or the replay is inconclusive.
+    pub fn without_faults(&mut self) -> Option<Evidence> {
+        if self.case.faults.is_empty() {
+            return None;
+        }
+        match self.outcome(NO_FAULTS)?.0.workload().verdict() {
+            Verdict::Valid => Some(Evidence::NeedsFaults),
+            Verdict::Invalid => Some(Evidence::NeedsNoFaults),
+            Verdict::Unknown => None,
+        }
+    }
+
+    fn outcome(&mut self, intervention: Intervention) -> Option<&(Results, History)> {
+        let is_new = self.done.iter().all(|(known, _)| *known != intervention);
+        let spent = self
+            .done
+            .iter()
+            .filter(|(known, _)| *known != NO_FAULTS)
+            .count();
+        if is_new && (spent < REPLAYS_MAX || intervention == NO_FAULTS) {
+            self.done.push((intervention, (self.replay)(intervention)));
+        }
+        self.done
+            .iter()
+            .find(|(known, _)| *known == intervention)?
+            .1
+            .as_ref()
+    }
+}
+
+fn passes(results: &Results) -> bool {
+    results.workload().verdict() == Verdict::Valid
+}
+
+/// Returns whether a replay shows the same anomaly as the original run.
+fn recurs(replay: &Case<'_>, original: &Case<'_>, anomaly: &Anomaly<'_>) -> bool {
+    match anomaly.symptoms.first() {
+        Some(Symptom::Missing(missing)) => {
+            let node = original.node(missing.read);
+            let mut answers = replay
+                .history
+                .clients()
+                .rev()
+                .filter(|op| op.kind == Kind::Ok);
+            let last = answers.find(|op| op.f == "read" && replay.node(op) == node);
+            last.is_none_or(|read| {
+                !read
+                    .value
+                    .as_seq()
+                    .unwrap_or_default()
+                    .contains(missing.element)
+            })
+        }
+        Some(Symptom::WrongSum { read }) => {
+            // Other additions may still be wrong, so the error only has to change.
+            let node = original.node(read);
+            let error = |case: &Case<'_>| {
+                let analysis = case.results.workload_as::<CounterAnalysis>()?;
+                let read = analysis
+                    .errors
+                    .iter()
+                    .find(|read| case.node(read) == node)?;
+                Some(i128::from(read.value.as_int()?) - analysis.certain)
+            };
+            error(replay) == error(original)
+        }
+        _ => {
+            let shown = anomaly.draft.operations();
+            let is_same = |a: &Operation, b: &Operation| {
+                (a.process, a.time, &a.value) == (b.process, b.time, &b.value)
+            };
+            let accused = replay
+                .contradictions
+                .iter()
+                .filter_map(|found| replay.history.get(*found.operations.last()?));
+            accused.into_iter().any(|wrong| {
+                original
+                    .operations(&shown)
+                    .iter()
+                    .any(|shown| is_same(shown, wrong))
+            })
+        }
+    }
+}

@@ -1,0 +1,96 @@
+//! Causes of a wrong sum in the messages between nodes.
+
+use crate::story::Tone;
+use crate::story::cause::{Merge, Row, Rule};
+use crate::story::draft::Draft;
+
+/// The most additions that are shown before a merge.
+const ADDS_MAX: usize = 4;
+
+pub(super) fn wrong_merge(draft: &mut Draft<'_>, merge: &Merge) -> String {
+    let Merge {
+        before,
+        received,
+        after,
+        right,
+        ..
+    } = *merge;
+    if merge.adds.len() <= ADDS_MAX {
+        for &add in &merge.adds {
+            draft.tell_index(add, Tone::Plain);
+        }
+    }
+    let message = &draft.case.table.rows[merge.message];
+    let [from, to] = draft.case.table.ends(message);
+    let text = format!(
+        "{to} had {before}, received {received} from {from}, and then counted {after} instead of {right}"
+    );
+    draft.message(
+        message,
+        Tone::Wrong,
+        &format!("{received}: now {after}, not {right}"),
+        format!("{text}."),
+    );
+    let assumption = match (merge.rule, merge.by_node) {
+        (None, _) => return text,
+        (Some(Rule::Greater), false) => "the greater sum contained the other one",
+        (Some(Rule::Greater), true) => "the count of a node could only grow",
+        (Some(Rule::Add), _) => "it had counted none of that before",
+        (Some(Rule::Replace), _) => "what arrives last were always the newest and complete",
+    };
+    format!("{text}, as if {assumption}")
+}
+
+pub(super) fn counted_twice(draft: &mut Draft<'_>, amount: i128, first: Row, again: Row) -> String {
+    let table = draft.case.table;
+    let ([from, to], value) = (table.ends(&table.rows[first]), amount.to_string());
+    if first == again {
+        let event = draft.delivery(
+            &table.rows[first],
+            Tone::Wrong,
+            &format!("{value} twice"),
+            &value,
+        );
+        draft.add_to(event, ", and the network duplicated the message");
+        return format!(
+            "the network duplicated an addition of {amount} from {from}, and {to} counted both copies"
+        );
+    }
+    draft.delivery(&table.rows[first], Tone::Holds, &value, &value);
+    let repeated = format!("{value} again");
+    draft.delivery(&table.rows[again], Tone::Wrong, &repeated, &repeated);
+    let reply = table.rows[first].answer.map(|row| &table.rows[row]);
+    let Some(dropped) = reply.filter(|reply| reply.received_us.is_none()) else {
+        return format!("{from} sent an addition of {amount} twice, and {to} counted both copies");
+    };
+    draft.delivery(dropped, Tone::Wrong, "ack", "its acknowledgement");
+    draft.culprit(dropped);
+    format!(
+        "the acknowledgement of an addition of {amount} was dropped, {from} retried, and {to} counted both copies"
+    )
+}
+
+pub(super) fn dropped(draft: &mut Draft<'_>, amount: i128, message: Row, count: usize) -> String {
+    let table = draft.case.table;
+    let (message, value) = (&table.rows[message], amount.to_string());
+    draft.delivery(message, Tone::Wrong, &value, &value);
+    draft.culprit(message);
+    let [from, to] = table.ends(message);
+    let text = format!(
+        "{from} sent {to} an addition of {amount}, and {}",
+        table.fate(message)
+    );
+    match count {
+        1 => text,
+        _ => format!("{text}; {to} counts only what arrived, and {count} messages did not"),
+    }
+}
+
+pub(super) fn own_additions_only(node: &str, has_heard: bool) -> String {
+    let rest = if has_heard {
+        "without what they added on other nodes"
+    } else {
+        "and no node sent it a message"
+    };
+    format!("that is the sum of what clients added on {node}, {rest}")
+}

@@ -1,0 +1,293 @@
+//! The one place where a cause becomes words, events and marks of a picture.
+
+mod counter;
+mod service;
+mod set;
+
+use super::anomaly::{Anomaly, Symptom};
+use super::case::{interval, time};
+use super::cause::{Cause, Decision, PollStart};
+use super::draft::Draft;
+use super::phrases::list;
+use super::{Evidence, Story, Tone};
+use crate::edn::Value;
+use crate::net::Intervention;
+
+/// Makes the story of an anomaly. Without a cause it has only the contradicting operations.
+pub(super) fn story(
+    mut anomaly: Anomaly<'_>,
+    cause: Option<&Cause>,
+    evidence: Option<Evidence>,
+) -> Story {
+    let text = cause
+        .map(|cause| tell(&mut anomaly, cause))
+        .or(anomaly.detail);
+    Story {
+        cause_name: cause.map(Cause::name),
+        evidence,
+        ..anomaly.draft.finish(&anomaly.name, &anomaly.claim, text)
+    }
+}
+
+/// Adds the events that show a cause, and returns the second half of the headline.
+fn tell(anomaly: &mut Anomaly<'_>, cause: &Cause) -> String {
+    if let Some(&Symptom::Missing(missing)) = anomaly.symptoms.first()
+        && let Some(text) = set::tell(anomaly, missing, cause)
+    {
+        return text;
+    }
+    let draft = &mut anomaly.draft;
+    let (case, table) = (draft.case, draft.case.table);
+    match cause {
+        &Cause::LostUpdate {
+            same_read,
+            read,
+            lost,
+            write,
+        } => service::lost_update(draft, same_read, [read, lost, write]),
+        Cause::UncheckedWrite {
+            held,
+            write,
+            expected,
+        } => service::unchecked_write(draft, *held, *write, expected),
+        &Cause::IgnoredRefusal { operation, refusal } => {
+            service::ignored_refusal(draft, operation, refusal)
+        }
+        &Cause::OverwroteAfterRestart { old, new, kill } => {
+            service::overwrote_after_restart(draft, old, new, kill)
+        }
+        &Cause::StoredTwice { add, first, again } => {
+            service::stored_twice(draft, add, first, again)
+        }
+        &Cause::StaleServiceRead { newer, read } => service::stale_read(draft, newer, read),
+        Cause::WrongMerge(merge) => counter::wrong_merge(draft, merge),
+        &Cause::CountedTwice {
+            amount,
+            first,
+            again,
+        } => counter::counted_twice(draft, amount, first, again),
+        &Cause::AdditionsDropped {
+            amount,
+            message,
+            count,
+        } => counter::dropped(draft, amount, message, count),
+        Cause::OwnAdditionsOnly { node, has_heard } => {
+            counter::own_additions_only(node, *has_heard)
+        }
+        Cause::SplitBrain {
+            partition,
+            decisions,
+        } => {
+            let [a, b] = decisions.each_ref().map(|decision| {
+                tell_hops(draft, decision);
+                &*decision.node
+            });
+            draft.fault(&case.faults[*partition], Some([a, b]));
+            format!("a partition separated {a} from {b}, and each of them decided alone")
+        }
+        Cause::IsolatedAnswer {
+            partition,
+            decision,
+            writer,
+        } => {
+            draft.fault(&case.faults[*partition], Some([writer, &decision.node]));
+            format!(
+                "{}, while a partition separated it from {writer}",
+                local_answer(draft, decision)
+            )
+        }
+        Cause::LocalAnswer { decision } => format!(
+            "{}, without asking another node",
+            local_answer(draft, decision)
+        ),
+        Cause::MissedUpdate {
+            message,
+            key,
+            value,
+            decision,
+        } => {
+            let message = &table.rows[*message];
+            let tone = message.received_us.map_or(Tone::Wrong, |_| Tone::Holds);
+            draft.delivery(message, tone, &value.words(), &entry(key, value));
+            let (answer, [from, _]) = (local_answer(draft, decision), table.ends(message));
+            if let Some(at) = message.received_us {
+                let late = interval(time(at).saturating_sub(decision.answered));
+                format!("{answer}, and the message with {value} from {from} arrived {late} later")
+            } else {
+                draft.culprit(message);
+                format!(
+                    "{answer}; {from} had sent it {value}, but {}",
+                    table.fate(message)
+                )
+            }
+        }
+        Cause::OldValueReturned {
+            message,
+            key,
+            value,
+        } => {
+            let message = &table.rows[*message];
+            draft.delivery(message, Tone::Past, &value.words(), &entry(key, value));
+            let [from, to] = table.ends(message);
+            format!("a message from {from} had brought {value} back to {to}")
+        }
+        Cause::CrossedUpdates {
+            key,
+            elements: [x, y],
+            nodes: [a, b],
+            messages,
+        } => {
+            for (row, element) in messages {
+                draft.delivery(
+                    &table.rows[*row],
+                    Tone::Past,
+                    &element.words(),
+                    &entry(key, element),
+                );
+            }
+            format!("{x} came to {a} first, and {y} to {b}, and each kept that order")
+        }
+        Cause::Killed { kill, node } => {
+            draft.fault(&case.faults[*kill], Some([node, node]));
+            format!("{node} was killed in between")
+        }
+        Cause::PollsSkipRequestedOffset { poll } => {
+            format!(
+                "{}, and no poll of the key returned the offset that it asked for",
+                poll_start(draft, poll)
+            )
+        }
+        Cause::PollFromWrongOffset { poll } => poll_start(draft, poll),
+        Cause::PollOvertookSend { poll, send } => {
+            draft.tell_index(*send, Tone::Holds);
+            format!(
+                "{}, while the send of an earlier offset was still in progress",
+                poll_start(draft, poll)
+            )
+        }
+        Cause::NoMessages => "the nodes sent each other no message".to_owned(),
+        Cause::Interleaved { node } => format!("{node} handled both requests at the same time"),
+        Cause::ClockIds { unit } => format!("ids are the time in {unit}"),
+        Cause::SameIdSequence { start } => {
+            format!(
+                "both nodes hand out the same sequence, which starts with {}",
+                list(start.iter().map(Value::words))
+            )
+        }
+        Cause::NeededDrop { message } => {
+            let message = &table.rows[*message];
+            let (kind, [from, to]) = (&table.kinds[message.kind], table.ends(message));
+            draft.delivery(message, Tone::Wrong, kind, kind);
+            draft.culprit(message);
+            format!("{from} sent {kind} to {to}, and {}", table.fate(message))
+        }
+        Cause::NeededFault { fault } => {
+            let fault = &case.faults[*fault];
+            draft.fault(fault, None);
+            let place = if fault.place.is_empty() {
+                String::new()
+            } else {
+                format!(" ({})", fault.place)
+            };
+            format!(
+                "the failure depends on the {}{place} at {:.3} s",
+                fault.name,
+                fault.from.as_secs_f64()
+            )
+        }
+        Cause::KilledWithElement { .. }
+        | Cause::SetReplaced { .. }
+        | Cause::NeverResent { .. }
+        | Cause::Discarded { .. }
+        | Cause::NotForwarded { .. }
+        | Cause::ArrivedLate { .. }
+        | Cause::NeverSent => unreachable!("only a missing element has the cause {}", cause.name()),
+    }
+}
+
+fn entry(key: &Value, value: &Value) -> String {
+    format!("{value} for key {}", key.words())
+}
+
+/// Adds the last messages that forwarded an operation to the node that decided it.
+fn tell_hops(draft: &mut Draft<'_>, decision: &Decision) {
+    let table = draft.case.table;
+    if let Some(&hop) = decision.hops.last() {
+        let ([from, to], f) = (
+            table.ends(&table.rows[hop]),
+            &draft.case.operation(decision.operation).f,
+        );
+        draft.message(
+            &table.rows[hop],
+            Tone::Plain,
+            f,
+            format!("{from} forwarded the {f} to {to}."),
+        );
+    }
+}
+
+fn local_answer(draft: &mut Draft<'_>, decision: &Decision) -> String {
+    tell_hops(draft, decision);
+    let forwarded = if decision.hops.is_empty() {
+        ""
+    } else {
+        "forwarded "
+    };
+    let f = &draft.case.operation(decision.operation).f;
+    format!(
+        "{} answered the {forwarded}{f} from its own state",
+        decision.node
+    )
+}
+
+fn poll_start(draft: &mut Draft<'_>, poll: &PollStart) -> String {
+    let case = draft.case;
+    let operation = case.operation(poll.operation);
+    let (
+        node,
+        PollStart {
+            key, asked, first, ..
+        },
+    ) = (case.node(operation), poll);
+    if let Some(request) = case.request(operation) {
+        let text = format!(
+            "{} asked {node} for key {} from offset {asked}.",
+            case.client(operation),
+            key.words()
+        );
+        let message = &case.table.rows[request];
+        draft.event(
+            time(message.sent_us),
+            &node,
+            text,
+            super::Record::Message(message.id),
+        );
+    }
+    format!("{node} answered a poll from offset {asked} starting at offset {first}")
+}
+
+/// Returns what the replays showed, in a sentence; `None` if there were none.
+pub(super) fn evidence(evidence: Evidence) -> Option<String> {
+    let change = |intervention| match intervention {
+        Intervention::Deliver(_) => "with the dropped message delivered",
+        Intervention::SuspendFaults(..) => "without that fault",
+    };
+    Some(match evidence {
+        Evidence::Records => return None,
+        Evidence::ReplayPasses(it) => {
+            format!("Confirmed by replay: {}, the run passes.", change(it))
+        }
+        Evidence::ReplayCures(it) => {
+            format!(
+                "Confirmed by replay: {}, this anomaly disappears, and without any fault the run passes.",
+                change(it)
+            )
+        }
+        Evidence::NeedsFaults => {
+            "No cause found. Replayed without faults, the run passes.".to_owned()
+        }
+        Evidence::NeedsNoFaults => {
+            "No cause found. Replayed without faults, the run still fails.".to_owned()
+        }
+    })
+}

@@ -1,0 +1,167 @@
+//! Causes in what nodes read from and wrote to the key-value services.
+
+use serde_json::Value as Json;
+
+use crate::edn::Value;
+use crate::story::Tone;
+use crate::story::cause::Row;
+use crate::story::draft::Draft;
+
+/// The longest value that is spelled out, in characters.
+const VALUE_CHARS_MAX: usize = 16;
+
+/// An access that is among the events.
+struct Told<'a> {
+    node: &'a str,
+    service: &'a str,
+    /// The value that was read or written, unless it is too long.
+    value: Option<String>,
+}
+
+impl Told<'_> {
+    fn value_or<'s>(&'s self, long: &'s str) -> &'s str {
+        self.value.as_deref().unwrap_or(long)
+    }
+}
+
+/// Adds what a node read from a service or wrote to it, given the row of its request.
+fn tell<'a>(draft: &mut Draft<'a>, request: Row, tone: Tone) -> Told<'a> {
+    let (case, table) = (draft.case, draft.case.table);
+    let mut accesses = case.accesses().iter().flatten();
+    let access = accesses
+        .find(|access| access.request == request)
+        .expect("a cause refers to an access");
+    let [node, service] = table.ends(&table.rows[request]);
+    let value = match &access.value {
+        Json::Null => "nothing".to_owned(),
+        Json::String(text) => text.clone(),
+        other => other.to_string(),
+    };
+    let told = Told {
+        node,
+        service,
+        value: (value.chars().count() <= VALUE_CHARS_MAX).then_some(value),
+    };
+    let value = told.value_or("its state");
+    let (row, text) = if access.is_read {
+        (
+            access.answer,
+            format!("{service} answered {node} with {value}."),
+        )
+    } else {
+        (request, format!("{node} wrote {value} to {service}."))
+    };
+    // The first node gets its lane before the service, so that the arrows of two nodes do not cross.
+    draft.lane(node);
+    draft.message(
+        &table.rows[row],
+        tone,
+        told.value_or(&table.kinds[table.rows[request].kind]),
+        text,
+    );
+    told
+}
+
+pub(super) fn lost_update(
+    draft: &mut Draft<'_>,
+    same_read: Option<Row>,
+    [read, lost, write]: [Row; 3],
+) -> String {
+    let rows = &draft.case.table.rows;
+    let was_stale = rows[lost].received_us < rows[read].received_us;
+    let is_same = same_read.map(|row| tell(draft, row, Tone::Past)).is_some();
+    let read = tell(draft, read, Tone::Past);
+    let (lost, write) = (
+        tell(draft, lost, Tone::Holds),
+        tell(draft, write, Tone::Wrong),
+    );
+    let (a, b, service, old) = (
+        lost.node,
+        write.node,
+        write.service,
+        read.value_or("the same state"),
+    );
+    let begin = match (was_stale, is_same) {
+        (true, _) => format!("{service} answered {b} with an old value"),
+        (_, true) if a == b => format!("{b} read {old} from {service} twice"),
+        (_, true) => format!("{a} and {b} both read {old} from {service}"),
+        _ => format!("{b} had read an older value from {service}"),
+    };
+    match (&lost.value, &write.value) {
+        _ if a == b => format!("{begin}, and its second write replaced its first"),
+        (Some(first), Some(second)) => {
+            format!("{begin}, and {b} wrote {second} over the {first} of {a}")
+        }
+        _ => format!("{begin}, and {b} wrote its own state over that of {a}"),
+    }
+}
+
+pub(super) fn unchecked_write(
+    draft: &mut Draft<'_>,
+    held: Row,
+    write: Row,
+    expected: &Value,
+) -> String {
+    let (held, write) = (
+        tell(draft, held, Tone::Holds),
+        tell(draft, write, Tone::Wrong),
+    );
+    format!(
+        "{} changed {expected} to {} with a plain write, when {} already held the {} of {}",
+        write.node,
+        write.value_or("a new value"),
+        write.service,
+        held.value_or("value"),
+        held.node
+    )
+}
+
+pub(super) fn ignored_refusal(draft: &mut Draft<'_>, operation: usize, refusal: Row) -> String {
+    let (case, refusal) = (draft.case, &draft.case.table.rows[refusal]);
+    let [service, node] = case.table.ends(refusal);
+    let text = format!("{service} refused a compare-and-set of {node}");
+    draft.tell_index(operation, Tone::Plain);
+    draft.message(refusal, Tone::Wrong, "cas refused", format!("{text}."));
+    format!(
+        "{text}, which acknowledged the {} all the same",
+        case.operation(operation).f
+    )
+}
+
+pub(super) fn overwrote_after_restart(
+    draft: &mut Draft<'_>,
+    old: Row,
+    new: Row,
+    kill: usize,
+) -> String {
+    let (old, new) = (tell(draft, old, Tone::Holds), tell(draft, new, Tone::Wrong));
+    draft.fault(&draft.case.faults[kill], Some([new.node; 2]));
+    let (before, after) = (old.value_or("count"), new.value_or("a lower count"));
+    format!(
+        "after a restart, {} wrote {after} over its own {before} in {}",
+        new.node, new.service
+    )
+}
+
+pub(super) fn stored_twice(draft: &mut Draft<'_>, add: usize, first: Row, again: Row) -> String {
+    draft.tell_index(add, Tone::Plain);
+    tell(draft, first, Tone::Holds);
+    let Told { node, service, .. } = tell(draft, again, Tone::Wrong);
+    let amount = &draft.case.operation(add).value;
+    format!("{node} added {amount} to {service} again, although its first write had succeeded")
+}
+
+pub(super) fn stale_read(draft: &mut Draft<'_>, newer: Row, read: Row) -> String {
+    let (newer, read) = (
+        tell(draft, newer, Tone::Holds),
+        tell(draft, read, Tone::Wrong),
+    );
+    format!(
+        "{} answered {} with {}, although {} had written {}",
+        read.service,
+        read.node,
+        read.value_or("an old state"),
+        newer.node,
+        newer.value_or("a newer one")
+    )
+}

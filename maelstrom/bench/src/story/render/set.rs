@@ -1,0 +1,167 @@
+//! The way of an element to a node that lacks it.
+
+use crate::story::anomaly::{Anomaly, Missing};
+use crate::story::case::{interval, time};
+use crate::story::cause::{Cause, Row};
+use crate::story::draft::Draft;
+use crate::story::spread::failed_attempts;
+use crate::story::{Record, Shape, Tone};
+
+/// The most messages on the way of an element that are shown. The last ones matter.
+const WAY_MAX: usize = 3;
+
+/// Tells a cause that follows an element, and sharpens the claim by it. Returns `None` for any other cause.
+pub(super) fn tell(
+    anomaly: &mut Anomaly<'_>,
+    missing: Missing<'_>,
+    cause: &Cause,
+) -> Option<String> {
+    let draft = &mut anomaly.draft;
+    let (case, table) = (draft.case, draft.case.table);
+    let (value, node, read_at) = (
+        missing.element.to_string(),
+        case.node(missing.read),
+        missing.read.time,
+    );
+    let tell_way = |draft: &mut Draft<'_>, rows: &[Row]| {
+        let added = draft.tell(missing.add, Tone::Plain);
+        mark(draft, added, &case.node(missing.add), Tone::Holds, &value);
+        tell_messages(draft, rows, &value).unwrap_or(added)
+    };
+    let (verb, text) = match cause {
+        Cause::ArrivedLate { way, received } => {
+            tell_way(draft, &way.rows);
+            (
+                "did not have",
+                format!(
+                    "it received it {} after its last read",
+                    interval(*received - read_at)
+                ),
+            )
+        }
+        Cause::KilledWithElement {
+            way,
+            kill,
+            received,
+        } => {
+            tell_way(draft, &way.rows);
+            let kill = &case.faults[*kill];
+            draft.fault(kill, Some([&node, &node]));
+            draft.end_states(&node, kill.from);
+            (
+                "lost",
+                format!(
+                    "it was killed {} after it had received the value",
+                    interval(kill.from - *received)
+                ),
+            )
+        }
+        Cause::SetReplaced { way, message } => {
+            tell_way(draft, &way.rows);
+            let (message, set) = (&table.rows[*message], format!("a set without {value}"));
+            draft.end_states(&node, time(message.received_us.unwrap_or_default()));
+            draft.delivery(message, Tone::Wrong, &format!("no {value}"), &set);
+            let [from, _] = table.ends(message);
+            (
+                "lost",
+                format!("it received {set} from {from}, and had only the values of that set left"),
+            )
+        }
+        Cause::Discarded {
+            way,
+            received,
+            was_shown,
+        } => {
+            tell_way(draft, &way.rows);
+            draft.end_states(&node, read_at);
+            let text = match way.rows.last() {
+                None => "it had acknowledged it to a client".to_owned(),
+                Some(&row) => {
+                    let [from, _] = table.ends(&table.rows[row]);
+                    format!(
+                        "it had received the value from {from} at {:.3} s",
+                        received.as_secs_f64()
+                    )
+                }
+            };
+            (if *was_shown { "lost" } else { "never showed" }, text)
+        }
+        Cause::NotForwarded {
+            way,
+            neighbour,
+            shown_by,
+            ..
+        } => {
+            let event = tell_way(draft, &way.rows);
+            draft.add_to(event, &format!(", but {neighbour} never sent it to {node}"));
+            draft.note(
+                event,
+                Shape::Note,
+                Tone::Wrong,
+                &format!("does not send {value} to {node}"),
+                neighbour,
+            );
+            mark(draft, event, &node, Tone::Missing, &value);
+            draft.tell_index(*shown_by, Tone::Holds);
+            (
+                "never got",
+                format!("{neighbour} had it, and did not pass it on to {node}"),
+            )
+        }
+        Cause::NeverResent { way, attempts } => {
+            tell_way(draft, &way.rows);
+            tell_messages(draft, &attempts[..1], &value);
+            tell_messages(draft, &attempts[1.max(attempts.len() - 1)..], &value);
+            let last = &table.rows[*attempts.last()?];
+            let [sender, _] = table.ends(last);
+            if let Some(fault) = draft.culprit(last)
+                && let Some(repair) = fault.repair.filter(|_| fault.to < read_at)
+            {
+                let text = format!("the fault was over, and no node sent {value} to {node} again.");
+                let event = draft.event(fault.to, sender, text, Record::Fault(repair));
+                draft.note(
+                    event,
+                    Shape::Note,
+                    Tone::Wrong,
+                    &format!("does not send {value} again"),
+                    sender,
+                );
+            }
+            ("never got", failed_attempts(table, attempts))
+        }
+        Cause::NeverSent => {
+            tell_way(draft, &[]);
+            ("never got", failed_attempts(table, &[]))
+        }
+        _ => return None,
+    };
+    anomaly.claim = format!("{node} {verb} the value {value}");
+    Some(text)
+}
+
+/// Marks that a node has the value from an event on, or should have it.
+fn mark(draft: &mut Draft<'_>, event: usize, node: &str, tone: Tone, value: &str) {
+    let verb = if tone == Tone::Holds {
+        "has"
+    } else {
+        "should have"
+    };
+    draft.note(event, Shape::Span, tone, &format!("{verb} {value}"), node);
+}
+
+/// Adds the last of these messages with the value, and marks their receivers. Returns the last event.
+fn tell_messages(draft: &mut Draft<'_>, rows: &[Row], value: &str) -> Option<usize> {
+    let table = draft.case.table;
+    let mut last = None;
+    for &row in &rows[rows.len().saturating_sub(WAY_MAX)..] {
+        let message = &table.rows[row];
+        let [tone, state] = match message.received_us {
+            Some(_) => [Tone::Holds; 2],
+            None => [Tone::Wrong, Tone::Missing],
+        };
+        let event = draft.delivery(message, tone, value, value);
+        mark(draft, event, table.ends(message)[1], state, value);
+        last = Some(event);
+    }
+    last
+}

@@ -1,0 +1,61 @@
+//! A cause that blames a dropped message is stated only if replays bear it out.
+
+use super::*;
+use crate::net::Intervention;
+
+/// Explains `LOST`, whose value 8 was dropped on its way to n2. The replays with that message delivered and without
+/// faults end with these reads on n2.
+fn tested(delivered: &str, without_faults: &str) -> Story {
+    let settings = Settings::new(&Broadcast, ["n0", "n1", "n2"].map(str::to_owned).to_vec());
+    let checked = |text: &str| {
+        let history = notation::history(text);
+        (check::check(&history, &Broadcast, &settings, None), history)
+    };
+    let dropped = [
+        r#"[40200,3,"n1","n2",null,{"type":"share","value":8}]"#,
+        r#"[41200,3,"partitioned"]"#,
+    ];
+    let log = [&REQUESTS[..], &dropped].concat().join("\n") + "\n";
+    let table = MessageTable::read(log.as_bytes()).unwrap();
+    let replay = |intervention| {
+        let read = if intervention == Intervention::Deliver(3) {
+            delivered
+        } else {
+            without_faults
+        };
+        Some(checked(&format!(
+            "1 invoke broadcast 8\n1 ok broadcast 8\n1 invoke broadcast 9\n1 ok broadcast 9\n\
+             1 invoke read nil\n1 ok read [8 9]\n2 invoke read nil\n2 ok read {read}"
+        )))
+    };
+    let (results, history) = checked(LOST);
+    Story::tested(&results, &history, &table, &replay).unwrap()
+}
+
+#[test]
+fn cause_is_confirmed_if_the_replay_passes() {
+    let story = tested("[8 9]", "[8 9]");
+    assert_eq!(story.cause_name, Some("never-resent"));
+    assert_eq!(
+        story.evidence,
+        Some(Evidence::ReplayPasses(Intervention::Deliver(3)))
+    );
+}
+
+#[test]
+fn cause_is_refuted_if_the_anomaly_remains() {
+    let story = tested("[9]", "[9]");
+    assert_eq!(
+        (story.cause_name, story.evidence),
+        (None, Some(Evidence::NeedsNoFaults))
+    );
+}
+
+#[test]
+fn cause_of_one_of_several_anomalies_needs_a_passing_run_without_faults() {
+    assert_eq!(
+        tested("[8]", "[8 9]").evidence,
+        Some(Evidence::ReplayCures(Intervention::Deliver(3)))
+    );
+    assert_eq!(tested("[8]", "[8]").cause_name, None);
+}
