@@ -9,7 +9,8 @@ use crate::history::History;
 use crate::net::Journal;
 use crate::report::{self, MessageTable, RunDirectory, RunRecord, RunResults, RunSummary};
 use eddy_bench::host::Interrupts;
-use eddy_bench::runner::Warning;
+use eddy_bench::runner::{Warning, WarningKind};
+use eddy_bench::story::Replay;
 
 /// A run that was judged.
 pub struct Finished {
@@ -76,6 +77,32 @@ impl Judged {
     /// Returns the run with its verdict.
     pub fn finished(&self) -> &Finished {
         &self.finished
+    }
+
+    /// Tests the cause of a simulated run's anomaly by replays, unless the run turned out not to be deterministic.
+    pub(super) fn test_cause(&mut self, replay: Replay<'_>) {
+        let Finished {
+            results,
+            history,
+            record,
+            warnings,
+            ..
+        } = &mut self.finished;
+        let differs = warnings
+            .iter()
+            .any(|warning| warning.kind == WarningKind::ReplayDiffers);
+        if results.workload().verdict() != Verdict::Invalid || differs {
+            return;
+        }
+        let (messages, _) = report::explain(
+            self.directory.path(),
+            &RunSummary::of(record, history),
+            None,
+        );
+        if let Some(messages) = messages.filter(|table| !table.is_truncated()) {
+            self.console.say("Looking for the cause");
+            results.test_story(history, &messages, replay);
+        }
     }
 
     /// Looks for the cause in the messages if something is wrong, and completes what scripts read once they see the

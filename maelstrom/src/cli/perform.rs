@@ -170,6 +170,13 @@ pub fn judge_run(
         interrupts,
         console,
     };
+    if plan.options.is_simulated() {
+        judged.test_cause(&|intervention| {
+            let replay = run.for_runner();
+            replay.faults.borrow_mut().intervene(intervention);
+            run.simulate(replay).ok()?.into_checked_history()
+        });
+    }
     judged.explain();
     Ok(judged)
 }

@@ -115,7 +115,12 @@ impl Summary<'_> {
     /// then what the checkers say.
     fn cause(&self, room: usize) -> Vec<String> {
         let story = self.results.story().into_iter();
-        let told = story.flat_map(|story| [story.headline()].into_iter().chain(story.lines()));
+        let told = story.flat_map(|story| {
+            [story.headline()]
+                .into_iter()
+                .chain(story.lines())
+                .chain(story.replay_summary())
+        });
         let mut lines: Vec<String> = told.map(|line| shortened(&line)).collect();
         let reasons = self.results.reasons().unwrap_or_default();
         lines.extend(reasons.lines().map(shortened));

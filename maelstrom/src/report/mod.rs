@@ -195,7 +195,11 @@ pub fn explain(
         results.tell_story(summary.history, whole);
         // Drawing warns if they cannot be read.
         results.show_states(&read_states(directory).unwrap_or_default());
-        if let Some(table) = whole {
+        // Without a cause, Eddy could not follow the values, or a replay refuted what their paths suggest.
+        let has_cause = results
+            .story()
+            .is_some_and(|story| story.cause_name.is_some());
+        if let Some(table) = whole.filter(|_| has_cause) {
             let values = results.workload().values_to_trace();
             for path in paths(summary.history, table, &values) {
                 results.explain_further(Some(path));

@@ -27,6 +27,7 @@ pub(super) fn heading(story: &Story) -> Markup {
                 None => { b { (story.claim) "." } }
             }
         }
+        @if let Some(replay) = story.replay_summary() { p { (replay) } }
     }
 }
 

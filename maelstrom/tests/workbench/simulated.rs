@@ -212,3 +212,33 @@ fn live_cluster_changes_when_a_fault_moves_and_its_last_run_replays() {
         .expect(1, &[]);
     assert!(before == ["messages.jsonl", "history.edn"].map(|file| stored(&eddy, file)));
 }
+
+#[test]
+fn cause_that_blames_a_partition_is_confirmed_by_replay() {
+    let Some(eddy) = eddy() else { return };
+    let options = "--node-count 2 --time-limit 2 --rate 10 --nemesis partition --seed 1 -q";
+    eddy.run(&format!(
+        "test --simulate -w g-set --bin ./node {options} -- once"
+    ))
+    .expect(
+        1,
+        &["a partition dropped the message", "Confirmed by replay"],
+    );
+    assert_eq!(eddy.results()["story"]["cause"], "never-resent");
+}
+
+#[test]
+fn deny_warnings_fails_a_valid_run_that_has_a_warning() {
+    let Some(eddy) = eddy() else { return };
+    // A partition of one node has no effect.
+    let test =
+        "test --simulate -w g-set --bin ./node --node-count 1 --time-limit 1 --rate 20 --seed 1 -q";
+    eddy.run(&format!("{test} --deny-warnings -- once"))
+        .expect(0, &["VALID"]);
+    eddy.run(&format!("{test} --nemesis partition -- once"))
+        .expect(0, &["VALID", "warning:"]);
+    eddy.run(&format!(
+        "{test} --nemesis partition --deny-warnings -- once"
+    ))
+    .expect(1, &["VALID", "--deny-warnings fails it"]);
+}

@@ -39,6 +39,8 @@ pub struct Results {
     further: Vec<String>,
     /// What went wrong, as the records of the run show it.
     story: Option<Story>,
+    /// Whether replays tested the story, so that the records alone would give a worse one.
+    is_story_tested: bool,
     /// The names of the clients, if messages show them.
     clients: Clients,
     /// The figures beside the targets that others set for this test, in lines.
@@ -73,6 +75,7 @@ pub fn check(
         evidence: evidence::check(history, workload),
         further: Vec::new(),
         story: None,
+        is_story_tested: false,
         clients: Clients::new(),
         targets: Vec::new(),
         settings: settings.clone(),
@@ -135,7 +138,13 @@ impl Results {
     pub fn test_story(&mut self, history: &History, messages: &MessageTable, replay: Replay<'_>) {
         if !self.is_interrupted() {
             self.story = Story::tested(self, history, messages, replay);
+            self.is_story_tested = true;
         }
+    }
+
+    /// Returns the story if replays have tested it.
+    pub(crate) fn tested_story(&self) -> Option<&Story> {
+        self.story.as_ref().filter(|_| self.is_story_tested)
     }
 
     /// Adds to the picture of the story what nodes said of themselves, in the order of time.

@@ -67,6 +67,8 @@ pub use load::Load;
 pub use run::Run;
 pub use seeds::{for_each_seed, for_seeds};
 pub use shrink::shrink;
+#[doc(hidden)]
+pub use story::explain;
 pub use story::{EVENTS_MAX, story};
 pub use swarm::{Configuration, Swarm};
 pub use tally::Totals;
@@ -268,9 +270,10 @@ impl Simulation {
         }
         let run = self.run_on(&mut host, load);
         if is_reduced {
-            trial::observe(&run, has_scripts);
+            trial::observe(run, has_scripts)
+        } else {
+            run
         }
-        run
     }
 
     /// Leaves out what a reduction does not keep.

@@ -11,6 +11,7 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use crate::decisions::Kept;
+use crate::net::Intervention;
 use crate::runner::Plan;
 use crate::steering::{Schedule, ScheduledCommand, Steering};
 use crate::workload::Settings;
@@ -37,6 +38,8 @@ pub struct Reduction {
     pub messages: Kept,
     /// The commands of the run's schedule.
     pub commands: Kept,
+    /// The change by which an experiment tests a cause. It is not part of the token.
+    pub intervention: Option<Intervention>,
 }
 
 impl Reduction {
@@ -61,6 +64,9 @@ impl Reduction {
         plan.kept_operations = self.operations.clone();
         plan.nemesis = std::mem::take(&mut plan.nemesis).keep(self.faults.clone());
         plan.faults.borrow_mut().keep(self.messages.clone());
+        if let Some(intervention) = self.intervention {
+            plan.faults.borrow_mut().intervene(intervention);
+        }
     }
 
     /// Returns the commands of a schedule that this reduction keeps.

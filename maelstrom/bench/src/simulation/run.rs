@@ -213,6 +213,15 @@ impl Run {
         &self.results
     }
 
+    /// Returns the results with their history; `None` if the run aborted.
+    #[doc(hidden)]
+    pub fn into_checked_history(self) -> Option<(Results, History)> {
+        self.outcome
+            .failure
+            .is_none()
+            .then_some((self.results, self.outcome.history))
+    }
+
     /// Returns the operations of the clients.
     pub fn history(&self) -> &History {
         &self.outcome.history

@@ -93,7 +93,7 @@ fn is_repeatable(failure: &Failure, scenario: &impl Fn(Seed)) -> bool {
         run,
         ..Reduction::default()
     };
-    let repeated = trial::probe(whole, None, &|| scenario(failure.seed));
+    let repeated = trial::probe(whole, &|| scenario(failure.seed));
     repeated.is_some_and(|repeated| repeated.fingerprint == fingerprint)
 }
 

@@ -18,7 +18,7 @@ use anyhow::Result;
 
 use super::Run;
 use super::reduction::Reduction;
-use super::trial::{Observed, probe, with_reduction};
+use super::trial::{self, Observed, probe, with_reduction};
 use crate::decisions::{DecisionCounts, Kept};
 use crate::host::Interrupted;
 
@@ -63,14 +63,18 @@ pub(super) fn smallest(
 ) -> Option<Smallest> {
     let Shrunk { reduction, trials } = search_scenario(run, budget, scenario)?;
     let command = format!("EDDY_SHRUNK={reduction} {replay}");
-    let told = probe(reduction, Some(&command), scenario)?;
-    let (description, story, page) = told.report?;
+    let smallest = trial::explained(&reduction, scenario)?;
+    let story = super::story::tell(&smallest);
     Some(Smallest {
         trials,
-        description,
-        story,
+        description: smallest.description().to_owned(),
+        story: [story.headline()]
+            .into_iter()
+            .chain(story.lines())
+            .chain(story.replay_summary())
+            .collect(),
+        page: Some(trial::write_page(&smallest, &command)),
         command,
-        page,
     })
 }
 
@@ -115,7 +119,10 @@ pub fn shrink_beside(
 ) -> Option<[Run; 2]> {
     let scenario = || drop(perform());
     let reduction = search_scenario(0, budget, &scenario)?.reduction;
-    let smallest = with_reduction(reduction.clone(), perform);
+    let mut smallest = with_reduction(reduction.clone(), &perform);
+    super::story::test_cause(&mut smallest, &reduction, |changed| {
+        Some(with_reduction(changed, &perform))
+    });
     Some([smallest, with_reduction(reduction, other)])
 }
 
@@ -155,7 +162,7 @@ fn search_scenario(run: u64, budget: u64, scenario: &dyn Fn()) -> Option<Shrunk>
         ..Reduction::default()
     };
     search(whole, budget, &|reduction| {
-        Ok(probe(reduction.clone(), None, scenario))
+        Ok(probe(reduction.clone(), scenario))
     })
 }
 

@@ -1,6 +1,6 @@
 //! What happened in a small run, as a list of events.
 
-use super::Run;
+use super::{Reduction, Run, trial};
 use crate::story::Story;
 
 pub use crate::story::EVENTS_MAX;
@@ -11,6 +11,29 @@ pub use crate::story::EVENTS_MAX;
 /// The run must have recorded all messages.
 pub fn story(run: &Run) -> Vec<String> {
     tell(run).lines()
+}
+
+/// Explains a failing run, and tests the cause by replays. `perform` must perform the same run whenever it is called.
+pub fn explain(perform: impl Fn() -> Run) -> Option<Story> {
+    let run = trial::explained(&Reduction::default(), &|| drop(perform()))?;
+    run.results().story().cloned()
+}
+
+/// Gives a reduced run a story whose cause was tested. `replay` performs the run with another reduction.
+pub(super) fn test_cause(
+    run: &mut Run,
+    reduction: &Reduction,
+    replay: impl Fn(Reduction) -> Option<Run>,
+) {
+    let table = run.message_table();
+    run.results
+        .test_story(&run.outcome.history, &table, &|intervention| {
+            replay(Reduction {
+                intervention: Some(intervention),
+                ..reduction.clone()
+            })?
+            .into_checked_history()
+        });
 }
 
 /// Tells a run, whatever its verdict is.

@@ -37,8 +37,6 @@ pub(super) struct Observed {
     pub(super) cost: u64,
     /// What the run was.
     pub(super) fingerprint: u64,
-    /// What happened, and the path of the page, if the trial asks for a report.
-    pub(super) report: Option<(String, Vec<String>, Option<String>)>,
 }
 
 /// What a run of the current thread is to leave out.
@@ -48,9 +46,10 @@ struct Trial {
     begun: u64,
     /// Whether the scenario ends with the reduced run, which is only observed.
     is_probe: bool,
-    /// The command that repeats the run, if its story is to be returned and its page to be written.
-    reported: Option<String>,
-    observed: Option<Observed>,
+    /// Whether people will see the run.
+    is_reported: bool,
+    /// The run of a probe, and whether it had scripts.
+    finished: Option<(Run, bool)>,
 }
 
 thread_local! {
@@ -77,23 +76,19 @@ pub(super) fn is_probing() -> bool {
 
 /// Whether people will see the page of the current thread's run.
 pub(super) fn is_reported() -> bool {
-    TRIAL.with_borrow(|trial| trial.as_ref().is_some_and(|trial| trial.reported.is_some()))
+    TRIAL.with_borrow(|trial| trial.as_ref().is_some_and(|trial| trial.is_reported))
 }
 
-/// Notes a reduced run that is over, and ends the scenario if it is a probe.
-pub(super) fn observe(run: &Run, has_scripts: bool) {
-    let is_probe = TRIAL.with_borrow_mut(|trial| {
-        let trial = trial.as_mut().expect("a reduced run belongs to a trial");
-        let report = trial.reported.as_ref().map(|command| report(run, command));
-        trial.observed = Some(Observed {
-            report,
-            ..Observed::of(run, has_scripts)
-        });
-        trial.is_probe
-    });
-    if is_probe {
-        leave();
+/// Takes a reduced run that is over. A probe keeps it and ends its scenario; any other trial returns it.
+pub(super) fn observe(run: Run, has_scripts: bool) -> Run {
+    if !is_probing() {
+        return run;
     }
+    TRIAL.with_borrow_mut(|trial| {
+        let trial = trial.as_mut().expect("a reduced run belongs to a trial");
+        trial.finished = Some((run, has_scripts));
+    });
+    leave()
 }
 
 /// Ends the scenario of a probe.
@@ -104,42 +99,44 @@ pub(super) fn leave() -> ! {
 
 /// Calls a scenario in which one run is reduced.
 pub(super) fn with_reduction<T>(reduction: Reduction, scenario: impl FnOnce() -> T) -> T {
-    enter(reduction, false, None);
+    enter(reduction, false, false);
     let result = catch_unwind(AssertUnwindSafe(scenario));
     TRIAL.take();
     result.unwrap_or_else(|panic| resume_unwind(panic))
 }
 
-fn enter(reduction: Reduction, is_probe: bool, reported: Option<&str>) {
+fn enter(reduction: Reduction, is_probe: bool, is_reported: bool) {
     TRIAL.set(Some(Trial {
         reduction,
         begun: 0,
         is_probe,
-        reported: reported.map(str::to_owned),
-        observed: None,
+        is_reported,
+        finished: None,
     }));
 }
 
-/// Performs one reduced run of a scenario, and reports it if a command that repeats it is given. Returns
-/// `None` if the scenario ended before it.
-pub(super) fn probe(
-    reduction: Reduction,
-    reported: Option<&str>,
-    scenario: &dyn Fn(),
-) -> Option<Observed> {
-    enter(reduction, true, reported);
+/// Observes one reduced run of a scenario. Returns `None` if the scenario ended before it.
+pub(super) fn probe(reduction: Reduction, scenario: &dyn Fn()) -> Option<Observed> {
+    let (run, has_scripts) = capture(reduction, false, scenario)?;
+    Some(Observed::of(&run, has_scripts))
+}
+
+/// Performs one reduced run of a scenario for people to see. If it fails, replays test the cause.
+pub(super) fn explained(reduction: &Reduction, scenario: &dyn Fn()) -> Option<Run> {
+    let (mut run, _) = capture(reduction.clone(), true, scenario)?;
+    story::test_cause(&mut run, reduction, |changed| {
+        Some(capture(changed, true, scenario)?.0)
+    });
+    Some(run)
+}
+
+/// Returns one reduced run of a scenario, and whether it had scripts.
+fn capture(reduction: Reduction, is_reported: bool, scenario: &dyn Fn()) -> Option<(Run, bool)> {
+    enter(reduction, true, is_reported);
     let ended: Result<(), Box<dyn Any + Send>> = catch_unwind(AssertUnwindSafe(scenario));
     drop(ended);
     super::tally::take();
-    TRIAL.take().and_then(|trial| trial.observed)
-}
-
-/// Describes and tells a run, and writes its page. Returns the three; no page if it cannot be written.
-fn report(run: &Run, command: &str) -> (String, Vec<String>, Option<String>) {
-    let page = write_page(run, command);
-    let story = story::tell(run);
-    let lines = std::iter::once(story.headline()).chain(story.lines());
-    (run.description().to_owned(), lines.collect(), Some(page))
+    TRIAL.take()?.finished
 }
 
 /// Writes a run to the store that `EDDY_REPORT_DIR` names. Returns the path of its page, or how to get one: only
@@ -178,7 +175,6 @@ impl Observed {
             has_kills: run.kills() > 0,
             fingerprint: run.fingerprint(),
             cost: run.journal().all().sent + run.operations() as u64,
-            report: None,
         }
     }
 }

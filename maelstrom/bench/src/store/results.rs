@@ -45,7 +45,7 @@ impl RunResults<'_> {
     /// | `verdict` | `valid`, `invalid` or `unknown` |
     /// | `interrupted` | whether the user ended the run before its time |
     /// | `explanation` | `text`, and `findings` with `anomaly`, `text` and `operations` (indices in the history); `null` if there is nothing to explain |
-    /// | `story` | what went wrong: `anomaly`, `headline`, and `events` with `time-ms`, `place`, `text`, and the record that shows each as `operation` (index in the history), `message` (number in `messages.jsonl`) or `fault` (index in the history); `null` without an anomaly |
+    /// | `story` | what went wrong: `anomaly`, `headline`, `cause` (its kind, or `null`), `replay` (what replays showed, or `null`), and `events` with `time-ms`, `place`, `text`, and the record that shows each as `operation` (index in the history), `message` (number in `messages.jsonl`) or `fault` (index in the history); `null` without an anomaly |
     /// | `seed`, `options`, `command` | what was run; `null` if it is not known |
     /// | `figures` | numbers by name, with the names that suites use in their JSON |
     /// | `latencies` | milliseconds of operations that ended ok: `all`, and each function |

@@ -109,13 +109,8 @@ impl Story {
         history: &History,
         messages: Option<&MessageTable>,
     ) -> Option<Story> {
-        // A story that replays have tested cannot be derived from the records again.
-        let tested = results
-            .story()
-            .filter(|story| story.replay_summary().is_some());
-        tested
-            .cloned()
-            .or_else(|| Story::explain(results, history, messages, None))
+        let tested = results.tested_story().cloned();
+        tested.or_else(|| Story::explain(results, history, messages, None))
     }
 
     /// Tells the same about a deterministic run, and tests causes by replaying it.

@@ -6,6 +6,7 @@
 use std::fmt::Write;
 
 use eddy_bench::seed::Seed;
+use eddy_bench::simulation::explain;
 use eddy_bench::story::Story;
 use expect_test::expect_file;
 
@@ -18,12 +19,13 @@ fn headline_of_each_mutant_is_the_reviewed_one() {
         writeln!(text, "# {}\n", specimens.workload.name()).unwrap();
         for (mutant, needed) in specimens.mutants.iter().zip(specimens.seeds_needed()) {
             let seed = Seed(needed.as_ref().expect("the mutant is rejected") - 1);
-            let run = (mutant.run)(mutant.world, seed);
-            let story = Story::of(run.results(), run.history(), Some(&run.message_table()));
+            let story = explain(|| (mutant.run)(mutant.world, seed));
+            let replay = story.as_ref().and_then(Story::replay_summary);
+            let replay = replay.map(|text| format!("\n  {text}")).unwrap_or_default();
             let headline = story.map_or("(no anomaly)".to_owned(), |story| story.headline());
             writeln!(
                 text,
-                "Nodes that {} [{}]\n  {headline}\n",
+                "Nodes that {} [{}]\n  {headline}{replay}\n",
                 mutant.flaw, mutant.world
             )
             .unwrap();

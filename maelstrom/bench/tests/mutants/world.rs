@@ -32,7 +32,7 @@ pub enum World {
 impl World {
     /// Adds the latency and the faults of this world to a simulation.
     pub fn around(self, simulation: Simulation) -> Simulation {
-        let simulation = simulation.latency(self.latency()).record_all_messages();
+        let simulation = simulation.latency(self.latency());
         self.faults()
             .into_iter()
             .fold(simulation, Simulation::nemesis)
