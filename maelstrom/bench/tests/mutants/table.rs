@@ -39,7 +39,7 @@ fn rows(last: impl Fn(&'static Specimens) -> Vec<String> + Sync) -> String {
     for (specimens, last) in ALL.iter().zip(last) {
         let workload = specimens.workload.name();
         let file = workload.replace('-', "_");
-        let mut first = format!("[{workload}](bench/tests/mutants/{file}.rs)");
+        let mut first = format!("[{workload}]({file}.rs)");
         let outcomes = specimens.seeds_needed().iter().zip(last);
         for (mutant, (needed, last)) in specimens.mutants.iter().zip(outcomes) {
             let needed = needed.as_ref().map_or("never".to_owned(), u64::to_string);
@@ -59,7 +59,7 @@ fn rows(last: impl Fn(&'static Specimens) -> Vec<String> + Sync) -> String {
 
 /// Returns what is before the table, the table, and what is after it.
 fn readme() -> [&'static str; 3] {
-    let readme = include_str!("../../../README.md");
+    let readme = include_str!("README.md");
     let (before, rest) = readme.split_once(BEGIN).expect("the table has a beginning");
     let (table, after) = rest.split_once(END).expect("the table has an end");
     [before, table, after]
@@ -91,6 +91,5 @@ fn readme_has_the_events_of_each_smallest_run() {
         text.map(|length| format!(" {length} |")).collect()
     });
     let [before, _, after] = readme();
-    expect_file!["../../../README.md"]
-        .assert_eq(&format!("{before}{BEGIN}\n{HEAD}{rows}\n{END}{after}"));
+    expect_file!["README.md"].assert_eq(&format!("{before}{BEGIN}\n{HEAD}{rows}\n{END}{after}"));
 }
