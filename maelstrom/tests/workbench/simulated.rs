@@ -216,7 +216,7 @@ fn live_cluster_changes_when_a_fault_moves_and_its_last_run_replays() {
 #[test]
 fn cause_that_blames_a_partition_is_confirmed_by_replay() {
     let Some(eddy) = eddy() else { return };
-    let options = "--node-count 2 --time-limit 2 --rate 10 --nemesis partition --seed 1 -q";
+    let options = "--node-count 4 --time-limit 2 --rate 10 --nemesis partition --seed 1 -q";
     eddy.run(&format!(
         "test --simulate -w g-set --bin ./node {options} -- once"
     ))

@@ -1,35 +1,41 @@
-//! What Eddy says about each mutant, pinned in `headlines.txt` beside the mutant's flaw.
+//! What Eddy says about each mutant, pinned in `headlines/` beside the mutant's flaw.
 //!
-//! After a change to the explanations, run the test with `UPDATE_EXPECT=1` and check every changed headline against
+//! After a change to the explanations, run these tests with `UPDATE_EXPECT=1` and check every changed headline against
 //! the flaw above it. A headline may omit the cause, but it must not state a false one.
-
-use std::fmt::Write;
 
 use eddy_bench::seed::Seed;
 use eddy_bench::simulation::explain;
-use eddy_bench::story::Story;
 use expect_test::expect_file;
 
-use crate::table::ALL;
+use crate::specimens::Specimens;
 
-#[test]
-fn headline_of_each_mutant_is_the_reviewed_one() {
+fn assert_reviewed(specimens: &Specimens) {
     let mut text = String::new();
-    for specimens in ALL {
-        writeln!(text, "# {}\n", specimens.workload.name()).unwrap();
-        for (mutant, needed) in specimens.mutants.iter().zip(specimens.seeds_needed()) {
-            let seed = Seed(needed.as_ref().expect("the mutant is rejected") - 1);
-            let story = explain(|| (mutant.run)(mutant.world, seed));
-            let replay = story.as_ref().and_then(Story::replay_summary);
-            let replay = replay.map(|text| format!("\n  {text}")).unwrap_or_default();
-            let headline = story.map_or("(no anomaly)".to_owned(), |story| story.headline());
-            writeln!(
-                text,
-                "Nodes that {} [{}]\n  {headline}{replay}\n",
-                mutant.flaw, mutant.world
-            )
-            .unwrap();
+    for (mutant, needed) in specimens.mutants.iter().zip(specimens.seeds_needed()) {
+        let seed = Seed(needed.as_ref().expect("the mutant is rejected") - 1);
+        let story = explain(|| (mutant.run)(mutant.world, seed));
+        let replay = story.as_ref().and_then(|story| story.replay_summary());
+        let headline = story.map_or("(no anomaly)".to_owned(), |story| story.headline());
+        text += &format!("Nodes that {} [{}]\n", mutant.flaw, mutant.world);
+        for line in [headline].into_iter().chain(replay) {
+            text += &format!("  {line}\n");
         }
+        text.push('\n');
     }
-    expect_file!["headlines.txt"].assert_eq(&text);
+    expect_file![format!("headlines/{}.txt", specimens.workload.name())].assert_eq(&text);
+}
+
+/// Declares a test for each module of mutants.
+macro_rules! reviewed {
+    ($($workload:ident)*) => {$(
+        #[test]
+        fn $workload() {
+            assert_reviewed(&crate::$workload::SPECIMENS);
+        }
+    )*};
+}
+
+reviewed! {
+    broadcast echo g_counter g_set jobs kafka leader_election lin_kv orders pn_counter txn_list_append txn_rw_register
+    unique_ids
 }

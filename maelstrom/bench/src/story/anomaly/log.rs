@@ -257,6 +257,7 @@ impl Subject<'_> {
             let (first, last) = view.range();
             let range = (first != last).then(|| format!("offsets {first} to {last}"));
             let seen = Some(list(seen)).filter(|seen| !seen.is_empty());
+            let range = range.or_else(|| seen.is_none().then(|| format!("offset {first}")));
             let what: Vec<String> = range.into_iter().chain(seen).collect();
             format!("{did}: {}.", what.join(", with "))
         };

@@ -10,6 +10,9 @@ use crate::story::draft::Draft;
 /// The most additions of a run that are all shown.
 const ADDS_MAX: usize = 4;
 
+/// The number of wrong reads among which the one with the clearest cause is looked for.
+const READS_MAX: usize = 5;
+
 pub(super) fn find<'a>(case: &'a Case<'a>) -> Vec<Anomaly<'a>> {
     let Some(analysis) = case.results.workload_as::<CounterAnalysis>() else {
         return Vec::new();
@@ -17,9 +20,6 @@ pub(super) fn find<'a>(case: &'a Case<'a>) -> Vec<Anomaly<'a>> {
     let wrong = analysis.errors.iter().take(READS_MAX);
     wrong.map(|wrong| example(case, analysis, wrong)).collect()
 }
-
-/// The number of wrong reads among which the one with the clearest cause is looked for.
-const READS_MAX: usize = 5;
 
 fn example<'a>(
     case: &'a Case<'a>,

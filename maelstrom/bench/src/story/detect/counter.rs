@@ -11,7 +11,7 @@ use crate::history::{Kind, Operation};
 use crate::story::access::Access;
 use crate::story::case::{Case, amount, time};
 use crate::story::cause::{Cause, Row};
-use crate::trace::{EndpointRole, role};
+use crate::trace::{EndpointRole, MessageRow, role};
 
 /// A wrong read, and the additions of the run.
 struct Count<'a> {
@@ -145,10 +145,7 @@ impl Count<'_> {
                 if change == 0 {
                     continue;
                 }
-                let sent = time(table.rows[write.request].sent_us);
-                let asked = self
-                    .adds_of(write.node, change)
-                    .filter(|add| add.time <= sent);
+                let asked = self.adds_before(&table.rows[write.request], change);
                 let add = asked.clone().last()?.index;
                 let earlier = applied.entry((write.node, change)).or_default();
                 if let Some(&first) = earlier
@@ -167,12 +164,19 @@ impl Count<'_> {
         })
     }
 
-    fn adds_of(&self, node: usize, value: i128) -> impl Iterator<Item = &Operation> + Clone {
-        let name = &self.case.table.endpoints[node];
-        self.adds
-            .iter()
-            .copied()
-            .filter(move |add| amount(add) == value && self.case.node(add) == *name)
+    /// Returns the additions of an amount that clients had requested from the sender of a message when it sent it.
+    fn adds_before(
+        &self,
+        message: &MessageRow,
+        value: i128,
+    ) -> impl Iterator<Item = &Operation> + Clone {
+        let ([sender, _], sent) = (self.case.table.ends(message), time(message.sent_us));
+        // Messages have whole microseconds, and a node may send one within the microsecond of the request.
+        self.adds.iter().copied().filter(move |add| {
+            amount(add) == value
+                && add.time.as_micros() <= sent.as_micros()
+                && self.case.node(add) == sender
+        })
     }
 
     /// Returns the messages from other nodes to the node, by type and field, with the sum of the field's numbers.
@@ -232,11 +236,11 @@ impl Count<'_> {
         if !self.counts_every_copy(deltas) {
             return None;
         }
-        let suspects = arrived
+        let mut suspects = arrived
             .iter()
             .enumerate()
             .filter(|(_, delta)| self.may_lack(-delta.amount));
-        let pairs = suspects.filter_map(|(position, again)| {
+        suspects.find_map(|(position, again)| {
             let message = &table.rows[again.row];
             let (amount, again) = (again.amount, again.row);
             if message.is_duplicated {
@@ -248,10 +252,7 @@ impl Count<'_> {
             }
             // The sender delivered this amount more often than clients had added it there. A batch matches no addition,
             // so it must repeat a message whose acknowledgement was dropped.
-            let asked = self
-                .adds_of(message.src, amount)
-                .filter(|add| add.time <= time(message.sent_us))
-                .count();
+            let asked = self.adds_before(message, amount).count();
             let earlier = arrived[..position]
                 .iter()
                 .filter(|it| it.amount == amount)
@@ -272,8 +273,7 @@ impl Count<'_> {
                 first,
                 again,
             })
-        });
-        pairs.into_iter().next()
+        })
     }
 
     fn dropped(&self, deltas: &[Delta]) -> Option<Cause> {
