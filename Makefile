@@ -136,7 +136,7 @@ sim-%: ## Runs the simulated scenarios of one challenge, such as sim-broadcast
 	@EDDY_SEEDS=$(SEEDS) $(SHARDED) $(if $(SEED),EDDY_SEED=$(SEED)) scripts/simulate $*
 
 .PHONY: mutants
-mutants: ## Runs every broken node over SEEDS seeds, and writes maelstrom/docs/mutants.md
+mutants: ## Runs every broken node over SEEDS seeds, and prints how many runs are rejected
 	EDDY_SEEDS=$(SEEDS) EDDY_WORKLOADS=$(WORKLOADS) $(TESTS) mutants -- --ignored --nocapture mutant_is_accepted
 
 .PHONY: bench
