@@ -28,6 +28,9 @@ const NAME_WIDTH_MAX: usize = 30;
 /// The width of a metric's value, which is enough for 0.99999 and for 115 days in milliseconds.
 const VALUE_WIDTH: usize = 7;
 
+/// The lines of a failed run's explanation that are shown: the cause and the anomaly. Its directory has the rest.
+const EXPLANATION_LINES: usize = 2;
+
 /// The indentation of notes below a suite.
 const NOTE_INDENT: &str = "    ";
 
@@ -196,7 +199,9 @@ impl Table {
         );
         let failed = row.runs.iter().find(|run| !run.is_valid());
         if let Some(run) = failed {
-            notes.extend(run.result.clone().err().or(run.explanation.clone()));
+            notes.extend(run.result.clone().err());
+            let explanation = run.explanation.iter().flat_map(|text| text.lines());
+            notes.extend(explanation.take(EXPLANATION_LINES).map(str::to_owned));
         }
         let mut lines: Vec<String> = notes.iter().map(|n| wrapped(n, NOTE_INDENT)).collect();
         let directory = failed.and_then(|run| run.metrics()?.directory.as_ref());

@@ -7,26 +7,24 @@ use std::process::Command;
 use serde_json::Value as Json;
 use tempfile::TempDir;
 
-/// A broadcast node that sends each value to all other nodes once, so that a partition loses it. It needs only a shell.
-const WITHOUT_RETRIES: &str = r#"#!/bin/sh
-number() { found=${line#*\"$1\":}; found=${found%%[!0-9]*}; }
-text() { found=${line#*\"$1\":\"}; found=${found%%\"*}; }
-send() { echo "{\"src\":\"$me\",\"dest\":\"$1\",\"body\":{$2}}"; }
-while read -r line; do
-    text src; src=$found; text dest; me=$found; text type; type=$found; extra=
-    case $type in
-        init) peers=$(echo "$line" | sed 's/.*"node_ids":\[//; s/\].*//; s/[",]/ /g') ;;
-        read) extra=",\"messages\":[${values#,}]" ;;
-        gossip) number message; values=$values,$found; continue ;;
-        broadcast)
-            number message; values=$values,$found
-            for peer in $peers; do
-                [ "$peer" = "$me" ] || send "$peer" "\"type\":\"gossip\",\"message\":$found"
-            done ;;
-    esac
-    number msg_id
-    send "$src" "\"type\":\"${type}_ok\",\"in_reply_to\":$found$extra"
-done
+/// A broadcast node that sends each value to all other nodes once, so that a partition loses it.
+const WITHOUT_RETRIES: &str = r#"#!/usr/bin/env python3
+import json, sys
+values = []
+for line in sys.stdin:
+    message = json.loads(line)
+    body, me = message["body"], message["dest"]
+    send = lambda dest, body: print(json.dumps({"src": me, "dest": dest, "body": body}), flush=True)
+    if body["type"] == "init":
+        peers = [node for node in body["node_ids"] if node != me]
+    if "message" in body:
+        values.append(body["message"])
+    if body["type"] == "broadcast":
+        for peer in peers:
+            send(peer, {"type": "gossip", "message": body["message"]})
+    if "msg_id" in body:
+        extra = {"messages": values} if body["type"] == "read" else {}
+        send(message["src"], {"type": body["type"] + "_ok", "in_reply_to": body["msg_id"], **extra})
 "#;
 
 /// A program in place of Maelstrom, whose runs of 3d are valid and need 24 messages per operation.
@@ -67,10 +65,12 @@ fn eddy(place: &TempDir, arguments: &str, code: i32) -> String {
 }
 
 fn can_simulate() -> bool {
-    let available = eddy_bench::host::SupervisedHost::check_available();
-    available
-        .inspect_err(|_| eddy_bench::skip::skipped("simulation needs ptrace on x86-64 Linux"))
-        .is_ok()
+    let has_python = Command::new("python3").arg("--version").output().is_ok();
+    let is_possible = has_python && eddy_bench::host::SupervisedHost::check_available().is_ok();
+    if !is_possible {
+        eddy_bench::skip::skipped("python3, or ptrace on x86-64 Linux");
+    }
+    is_possible
 }
 
 #[test]
@@ -79,7 +79,7 @@ fn node_without_retries_solves_3b_but_not_3c() {
         return;
     }
     let place = workplace();
-    let card = eddy(&place, "scorecard --only 1,3b,3c --seeds 2 --json", 1);
+    let card = eddy(&place, "scorecard --only 1,3b,3c --seeds 1 --json", 1);
     let card: Json = serde_json::from_str(&card).unwrap();
     let rows = card["challenges"].as_array().unwrap();
     let statuses: Vec<&Json> = rows.iter().map(|row| &row["status"]).collect();

@@ -181,8 +181,9 @@ impl Frontier {
         for limit in limits {
             let corner = (x.place(limit.msgs_per_op), y.place(limit.latencies[panel]));
             svg.rect("limit", (left, BOTTOM), corner).empty();
-            let area = Area::of_text(&limit.name, (corner.0 - 2.0, corner.1 - 3.0), (-1.0, -1.0));
-            svg.text("limit end", (area.right, area.baseline()), &limit.name);
+            // Programs gather near the corner of a box, so its label goes to the other end of the edge.
+            let area = Area::of_text(&limit.name, (left + 4.0, corner.1 - 3.0), (1.0, -1.0));
+            svg.text("limit", (area.left, area.baseline()), &limit.name);
             labels.taken.push(area);
         }
         let centre = |point: &Point| {
