@@ -1,4 +1,4 @@
-// A lesson with its cluster: selecting a step changes the program, and a command changes the future.
+// A lesson with its cluster. Buttons select a step and a scenario, and the reader's commands change the scenario.
 
 import { by, element } from '../../../maelstrom/src/report/assets/cluster/dom.js';
 import { Scene } from './scene.js';
@@ -10,148 +10,252 @@ import { compare } from './verdict.js';
 /** @typedef {import('./clusters.js').Question} Question */
 
 /**
- * What the page knows of its lesson.
- * @typedef {{ challenge: string, step?: string, runs: (Omit<Question, 'challenge'> & { step: string })[] }} About
+ * A scenario of `lesson.toml`: what the lesson claims about it, and the request that runs it.
+ * @typedef {object} Scenario
+ * @property {{ step: string, expect: string | null, fixedBy: string | null }} claim
+ * @property {Omit<Question, 'challenge'>} request
  */
 
-/** How long a run goes on after the last command, in seconds, so that its effect can be seen. */
+/**
+ * The lesson's `lesson.toml`; see `script.rs`.
+ * @typedef {object} About
+ * @property {string} challenge
+ * @property {{ name: string, run: string, note: string | null }[]} steps
+ * @property {Record<string, Scenario>} runs
+ */
+
+/** How long a run continues after the reader's last command, in seconds, so that its effect can be seen. */
 const AFTER = 6;
 /** The longest run, in seconds. */
 const SECONDS_MAX = 120;
 /** Runs with more messages are not repeated for all steps. */
 const COMPARED_MAX = 4000;
+/** The width from which the cluster is beside the text, as in `book.css`. */
+const SIDE_BY_SIDE = '(width > 62rem)';
 
 export class Lesson {
   /**
    * @param {About} about
    * @param {Clusters} clusters
    * @param {Challenge} challenge
+   * @param {(step: string) => void} onStep  called whenever a run of a step is shown
    */
-  constructor(about, clusters, challenge) {
+  constructor(about, clusters, challenge, onStep) {
     this.about = about;
     this.clusters = clusters;
     this.challenge = challenge;
-    const wanted = new URLSearchParams(location.search).get('step') ?? about.step;
-    const steps = challenge.steps.map(({ name }) => name);
-    /** The question beside its commands. @type {Question} */
-    this.question = { challenge: challenge.name, step: wanted && steps.includes(wanted) ? wanted : steps[0] };
-    this.scene = new Scene(challenge.requests, () => this.ask(false));
-    this.asked = 0;
-    this.offerSteps();
-    for (const button of document.querySelectorAll('button.run[data-run]')) {
-      /** @type {HTMLElement} */ (button).onclick = () => this.repeat(Number(/** @type {HTMLElement} */ (button).dataset.run));
-    }
-    document.addEventListener('keydown', (event) => {
-      const isFree = !(event.target instanceof Element && event.target.closest('button, select, input, summary, a, [role=button]'));
-      const { stage } = this.scene;
-      if (event.key !== ' ' || !isFree || !stage) return;
-      event.preventDefault();
-      stage.play(!stage.clock.isPlaying);
+    this.onStep = onStep;
+    this.step = challenge.steps[0].name;
+    /** The name of the current scenario. A lesson without `lesson.toml` has none. @type {string | undefined} */
+    this.run = undefined;
+    /** Whether the reader has changed the scenario's commands, so that the lesson's claims no longer apply. */
+    this.isEdited = false;
+    this.scene = new Scene(challenge.requests, () => {
+      this.isEdited = true;
+      this.simulate(false);
     });
+    this.requestCount = 0;
+    this.offerSteps();
+    this.connectButtons();
+    document.addEventListener('keydown', (event) => this.playOnSpace(event));
   }
 
-  /** Makes a button for each step, above the cluster and at the heading of the step's section. */
+  /** Runs the step that the address names, or the first one. */
+  open() {
+    const wanted = new URLSearchParams(location.search).get('step');
+    return this.selectStep(this.challenge.steps.find(({ name }) => name === wanted)?.name ?? this.step);
+  }
+
+  get scenario() {
+    return this.run === undefined ? undefined : this.about.runs[this.run];
+  }
+
+  /** Makes a button for each step above the cluster. */
   offerSteps() {
-    const headings = [...document.querySelectorAll('article h2')];
     const { steps } = this.challenge;
     by('steps').hidden = steps.length < 2;
-    by('steps').replaceChildren(...steps.map(({ name, summary }) => {
-      const heading = headings.find(({ textContent }) => nameOf(textContent ?? '') === name);
-      const choose = (/** @type {boolean} */ scrolls) => {
-        this.choose(name);
-        if (scrolls && matchMedia('(min-width: 62rem)').matches) heading?.scrollIntoView({ block: 'start' });
-      };
-      if (heading) {
-        const run = element('button', { className: 'run', textContent: 'Run it', title: `Runs ${name} here` });
-        run.onclick = () => choose(false);
-        heading.append(' ', run);
-      }
+    for (const { name, summary } of steps) {
       const button = element('button', { textContent: name, title: summary });
       button.dataset.step = name;
-      button.onclick = () => choose(true);
-      return button;
-    }));
+      button.onclick = () => {
+        this.selectStep(name);
+        const heading = document.querySelector(`h2:has([data-step="${name}"])`);
+        if (matchMedia(SIDE_BY_SIDE).matches) heading?.scrollIntoView({ block: 'start' });
+      };
+      by('steps').append(button);
+    }
+  }
+
+  /** Connects the buttons in the text. On a narrow screen they scroll to the cluster, which offers a way back. */
+  connectButtons() {
+    for (const button of document.querySelectorAll('button')) {
+      const { run, step } = button.dataset;
+      if (!run || !step) continue;
+      button.onclick = () => {
+        this.selectScenario(run, step);
+        if (matchMedia(SIDE_BY_SIDE).matches) return;
+        by('back').hidden = false;
+        by('back').onclick = () => {
+          by('back').hidden = true;
+          button.focus({ preventScroll: true });
+          button.scrollIntoView({ block: 'center' });
+        };
+        by('stage').scrollIntoView({ block: 'start' });
+      };
+    }
+  }
+
+  /** @param {KeyboardEvent} event */
+  playOnSpace(event) {
+    const controls = 'button, select, input, summary, a, [role=button]';
+    const isOnControl = event.target instanceof Element && event.target.closest(controls);
+    const { stage } = this.scene;
+    if (event.key !== ' ' || isOnControl || !stage) return;
+    event.preventDefault();
+    stage.play(!stage.clock.isPlaying);
   }
 
   /**
-   * Runs another step, with the same load and the same commands.
+   * Runs a step in the scenario that makes its point, or in the current scenario if the lesson names none.
    * @param {string} step
    */
-  choose(step) {
-    this.question = { ...this.question, step };
-    return this.ask(true);
+  selectStep(step) {
+    const run = this.about.steps.find(({ name }) => name === step)?.run;
+    return run ? this.selectScenario(run, step) : this.switchStep(step);
   }
 
   /**
-   * Repeats a run that the text speaks about.
-   * @param {number} number
+   * @param {string} run
+   * @param {string} step
    */
-  repeat(number) {
-    const { commands = '', ...run } = this.about.runs[number];
-    this.question = { challenge: this.challenge.name, ...run };
-    this.scene.commands.set(commands);
-    by('stage').scrollIntoView({ block: 'nearest' });
-    return this.ask(true);
+  selectScenario(run, step) {
+    this.run = run;
+    this.isEdited = false;
+    this.scene.commands.set(this.scenario?.request.commands ?? '');
+    return this.switchStep(step);
   }
 
   /**
-   * Asks what happens, and shows it.
-   * @param {boolean} isOther  whether the cluster is another one
+   * Runs another step with the same load and the same commands.
+   * @param {string} step
    */
-  async ask(isOther) {
-    const number = ++this.asked;
-    const last = Math.max(0, ...this.scene.commands.list.map(({ at }) => at));
-    const step = this.challenge.steps.find(({ name }) => name === this.question.step);
-    const usual = this.question.seconds ?? step?.setting.seconds ?? 0;
-    const seconds = Math.min(SECONDS_MAX, Math.max(usual, Math.ceil(last + AFTER)));
-    /** @type {Question} */
-    const question = { ...this.question, seconds, commands: this.scene.commands.lines };
-    const answer = await this.clusters.ask(question);
-    if (number !== this.asked) return;
-    if (answer.error !== undefined) {
-      by('verdict').textContent = `This cannot run: ${answer.error}`;
-      return;
-    }
-    this.show(answer, isOther);
-    await this.compare(question, answer, number);
+  switchStep(step) {
+    this.step = step;
+    return this.simulate(true);
+  }
+
+  /** @returns {Question} */
+  request() {
+    const { commands } = this.scene;
+    const request = {
+      ...this.scenario?.request,
+      challenge: this.challenge.name,
+      step: this.step,
+      commands: commands.lines,
+    };
+    if (!this.isEdited) return request;
+    const last = Math.max(0, ...commands.list.map(({ at }) => at));
+    const usual = request.seconds ?? this.challenge.steps.find(({ name }) => name === this.step)?.setting.seconds ?? 0;
+    return { ...request, seconds: Math.min(SECONDS_MAX, Math.max(usual, Math.ceil(last + AFTER))) };
+  }
+
+  /**
+   * Simulates the current step and scenario, and shows the result.
+   * @param {boolean} rewinds  whether playback moves to the decisive moment
+   */
+  async simulate(rewinds) {
+    const number = ++this.requestCount;
+    const request = this.request();
+    by('stage').classList.add('pending');
+    by('compare').hidden = true;
+    const answer = await this.clusters.ask(request);
+    if (number !== this.requestCount) return;
+    by('stage').classList.remove('pending');
+    if (answer.error === undefined) this.show(answer, rewinds);
+    else this.showError(answer.error);
+    document.documentElement.dataset.shown = `${this.step} ${number}`;
+    if (answer.error === undefined) await this.compare(request, answer, number);
+  }
+
+  /** @param {string} error */
+  showError(error) {
+    by('verdict').textContent = `This scenario cannot run: ${error}`;
+    by('picture').hidden = true;
+    by('story').replaceChildren();
+    by('advice').replaceChildren();
   }
 
   /**
    * @param {Answer} answer
-   * @param {boolean} isOther
+   * @param {boolean} rewinds
    */
-  show(answer, isOther) {
+  show(answer, rewinds) {
     const { name, steps } = this.challenge;
     const { nodes, rate, latency_ms } = answer.setting;
-    this.scene.show(answer, isOther, answer.step);
+    this.scene.show(answer, rewinds, answer.step);
+    if (rewinds) {
+      const firstCommand = this.scene.commands.list[0]?.at ?? 0;
+      this.scene.stage?.cue(answer.story?.events[0]?.time ?? firstCommand * 1e6);
+    }
     const summary = steps.find((step) => step.name === answer.step)?.summary ?? '';
-    by('summary').replaceChildren(element('b', {}, steps.length > 1 ? answer.step : name), ` ${summary}. `,
-      element('span', { className: 'quiet' }, `${nodes} ${nodes > 1 ? 'nodes' : 'node'}, ${rate} operations a second, ${latency_ms} ms from node to node`));
-    document.documentElement.dataset.shown = `${answer.step} ${this.asked}`;
+    const scenario = this.run ? `Scenario “${this.run}”${this.isEdited ? ', edited' : ''}: ` : '';
+    // A scenario that lists its requests has a negligible rate of random ones.
+    const load = rate < 0.1 ? 'scripted requests' : `${rate} ops/s`;
+    const setting = `${scenario}${nodes} ${nodes > 1 ? 'nodes' : 'node'}, ${load}, ${latency_ms} ms per hop`;
+    by('summary').replaceChildren(
+      element('b', {}, steps.length > 1 ? answer.step : name),
+      ` ${summary}. `,
+      element('span', { className: 'quiet' }, setting),
+    );
+    by('advice').replaceChildren(...this.advice(answer));
+    this.onStep(answer.step);
   }
 
   /**
-   * Asks the same of every step.
-   * @param {Question} question
+   * Returns what to look for or to try next.
+   * @param {Answer} answer
+   * @returns {(string | Node)[]}
+   */
+  advice({ step, verdict }) {
+    const claim = this.scenario?.claim;
+    if (verdict !== 'valid') {
+      const fix = claim?.step === step && claim.fixedBy;
+      return fix ? [runButton(`Try step “${fix}” in the same scenario`, () => this.switchStep(fix))] : [];
+    }
+    const planned = this.about.steps.find(({ name }) => name === step);
+    if (!planned) return [];
+    if (planned.run === this.run && !this.isEdited) return planned.note ? [planned.note] : [];
+    const own = this.about.runs[planned.run].claim;
+    if (own.step !== step || own.expect !== 'invalid') return [];
+    return [
+      'This step passes here, but fails in ',
+      runButton(`scenario “${planned.run}”`, () => this.selectStep(step)),
+    ];
+  }
+
+  /**
+   * Runs every step in the same scenario, for the comparison table.
+   * @param {Question} request
    * @param {Answer} answer
    * @param {number} number
    */
-  async compare(question, answer, number) {
+  async compare(request, answer, number) {
     const isSmall = answer.bodies.length <= COMPARED_MAX;
     const answers = [];
     for (const { name } of isSmall ? this.challenge.steps : []) {
-      answers.push(name === answer.step ? answer : await this.clusters.ask({ ...question, step: name }));
-      if (number !== this.asked) return;
+      answers.push(name === answer.step ? answer : await this.clusters.ask({ ...request, step: name, brief: true }));
+      if (number !== this.requestCount) return;
     }
-    compare(answers.filter(({ error }) => error === undefined), answer.step, (step) => this.choose(step));
+    const completed = answers.filter(({ error }) => error === undefined);
+    compare(completed, answer.step, (step) => this.switchStep(step));
     document.documentElement.dataset.compared = `${number}`;
   }
 }
 
 /**
- * Returns the name of the step that a heading such as `2. Retry` is about.
- * @param {string} heading
+ * @param {string} textContent
+ * @param {() => unknown} onclick
  */
-function nameOf(heading) {
-  return heading.replace(/^\d+\.\s*/, '').trim().toLowerCase().replace(/\s+/g, '-');
+function runButton(textContent, onclick) {
+  return element('button', { className: 'run', textContent, onclick });
 }

@@ -15,6 +15,8 @@ import { TimeBar } from '../../../maelstrom/src/report/assets/player/timebar.js'
 const LEARNING_MS = 8;
 /** The time between two updates of texts while time moves, in milliseconds. */
 const TEXTS_MS = 200;
+/** How long playback runs before a moment that it was cued to, in microseconds of the viewer's time. */
+const LEAD_IN = 800_000;
 
 export class Stage {
   /**
@@ -127,6 +129,15 @@ export class Stage {
     this.clock.now = Math.min(this.recording.end, Math.max(0, time));
     this.isDrawn = false;
     this.textsAt = 0;
+  }
+
+  /**
+   * Starts playback just before a moment. For readers who prefer reduced motion, it only moves there.
+   * @param {number} time  in microseconds
+   */
+  cue(time) {
+    this.seek(time - LEAD_IN * this.clock.pace);
+    this.play(!this.clock.isStill);
   }
 
   /** @param {number} at */

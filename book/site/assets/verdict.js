@@ -8,12 +8,14 @@ import { wordsOf } from '../../../maelstrom/src/report/assets/player/units.js';
 
 /** The figures that a lesson speaks about, with their names and units. @type {[string, string, (value: number) => string][]} */
 const FIGURES = [
-  ['messages-per-op', 'messages for each operation', (value) => value.toFixed(2)],
-  ['stable-latency-max-ms', 'until every node shows a value', milliseconds],
-  ['slowdown-p99', 'slower than alone, 1 job of 100', (value) => `${value.toFixed(1)} ×`],
-  ['latency-median-ms', 'until half of the answers are there', milliseconds],
-  ['ok-fraction', 'of the operations succeed', (value) => `${(value * 100).toFixed(value < 1 ? 1 : 0)} %`],
+  ['messages-per-op', 'messages per operation', (value) => value.toFixed(2)],
+  ['stable-latency-max-ms', 'maximum stable latency', milliseconds],
+  ['slowdown-p99', 'p99 slowdown', (value) => `${value.toFixed(1)} ×`],
+  ['latency-median-ms', 'median latency', milliseconds],
+  ['ok-fraction', 'successful operations', (value) => `${(value * 100).toFixed(value < 1 ? 1 : 0)} %`],
 ];
+
+const FAILURES_ARE_ALLOWED = 'A valid history can contain operations that timed out or were refused, such as a compare-and-set that finds another value.';
 
 /** The maximum number of events in the text. */
 const EVENTS_MAX = 1500;
@@ -46,11 +48,13 @@ function firstReason(explanation) {
  */
 export function showVerdict(answer, onTime) {
   const { verdict, explanation, story } = answer;
-  const why = verdict === 'valid' ? 'The judge found nothing wrong.' : story?.headline ?? firstReason(explanation ?? '');
+  const why = verdict === 'valid' ? 'The checker found no anomaly.' : story?.headline ?? firstReason(explanation ?? '');
   // Nodes that answer at once say nothing by it.
   const shown = figures(answer).filter(({ value }) => value !== undefined && value >= 0.05);
   by('verdict').replaceChildren(element('p', {}, badge(answer), ` ${why}`),
     element('dl', {}, ...shown.map(({ text, value, format }) => element('div', {}, element('dt', {}, text), element('dd', {}, format(/** @type {number} */ (value)))))));
+  const okFraction = answer.figures.find(({ name }) => name === 'ok-fraction')?.value ?? 1;
+  if (verdict === 'valid' && okFraction < 1) by('verdict').append(element('small', { className: 'quiet' }, FAILURES_ARE_ALLOWED));
   const picture = by('picture');
   picture.hidden = !story;
   // The picture comes from the module, which escapes all texts of nodes.
@@ -72,7 +76,7 @@ export function compare(answers, current, onStep) {
   by('compare').hidden = answers.length < 2;
   const says = (/** @type {string} */ name) => answers.some((answer) => answer.figures.some((figure) => figure.name === name && figure.value >= 0.05));
   const columns = FIGURES.filter(([name]) => says(name)).slice(0, 3);
-  by('compare').replaceChildren(element('table', {}, element('caption', {}, 'The same load and the same faults in every step'),
+  by('compare').replaceChildren(element('table', {}, element('caption', {}, 'Every step in this scenario'),
     element('tr', {}, element('th', {}, 'step'), element('th', {}, 'verdict'), ...columns.map(([, text]) => element('th', { className: 'n' }, text))),
     ...answers.map((answer) => {
       const name = element('button', { textContent: answer.step });
@@ -95,7 +99,7 @@ export function writeEvents({ messages, operations, faults, endpoints }) {
   const events = [
     ...faults.flatMap(({ name, from, to, place }) => [{ time: from, text: `${name} ${place} begins` }, { time: to, text: `${name} ${place} ends` }]),
     ...operations.map((operation) => ({ time: operation.invoked, text: `${operation.client || 'a client'}: ${wordsOf(operation)}, ${operation.outcome}` })),
-    ...between.map(({ sent, from, to, type, fate, body }) => ({ time: sent, text: `${from} to ${to}: ${type} ${body.slice(0, 80)}${fate === 'received' ? '' : `, ${fate || 'under way'}`}` })),
+    ...between.map(({ sent, from, to, type, fate, body }) => ({ time: sent, text: `${from} to ${to}: ${type} ${body.slice(0, 80)}${fate === 'received' ? '' : `, ${fate || 'in flight'}`}` })),
   ].sort((a, b) => a.time - b.time);
   const list = events.slice(0, EVENTS_MAX).map(({ time, text }) => element('li', {}, `${(time / 1e6).toFixed(3)} s  ${text}`));
   if (events.length > EVENTS_MAX) list.push(element('li', {}, `and ${events.length - EVENTS_MAX} more`));

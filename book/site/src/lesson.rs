@@ -1,51 +1,18 @@
-//! Renders a Markdown file: links lead to the site, code to its place in the sources, and figures to their runs.
+//! Renders a Markdown file: links lead to the site, code to its place in the sources, and commands become buttons.
+
+mod script;
 
 use std::collections::BTreeMap;
-use std::fmt::Write;
 
+use anyhow::{Context, Result};
 use maud::html;
 use pulldown_cmark::{
     CodeBlockKind, CowStr, Event, HeadingLevel, Options, Parser, Tag, TagEnd, html::push_html,
 };
-use serde::{Deserialize, Serialize};
 
+pub use self::script::Script;
 use crate::excerpt::Place;
 use crate::highlight;
-
-/// A run that the text speaks about, from `lesson.toml`.
-#[derive(Clone, Debug, Deserialize, Serialize)]
-#[serde(rename_all(deserialize = "kebab-case"))]
-pub struct LessonRun {
-    /// The step.
-    pub step: String,
-    /// The number of nodes.
-    pub nodes: Option<usize>,
-    /// Operations per second.
-    pub rate: Option<f64>,
-    /// The latency between nodes.
-    pub latency_ms: Option<u64>,
-    /// The length.
-    pub seconds: Option<u64>,
-    /// The seed.
-    pub seed: Option<u64>,
-    /// The number of clients.
-    #[serde(rename(serialize = "concurrency"))]
-    pub clients: Option<usize>,
-    /// Options of the workload.
-    #[serde(default)]
-    pub options: BTreeMap<String, String>,
-    /// What is done to the cluster.
-    #[serde(default)]
-    pub commands: String,
-    /// Faults at random times.
-    #[serde(default)]
-    pub faults: Vec<String>,
-    /// The fraction of operations that must succeed.
-    pub availability: Option<String>,
-    /// The sentences with its figures, which stand in braces.
-    #[serde(default, skip_serializing)]
-    pub says: Vec<String>,
-}
 
 /// What a rendered file needs to know of its surroundings.
 pub trait Surroundings {
@@ -64,43 +31,40 @@ pub struct Rendered {
     pub title: String,
     /// The text of the first paragraph.
     pub question: String,
+    /// The link of the first picture, as the file has it.
+    pub picture: Option<String>,
 }
 
 /// Renders Markdown.
-pub fn render(text: &str, runs: &[LessonRun], around: &mut dyn Surroundings) -> Rendered {
-    let options =
-        Options::ENABLE_TABLES | Options::ENABLE_STRIKETHROUGH | Options::ENABLE_FOOTNOTES;
-    let mut writer = Writer {
-        around,
-        runs,
-        events: Vec::new(),
-        plain: String::new(),
-        ids: BTreeMap::new(),
-        code: None,
-    };
-    let (mut title, mut question) = (String::new(), String::new());
-    for event in Parser::new_ext(text, options) {
-        match &event {
-            Event::End(TagEnd::Heading(_)) if title.is_empty() => title.clone_from(&writer.plain),
-            Event::End(TagEnd::Paragraph) if question.is_empty() && !title.is_empty() => {
-                question.clone_from(&writer.plain)
-            }
-            _ => {}
-        }
-        writer.take(event);
+pub fn render(text: &str, around: &mut dyn Surroundings) -> Rendered {
+    Writer::read(text, None, around).finish()
+}
+
+/// Renders a lesson, with a button for each step's heading and for each command that replays a scenario.
+///
+/// Fails if the text and the script disagree about a heading, a run or a step.
+pub fn render_lesson(
+    text: &str,
+    script: &Script,
+    around: &mut dyn Surroundings,
+) -> Result<Rendered> {
+    let mut writer = Writer::read(text, Some(script), around);
+    if let Some(error) = writer.error.take() {
+        return Err(error);
     }
-    let mut html = String::new();
-    push_html(&mut html, writer.events.into_iter());
-    Rendered {
-        html,
-        title,
-        question,
-    }
+    script.check_headings(&writer.headings)?;
+    Ok(writer.finish())
 }
 
 struct Writer<'a, 't> {
     around: &'a mut dyn Surroundings,
-    runs: &'a [LessonRun],
+    script: Option<&'a Script>,
+    /// The first command that the script could not resolve.
+    error: Option<anyhow::Error>,
+    headings: Vec<String>,
+    /// The first paragraph after the title.
+    question: Option<String>,
+    picture: Option<String>,
     events: Vec<Event<'t>>,
     /// The text of the paragraph or heading so far, without markup.
     plain: String,
@@ -110,7 +74,39 @@ struct Writer<'a, 't> {
     code: Option<(String, String)>,
 }
 
-impl<'t> Writer<'_, 't> {
+impl<'a, 't> Writer<'a, 't> {
+    fn read(text: &'t str, script: Option<&'a Script>, around: &'a mut dyn Surroundings) -> Self {
+        let options =
+            Options::ENABLE_TABLES | Options::ENABLE_STRIKETHROUGH | Options::ENABLE_FOOTNOTES;
+        let mut writer = Writer {
+            around,
+            script,
+            error: None,
+            headings: Vec::new(),
+            question: None,
+            picture: None,
+            events: Vec::new(),
+            plain: String::new(),
+            ids: BTreeMap::new(),
+            code: None,
+        };
+        for event in Parser::new_ext(text, options) {
+            writer.take(event);
+        }
+        writer
+    }
+
+    fn finish(self) -> Rendered {
+        let mut html = String::new();
+        push_html(&mut html, self.events.into_iter());
+        Rendered {
+            html,
+            title: self.headings.into_iter().next().unwrap_or_default(),
+            question: self.question.unwrap_or_default(),
+            picture: self.picture,
+        }
+    }
+
     fn take(&mut self, event: Event<'t>) {
         match event {
             Event::Text(text) if self.code.is_some() => {
@@ -130,13 +126,15 @@ impl<'t> Writer<'_, 't> {
                 let block = self.code_block(&language, &code);
                 self.html(block);
             }
-            Event::Start(Tag::Heading { .. } | Tag::Paragraph) => {
+            Event::Start(Tag::Heading { .. } | Tag::Paragraph | Tag::Item) => {
                 self.plain.clear();
                 self.events.push(event);
             }
             Event::End(TagEnd::Heading(level)) => self.end_heading(level),
             Event::End(TagEnd::Paragraph) => {
-                self.run_buttons();
+                if !self.headings.is_empty() {
+                    self.question.get_or_insert_with(|| self.plain.clone());
+                }
                 self.events.push(event);
             }
             Event::Start(Tag::Table(_)) => {
@@ -167,6 +165,7 @@ impl<'t> Writer<'_, 't> {
                 title,
                 id,
             }) => {
+                self.picture.get_or_insert_with(|| dest_url.to_string());
                 let dest_url = self.around.link(&dest_url).into();
                 self.events.push(Event::Start(Tag::Image {
                     link_type,
@@ -175,7 +174,8 @@ impl<'t> Writer<'_, 't> {
                     id,
                 }));
             }
-            Event::Text(ref text) | Event::Code(ref text) => {
+            Event::Code(code) => self.inline_code(code),
+            Event::Text(ref text) => {
                 self.plain.push_str(text);
                 self.events.push(event);
             }
@@ -211,26 +211,30 @@ impl<'t> Writer<'_, 't> {
                 attrs,
             });
         }
+        if let Some(button) = self
+            .script
+            .and_then(|script| script.heading_button(&self.plain))
+        {
+            self.html(html! { " " (button) }.into_string());
+        }
+        self.headings.push(self.plain.clone());
         self.events.push(Event::End(TagEnd::Heading(level)));
     }
 
-    /// Adds to a paragraph the runs whose figures it states.
-    fn run_buttons(&mut self) {
-        let states = |run: &LessonRun| {
-            let literals = run.says.iter().filter_map(|text| text.split('{').next());
-            literals
-                .map(|literal| literal.replace('`', ""))
-                .any(|literal| literal.len() > 3 && self.plain.contains(&literal))
-        };
-        let stated: Vec<usize> = (0..self.runs.len())
-            .filter(|&at| states(&self.runs[at]))
-            .collect();
-        for at in stated {
-            let text = describe(&self.runs[at]);
-            let button =
-                html! { " " button.run type="button" data-run=(at) title=(text) { "Run it" } };
-            self.events
-                .push(Event::InlineHtml(CowStr::from(button.into_string())));
+    /// Writes inline code, or a button if the code is a command that replays a scenario.
+    fn inline_code(&mut self, code: CowStr<'t>) {
+        let before = self.plain.trim_end();
+        let starts_sentence = before.is_empty() || before.ends_with(['.', '?', '!']);
+        self.plain.push_str(&code);
+        let button = self.script.map_or(Ok(None), |script| {
+            script.command_button(&code, starts_sentence)
+        });
+        match button.with_context(|| format!("`{code}`")) {
+            Ok(Some(button)) => self.html(button.into_string()),
+            Ok(None) => self.events.push(Event::Code(code)),
+            Err(error) => {
+                self.error.get_or_insert(error);
+            }
         }
     }
 
@@ -259,17 +263,6 @@ fn slug(text: &str) -> String {
     kept.collect::<String>().to_lowercase().replace(' ', "-")
 }
 
-/// Returns a run in a few words.
-fn describe(run: &LessonRun) -> String {
-    let mut text = format!("Runs {} here", run.step);
-    let nodes = run.nodes.map(|nodes| format!("{nodes} nodes"));
-    let rate = run.rate.map(|rate| format!("{rate} operations a second"));
-    for part in [nodes, rate].into_iter().flatten() {
-        write!(text, ", {part}").expect("writing to a string cannot fail");
-    }
-    text
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -286,28 +279,54 @@ mod tests {
         }
     }
 
-    fn rendered(text: &str, runs: &[LessonRun]) -> String {
-        render(text, runs, &mut Nothing).html
+    const SCRIPT: &str = "
+        step = [{ name = 'flood', heading = '1. Flood', run = 'flood' }, { name = 'retry', run = 'flood' }]
+        run = [{ step = 'flood', expect = 'invalid', fixed-by = 'retry' }]";
+
+    fn lesson(text: &str, script: &str) -> Result<String> {
+        let script = Script::parse("broadcast", script)?;
+        Ok(render_lesson(text, &script, &mut Nothing)?.html)
     }
 
     #[test]
     fn headings_have_the_identifiers_of_github() {
-        let html = rendered("## 1. Flood & `retry`\n\n## Why\n\n## Why\n", &[]);
+        let html = render("## 1. Flood & `retry`\n\n## Why\n\n## Why\n", &mut Nothing).html;
         for id in ["1-flood--retry", "why", "why-1"] {
             assert!(html.contains(&format!("id=\"{id}\"")), "{html}");
         }
     }
 
     #[test]
-    fn paragraph_with_a_figure_has_a_button_for_its_run() {
-        let run: LessonRun =
-            toml::from_str("step = 'star'\nsays = ['`--strategy star` needs {msgs/op} messages']")
-                .unwrap();
-        let html = rendered(
-            "Now `--strategy star` needs\n22.8 messages.\n\nNothing here.\n",
-            &[run],
-        );
-        assert_eq!(html.matches("data-run=\"0\"").count(), 1, "{html}");
-        assert!(html.find("data-run").unwrap() < html.find("Nothing").unwrap());
+    fn headings_and_commands_become_buttons() {
+        let text = "## 1. Flood\n\nIt fails. `make lesson-broadcast RUN=flood STEP=retry` passes.";
+        let html = lesson(text, SCRIPT).unwrap();
+        for part in [
+            r#"data-step="flood" data-expect="invalid""#,
+            r#"data-step="retry" data-expect="valid""#,
+            ">Scenario “flood” with step “retry”</button> passes.",
+        ] {
+            assert!(html.contains(part), "{html}");
+        }
+    }
+
+    #[test]
+    fn unknown_heading_run_or_step_is_an_error() {
+        let error = |text: &str, script: &str| format!("{:#}", lesson(text, script).unwrap_err());
+        for (text, expected) in [
+            ("## 1. Flooding", "\"1. Flood\", which occurs 0 times"),
+            ("`make lesson-broadcast RUN=star`", "no [[run]] named star"),
+            (
+                "`make lesson-broadcast RUN=flood STEP=star`",
+                "no [[step]] named star",
+            ),
+            (
+                "`make lesson-kafka RUN=flood`",
+                "expected `make lesson-broadcast RUN=name`",
+            ),
+        ] {
+            assert!(error(text, SCRIPT).contains(expected), "{text}");
+        }
+        let misspelled = SCRIPT.replace("fixed-by = 'retry'", "fixed-by = 'retyr'");
+        assert!(error("## 1. Flood", &misspelled).contains("no [[step]] named retyr"));
     }
 }

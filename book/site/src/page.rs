@@ -23,6 +23,11 @@ pub struct Page<'a> {
 impl Page<'_> {
     /// Returns the text of the page.
     pub fn render(self) -> String {
+        self.render_described("Distributed systems lessons with clusters that run in your browser.")
+    }
+
+    /// Returns the text of the page, with a description for search results and link previews.
+    pub fn render_described(self, description: &str) -> String {
         let Page {
             title,
             root,
@@ -42,6 +47,12 @@ impl Page<'_> {
                     meta name="viewport" content="width=device-width, initial-scale=1";
                     meta name="color-scheme" content="light dark";
                     title { (title) }
+                    meta name="description" content=(description);
+                    meta property="og:type" content="website";
+                    meta property="og:site_name" content="Glomers";
+                    meta property="og:title" content=(title);
+                    meta property="og:description" content=(description);
+                    meta name="twitter:card" content="summary";
                     link rel="icon" href="data:,";
                     link rel="stylesheet" href={ (root) "book.css" };
                     @if has_editor {

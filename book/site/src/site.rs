@@ -1,45 +1,23 @@
 //! The pages of the site: the lessons, and every file of the repository that a page links to.
 
+mod course;
+
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Component, Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
 use maud::{Markup, PreEscaped, html};
-use serde::Deserialize;
 use serde_json::json;
 
+use self::course::{BASICS, Card, LESSONS, Links, PITCH};
 use crate::excerpt::{Place, Sources};
-use crate::lesson::{self, LessonRun, Rendered, Surroundings};
+use crate::lesson::{self, Script, Surroundings};
 use crate::page::Page;
 use crate::{assets, highlight, own};
 
-/// The lessons in the order in which they are read.
-const LESSONS: [&str; 14] = [
-    "echo",
-    "unique-ids",
-    "broadcast",
-    "g-set",
-    "g-counter",
-    "pn-counter",
-    "kafka",
-    "txn-rw-register",
-    "lin-kv",
-    "raft",
-    "txn-list-append",
-    "leader-election",
-    "orders",
-    "jobs",
-];
-
 /// Files that are shown as they are.
 const PICTURES: [&str; 4] = ["svg", "png", "jpg", "gif"];
-
-#[derive(Default, Deserialize)]
-struct LessonFile {
-    #[serde(default)]
-    run: Vec<LessonRun>,
-}
 
 /// Builds the site, and returns the number of its pages.
 pub fn build(repository: &Path, module: &Path, out: &Path) -> Result<usize> {
@@ -54,9 +32,16 @@ pub fn build(repository: &Path, module: &Path, out: &Path) -> Result<usize> {
     };
     // A lesson that links to another one must not ask for a second page of it.
     let file = |name: &str| Path::new("challenges").join(name).join("README.md");
-    site.seen.extend(LESSONS.map(file));
-    let lessons = LESSONS.map(|name| Ok((name, site.lesson(name, &file(name))?)));
-    let lessons = lessons.into_iter().collect::<Result<Vec<_>>>()?;
+    site.seen
+        .extend(LESSONS.iter().map(|entry| file(entry.name)));
+    let mut lessons = Vec::new();
+    for (at, entry) in LESSONS.iter().enumerate() {
+        let file = file(entry.name);
+        lessons.push(
+            site.lesson(at, &file)
+                .with_context(|| format!("{}", file.display()))?,
+        );
+    }
     for (name, protocol) in own::TASKS {
         site.workshop(name, protocol)?;
     }
@@ -114,37 +99,43 @@ impl Surroundings for Around<'_, '_> {
 }
 
 impl Site<'_> {
-    /// Writes the page of a lesson.
-    fn lesson(&mut self, name: &str, file: &Path) -> Result<Rendered> {
-        let folder = self.repository.join("challenges").join(name);
-        let runs = match fs::read_to_string(folder.join("lesson.toml")) {
-            Ok(text) => {
-                toml::from_str::<LessonFile>(&text)
-                    .with_context(|| format!("lesson.toml of {name}"))?
-                    .run
-            }
-            Err(_) => Vec::new(),
+    /// Reads the `lesson.toml` of a challenge. A challenge without one has no steps and no scenarios.
+    fn script(&self, name: &str) -> Result<Script> {
+        let file = self
+            .repository
+            .join("challenges")
+            .join(name)
+            .join("lesson.toml");
+        let text = if file.exists() {
+            fs::read_to_string(&file)?
+        } else {
+            String::new()
         };
-        let text = fs::read_to_string(self.repository.join(file))
-            .with_context(|| format!("{}", file.display()))?;
+        Script::parse(name, &text).with_context(|| format!("{}", file.display()))
+    }
+
+    /// Writes the page of the lesson at this index of [`LESSONS`].
+    fn lesson(&mut self, at: usize, file: &Path) -> Result<Card> {
+        let entry = &LESSONS[at];
+        let name = entry.name;
+        let folder = self.repository.join("challenges").join(name);
+        let script = self.script(name)?;
+        let text = fs::read_to_string(self.repository.join(file))?;
         let sources = Some(Sources::read(&folder.join("src"))?);
-        let rendered = lesson::render(
+        let rendered = lesson::render_lesson(
             &text,
-            &runs,
+            &script,
             &mut Around {
                 site: self,
                 file,
                 page: file,
                 sources,
             },
-        );
-        let at = LESSONS
-            .iter()
-            .position(|lesson| *lesson == name)
-            .unwrap_or(0);
+        )?;
+        let links = self.links(file);
         let link = |at: Option<usize>, class: &str| {
             html! {
-                @if let Some(next) = at.and_then(|at| LESSONS.get(at)) { a class=(class) href={ "../" (next) "/index.html" } { (next) } }
+                @if let Some(next) = at.and_then(|at| LESSONS.get(at)) { a class=(class) href={ "../" (next.name) "/index.html" } { (next.name) } }
             }
         };
         let page = Page {
@@ -153,16 +144,24 @@ impl Site<'_> {
             nav: html! {
                 b { (name) }
                 @if own::TASKS.iter().any(|(task, _)| *task == name) { a href="own.html" { "write your own" } }
-                span.others { (link(at.checked_sub(1), "before")) (link(Some(at + 1), "after")) }
+                a href=(links.glossary) { "glossary" }
+                span.others {
+                    @if at == 0 { a.before href=(links.basics) { "lesson 0" } }
+                    (link(at.checked_sub(1), "before")) (link(Some(at + 1), "after"))
+                }
             },
             content: html! { (PreEscaped(&rendered.html)) },
-            cluster: Some(json!({ "challenge": name, "runs": runs })),
+            cluster: Some(script.about()),
         };
         self.write(
             &Path::new("challenges").join(name).join("index.html"),
-            &page.render(),
+            &page.render_described(&rendered.question),
         )?;
-        Ok(rendered)
+        Ok(Card {
+            entry,
+            text: rendered,
+            steps: script.step_count(),
+        })
     }
 
     /// Writes the page on which readers solve a challenge themselves.
@@ -224,40 +223,30 @@ impl Site<'_> {
             page,
             sources: None,
         };
-        PreEscaped(lesson::render(text, &[], &mut around).html)
+        PreEscaped(lesson::render(text, &mut around).html)
     }
 
     /// Writes the first page, which lists the lessons.
-    fn index(&mut self, lessons: &[(&str, Rendered)]) -> Result<()> {
-        let readme = self.link(Path::new("index"), Path::new("index"), "README.md");
-        let content = html! {
-            h1 { "Distributed systems that run while you read" }
-            p.question {
-                "Each lesson begins with a program that fails, and ends with one that survives. The cluster beside the text is that \
-                 program, in this page, with its network and its judge. Break it."
-            }
-            p { "The challenges are those of Maelstrom and Gossip Glomers, and the programs are in Rust: " a href=(readme) { "run them yourself" } "." }
-            p.tasks {
-                b { "Write your own node" } " in JavaScript, without installing anything: "
-                @for (name, _) in own::TASKS { a href={ "challenges/" (name) "/own.html" } { (name) } " " }
-            }
-            ol.lessons {
-                @for (name, lesson) in lessons {
-                    li { a href={ "challenges/" (name) "/index.html" } {
-                        b { (lesson.title) }
-                        span { (lesson.question) }
-                    } }
-                }
-            }
-        };
+    fn index(&mut self, lessons: &[Card]) -> Result<()> {
+        let links = self.links(Path::new("index"));
         let page = Page {
             title: "Glomers: distributed systems that run while you read",
             root: "",
-            nav: html! {},
-            content,
-            cluster: Some(json!({ "challenge": "broadcast", "step": "retry", "runs": [] })),
+            nav: html! { a href=(links.glossary) { "glossary" } },
+            content: course::index(lessons, &links),
+            cluster: Some(self.script("broadcast")?.about()),
         };
-        self.write(Path::new("index.html"), &page.render())
+        self.write(Path::new("index.html"), &page.render_described(PITCH))
+    }
+
+    /// Returns the addresses of the course's general pages, relative to `page`.
+    fn links(&mut self, page: &Path) -> Links {
+        let mut link = |target| self.link(Path::new("index"), page, target);
+        Links {
+            basics: link(BASICS),
+            glossary: link("docs/glossary.md"),
+            readme: link("README.md"),
+        }
     }
 
     /// Returns the address of what a link in a file leads to, from a page that shows it. The other page is written later.
@@ -328,7 +317,7 @@ impl Site<'_> {
                         page: file,
                         sources: None,
                     };
-                    PreEscaped(lesson::render(&text, &[], &mut around).html)
+                    PreEscaped(lesson::render(&text, &mut around).html)
                 }
                 _ => code(file, &text),
             }

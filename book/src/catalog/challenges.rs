@@ -56,19 +56,9 @@ pub fn all() -> Vec<Challenge> {
             steps(CALM, |step: broadcast::Strategy, cx| Ok(step.node(cx))),
         ),
         challenge(
-            "g-set",
-            workload::GSet,
-            steps(CALM, |step: g_set::Strategy, cx| Ok(step.node(cx))),
-        ),
-        challenge(
             "g-counter",
             workload::GCounter,
             steps(THREE, |step: g_counter::Strategy, cx| Ok(step.node(cx))),
-        ),
-        challenge(
-            "pn-counter",
-            workload::PnCounter,
-            steps(CALM, |step: pn_counter::Strategy, cx| Ok(step.node(cx))),
         ),
         challenge(
             "kafka",
@@ -83,9 +73,19 @@ pub fn all() -> Vec<Challenge> {
             }),
         )
         .with_options(&[("consistency-models", "monotonic-atomic-view")]),
-        challenge("txn-list-append", workload::TxnListAppend, transactions()),
+        challenge(
+            "pn-counter",
+            workload::PnCounter,
+            steps(CALM, |step: pn_counter::Strategy, cx| Ok(step.node(cx))),
+        ),
+        challenge(
+            "g-set",
+            workload::GSet,
+            steps(CALM, |step: g_set::Strategy, cx| Ok(step.node(cx))),
+        ),
         challenge("lin-kv", workload::LinKv, registers()),
         challenge("raft", workload::LinKv, vec![replicated_register()]),
+        challenge("txn-list-append", workload::TxnListAppend, transactions()),
         challenge(
             "leader-election",
             workload::LeaderElection,

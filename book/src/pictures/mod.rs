@@ -46,6 +46,19 @@
 //! texts = [["write", "write {/value}"], ["write_ok", "done"]]
 //! ```
 //!
+//! Each step names its heading and the run that makes its point. The book runs that scenario when a reader selects the
+//! step, and the site does not build if a name does not match:
+//!
+//! ```toml
+//! [[step]]
+//! name = "flood"
+//! # Optional: a step that appears only in an exercise has no heading.
+//! heading = "1. Flood"
+//! run = "flood"
+//! # Optional: what to look for, if the verdict does not show it.
+//! note = "Watch n2."
+//! ```
+//!
 //! `make pictures` draws the pictures and writes the figures into the README. A test fails if one is out of date.
 //!
 //! [`spec`](self) reads the file, `scene` finds in a run how a value travels, and `draw` draws it; `exchange` does both for

@@ -6,6 +6,7 @@ use std::path::Path;
 
 use eddy_bench::simulation::Run;
 use serde::Deserialize;
+use serde::de::IgnoredAny;
 
 use super::exchange::Exchange;
 use super::lines::Lines;
@@ -20,6 +21,9 @@ use crate::answer::perform;
 pub(super) struct Spec {
     #[serde(rename = "run")]
     pub runs: Vec<LessonRun>,
+    /// The site generator reads and checks the steps.
+    #[serde(default, rename = "step")]
+    _steps: IgnoredAny,
 }
 
 /// A run. What it leaves open is as the catalog has it.

@@ -1,0 +1,208 @@
+//! A lesson's `lesson.toml`: its scenarios, its steps, and the buttons that run them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use anyhow::{Context, Result, bail, ensure};
+use maud::{Markup, html};
+use serde::{Deserialize, Serialize};
+use serde_json::{Value as Json, json};
+
+/// How every command that replays a scenario begins.
+const COMMAND: &str = "make lesson-";
+
+/// The steps and scenarios of one lesson. Every name in it refers to something that exists.
+#[derive(Default, Deserialize)]
+pub struct Script {
+    #[serde(skip)]
+    challenge: String,
+    #[serde(default, rename = "step")]
+    steps: Vec<Step>,
+    #[serde(default, rename = "run")]
+    runs: Vec<Run>,
+}
+
+#[derive(Deserialize, Serialize)]
+#[serde(deny_unknown_fields)]
+struct Step {
+    name: String,
+    /// The heading of the step's section. A step that appears only in an exercise has none.
+    #[serde(skip_serializing)]
+    heading: Option<String>,
+    /// The scenario that makes the step's point.
+    run: String,
+    /// What to look for in that scenario, if the verdict does not show it.
+    note: Option<String>,
+}
+
+#[derive(Deserialize, Serialize)]
+#[serde(rename_all(deserialize = "kebab-case", serialize = "camelCase"))]
+struct Run {
+    #[serde(skip_serializing)]
+    name: Option<String>,
+    step: String,
+    expect: Option<String>,
+    fixed_by: Option<String>,
+    #[serde(flatten, skip_serializing)]
+    request: Request,
+}
+
+/// The part of a scenario that the page sends to the simulator.
+#[derive(Deserialize, Serialize)]
+#[serde(rename_all(deserialize = "kebab-case"))]
+struct Request {
+    nodes: Option<usize>,
+    rate: Option<f64>,
+    latency_ms: Option<u64>,
+    seconds: Option<u64>,
+    seed: Option<u64>,
+    #[serde(rename(serialize = "concurrency"))]
+    clients: Option<usize>,
+    #[serde(default)]
+    options: BTreeMap<String, String>,
+    #[serde(default)]
+    commands: String,
+    #[serde(default)]
+    faults: Vec<String>,
+    availability: Option<String>,
+}
+
+impl Run {
+    fn name(&self) -> &str {
+        self.name.as_deref().unwrap_or(&self.step)
+    }
+
+    /// Returns the verdict that the lesson claims for `step` in this scenario, if it claims one.
+    fn verdict_of(&self, step: &str) -> Option<&str> {
+        if step == self.step {
+            self.expect.as_deref()
+        } else {
+            (self.fixed_by.as_deref() == Some(step)).then_some("valid")
+        }
+    }
+
+    fn button(&self, step: &str, label: &str) -> Markup {
+        html! {
+            button.run type="button" data-run=(self.name()) data-step=(step) data-expect=[self.verdict_of(step)]
+                title={ "Run step " (step) " in scenario " (self.name()) } { (label) }
+        }
+    }
+}
+
+impl Script {
+    /// Parses a `lesson.toml`. Fails if it is malformed, or refers to a step or run that it does not define.
+    pub fn parse(challenge: &str, text: &str) -> Result<Script> {
+        let script = Script {
+            challenge: challenge.to_owned(),
+            ..toml::from_str(text)?
+        };
+        let mut names = BTreeSet::new();
+        for run in &script.runs {
+            ensure!(
+                names.insert(run.name()),
+                "two runs are named {}",
+                run.name()
+            );
+            for step in run.fixed_by.iter().chain([&run.step]) {
+                script
+                    .step(step)
+                    .with_context(|| format!("run {}", run.name()))?;
+            }
+        }
+        for step in &script.steps {
+            let run = script
+                .run(&step.run)
+                .with_context(|| format!("step {}", step.name))?;
+            ensure!(
+                run.verdict_of(&step.name).is_some(),
+                "run {} expects no verdict for step {}: set `expect` or `fixed-by`",
+                step.run,
+                step.name
+            );
+        }
+        Ok(script)
+    }
+
+    /// Returns the number of steps.
+    pub fn step_count(&self) -> usize {
+        self.steps.len()
+    }
+
+    /// Returns what the page's scripts need, as `About` in `lesson.js` describes it.
+    pub fn about(&self) -> Json {
+        let runs: BTreeMap<&str, Json> = self
+            .runs
+            .iter()
+            .map(|run| (run.name(), json!({ "claim": run, "request": run.request })))
+            .collect();
+        json!({ "challenge": self.challenge, "steps": self.steps, "runs": runs })
+    }
+
+    /// Returns the button of the step that has this heading, if there is one.
+    pub(super) fn heading_button(&self, heading: &str) -> Option<Markup> {
+        let step = self
+            .steps
+            .iter()
+            .find(|step| step.heading.as_deref() == Some(heading))?;
+        Some(
+            self.run(&step.run)
+                .ok()?
+                .button(&step.name, "Run this step"),
+        )
+    }
+
+    /// Fails unless the heading of every step occurs exactly once among `headings`.
+    pub(super) fn check_headings(&self, headings: &[String]) -> Result<()> {
+        for heading in self.steps.iter().filter_map(|step| step.heading.as_ref()) {
+            let count = headings.iter().filter(|found| *found == heading).count();
+            ensure!(
+                count == 1,
+                "lesson.toml names the heading {heading:?}, which occurs {count} times instead of once"
+            );
+        }
+        Ok(())
+    }
+
+    /// Returns the button that replaces inline code, or `None` if the code does not replay a scenario.
+    pub(super) fn command_button(
+        &self,
+        code: &str,
+        starts_sentence: bool,
+    ) -> Result<Option<Markup>> {
+        let Some(arguments) = code.strip_prefix(COMMAND) else {
+            return Ok(None);
+        };
+        let words: Vec<&str> = arguments.split([' ', '=']).collect();
+        let (run, step) = match words[..] {
+            [lesson, "RUN", run] if lesson == self.challenge => (run, None),
+            [lesson, "RUN", run, "STEP", step] if lesson == self.challenge => (run, Some(step)),
+            _ => bail!(
+                "expected `{COMMAND}{} RUN=name`, optionally with `STEP=name`",
+                self.challenge
+            ),
+        };
+        let run = self.run(run)?;
+        let noun = if starts_sentence {
+            "Scenario"
+        } else {
+            "scenario"
+        };
+        let label = format!("{noun} “{}”", run.name());
+        Ok(Some(match step {
+            Some(step) => run.button(
+                &self.step(step)?.name,
+                &format!("{label} with step “{step}”"),
+            ),
+            None => run.button(&run.step, &label),
+        }))
+    }
+
+    fn run(&self, name: &str) -> Result<&Run> {
+        let run = self.runs.iter().find(|run| run.name() == name);
+        run.with_context(|| format!("lesson.toml has no [[run]] named {name}"))
+    }
+
+    fn step(&self, name: &str) -> Result<&Step> {
+        let step = self.steps.iter().find(|step| step.name == name);
+        step.with_context(|| format!("lesson.toml has no [[step]] named {name}"))
+    }
+}

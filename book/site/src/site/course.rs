@@ -1,0 +1,142 @@
+//! The reading order of the lessons, and the index page that shows it.
+
+use maud::{Markup, html};
+
+use crate::lesson::Rendered;
+
+/// Lesson 0, which has no cluster.
+pub const BASICS: &str = "docs/basics.md";
+
+/// The introduction on the index page and in its link preview.
+pub const PITCH: &str = "Each lesson starts with a program that fails and ends with one that survives. \
+    The cluster runs in your browser, so you can partition it, crash its nodes and see what the checker finds.";
+
+/// The part of the course that a lesson belongs to.
+#[derive(Clone, Copy, PartialEq)]
+enum Part {
+    /// Fly.io's challenges with these numbers.
+    Official(&'static [&'static str]),
+    Maelstrom,
+    /// An unnumbered companion of the Maelstrom lesson before it.
+    FurtherReading,
+    Eddy,
+}
+
+/// A lesson's place in the course.
+pub struct Entry {
+    /// The name of its directory in `challenges/`.
+    pub name: &'static str,
+    part: Part,
+}
+
+const fn entry(name: &'static str, part: Part) -> Entry {
+    Entry { name, part }
+}
+
+/// The lessons in reading order, which is that of the table in the README.
+pub const LESSONS: [Entry; 14] = [
+    entry("echo", Part::Official(&["1"])),
+    entry("unique-ids", Part::Official(&["2"])),
+    entry("broadcast", Part::Official(&["3a", "3b", "3c", "3d", "3e"])),
+    entry("g-counter", Part::Official(&["4"])),
+    entry("kafka", Part::Official(&["5a", "5b", "5c"])),
+    entry("txn-rw-register", Part::Official(&["6a", "6b", "6c"])),
+    entry("pn-counter", Part::Maelstrom),
+    entry("g-set", Part::Maelstrom),
+    entry("lin-kv", Part::Maelstrom),
+    entry("raft", Part::FurtherReading),
+    entry("txn-list-append", Part::Maelstrom),
+    entry("leader-election", Part::Eddy),
+    entry("orders", Part::Eddy),
+    entry("jobs", Part::Eddy),
+];
+
+/// What the index shows of a lesson.
+pub struct Card {
+    pub entry: &'static Entry,
+    pub text: Rendered,
+    pub steps: usize,
+}
+
+/// The addresses of the other pages that the index links to.
+pub struct Links {
+    pub basics: String,
+    pub glossary: String,
+    pub readme: String,
+}
+
+/// Returns the content of the index page.
+pub fn index(cards: &[Card], links: &Links) -> Markup {
+    html! {
+        header.hero {
+            h1 { "Distributed systems that run while you read" }
+            p.question { (PITCH) }
+            p { a #start href=(links.basics) { "Start with lesson 0" } }
+            p {
+                "The lessons solve Fly.io's Gossip Glomers challenges and every other Maelstrom workload in Rust. You can "
+                a href=(links.readme) { "run the solutions yourself" } ", or write your own in JavaScript without installing anything. The "
+                a href=(links.glossary) { "glossary" } " defines every term."
+            }
+        }
+        section.course {
+            a.basics href=(links.basics) {
+                b { span.number { "0" } "How the tests work" }
+                span { "Nodes, clients, faults and checkers. Read this first if Maelstrom is new to you." }
+            }
+            h2 { "The Gossip Glomers challenges" }
+            (path(cards, |part| matches!(part, Part::Official(_))))
+            h2 { "More Maelstrom workloads" }
+            (path(cards, |part| part == Part::Maelstrom))
+            h2 { "Beyond Maelstrom" }
+            (path(cards, |part| part == Part::Eddy))
+        }
+    }
+}
+
+/// Returns the cards of the parts that `is_shown` selects, numbered by their place in the whole course.
+fn path(cards: &[Card], is_shown: impl Fn(Part) -> bool) -> Markup {
+    let is_companion = |card: &&Card| card.entry.part == Part::FurtherReading;
+    let numbered = cards
+        .iter()
+        .enumerate()
+        .filter(|(_, card)| !is_companion(card))
+        .zip(1..);
+    html! {
+        ol.lessons {
+            @for ((at, card), number) in numbered {
+                @if is_shown(card.entry.part) {
+                    (card.render(number, cards.get(at + 1).filter(is_companion)))
+                }
+            }
+        }
+    }
+}
+
+impl Card {
+    fn render(&self, number: usize, companion: Option<&Card>) -> Markup {
+        let Entry { name, part } = self.entry;
+        html! {
+            li value=(number) data-lesson=(name) {
+                a.lesson href={ "challenges/" (name) "/index.html" } {
+                    @if let Some(picture) = &self.text.picture {
+                        img src={ "challenges/" (name) "/" (picture) } alt="" loading="lazy";
+                    }
+                    b { span.number { (number) } span.title { (self.text.title) } }
+                    span { (self.text.question) }
+                }
+                p.progress { progress max=(self.steps) value="0" aria-label="Steps that you have run" {} output {} }
+                @if let Part::Official(challenges) = part {
+                    p.tasks {
+                        "Write your own:"
+                        @for challenge in *challenges {
+                            " " a href={ "challenges/" (name) "/own.html#" (challenge) } data-challenge=(challenge) { (challenge) }
+                        }
+                    }
+                }
+                @if let Some(companion) = companion {
+                    p { "Further reading: " a href={ "challenges/" (companion.entry.name) "/index.html" } { (companion.text.title) } }
+                }
+            }
+        }
+    }
+}
