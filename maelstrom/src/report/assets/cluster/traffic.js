@@ -94,7 +94,8 @@ export class Traffic {
       const width = widthOf(word);
       const isCovered = !view.isQueue && labels.some((other) => Math.abs(other.x - x) < (other.width + width) / 2 && Math.abs(other.y - y) < 22);
       if (word && !isCovered) labels.push({ x, y, width });
-      this.dot(dot, view, x, y, isCovered ? '' : word, isRoomy && this.stride === 1);
+      const drawn = this.dot(dot, view, x, y, isCovered ? '' : word, isRoomy && this.stride === 1);
+      if (isCovered) drawn.parentNode?.prepend(drawn);
     }
     this.dots.sweep();
   }
@@ -148,6 +149,7 @@ export class Traffic {
     set(text, { y: 5 });
     write(text, word);
     set(cross, { class: lost && share >= 0.5 ? 'cross' : 'none', transform: `translate(${width / 2 + 9})` });
+    return drawn;
   }
 }
 

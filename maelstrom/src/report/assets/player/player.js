@@ -91,17 +91,20 @@ export class Player {
    * Shows another run in place of this one, at the same time.
    * @param {RunData} data
    * @param {string[]} bodies
+   * @param {boolean} [keepsScale]  whether the time axis stays as it is, even if the run has another length
    */
-  replace(data, bodies) {
+  replace(data, bodies, keepsScale = false) {
     const { recording, span } = this;
     const { version } = recording;
     Object.assign(recording, recordingOf(data));
     recording.version += version + 1;
     this.data = data;
     this.known.begin();
-    span.bounds[1] = Math.max(recording.end, span.bounds[0] + 1000);
-    if (span.to > span.bounds[1] || span.to === this.wholeTo) span.showAll();
-    this.wholeTo = span.bounds[1];
+    span.bounds[1] = Math.max(recording.end, keepsScale ? span.to : span.bounds[0] + 1000);
+    if (!keepsScale) {
+      if (span.to > span.bounds[1] || span.to === this.wholeTo) span.showAll();
+      this.wholeTo = span.bounds[1];
+    }
     this.scene.lanes.assignRows();
     this.filter.fillAll();
     this.wrong.take(data.findings);

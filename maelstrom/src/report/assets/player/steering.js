@@ -61,7 +61,13 @@ export class Steering {
     /** The answer that is awaited. @type {Promise<void> | null} */
     this.awaited = null;
     this.isChanged = false;
-    this.marks = new Marks(by('commands'), player.span, (commands, isFinal) => this.change(commands, isFinal), (at) => player.playback.seek(at * 1e6));
+    /** Whether the awaited run follows from a moved command, which a new time scale would pull away from the pointer. */
+    this.keepsScale = false;
+    const onMove = (/** @type {Command[]} */ commands, /** @type {boolean} */ isFinal) => {
+      this.keepsScale = true;
+      this.change(commands, isFinal);
+    };
+    this.marks = new Marks(by('commands'), player.span, onMove, (at) => player.playback.seek(at * 1e6));
     player.selection.actions = (selected) => this.actionsFor(selected);
     player.playback.onEnd = () => this.goOn();
     player.onSpan = () => this.marks.draw(this.commands);
@@ -189,7 +195,8 @@ export class Steering {
       by('ended').textContent = error;
       return;
     }
-    this.player.replace(run, bodies);
+    this.player.replace(run, bodies, this.keepsScale);
+    this.keepsScale = false;
     this.judge({ run, bodies, verdict, explanation });
   }
 
