@@ -35,3 +35,6 @@ jobs:
       - uses: actions/checkout@v5
         with: { fetch-depth: 0 }
       - run: scripts/test-outside
+      - name: Every seed of every step gives its shipped reference result
+        run: |
+          cargo test --locked --workspace --test workbench -- --ignored reference::

@@ -2,6 +2,7 @@
 
 use foldhash::{HashMap, HashSet};
 use serde::Serialize;
+use std::collections::hash_map::Entry;
 
 use super::fields::{Observed, values_in};
 use super::{Message, nodes};
@@ -177,13 +178,13 @@ impl Spread {
                 if !delivered.insert((row.src, row.dest, value)) {
                     spread.resent += 1;
                     spread.costs.resent += part;
-                } else if receipts.contains_key(&(row.dest, value)) {
+                } else if let Entry::Vacant(receipt) = receipts.entry((row.dest, value)) {
+                    let by = Some(row);
+                    receipt.insert(Receipt { at_us, by });
+                    spread.costs.useful += part;
+                } else {
                     spread.duplicates += 1;
                     spread.costs.duplicates += part;
-                } else {
-                    let by = Some(row);
-                    receipts.insert((row.dest, value), Receipt { at_us, by });
-                    spread.costs.useful += part;
                 }
             }
         }

@@ -18,6 +18,7 @@ use super::process::{SHELL_HINT, node_command, raise_file_limit};
 use super::{
     Command, Event, Host, Interrupted, Interrupts, RecentOutput, SaidState, Scratch, file_names,
 };
+use crate::limits::BACKLOG_BYTES;
 use crate::seed::Seed;
 use process::Process;
 
@@ -34,6 +35,8 @@ pub struct SupervisedHost {
     now: Duration,
     nodes: Vec<Node>,
     events: VecDeque<Event>,
+    /// The node whose input took the unread messages beyond [`BACKLOG_BYTES`]. The next wait ends the run.
+    overloaded: Option<usize>,
     outputs: Outputs,
     interrupts: Interrupts,
     supervisor: Supervisor,
@@ -110,6 +113,7 @@ impl SupervisedHost {
                 .map(node)
                 .collect::<Result<_>>()?,
             events: VecDeque::new(),
+            overloaded: None,
             outputs: Outputs::create(names, &log_dir)?,
             interrupts: Interrupts::watch()?,
             supervisor: Supervisor::new().map_err(|error| CannotSimulate::here(&error))?,
@@ -228,12 +232,26 @@ impl Host for SupervisedHost {
     }
 
     fn deliver(&mut self, node: usize, line: Vec<u8>) {
-        if let Some(process) = &mut self.nodes[node].process {
-            process.write_line(&line, self.now);
+        let Some(process) = &mut self.nodes[node].process else {
+            return;
+        };
+        process.write_line(&line, self.now);
+        // The total can exceed the limit only if some node exceeds its share, and that is cheaper to check.
+        if BACKLOG_BYTES.is_exceeded_by(process.unread_bytes() * self.nodes.len()) {
+            let processes = self.nodes.iter().filter_map(|node| node.process.as_ref());
+            if BACKLOG_BYTES.is_exceeded_by(processes.map(Process::unread_bytes).sum()) {
+                self.overloaded = Some(node);
+            }
         }
     }
 
     fn wait(&mut self, until: Option<Duration>) -> Result<Event> {
+        if let Some(node) = self.overloaded {
+            bail!(
+                "The nodes left more than the limit of {BACKLOG_BYTES} of messages unread: does {} read its stdin?",
+                self.nodes[node].name
+            );
+        }
         let until = until.map(|until| until.max(self.now));
         loop {
             if let Some(event) = self.events.pop_front() {

@@ -48,6 +48,11 @@ impl Process {
         });
     }
 
+    /// Returns the size of the lines that have arrived and that the node has not read.
+    pub(super) fn unread_bytes(&self) -> usize {
+        self.input.len() + self.guest.unread_stdin()
+    }
+
     /// Returns when the process has work next. That time may be in the past.
     pub(super) fn next_wake(&self) -> Option<Duration> {
         if self.is_paused {
