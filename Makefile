@@ -39,7 +39,7 @@ TESTS := $(CARGO) test --locked --workspace --test
 SIDE_BY_SIDE := $(MAKE) --no-print-directory --jobs 2 $(if $(filter output-sync,$(.FEATURES)),--output-sync=target)
 
 # These test targets start processes and mostly wait, so they run beside all others.
-WAITING_TESTS := parity process project workbench
+WAITING_TESTS := browser parity process project workbench
 SKIPS := $(abspath target/skipped-tests.txt)
 
 # The lints compile the examples; misbehave is a node that tests start.

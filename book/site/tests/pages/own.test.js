@@ -123,7 +123,7 @@ test('neither a smaller run nor a run with commands solves a challenge', () =>
     assert.match(await page.locator('#summary').innerText(), /5 nodes, 10 ops\/s for 20 s/);
 
     await enter(page, solution('broadcast'));
-    for (const command of ['Split in two', 'Heal', 'Pause', 'Resume', 'Kill', 'Restart', 'Send']) {
+    for (const command of ['Partition', 'Heal', 'Pause', 'Resume', 'Kill', 'Restart', 'Send']) {
       assert.match(await press(page, command), /not the official test/, command);
     }
     assert.equal(await page.locator('#commands li').count(), 7);
