@@ -79,7 +79,9 @@ mod tests {
              2 invoke poll [[:poll]]
              2 ok poll [[:poll {\"k\" [[0 5]]}]]",
         );
-        let transcript = Transcript::read(&history).ok().expect("it is one of logs");
+        let transcript = Transcript::read(&history, crate::check::log::Rules::Jepsen)
+            .ok()
+            .expect("it is one of logs");
         let counts: Vec<f64> = unseen(&transcript)
             .into_iter()
             .map(|(_, count)| count)

@@ -1,6 +1,7 @@
 //! Circular information flow: cycles of "polled what the other sent" and "began after the other
 //! was over".
 
+use super::Rules;
 use super::anomaly::{Anomaly, ErrorType, Findings};
 use super::transcript::{Key, Message, StepId, Transcript};
 use crate::check::txn::components::{Components, knots};
@@ -39,7 +40,8 @@ pub(super) fn find_cycles(transcript: &Transcript, findings: &mut Findings) {
             }
         }
     });
-    if graph.is_empty() && time.is_empty() && transcript.has_operations {
+    let is_untested = graph.is_empty() && time.is_empty() && transcript.has_operations;
+    if is_untested && transcript.rules == Rules::Jepsen {
         findings.add(ErrorType::EmptyTransactionGraph, Anomaly::NoDependencies);
     }
     for knot in knots(&graph, &time) {

@@ -1,44 +1,61 @@
 //! Whether what was sent, and only that, was delivered: phantoms, aborted reads, lost writes, and
 //! messages that no poll had returned at the end.
 
-use super::Undecided;
 use super::anomaly::{Anomaly, ErrorType, Findings, What};
 use super::order::VersionOrder;
 use super::transcript::{Key, KeyFacts, Message, Step, Transcript};
+use super::{Rules, Undecided};
 use crate::edn::Value;
 use crate::history::Kind;
 use crate::sort::Sort;
 
-/// Every polled message must have been sent by someone.
-///
-/// # Errors
-///
-/// The first poll for which that does not hold, and the message.
-pub(super) fn require_writers(transcript: &Transcript) -> Result<(), Undecided> {
-    for step in &transcript.steps {
-        for (key, records) in &step.polls {
-            let facts = &transcript.keys[*key];
-            let phantom = records
-                .iter()
-                .find(|record| facts.messages[record.message].writer.is_none());
-            if let Some(phantom) = phantom {
-                let (op, key) = (step.completion.index, transcript.key(*key));
-                let message = facts.numbers.values[phantom.message];
-                let offset = Value::from(phantom.offset);
-                let text = format!(
-                    "no-writer-of-value: the poll of op {op} returned message {message} of key \
-                     {key} at offset {offset}, which nobody sent, so the history cannot be judged"
-                );
-                let details = [
-                    ("key", key.clone()),
-                    ("value", message.clone()),
-                    ("index", op.into()),
-                ];
-                return Err(Undecided::new("no-writer-of-value", details, text));
-            }
-        }
+/// A message that a poll returned and nobody sent.
+pub(super) struct Phantom<'h> {
+    /// The index of the poll's completion.
+    pub poll: usize,
+    key: &'h Value,
+    message: &'h Value,
+    offset: Option<i64>,
+}
+
+impl Phantom<'_> {
+    pub fn text(&self) -> String {
+        let Phantom {
+            poll, key, message, ..
+        } = self;
+        let offset = Value::from(self.offset);
+        format!(
+            "no-writer-of-value: the poll of op {poll} returned message {message} of key {key} at offset {offset}, \
+             which nobody sent"
+        )
     }
-    Ok(())
+
+    pub fn undecided(&self) -> Undecided {
+        let text = self.text() + ", so the history cannot be judged";
+        let details = [
+            ("key", self.key.clone()),
+            ("value", self.message.clone()),
+            ("index", self.poll.into()),
+        ];
+        Undecided::new("no-writer-of-value", details, text)
+    }
+}
+
+/// Finds the first polled message that nobody sent.
+pub(super) fn phantom<'h>(transcript: &Transcript<'h>) -> Option<Phantom<'h>> {
+    transcript.steps.iter().find_map(|step| {
+        step.polls.iter().find_map(|&(key, ref records)| {
+            let messages = &transcript.keys[key].messages;
+            let mut records = records.iter();
+            let record = records.find(|record| messages[record.message].writer.is_none())?;
+            Some(Phantom {
+                poll: step.completion.index,
+                key: transcript.key(key),
+                message: transcript.message(key, record.message),
+                offset: record.offset,
+            })
+        })
+    })
 }
 
 /// Finds polls of messages whose send failed, and of a transaction's own messages.
@@ -81,7 +98,7 @@ fn own_message(step: &Step) -> Option<(Key, Message)> {
 ///
 /// # Errors
 ///
-/// If an ok poll lists a key of which no message was ever read.
+/// Under Jepsen's rules, if an ok poll lists a key of which no message was ever read.
 pub(super) fn find_lost_writes(
     transcript: &Transcript,
     orders: &[VersionOrder],
@@ -97,6 +114,9 @@ pub(super) fn find_lost_writes(
             .filter_map(|(_, first)| *first)
             .max();
         let Some(max_read) = max_read else {
+            if transcript.rules == Rules::Definition {
+                continue;
+            }
             // Jepsen looks for the highest message read, at index -1.
             let (op, key) = (
                 transcript.steps[polled].completion.index,

@@ -33,6 +33,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use self::anomaly::Findings;
+use self::delivery::Phantom;
 use self::report::{Explained, Report};
 use self::transcript::Transcript;
 use super::{Analysis, Contradiction, Finding, Verdict};
@@ -101,7 +102,8 @@ impl Analysis for LogAnalysis {
 
     fn proves_anomaly(&self) -> bool {
         let mut errors = self.errors.keys();
-        errors.any(|error| error.invalidates() && !error.may_pass())
+        let has_phantom = self.verdict == Verdict::Invalid && self.errors.is_empty();
+        has_phantom || errors.any(|error| error.invalidates() && !error.may_pass())
     }
 
     fn to_edn(&self) -> Value {
@@ -121,7 +123,8 @@ impl Analysis for LogAnalysis {
     }
 
     fn charts(&self, history: &History) -> Vec<Chart> {
-        Transcript::read(history).map_or(Vec::new(), |transcript| charts::draw(&transcript))
+        Transcript::read(history, Rules::Jepsen)
+            .map_or(Vec::new(), |transcript| charts::draw(&transcript))
     }
 }
 
@@ -153,7 +156,22 @@ impl Undecided {
 /// listed without messages a key that is never read with any. It is also unknown if clients sent the same message twice, and
 /// that looks like a fault of the log.
 pub fn check(history: &History) -> LogAnalysis {
-    judge(history).unwrap_or_else(|Undecided { error, text }| LogAnalysis {
+    check_by(history, Rules::Jepsen)
+}
+
+/// How to treat the cases in which Jepsen's checker departs from the definitions of its anomalies.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(in crate::check) enum Rules {
+    /// As Jepsen does, so that a node gets Maelstrom's verdict.
+    #[default]
+    Jepsen,
+    /// By the definitions alone.
+    Definition,
+}
+
+/// Checks a history under these rules.
+pub(in crate::check) fn check_by(history: &History, rules: Rules) -> LogAnalysis {
+    judge(history, rules).unwrap_or_else(|Undecided { error, text }| LogAnalysis {
         verdict: Verdict::Unknown,
         errors: BTreeMap::new(),
         worst_lag: None,
@@ -165,9 +183,33 @@ pub fn check(history: &History) -> LogAnalysis {
     })
 }
 
-fn judge(history: &History) -> Result<LogAnalysis, Undecided> {
-    let transcript = &Transcript::read(history)?;
-    delivery::require_writers(transcript)?;
+/// Returns the analysis of a history in which a poll returned a message that nobody sent.
+fn unsent(phantom: &Phantom<'_>) -> LogAnalysis {
+    let (anomaly, text) = ("no-writer-of-value", phantom.text());
+    let findings = vec![Finding::new(anomaly, &text, [phantom.poll])];
+    LogAnalysis {
+        verdict: Verdict::Invalid,
+        errors: BTreeMap::new(),
+        worst_lag: None,
+        results: Value::map([
+            ("valid?", Verdict::Invalid.to_edn()),
+            ("findings", super::findings::to_edn(&findings)),
+        ]),
+        explanation: Some(text),
+        findings,
+        contradictions: Vec::new(),
+        counterexample: None,
+    }
+}
+
+fn judge(history: &History, rules: Rules) -> Result<LogAnalysis, Undecided> {
+    let transcript = &Transcript::read(history, rules)?;
+    if let Some(phantom) = delivery::phantom(transcript) {
+        return match rules {
+            Rules::Jepsen => Err(phantom.undecided()),
+            Rules::Definition => Ok(unsent(&phantom)),
+        };
+    }
     let orders = &order::version_orders(transcript)?;
 
     let mut findings = Findings::default();

@@ -6,6 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::Rules;
 use super::anomaly::{ErrorType, Findings, What};
 use super::order::VersionOrder;
 use super::transcript::{Key, Logs, Message, Record, Step, StepId, Transcript};
@@ -17,6 +18,8 @@ struct Walk {
     messages: for<'s> fn(&'s Step<'_>) -> &'s Logs,
     /// Whether an operation that ended so moves its process.
     moves: fn(Kind) -> bool,
+    /// Whether an assignment can move a process.
+    follows_assignments: bool,
     within: Names,
     between: Names,
 }
@@ -30,6 +33,7 @@ struct Names {
 const POLLS: Walk = Walk {
     messages: |step| &step.polls,
     moves: |kind| kind == Kind::Ok,
+    follows_assignments: true,
     within: Names {
         skip: Some(ErrorType::IntPollSkip),
         nonmonotonic: ErrorType::IntNonmonotonicPoll,
@@ -43,6 +47,7 @@ const POLLS: Walk = Walk {
 const SENDS: Walk = Walk {
     messages: |step| &step.sends,
     moves: |kind| kind != Kind::Fail,
+    follows_assignments: false,
     within: Names {
         skip: Some(ErrorType::IntSendSkip),
         nonmonotonic: ErrorType::IntNonmonotonicSend,
@@ -64,6 +69,7 @@ pub(super) fn find_jumps(
     orders: &[VersionOrder],
     findings: &mut Findings,
 ) {
+    let is_jepsen = transcript.rules == Rules::Jepsen;
     for walk in [POLLS, SENDS] {
         let mut processes: BTreeMap<Process, BTreeMap<Key, Position>> = BTreeMap::new();
         for (id, step) in transcript.steps.iter().enumerate() {
@@ -71,8 +77,10 @@ pub(super) fn find_jumps(
             // An assignment that took effect, or may have, leaves a process the positions of the keys that it lists.
             if let Some(keys) = &step.assigned
                 && step.kind != Kind::Fail
+                && (walk.follows_assignments || is_jepsen)
             {
-                let keys: BTreeSet<&Key> = keys.iter().collect();
+                let is_kept = is_jepsen || !step.seeks();
+                let keys: BTreeSet<&Key> = keys.iter().filter(|_| is_kept).collect();
                 positions.retain(|key, _| keys.contains(key));
             }
             for (key, records) in (walk.messages)(step) {
@@ -95,13 +103,18 @@ pub(super) fn find_jumps(
                 for pair in records.windows(2) {
                     compare(place(&pair[0]), place(&pair[1]), &walk.within);
                 }
-                // An empty poll counts, too: what comes after it is compared with nothing.
                 let first = records.first().map_or((id, None), place);
                 let last = records.last().map_or((id, None), place);
-                if (walk.moves)(step.kind)
-                    && let Some(before) = positions.insert(*key, last)
-                {
-                    compare(before, first, &walk.between);
+                if !(walk.moves)(step.kind) {
+                    continue;
+                }
+                if let Some(before) = positions.get(key) {
+                    compare(*before, first, &walk.between);
+                }
+                // In Jepsen, an empty poll or an indeterminate send replaces the position too. That hides a jump across
+                // it, and reports a send that took effect late.
+                if is_jepsen || (step.kind == Kind::Ok && !records.is_empty()) {
+                    positions.insert(*key, last);
                 }
             }
         }

@@ -9,7 +9,6 @@ use std::collections::BTreeMap;
 use super::anomaly::{ErrorType, Findings, What};
 use super::order::VersionOrder;
 use super::transcript::{Key, Message, StepId, Transcript};
-use crate::edn::Value;
 use crate::history::{Kind, Process};
 use crate::sort::Sort;
 
@@ -38,10 +37,7 @@ pub(super) fn find_unreached(
         let process = step.completion.process;
         if let Some(keys) = &step.assigned {
             readers.remove(&process);
-            let seeks = |(name, value): &(_, Value)| {
-                *name == "seek-to-beginning?" && *value == Value::Bool(true)
-            };
-            if step.kind == Kind::Ok && step.invocation.extra.iter().any(seeks) {
+            if step.kind == Kind::Ok && step.seeks() {
                 let reader = Reader {
                     begun: id,
                     positions: keys.iter().map(|key| (*key, None)).collect(),

@@ -1,7 +1,7 @@
 //! Reading a transcript: from the values of a history's operations to numbered keys and messages.
 
-use super::Undecided;
 use super::transcript::{Key, KeyFacts, Logs, Record, Step, Transcript};
+use super::{Rules, Undecided};
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
 
@@ -16,8 +16,11 @@ impl<'h> Transcript<'h> {
     /// # Errors
     ///
     /// Names the first operation whose value has not the shape that the workload gives it.
-    pub(super) fn read(history: &'h History) -> Result<Transcript<'h>, Undecided> {
-        let mut transcript = Transcript::default();
+    pub(super) fn read(history: &'h History, rules: Rules) -> Result<Transcript<'h>, Undecided> {
+        let mut transcript = Transcript {
+            rules,
+            ..Transcript::default()
+        };
         for operation in history.clients().filter(|op| op.kind != Kind::Invoke) {
             let invocation = history.invocation(operation).unwrap_or(operation);
             transcript.add(invocation, operation, operation.kind)?;
@@ -39,12 +42,21 @@ impl<'h> Transcript<'h> {
         completion: &'h Operation,
         kind: Kind,
     ) -> Result<(), Undecided> {
-        let value = &completion.value;
+        // A client that got no response need not repeat its request.
+        let value = if completion.value.is_nil() && kind != Kind::Ok {
+            &invocation.value
+        } else {
+            &completion.value
+        };
         let read = match &*completion.f {
             "assign" => items(value).map(|keys| {
                 let keys = keys.iter().map(|key| self.number(key)).collect();
                 (Some(keys), Logs::new(), Logs::new())
             }),
+            // After these, a consumer may continue anywhere.
+            "subscribe" | "crash" if self.rules == Rules::Definition => {
+                Some((Some(Box::default()), Logs::new(), Logs::new()))
+            }
             f if is_transactional(f) => self
                 .transaction(value)
                 .map(|(sends, polls)| (None, sends, polls)),

@@ -4,6 +4,7 @@
 //! ("who wrote it?", "was it ever read?", "where in the log is it?") is then an index into a
 //! vector, and nothing depends on how large the offsets are.
 
+use super::Rules;
 use crate::check::numbers::Numbers;
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
@@ -18,6 +19,7 @@ pub(super) type StepId = usize;
 /// A history's operations on logs, in the order of their completions.
 #[derive(Default)]
 pub(super) struct Transcript<'h> {
+    pub(super) rules: Rules,
     pub(super) steps: Vec<Step<'h>>,
     /// The number of each key.
     pub(super) numbers: Numbers<'h>,
@@ -146,6 +148,12 @@ impl Step<'_> {
     /// Whether it sends or polls, which makes it a node of the dependency graph.
     pub(super) fn is_transaction(&self) -> bool {
         self.assigned.is_none()
+    }
+
+    /// Whether it is an assignment after which the process reads each log from its beginning.
+    pub(super) fn seeks(&self) -> bool {
+        let mut fields = self.invocation.extra.iter();
+        fields.any(|(name, value)| *name == "seek-to-beginning?" && *value == Value::Bool(true))
     }
 
     /// Whether it certainly took effect before `other` began.

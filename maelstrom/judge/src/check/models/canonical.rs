@@ -12,6 +12,7 @@
 //!
 //! What was refused has failed, and what cannot be known is `info`.
 
+use super::catalogue::REGISTER_READ;
 use super::objects::Pair;
 use super::operations::Role;
 use super::replies::Replies;
@@ -120,13 +121,12 @@ impl Parts<'_> {
                 None => (outcome().unwrap_or(Kind::Ok), Cell::NIL),
             },
             (Some(Kind::Ok), Role::Swap) => {
-                let value = |cell| expectation(self.transcript.cells.value(cell));
-                let found = || match replies.cas_returns {
-                    Some(CasReturns::Found) => found(value(answer), value(argument)),
-                    Some(CasReturns::Version) => Kind::Ok,
-                    None => Kind::Info,
-                };
-                (outcome().unwrap_or_else(found), argument)
+                let is_value = answer.is_nothing() && replies.cas_may_return_nil;
+                let outcome = outcome().filter(|_| !is_value);
+                match outcome.or_else(|| self.swapped(answer, argument, replies.cas_returns)) {
+                    Some(outcome) => (outcome, argument),
+                    None => return read(pair, answer),
+                }
             }
             (Some(Kind::Ok), _) => (outcome().unwrap_or(Kind::Ok), argument),
             (Some(kind), _) => (kind, argument),
@@ -137,6 +137,19 @@ impl Parts<'_> {
             places: pair.places,
             function: pair.function as u8,
             outcome,
+        }
+    }
+
+    /// Returns how a compare-and-set ended that returned data; `None` if it failed and only read that value.
+    fn swapped(&self, answer: Cell, argument: Cell, returns: Option<CasReturns>) -> Option<Kind> {
+        let [answer, argument] = [answer, argument].map(|it| self.transcript.cells.value(it));
+        let argument = expectation(argument);
+        match (returns, argument.as_seq()) {
+            _ if expectation(answer.clone()) == argument => Some(Kind::Ok),
+            (None, _) => Some(Kind::Info),
+            (Some(CasReturns::Found), Some([from, _])) => (answer == *from).then_some(Kind::Ok),
+            (Some(CasReturns::Left), Some([_, to])) => (answer == *to).then_some(Kind::Info),
+            _ => Some(Kind::Ok),
         }
     }
 
@@ -159,13 +172,14 @@ impl Parts<'_> {
     }
 }
 
-/// Whether a compare-and-set took place that returned a value: the one that it found, or the one that it left.
-fn found(answer: Value, argument: Value) -> Kind {
-    match argument.as_seq() {
-        _ if answer == argument => Kind::Ok,
-        Some([from, to]) if from != to && answer == *to => Kind::Info,
-        Some([from, _]) if answer != *from => Kind::Fail,
-        _ => Kind::Ok,
+/// Returns a compare-and-set as a read of the value that it found.
+fn read(pair: &Pair<'_>, found: Cell) -> Call {
+    Call {
+        argument: Cell::NIL,
+        result: found.or(Cell::NIL),
+        places: pair.places,
+        function: REGISTER_READ,
+        outcome: Kind::Ok,
     }
 }
 

@@ -3,7 +3,8 @@
 use super::collection::Collection;
 use super::operations::{Function, Role};
 use super::{
-    Judge, NamedModel, bank, counter, logs, object, registers, sequential, set, transactions,
+    Judge, NamedModel, bank, counter, logs, object, registers, reorder, sequential, set,
+    transactions,
 };
 
 const fn function(name: &'static str, role: Role, spellings: &'static str) -> Function {
@@ -21,6 +22,9 @@ const CAS: Function = function(
     Role::Swap,
     "compareandset compareandswap compareexchange",
 );
+const REGISTER: &[Function] = &[READ, WRITE, CAS];
+/// The number of `read` among the functions of a register.
+pub(super) const REGISTER_READ: u8 = 0;
 const ENQUEUE: Function = function(
     "enqueue",
     Role::Change,
@@ -39,15 +43,15 @@ pub static MODELS: [NamedModel; 13] = [
         name: "register",
         aliases: &["rw", "atomic-register"],
         summary: "registers that are read and written, one or one per key",
-        functions: &[READ, WRITE, CAS],
-        judge: Judge::Objects(registers::judge),
+        functions: REGISTER,
+        judge: Judge::Objects(registers::judge, Some(registers::reordered)),
     },
     NamedModel {
         name: "cas-register",
         aliases: &["lin-kv", "kv", "linearizable-register"],
         summary: "the same, with compare-and-set",
-        functions: &[READ, WRITE, CAS],
-        judge: Judge::Objects(registers::judge),
+        functions: REGISTER,
+        judge: Judge::Objects(registers::judge, Some(registers::reordered)),
     },
     NamedModel {
         name: "list-append",
@@ -71,7 +75,10 @@ pub static MODELS: [NamedModel; 13] = [
             function("add", Role::Change, "insert append write put"),
             READ,
         ],
-        judge: Judge::Objects(set::judge),
+        judge: Judge::Objects(
+            set::judge,
+            Some(|objects, _, order| reorder::judge(&sequential::Set, objects, order)),
+        ),
     },
     NamedModel {
         name: "counter",
@@ -86,28 +93,34 @@ pub static MODELS: [NamedModel; 13] = [
             function("subtract", Role::Count, "dec decr decrement sub decrby"),
             READ,
         ],
-        judge: Judge::Objects(counter::judge),
+        judge: Judge::Objects(counter::judge, Some(counter::reordered)),
     },
     NamedModel {
         name: "log",
         aliases: &["kafka"],
         summary: "Kafka-style logs: send, poll and assign",
         functions: &[],
-        judge: Judge::Whole(logs),
+        judge: Judge::Whole(logs::judge),
     },
     NamedModel {
         name: "queue",
         aliases: &["fifo-queue", "fifo"],
         summary: "a queue: first in, first out",
         functions: &[ENQUEUE, DEQUEUE, DRAIN],
-        judge: Judge::Objects(|object, _| Collection::Queue.judge(object)),
+        judge: Judge::Objects(
+            |object, _| Collection::Queue.judge(object),
+            Some(|objects, _, order| reorder::judge(&Collection::Queue, objects, order)),
+        ),
     },
     NamedModel {
         name: "unordered-queue",
         aliases: &["total-queue", "bag", "multiset"],
         summary: "a queue that returns each element once, in any order",
         functions: &[ENQUEUE, DEQUEUE, DRAIN],
-        judge: Judge::Objects(|object, _| Collection::Bag.judge(object)),
+        judge: Judge::Objects(
+            |object, _| Collection::Bag.judge(object),
+            Some(|objects, _, order| reorder::judge(&Collection::Bag, objects, order)),
+        ),
     },
     NamedModel {
         name: "stack",
@@ -117,7 +130,10 @@ pub static MODELS: [NamedModel; 13] = [
             function("push", Role::Change, "add put enqueue"),
             function("pop", Role::Ask, "take remove dequeue"),
         ],
-        judge: Judge::Objects(|object, _| Collection::Stack.judge(object)),
+        judge: Judge::Objects(
+            |object, _| Collection::Stack.judge(object),
+            Some(|objects, _, order| reorder::judge(&Collection::Stack, objects, order)),
+        ),
     },
     NamedModel {
         name: "mutex",
@@ -131,7 +147,10 @@ pub static MODELS: [NamedModel; 13] = [
             ),
             function("release", Role::Hold, "unlock releaselock free"),
         ],
-        judge: Judge::Objects(|object, _| object::judge(&sequential::Mutex, object)),
+        judge: Judge::Objects(
+            |object, _| object::judge(&sequential::Mutex, object),
+            Some(|objects, _, order| reorder::judge(&sequential::Mutex, objects, order)),
+        ),
     },
     NamedModel {
         name: "string-kv",
@@ -142,9 +161,12 @@ pub static MODELS: [NamedModel; 13] = [
             function("put", Role::Change, "write set w"),
             function("append", Role::Change, "concat"),
         ],
-        judge: Judge::Objects(|object, settings| {
-            object::judge(&sequential::Strings::new(&settings.initial), object)
-        }),
+        judge: Judge::Objects(
+            |object, settings| object::judge(&sequential::Strings::new(&settings.initial), object),
+            Some(|objects, settings, order| {
+                reorder::judge(&sequential::Strings::new(&settings.initial), objects, order)
+            }),
+        ),
     },
     NamedModel {
         name: "bank",
@@ -154,7 +176,7 @@ pub static MODELS: [NamedModel; 13] = [
             function("transfer", Role::Change, "move pay"),
             function("read", Role::Ask, "balances balance get"),
         ],
-        judge: Judge::Objects(bank::judge),
+        judge: Judge::Objects(bank::judge, None),
     },
 ];
 

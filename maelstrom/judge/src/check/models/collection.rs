@@ -57,28 +57,6 @@ impl Collection {
         judged.unwrap_or_else(|refused| Box::new(refused))
     }
 
-    /// Takes operations apart: a drain takes out one element after the other, until there is none.
-    fn steps(self, attempts: &[Attempt]) -> Result<Vec<Step<'_>>, Judged> {
-        let mut steps = Vec::with_capacity(attempts.len());
-        for attempt in attempts {
-            let (f, result) = (attempt.f, attempt.result.as_ref());
-            if f != "drain" {
-                let access = self.operation(f, &attempt.argument, result);
-                steps.extend(access.map(|access| (access, attempt)));
-                continue;
-            }
-            let Some(elements) = result.and_then(Value::as_seq) else {
-                let text = attempt.line();
-                return Err(Judged::unknown(format!(
-                    "it is not known what a drain took out, so that any element may be missing: {text}"
-                )));
-            };
-            let until_empty = elements.iter().chain([&Value::Nil]);
-            steps.extend(until_empty.map(|element| (Access::Take(Some(element.clone())), attempt)));
-        }
-        Ok(steps)
-    }
-
     /// Judges by patterns; `None` if they do not cover the history.
     fn patterns(self, steps: &[Step<'_>]) -> Option<Judged> {
         let mut elements = match Elements::of(steps) {
@@ -168,6 +146,32 @@ impl Sequential for Collection {
             "push" | "enqueue" => Access::Put(argument.clone()),
             _ => Access::Take(result.cloned()),
         })
+    }
+
+    /// Takes operations apart: a drain takes out one element after the other, until there is none.
+    fn steps<'a>(&self, attempts: &'a [Attempt]) -> Result<Vec<Step<'a>>, Judged> {
+        let mut steps = Vec::with_capacity(attempts.len());
+        for attempt in attempts {
+            let (f, result) = (attempt.f, attempt.result.as_ref());
+            if f != "drain" {
+                let access = self.operation(f, &attempt.argument, result);
+                steps.extend(access.map(|access| (access, attempt)));
+                continue;
+            }
+            let Some(elements) = result.and_then(Value::as_seq) else {
+                let text = attempt.line();
+                return Err(Judged::unknown(format!(
+                    "it is not known what a drain took out, so that any element may be missing: {text}"
+                )));
+            };
+            let until_empty = elements.iter().chain([&Value::Nil]);
+            steps.extend(until_empty.map(|element| (Access::Take(Some(element.clone())), attempt)));
+        }
+        Ok(steps)
+    }
+
+    fn size(&self, held: &Vec<Value>) -> usize {
+        1 + held.len()
     }
 
     fn describe(&self, held: &Vec<Value>) -> String {

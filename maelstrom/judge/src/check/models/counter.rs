@@ -3,8 +3,9 @@
 use super::Settings;
 use super::judged::Judged;
 use super::object::{self, Sequential};
-use super::objects::Object;
+use super::objects::{Object, Objects};
 use super::operations::Attempt;
+use super::reorder::{self, Order};
 use crate::check::object::Model;
 use crate::check::{Analysis, counter};
 use crate::edn::Value;
@@ -12,16 +13,10 @@ use crate::history::History;
 
 /// Judges a history of `add`, `subtract` and `read`. The consistency `eventual` looks at the last reads only.
 pub(super) fn judge(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysis + Send> {
-    let initial = match &settings.initial {
-        Value::Nil => 0,
-        Value::Int(initial) => initial.get(),
-        other => {
-            return Box::new(Judged::unknown(format!(
-                "a counter begins with a whole number, not with {other}"
-            )));
-        }
+    let model = match Counter::new(&settings.initial) {
+        Ok(model) => model,
+        Err(unknown) => return Box::new(unknown),
     };
-    let model = Counter { initial };
     if !settings.is_eventual {
         return object::judge(&model, object);
     }
@@ -33,13 +28,21 @@ pub(super) fn judge(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysi
     if object.attempts().iter().any(is_malformed) {
         return object::judge(&model, object);
     }
-    let analysis = counter::check(&with_final_reads(&object.history(), initial));
+    let analysis = counter::check(&with_final_reads(&object.history(), model.initial));
     if analysis.final_reads.is_empty() {
         return Box::new(Judged::unknown(
             "no read began after the last addition, so nothing was tested",
         ));
     }
     Box::new(analysis)
+}
+
+/// Searches for an order of the operations on all counters that need not respect real time.
+pub(super) fn reordered(objects: &Objects<'_>, settings: &Settings, order: Order) -> Judged {
+    match Counter::new(&settings.initial) {
+        Ok(model) => reorder::judge(&model, objects, order),
+        Err(unknown) => unknown,
+    }
 }
 
 /// The history with additions only, from 0, and with the reads flagged as final that began after everything was added.
@@ -85,6 +88,20 @@ struct Count {
 
 struct Counter {
     initial: i128,
+}
+
+impl Counter {
+    fn new(initial: &Value) -> Result<Counter, Judged> {
+        match initial {
+            Value::Nil => Ok(Counter { initial: 0 }),
+            Value::Int(initial) => Ok(Counter {
+                initial: initial.get(),
+            }),
+            other => Err(Judged::unknown(format!(
+                "a counter begins with a whole number, not with {other}"
+            ))),
+        }
+    }
 }
 
 impl Model for Counter {

@@ -240,7 +240,7 @@ impl Column<'_> {
         let are_few_names = || {
             is_invalid && self.operations().count() <= SINGLE_MAX && self.operations().all(is_name)
         };
-        matches!(self.model.judge, Judge::Objects(_))
+        matches!(self.model.judge, Judge::Objects(..))
             && !values().is_sorted_by(|a, b| a == b)
             && self.operations().all(is_same_at_end)
             && !self.counts_operations()

@@ -25,11 +25,13 @@ mod drain;
 mod elements;
 mod judged;
 mod keyed;
+mod logs;
 mod object;
 mod objects;
 mod operations;
 mod queue;
 mod registers;
+mod reorder;
 mod replies;
 mod sequential;
 mod set;
@@ -37,22 +39,27 @@ mod stack;
 mod steps;
 mod survey;
 mod transactions;
+mod weaker;
 mod wrapping;
 
 #[cfg(test)]
 mod tests;
 
+use std::cell::OnceCell;
 use std::collections::BTreeSet;
 
 use self::judged::{Judged, Noted};
 use self::keyed::{Keyed, judge_all};
 use self::objects::{Object, Objects};
 use self::operations::Function;
-use super::{Analysis, OnKey, Verdict, log};
+use self::reorder::Order;
+use self::weaker::Weaker;
+use super::{Analysis, OnKey, Verdict};
 use crate::edn::Value;
 use crate::history::{Choice, History, Kind, Transcript, option};
 
 pub use self::catalogue::{MODELS, find};
+pub use self::consistency::consistency_names;
 pub use self::transactions::NOT_RULED_OUT;
 
 /// A model that a history can be held against.
@@ -70,12 +77,14 @@ pub struct NamedModel {
 
 type JudgeObject = fn(&Object<'_>, &Settings) -> Box<dyn Analysis + Send>;
 
+type JudgeTogether = fn(&Objects<'_>, &Settings, Order) -> Judged;
+
 type JudgeWhole = fn(&History, &Options<'_>) -> Box<dyn Analysis>;
 
 /// How a model judges.
 enum Judge {
-    /// Each object on its own.
-    Objects(JudgeObject),
+    /// Each object on its own; and all together in an order that ignores real time, if the model is defined by one.
+    Objects(JudgeObject, Option<JudgeTogether>),
     /// All operations together.
     Whole(JudgeWhole),
     /// The same for transactions, whose step that writes has this name.
@@ -99,6 +108,8 @@ pub enum Keys {
 pub enum CasReturns {
     /// The value that it found. It succeeded if that is the expected one.
     Found,
+    /// The value that it left. It failed if that is not the new one, and is otherwise indeterminate.
+    Left,
     /// A version or other data, which only a successful one returns.
     Version,
 }
@@ -149,9 +160,9 @@ struct Settings {
 }
 
 impl Settings {
-    fn new(model: &NamedModel, options: &Options<'_>) -> Settings {
+    fn new(options: &Options<'_>) -> Settings {
         Settings {
-            is_eventual: consistency::is_eventual(model, options),
+            is_eventual: false,
             strict_nil: options.strict_nil,
             initial: options.initial.clone(),
             total: options.total,
@@ -177,7 +188,7 @@ impl NamedModel {
                     whole(history, judge, options)
                 })
             }
-            Judge::Objects(_) => self.check_transcript(&Transcript::from(history), options),
+            Judge::Objects(..) => self.check_transcript(&Transcript::from(history), options),
         }
     }
 
@@ -218,7 +229,7 @@ impl NamedModel {
     fn choices(&self, transcript: &Transcript, options: &Options<'_>) -> Vec<Choice> {
         let mut choices = transcript.dialect.choices();
         match self.judge {
-            Judge::Objects(_) => {
+            Judge::Objects(..) => {
                 let objects = Objects::of(transcript, self, options);
                 choices.extend(objects.map_or(Vec::new(), |objects| objects.choices));
             }
@@ -282,13 +293,14 @@ impl NamedModel {
                     whole(history, *judge, options)
                 })
             }
-            (None, Judge::Objects(judge)) => {
-                self.objects(transcript, *judge, options, &mut notes, &mut doubt)
+            (None, Judge::Objects(judge, search)) => {
+                self.objects(transcript, *judge, *search, options, &mut notes, &mut doubt)
             }
         };
         // Operations with an unknown answer were checked as indeterminate, so a violation holds whatever it means. The
         // exception is a check of the final reads, which changes if some of them are left out.
-        let needs_final_reads = self.name == "log" || consistency::is_eventual(self, options);
+        let needs_final_reads = self.name == "log"
+            || (options.consistency.iter()).any(|name| consistency::is_eventual(self, name));
         let analysis = match doubt {
             Some(doubt) if analysis.verdict() != Verdict::Invalid || needs_final_reads => {
                 Box::new(Judged::unknown(doubt))
@@ -305,6 +317,7 @@ impl NamedModel {
         &self,
         transcript: &Transcript,
         judge: JudgeObject,
+        search: Option<JudgeTogether>,
         options: &Options<'_>,
         notes: &mut Vec<String>,
         doubt: &mut Option<String>,
@@ -323,21 +336,42 @@ impl NamedModel {
         if objects.len() == 0 && objects.without_key.is_none() {
             return Box::new(nothing());
         }
-        let settings = Settings::new(self, options);
-        if !consistency::is_weaker(self, options) {
+        let settings = Settings::new(options);
+        let Some(search) = search.filter(|_| consistency::is_weaker(options)) else {
             return each_object(&objects, judge, &settings, options.on_key);
-        }
-        if transcript.lacks_invocations {
-            return Box::new(Judged::unknown(
-                "--consistency needs the invocations of these operations, and the history has completions only",
-            ));
-        }
-        // Linearizability implies every other model.
-        let linearizable = each_object(&objects, judge, &settings, None);
-        if linearizable.verdict() == Verdict::Valid {
-            return linearizable;
-        }
-        consistency::check_weaker(&objects, options, &*linearizable)
+        };
+        let linearizable = OnceCell::new();
+        let check = |name: &String| -> Option<Box<dyn Analysis>> {
+            if consistency::is_eventual(self, name) {
+                let settings = Settings {
+                    is_eventual: true,
+                    ..Settings::new(options)
+                };
+                let on_key = options.on_key.filter(|_| options.consistency.len() == 1);
+                return Some(each_object(&objects, judge, &settings, on_key));
+            }
+            if transcript.lacks_invocations {
+                return Some(Box::new(Judged::unknown(
+                    "--consistency needs the invocations of these operations, and the history has completions only",
+                )));
+            }
+            let linearizable =
+                linearizable.get_or_init(|| each_object(&objects, judge, &settings, None));
+            let weaker = Weaker {
+                objects: &objects,
+                search,
+                settings: &settings,
+                options,
+                linearizable: &**linearizable,
+            };
+            // Linearizability implies every other model.
+            (linearizable.verdict() != Verdict::Valid).then(|| weaker.check(name))
+        };
+        let analyses = options.consistency.iter().filter_map(check);
+        analyses
+            .max_by_key(|analysis| (analysis.verdict(), analysis.remarks().len()))
+            .or_else(|| linearizable.into_inner())
+            .expect("some model was checked")
     }
 }
 
@@ -364,29 +398,6 @@ fn each_object(
 
 const WITHOUT_REAL_TIME: &str = "the history has completions only, so it was judged without real time; if its entries say when \
      operations began and ended, name these fields with --field start=NAME and --field end=NAME or duration=NAME";
-
-/// Judges logs. A message that no poll returned counts as lost, which takes for granted that the last polls read everything.
-fn logs(history: &History, _: &Options<'_>) -> Box<dyn Analysis> {
-    let is_known = |f: &str| {
-        ["send", "poll", "txn", "assign", "subscribe", "crash"].contains(&f)
-            || f.starts_with("debug")
-    };
-    if let Some(operation) = history.clients().find(|it| !is_known(&it.f)) {
-        return Box::new(unknown_operation(
-            operation.index,
-            &operation.f,
-            "log",
-            &["send", "poll", "assign"],
-        ));
-    }
-    let analysis = Box::new(log::check(history));
-    let errors = analysis.errors().keys().filter(|error| error.invalidates());
-    let note = "the history was taken to end with polls that read each log to its end, as in Jepsen; nothing else is wrong";
-    match errors.eq([&log::ErrorType::Unseen]) {
-        true => Box::new(Noted(vec![note.to_owned()], analysis)),
-        false => analysis,
-    }
-}
 
 /// The verdict on a history with an operation that the model does not have.
 fn unknown_operation(index: usize, name: &str, model: &str, known: &[&str]) -> Judged {

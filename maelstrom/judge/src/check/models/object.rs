@@ -26,6 +26,35 @@ pub(super) trait Sequential: Model<Op: PartialEq + Clone, State: Debug> {
 
     /// A state, for people.
     fn describe(&self, state: &Self::State) -> String;
+
+    /// Returns the cost of copying a state, in elements.
+    fn size(&self, _state: &Self::State) -> usize {
+        1
+    }
+
+    /// Returns the atomic steps of operations.
+    ///
+    /// # Errors
+    ///
+    /// Names an operation whose value the model cannot read.
+    fn steps<'a>(&self, attempts: &'a [Attempt]) -> Result<Vec<(Self::Op, &'a Attempt)>, Judged> {
+        let step = |attempt: &'a Attempt| {
+            let Attempt {
+                f,
+                argument,
+                result,
+                ..
+            } = attempt;
+            match self.operation(f, argument, result.as_ref()) {
+                Some(op) => Ok((op, attempt)),
+                None => Err(Judged::unknown(format!(
+                    "no {f} has this value: {}",
+                    attempt.line()
+                ))),
+            }
+        };
+        attempts.iter().map(step).collect()
+    }
 }
 
 /// Judges the history of one object.
@@ -37,16 +66,10 @@ pub(super) fn judge(model: &impl Sequential, object: &Object<'_>) -> Box<dyn Ana
 
 /// Judges the operations on one object.
 pub(super) fn judge_attempts<M: Sequential>(model: &M, attempts: &[Attempt], name: &str) -> Judged {
-    let mut steps = Vec::with_capacity(attempts.len());
-    for attempt in attempts {
-        let f = attempt.f;
-        let Some(op) = model.operation(f, &attempt.argument, attempt.result.as_ref()) else {
-            let text = attempt.line();
-            return Judged::unknown(format!("no {f} has this value: {text}"));
-        };
-        steps.push((op, attempt));
+    match model.steps(attempts) {
+        Ok(steps) => judge_steps(model, &steps, name),
+        Err(unknown) => unknown,
     }
-    judge_steps(model, &steps, name)
 }
 
 /// Judges what operations did to one object; an operation may have done several things.

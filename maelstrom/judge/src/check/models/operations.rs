@@ -64,21 +64,26 @@ pub(super) struct Attempt {
 /// The longest value that an explanation shows, in characters.
 const VALUE_SHOWN: usize = 120;
 
+/// Cuts a text to the length that an explanation shows.
+pub(super) fn shortened(mut text: String) -> String {
+    if let Some((end, _)) = text.char_indices().nth(VALUE_SHOWN) {
+        text.truncate(end);
+        text.push('…');
+    }
+    text
+}
+
 impl Attempt {
     /// The operation in an explanation: `process 2: dequeue 5 (from operation 3 to 8)`.
     pub fn line(&self) -> String {
         let told = self.result.as_ref().filter(|result| !result.is_nil());
-        let mut value = match told.unwrap_or(&self.argument) {
+        let value = shortened(match told.unwrap_or(&self.argument) {
             Value::Nil => String::new(),
             sum if self.role == Role::Count && told.is_some() => {
                 format!(" {} → {sum}", self.argument.as_int().unwrap_or(1))
             }
             value => format!(" {value}"),
-        };
-        if let Some((end, _)) = value.char_indices().nth(VALUE_SHOWN) {
-            value.truncate(end);
-            value.push('…');
-        }
+        });
         let end = match self.result {
             Some(_) => format!("to {}", self.returned),
             None => "on, without an answer".to_owned(),

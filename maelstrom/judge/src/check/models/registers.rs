@@ -5,8 +5,10 @@ use foldhash::{HashMap, HashSet};
 use super::Settings;
 use super::canonical::expectation;
 use super::judged::{Judged, Noted};
-use super::objects::Object;
+use super::objects::{Object, Objects};
 use super::operations::{Attempt, Role};
+use super::reorder::{self, Order};
+use super::sequential::Register;
 use crate::check::linearizable::{self, Call, LinKvAnalysis, NIL, RegisterOp, Symbol};
 use crate::check::{Analysis, Verdict};
 use crate::edn::{Cell, Value};
@@ -52,6 +54,15 @@ pub(super) fn judge(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysi
         "registers were taken to hold nothing at first; if they hold {initial}, say --initial {initial}"
     );
     Box::new(Noted(vec![note], Box::new(analysis)))
+}
+
+/// Searches for an order of the operations on all registers that need not respect real time.
+pub(super) fn reordered(objects: &Objects<'_>, settings: &Settings, order: Order) -> Judged {
+    let register = Register {
+        initial: settings.initial.clone(),
+        strict_nil: settings.strict_nil || objects.tell_nothing,
+    };
+    reorder::judge(&register, objects, order)
 }
 
 fn judge_from(history: &History, strict_nil: bool, initial: Value) -> LinKvAnalysis {

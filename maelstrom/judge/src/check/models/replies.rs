@@ -30,6 +30,8 @@ pub(super) struct Replies {
     pub tell_nothing: bool,
     /// What a compare-and-set returns, if that is data and known.
     pub cas_returns: Option<CasReturns>,
+    /// Whether a compare-and-set that returned `nil` found an empty register.
+    pub cas_may_return_nil: bool,
     /// The options that select what was inferred.
     pub choices: Vec<Choice>,
     /// The first answer whose meaning is not known, with the options that decide it.
@@ -78,7 +80,8 @@ impl Replies {
         let mut replies = Replies {
             answers: answers.collect(),
             cas_returns: options.cas_returns,
-            choices: Vec::new(),
+            cas_may_return_nil: false,
+            choices: Vec::from_iter(options.cas_returns.map(|it| Choice::standard(it.option()))),
             doubt: None,
             results: HashMap::default(),
             tell_nothing: transcript.tells_nothing,
@@ -90,6 +93,10 @@ impl Replies {
         let written = Written {
             numbers_as_text: options.numbers_as_text,
             ..Written::of(&parts, pairing, &options.initial)
+        };
+        let is_given = |answer| {
+            let answer = transcript.cells.value(answer);
+            transcript.dialect.answer_in("cas", &answer).is_some()
         };
         // Each different reply to a question, with the function that got it.
         let (mut questions, mut seen) = (Vec::new(), HashSet::default());
@@ -111,6 +118,10 @@ impl Replies {
                 }
                 _ if parts.is_echo(&pair, answer) => answers.add_echo(),
                 Role::Count if is_number => {}
+                // 0 and 1 are not flags if the user said what a compare-and-set returns.
+                Role::Swap if is_number && options.cas_returns.is_some() && !is_given(answer) => {
+                    answers.add_echo()
+                }
                 _ if is_number || answer.is_nothing() || !written.values.contains(&answer) => {
                     answers.add(answer, transcript)
                 }
@@ -118,25 +129,28 @@ impl Replies {
             }
         }
         replies.infer_cas(&parts, pairing, options);
+        replies.cas_may_return_nil = !is_given(Cell::NIL)
+            && matches!(
+                replies.cas_returns,
+                Some(CasReturns::Found | CasReturns::Left)
+            );
         for (function, answers) in pairing.functions.iter().zip(&replies.answers) {
-            // A compare-and-set finds `nil` in an empty register.
-            let may_find_nil =
-                function.role == Role::Swap && replies.cas_returns == Some(CasReturns::Found);
+            let may_find_nil = function.role == Role::Swap && replies.cas_may_return_nil;
             replies.doubt = replies
                 .doubt
                 .take()
                 .or_else(|| answers.doubt(transcript, may_find_nil));
             replies.choices.extend(answers.choices(transcript));
-            notes.extend(answers.note());
+            notes.extend(answers.note().filter(|_| !may_find_nil));
         }
         replies.read(transcript, &questions, &written, notes);
         replies
     }
 
-    /// Infers that a compare-and-set returns the value that it found if every such answer is a value that was written, and
-    /// one of them is the value that its operation expected or set.
+    /// Infers that a compare-and-set returns the value that it found, or left, if every such answer is a value that was
+    /// written, and one of them is the value that its operation expected, or else set.
     fn infer_cas(&mut self, parts: &Parts<'_>, pairing: &Pairing, options: &Options<'_>) {
-        let (transcript, mut returned, mut is_own) = (parts.transcript, Vec::new(), false);
+        let (transcript, mut returned, mut inferred) = (parts.transcript, Vec::new(), None);
         let value = |cell| transcript.cells.value(cell);
         for pair in pairing
             .pairs(transcript)
@@ -148,22 +162,19 @@ impl Replies {
                 && self.answers[pair.function].outcome(answer).is_none();
             if is_data {
                 let (answer, argument) = (value(answer), expectation(value(parts.argument(&pair))));
-                is_own |= argument.as_seq().is_some_and(|own| own.contains(&answer));
+                match argument.as_seq() {
+                    Some([from, _]) if *from == answer => inferred = Some(CasReturns::Found),
+                    Some([_, to]) if *to == answer => _ = inferred.get_or_insert(CasReturns::Left),
+                    _ => {}
+                }
                 returned.push(answer);
             }
         }
         let Some(first) = returned.first() else {
             return;
         };
-        if let Some(given) = self.cas_returns {
-            let name = if given == CasReturns::Found {
-                "found"
-            } else {
-                "version"
-            };
-            return self
-                .choices
-                .push(Choice::standard(format!("--cas-returns {name}")));
+        if self.cas_returns.is_some() {
+            return;
         }
         let mut written: HashSet<Value> = HashSet::from_iter([options.initial.clone()]);
         for pair in pairing.pairs(transcript) {
@@ -173,10 +184,9 @@ impl Replies {
                 _ => _ = written.insert(argument),
             }
         }
-        if is_own && returned.iter().all(|answer| written.contains(answer)) {
-            self.cas_returns = Some(CasReturns::Found);
-            self.choices
-                .push(Choice::inferred("--cas-returns found".to_owned()));
+        self.cas_returns = inferred.filter(|_| returned.iter().all(|it| written.contains(it)));
+        if let Some(inferred) = self.cas_returns {
+            self.choices.push(Choice::inferred(inferred.option()));
         } else {
             self.doubt = Some(format!(
                 "it is not known what {first} means as the answer to cas: say --cas-returns found if it is the value that \
@@ -257,6 +267,17 @@ impl Replies {
             true => Some(answer),
             false => self.results.get(&answer).copied().unwrap_or(Some(answer)),
         }
+    }
+}
+
+impl CasReturns {
+    fn option(self) -> String {
+        let name = match self {
+            CasReturns::Found => "found",
+            CasReturns::Left => "left",
+            CasReturns::Version => "version",
+        };
+        format!("--cas-returns {name}")
     }
 }
 

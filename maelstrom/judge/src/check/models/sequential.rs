@@ -1,6 +1,10 @@
 //! Small objects as sequential models.
 
+use std::collections::BTreeSet;
+
+use super::canonical::expectation;
 use super::object::Sequential;
+use super::set::elements;
 use crate::check::object::Model;
 use crate::edn::Value;
 
@@ -110,7 +114,115 @@ impl Sequential for Strings {
         })
     }
 
+    fn size(&self, state: &String) -> usize {
+        1 + state.len() / size_of::<Value>()
+    }
+
     fn describe(&self, state: &String) -> String {
         format!("the key held {state:?}")
+    }
+}
+
+/// A register with compare-and-set.
+pub(super) struct Register {
+    pub initial: Value,
+    /// Whether a read of `nil` means that it was empty.
+    pub strict_nil: bool,
+}
+
+/// An operation on a register.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Update {
+    /// The value that it found, if that is known.
+    found: Option<Value>,
+    written: Option<Value>,
+}
+
+impl Model for Register {
+    type State = Value;
+    type Op = Update;
+
+    fn initial(&self) -> Value {
+        self.initial.clone()
+    }
+
+    fn step(&self, held: &Value, op: &Update) -> Vec<Value> {
+        let fits = op.found.as_ref().is_none_or(|found| found == held);
+        Vec::from_iter(fits.then(|| op.written.as_ref().unwrap_or(held).clone()))
+    }
+
+    fn is_read(&self, op: &Update) -> bool {
+        op.written.is_none()
+    }
+}
+
+impl Sequential for Register {
+    fn operation(&self, f: &str, argument: &Value, result: Option<&Value>) -> Option<Update> {
+        let (found, written) = match (f, expectation(argument.clone()).as_seq()) {
+            ("read", _) => (
+                result.filter(|it| self.strict_nil || !it.is_nil()).cloned(),
+                None,
+            ),
+            ("write", _) => (None, Some(argument.clone())),
+            (_, Some([from, to])) => (Some(from.clone()), Some(to.clone())),
+            _ => return None,
+        };
+        Some(Update { found, written })
+    }
+
+    fn describe(&self, held: &Value) -> String {
+        format!("the register held {held}")
+    }
+}
+
+/// A set that only grows.
+pub(super) struct Set;
+
+/// An operation on a set.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum SetAccess {
+    Add(Value),
+    /// Returned these elements, if it returned.
+    Read(Option<BTreeSet<Value>>),
+}
+
+impl Model for Set {
+    type State = BTreeSet<Value>;
+    type Op = SetAccess;
+
+    fn initial(&self) -> BTreeSet<Value> {
+        BTreeSet::new()
+    }
+
+    fn step(&self, held: &BTreeSet<Value>, op: &SetAccess) -> Vec<BTreeSet<Value>> {
+        match op {
+            SetAccess::Read(Some(shown)) if shown != held => Vec::new(),
+            SetAccess::Read(_) => vec![held.clone()],
+            SetAccess::Add(element) => vec![held.iter().chain([element]).cloned().collect()],
+        }
+    }
+
+    fn is_read(&self, op: &SetAccess) -> bool {
+        matches!(op, SetAccess::Read(_))
+    }
+}
+
+impl Sequential for Set {
+    fn operation(&self, f: &str, argument: &Value, result: Option<&Value>) -> Option<SetAccess> {
+        Some(match (f, result) {
+            ("add", _) => SetAccess::Add(argument.clone()),
+            (_, Some(shown)) => {
+                SetAccess::Read(Some(elements(shown)?.into_iter().cloned().collect()))
+            }
+            (_, None) => SetAccess::Read(None),
+        })
+    }
+
+    fn size(&self, held: &BTreeSet<Value>) -> usize {
+        1 + held.len()
+    }
+
+    fn describe(&self, held: &BTreeSet<Value>) -> String {
+        format!("the set held {}", Value::vector(held.iter().cloned()))
     }
 }

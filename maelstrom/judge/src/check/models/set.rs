@@ -112,7 +112,7 @@ pub(super) fn linearizable(attempts: &[Attempt]) -> Judged {
     }
 }
 
-fn elements(shown: &Value) -> Option<Vec<&Value>> {
+pub(super) fn elements(shown: &Value) -> Option<Vec<&Value>> {
     match shown {
         Value::Nil => Some(Vec::new()),
         Value::Set(elements) => Some(elements.iter().collect()),

@@ -308,7 +308,11 @@ fn returned_sum(
     // Whether some answer is no repetition of the argument, and whether one is less than what was added.
     let (mut has_answers, mut has_less) = (false, false);
     // Whether the sum may have been below zero.
-    let mut has_subtractions = false;
+    let has_subtractions = pairs.clone().any(|pair| {
+        let function = &functions[pair.function];
+        let is_negative = number(pair.begun.value).is_some_and(i64::is_negative);
+        function.role == Role::Count && is_negative != (function.name == "subtract")
+    });
     // Whether the function is one of those that usually return the sum.
     let mut is_increment = false;
     let (mut least_answer, mut largest_answer, mut largest_read) = (i64::MAX, 0, 0);
@@ -332,7 +336,6 @@ fn returned_sum(
         has_answers |=
             argument != Some(sum) || !transcript.field(pair.ended, Field::Answer).is_absent();
         has_less |= delta > 0 && sum < initial.saturating_add(delta);
-        has_subtractions |= delta < 0;
         is_increment |= !spelling.eq_ignore_ascii_case(function.name);
         (least_answer, largest_answer) = (least_answer.min(sum), largest_answer.max(sum));
     }

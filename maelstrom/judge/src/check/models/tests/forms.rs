@@ -70,6 +70,7 @@ fn set(option: &str, value: &str, options: &mut Options<'_>, dialect: &mut Diale
         ("keys", "none", _) => options.keys = Some(Keys::None),
         ("increments-return", ..) => options.increments_return_sums = Some(value == "sum"),
         ("cas-returns", "found", _) => options.cas_returns = Some(CasReturns::Found),
+        ("cas-returns", "left", _) => options.cas_returns = Some(CasReturns::Left),
         ("cas-returns", "version", _) => options.cas_returns = Some(CasReturns::Version),
         ("field", _, Some((meaning, name))) => dialect.set_field(meaning, name).unwrap(),
         ("answer", _, Some((meaning, word))) => dialect.set_answer(meaning, word).unwrap(),

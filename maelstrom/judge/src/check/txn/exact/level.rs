@@ -136,6 +136,16 @@ impl Level {
         self.order == Realtime
     }
 
+    /// Returns whether the commit order must respect the order of each session, and not real time.
+    pub fn has_sessions(self) -> bool {
+        self.order == Process
+    }
+
+    /// Returns whether every read must see all earlier transactions.
+    pub fn is_serial(self) -> bool {
+        self.rule == Rule::Serial
+    }
+
     /// Returns whether the model is linearizability when every transaction is a single operation.
     pub fn is_linearizable(self) -> bool {
         (self.rule, self.order) == (Rule::Serial, Realtime)

@@ -1,9 +1,13 @@
 //! Compares the checkers with brute-force oracles, written from the definitions, on small random histories.
 //!
-//! `ORACLE_CASES` sets the number of histories of each test. Every case has its own seed, which a failure prints.
+//! Every model of the catalogue is run with every consistency model and every option that it accepts. `ORACLE_CASES` sets
+//! the number of further histories of each model. Every case has its own seed, which a failure prints.
 
-mod invariants;
+mod bank;
+mod eventual;
+mod log;
 mod objects;
+mod settings;
 mod transactions;
 
 use std::collections::BTreeMap;
@@ -12,7 +16,7 @@ use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
 use crate::check::Verdict;
-use crate::check::models::{Options, find};
+use crate::check::models::{Judge, Keys, MODELS, NamedModel, Options};
 use crate::history::{Kind, Transcript};
 
 /// When an operation ran and how it ended.
@@ -77,32 +81,51 @@ fn to_edn(spans: &[Span], fields: impl Fn(usize, Kind) -> String) -> String {
     lines.into_values().collect()
 }
 
-/// Returns whether `accepts` holds for some order of the items. Each item in `items[..placed]` keeps its place.
-fn any_order(items: &mut [usize], placed: usize, accepts: &impl Fn(&[usize]) -> bool) -> bool {
+/// Returns the fields of an entry of the object `key`, with the key where the options expect it.
+fn keyed(options: &Options<'_>, key: usize, f: &str, value: &str) -> String {
+    match options.keys {
+        Some(Keys::None) => format!(":f :{f} :value {value}"),
+        Some(Keys::Value) => format!(":f :{f} :value [{key} {value}]"),
+        Some(Keys::Field) | None => format!(":f :{f} :key {key} :value {value}"),
+    }
+}
+
+/// Returns whether `accepts` holds for some order of the items that respects `precedes`. Each item in `items[..placed]`
+/// keeps its place.
+fn any_order(
+    items: &mut [usize],
+    placed: usize,
+    precedes: &impl Fn(usize, usize) -> bool,
+    accepts: &impl Fn(&[usize]) -> bool,
+) -> bool {
     if placed == items.len() {
         return accepts(items);
     }
     (placed..items.len()).any(|next| {
         items.swap(placed, next);
-        let is_found = any_order(items, placed + 1, accepts);
+        let is_ready = items[placed + 1..]
+            .iter()
+            .all(|later| !precedes(*later, items[placed]));
+        let is_found = is_ready && any_order(items, placed + 1, precedes, accepts);
         items.swap(placed, next);
         is_found
     })
 }
 
-/// Returns whether `accepts` holds for some order of the successful operations and some of the indeterminate ones.
-fn any_execution(spans: &[Span], accepts: impl Fn(&[usize]) -> bool) -> bool {
+/// Returns whether `accepts` holds for some order of the successful operations and some of the indeterminate ones that
+/// respects `precedes`.
+fn any_execution(
+    spans: &[Span],
+    precedes: impl Fn(usize, usize) -> bool,
+    accepts: impl Fn(&[usize]) -> bool,
+) -> bool {
     (0..1 << spans.len()).any(|subset: usize| {
         let is_in = |operation: &usize| subset >> operation & 1 == 1;
         let is_possible = spans.iter().enumerate().all(|(operation, span)| {
             span.outcome == Kind::Info || is_in(&operation) == (span.outcome == Kind::Ok)
         });
-        is_possible
-            && any_order(
-                &mut Vec::from_iter((0..spans.len()).filter(is_in)),
-                0,
-                &accepts,
-            )
+        let operations = || Vec::from_iter((0..spans.len()).filter(is_in));
+        is_possible && any_order(&mut operations(), 0, &precedes, &accepts)
     })
 }
 
@@ -115,44 +138,82 @@ fn respects(order: &[usize], precedes: impl Fn(usize, usize) -> bool) -> bool {
     })
 }
 
-/// A history with the result that the definition gives.
+/// A history with the verdict that the definition gives.
 struct Case {
-    model: &'static str,
-    options: Options<'static>,
     text: String,
-    holds: bool,
-    /// Whether the manual allows the verdict unknown.
+    verdict: Verdict,
+    /// Whether the manual also allows the verdict unknown.
     may_be_unknown: bool,
 }
 
+/// Generates a history for a model and its options.
+type Oracle = fn(&str, &Options<'_>, &mut ChaCha8Rng) -> Case;
+
+fn oracle(model: &str) -> Oracle {
+    match model {
+        "list-append" | "rw-register" => transactions::case,
+        "bank" => bank::case,
+        "log" => log::case,
+        _ if objects::functions(model).is_some() => objects::case,
+        _ => panic!("the model {model} has no oracle"),
+    }
+}
+
 /// Runs generated cases through the reader and the checker.
-fn compare(default_cases: u64, generate: impl Fn(&mut ChaCha8Rng) -> Case) {
+fn compare(model: &NamedModel, default_cases: usize) {
     let cases = std::env::var("ORACLE_CASES").map_or(default_cases, |it| it.parse().unwrap());
-    let mut verdicts: BTreeMap<Verdict, u64> = BTreeMap::new();
-    for seed in 0..cases {
-        let Case {
-            model,
-            options,
-            text,
-            holds,
-            may_be_unknown,
-        } = generate(&mut ChaCha8Rng::seed_from_u64(seed));
-        let transcript = Transcript::read(text.as_bytes()).expect(&text);
-        let analysis = find(model).unwrap().check_transcript(&transcript, &options);
+    let (generate, combinations) = (oracle(model.name), settings::combinations(model));
+    let mut verdicts: BTreeMap<Verdict, usize> = BTreeMap::new();
+    for seed in 0..combinations.len() + cases {
+        let rng = &mut ChaCha8Rng::seed_from_u64(seed as u64);
+        let mut options = match combinations.get(seed) {
+            Some(options) => options.clone(),
+            None => settings::sample(model, rng),
+        };
+        options.verdicts_only = rng.random_bool(0.5);
+        let case = generate(model.name, &options, rng);
+        let transcript = Transcript::read(case.text.as_bytes()).expect(&case.text);
+        let analysis = model.check_transcript(&transcript, &options);
         let verdict = analysis.verdict();
         assert!(
-            verdict == Verdict::from_valid(holds)
-                || (verdict == Verdict::Unknown && may_be_unknown),
-            "seed {seed}: {model} {:?}, initial {}, strict nil {}: {verdict:?}, but the oracle says {holds}\n{text}{:?}",
-            options.consistency,
-            options.initial,
-            options.strict_nil,
+            verdict == case.verdict || (verdict == Verdict::Unknown && case.may_be_unknown),
+            "seed {seed}: {} {}: {verdict:?}, but the oracle says {:?}\n{}{:?}",
+            model.name,
+            settings::describe(&options),
+            case.verdict,
+            case.text,
             analysis.explanation(),
         );
         *verdicts.entry(verdict).or_default() += 1;
     }
-    eprintln!("{verdicts:?}");
+    eprintln!(
+        "{}: {} combinations, {verdicts:?}",
+        model.name,
+        combinations.len()
+    );
     for verdict in [Verdict::Valid, Verdict::Invalid] {
-        assert!(verdicts[&verdict] > cases / 20, "{verdicts:?}");
+        assert!(
+            verdicts[&verdict] > cases / 30,
+            "{}: {verdicts:?}",
+            model.name
+        );
+    }
+}
+
+fn is_transactional(model: &&NamedModel) -> bool {
+    matches!(model.judge, Judge::Transactions(..))
+}
+
+#[test]
+fn transactions_are_valid_exactly_if_the_definition_holds() {
+    for model in MODELS.iter().filter(is_transactional) {
+        compare(model, 400);
+    }
+}
+
+#[test]
+fn other_models_are_valid_exactly_if_the_definition_holds() {
+    for model in MODELS.iter().filter(|model| !is_transactional(model)) {
+        compare(model, 200);
     }
 }

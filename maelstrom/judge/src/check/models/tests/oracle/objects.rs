@@ -1,34 +1,41 @@
-//! Linearizability and sequential consistency of objects, by trying every order of the operations.
+//! Linearizability, sequential consistency and serializability of objects, by trying every order of the operations.
 
 use rand::RngExt;
 use rand::seq::IndexedRandom;
+use rand_chacha::ChaCha8Rng;
 
-use super::{Case, Span, any_execution, compare, respects, spans, to_edn};
-use crate::check::models::Options;
+use super::settings::INITIAL;
+use super::transactions::{self, Txns, definition};
+use super::{Case, Span, any_execution, eventual, keyed, spans, to_edn};
+use crate::check::Verdict;
+use crate::check::models::{CasReturns, Keys, Options};
 use crate::history::Kind;
 
-/// The models with their functions. A function that is listed twice is twice as likely.
-const MODELS: [(&str, &[&str]); 9] = [
-    ("register", &["write", "read"]),
-    ("cas-register", &["write", "read", "cas"]),
-    ("set", &["add", "read"]),
-    ("counter", &["add", "subtract", "read", "read"]),
-    ("queue", &["enqueue", "enqueue", "dequeue", "drain"]),
-    ("unordered-queue", &["enqueue", "dequeue"]),
-    ("stack", &["push", "pop"]),
-    ("mutex", &["acquire", "release"]),
-    ("string-kv", &["put", "append", "get"]),
-];
+/// Returns the functions of a model. A function that is listed twice is twice as likely.
+pub(super) fn functions(model: &str) -> Option<&'static [&'static str]> {
+    Some(match model {
+        "register" => &["write", "write", "read", "read", "cas"],
+        "cas-register" => &["write", "read", "cas"],
+        "set" => &["add", "read"],
+        "counter" => &["add", "subtract", "read", "read"],
+        "queue" => &["enqueue", "enqueue", "dequeue", "drain"],
+        "unordered-queue" => &["enqueue", "enqueue", "dequeue", "dequeue", "drain"],
+        "stack" => &["push", "pop"],
+        "mutex" => &["acquire", "release"],
+        "string-kv" => &["put", "append", "get"],
+        _ => return None,
+    })
+}
 
-/// One atomic step. A drain is several dequeues with the same span.
+/// An operation, or one atomic step of it. A drain is several dequeues with the same span.
 #[derive(Clone)]
-struct Step {
-    operation: usize,
-    f: &'static str,
-    key: usize,
-    argument: [i64; 2],
+pub(super) struct Step {
+    pub span: Span,
+    pub f: &'static str,
+    pub key: usize,
+    pub argument: [i64; 2],
     /// What it returned, where the empty list is `nil`; `None` if any result fits.
-    result: Option<Vec<i64>>,
+    pub result: Option<Vec<i64>>,
 }
 
 /// Returns every state and result that a step can have. Every state is a list of numbers.
@@ -43,8 +50,8 @@ fn apply(model: &str, state: &[i64], step: &Step) -> Vec<(Vec<i64>, Vec<i64>)> {
         (_, "acquire") if state.is_empty() => becomes(vec![1]),
         (_, "release") if !state.is_empty() => becomes(Vec::new()),
         (_, "cas" | "acquire" | "release") => Vec::new(),
-        ("counter", "add") => becomes(vec![state[0] + value]),
-        ("counter", _) => becomes(vec![state[0] - value]),
+        ("counter", "add") => vec![(vec![state[0] + value], vec![state[0] + value])],
+        ("counter", _) => vec![(vec![state[0] - value], vec![state[0] - value])],
         ("set", _) => becomes(
             (1..10)
                 .filter(|it| *it == value || state.contains(it))
@@ -71,131 +78,272 @@ fn can_run(model: &str, states: &[Vec<i64>; 2], steps: &[&Step]) -> bool {
         })
 }
 
-/// Returns the value of an entry, without its key.
-fn value(model: &str, step: &Step, kind: Kind) -> String {
-    let result = step.result.as_ref().filter(|_| kind == Kind::Ok);
-    let [value, to] = step.argument;
-    match (step.f, result) {
-        ("cas", _) => format!("[{value} {to}]"),
-        ("put" | "append", _) => format!("\"{value}\""),
-        ("write" | "add" | "subtract" | "enqueue" | "push", _) => value.to_string(),
-        ("get", Some(digits)) => {
-            format!("{:?}", String::from_iter(digits.iter().map(i64::to_string)))
-        }
-        (f, Some(list)) if f == "drain" || model == "set" => format!("{list:?}"),
-        (_, Some(result)) if !result.is_empty() => result[0].to_string(),
-        _ => "nil".to_owned(),
-    }
+/// A model with its options.
+struct Setting<'a> {
+    model: &'a str,
+    options: &'a Options<'a>,
+    /// The initial state.
+    start: Vec<i64>,
 }
 
-#[test]
-fn objects_are_valid_exactly_if_the_definition_holds() {
-    compare(3_000, |rng| {
-        let &(model, functions) = MODELS.choose(rng).unwrap();
-        let spans = spans(rng, if model == "queue" { 4 } else { 6 });
-        let has_initial = ["register", "cas-register", "counter", "string-kv"].contains(&model);
-        let initial = (has_initial && rng.random_bool(0.3)).then_some(9);
-        let start = Vec::from_iter(initial.or((model == "counter").then_some(0)));
-        let (keys, is_unique) = (rng.random_range(1..=2), rng.random_bool(0.6));
-        let mut operations: Vec<Step> = (0..spans.len())
-            .map(|operation| Step {
-                operation,
-                f: functions.choose(rng).unwrap(),
-                key: rng.random_range(0..keys),
+impl Setting<'_> {
+    fn is_register(&self) -> bool {
+        self.model.ends_with("register")
+    }
+
+    /// Returns whether a compare-and-set returns a value of the register, and so never fails.
+    fn cas_returns_values(&self) -> bool {
+        matches!(
+            self.options.cas_returns,
+            Some(CasReturns::Found | CasReturns::Left)
+        )
+    }
+
+    /// Generates operations that take effect in an order that real time may not allow. Some effects are lost.
+    fn generate(&self, is_unique: bool, rng: &mut ChaCha8Rng) -> Vec<Step> {
+        let spans = spans(rng, if self.model.ends_with("queue") { 4 } else { 5 });
+        let has_keys = self.options.keys != Some(Keys::None) && rng.random_bool(0.5);
+        let mut operations: Vec<Step> = (1..)
+            .zip(spans)
+            .map(|(number, span)| Step {
+                span,
+                f: functions(self.model).unwrap().choose(rng).unwrap(),
+                key: usize::from(has_keys && rng.random_bool(0.5)),
                 argument: [if is_unique {
-                    operation as i64 + 1
+                    number
                 } else {
                     rng.random_range(1..3)
                 }; 2],
                 result: None,
             })
             .collect();
-        // The operations take effect in an order that real time may not allow, and some effects are lost.
-        let mut order = Vec::from_iter(0..spans.len());
-        order.sort_by_cached_key(|it| spans[*it].start + rng.random_range(0..20));
-        let mut states = [start.clone(), start.clone()];
+        let mut order = Vec::from_iter(0..operations.len());
+        order.sort_by_cached_key(|it| operations[*it].span.start + rng.random_range(0..20));
+        let mut states = [self.start.clone(), self.start.clone()];
         for operation in order {
             let step = &mut operations[operation];
             let state = &mut states[step.key];
             if step.f == "cas" {
-                step.argument[0] = state.first().copied().unwrap_or(1);
+                let held = state.first().copied().filter(|_| rng.random_bool(0.8));
+                step.argument[0] = held.unwrap_or(1);
             }
-            let (next, result) = match step.f {
-                "drain" => (Vec::new(), state.clone()),
-                _ => apply(model, state, step)
-                    .choose(rng)
-                    .cloned()
-                    .unwrap_or_default(),
+            let outcomes = apply(self.model, state, step);
+            let (next, result) = match (step.f, outcomes.choose(rng).cloned()) {
+                ("drain", _) => (Vec::new(), state.clone()),
+                ("cas", outcome) => {
+                    let next = outcome.map_or(state.clone(), |(next, _)| next);
+                    let is_left = self.options.cas_returns == Some(CasReturns::Left);
+                    (next.clone(), if is_left { next } else { state.clone() })
+                }
+                (_, outcome) => outcome.unwrap_or_default(),
             };
-            step.result = (spans[operation].outcome == Kind::Ok).then_some(result);
-            if rng.random_bool(0.9) {
+            step.result = (step.span.outcome == Kind::Ok).then_some(result);
+            if rng.random_bool(0.85) {
                 *state = next;
             }
         }
-        let text = to_edn(&spans, |operation, kind| {
-            let step = &operations[operation];
-            format!(
-                ":f :{} :key {} :value {}",
-                step.f,
-                step.key,
-                value(model, step, kind)
-            )
-        });
+        operations
+    }
 
-        let is_register = model.ends_with("register");
-        let strict_nil = is_register && rng.random_bool(0.5);
-        let mut steps = Vec::new();
-        for step in &operations {
-            let with = |result| Step {
-                result,
-                ..step.clone()
-            };
-            match (step.f, &step.result) {
-                ("read", Some(read)) if is_register && !strict_nil && read.is_empty() => {
-                    steps.push(with(None))
-                }
-                ("drain", Some(drained)) => {
-                    let results = drained.iter().map(|it| vec![*it]).chain([Vec::new()]);
-                    steps.extend(results.map(Some).map(with));
-                }
-                _ => steps.push(step.clone()),
+    /// Returns the value of an entry, without its key.
+    fn value(&self, step: &Step, kind: Kind) -> String {
+        let result = step.result.as_deref().filter(|_| kind == Kind::Ok);
+        let [value, to] = step.argument;
+        let read = |number: &i64| {
+            if self.options.numbers_as_text {
+                format!("\"{number}\" ")
+            } else {
+                format!("{number} ")
             }
+        };
+        let returns_sums = self.options.increments_return_sums == Some(true);
+        match (step.f, result) {
+            ("cas", Some(held)) if self.cas_returns_values() => {
+                held.first().map_or("nil".to_owned(), i64::to_string)
+            }
+            ("cas", Some(_)) if self.options.cas_returns.is_some() => step.span.start.to_string(),
+            ("cas", _) => format!("[{value} {to}]"),
+            ("add" | "subtract", Some([sum])) if returns_sums => sum.to_string(),
+            ("put" | "append", _) => format!("\"{value}\""),
+            ("write" | "add" | "subtract" | "enqueue" | "push", _) => value.to_string(),
+            ("get", Some(digits)) => {
+                format!("{:?}", String::from_iter(digits.iter().map(i64::to_string)))
+            }
+            (f, Some(list)) if f == "drain" || self.model == "set" => {
+                format!("[{}]", String::from_iter(list.iter().map(read)))
+            }
+            (_, Some([first, ..])) => read(first),
+            _ => "nil".to_owned(),
         }
-        let consistency = *[None, Some("linearizable"), Some("sequential")]
-            .choose(rng)
-            .unwrap();
-        let is_sequential = consistency == Some("sequential");
-        let times: Vec<Span> = steps.iter().map(|step| spans[step.operation]).collect();
-        let precedes = |a: usize, b: usize| {
-            (steps[a].operation == steps[b].operation && a < b)
-                || (times[a].precedes(times[b])
-                    && (!is_sequential || times[a].process == times[b].process))
-        };
-        let holds = any_execution(&times, |order| {
-            let ordered = || Vec::from_iter(order.iter().map(|step| &steps[*step]));
-            respects(order, precedes) && can_run(model, &[start.clone(), start.clone()], &ordered())
-        });
-        let lacks_read = |key| {
-            !steps
-                .iter()
-                .any(|it| it.key == key && it.f == "read" && it.result.is_some())
-        };
-        Case {
-            model,
-            options: Options {
-                consistency: consistency.map(str::to_owned).into_iter().collect(),
-                initial: initial.into(),
-                strict_nil,
-                verdicts_only: rng.random_bool(0.5),
-                ..Options::default()
+    }
+
+    /// Returns the atomic steps of an operation, with the results that its client saw.
+    fn steps(&self, operation: &Step) -> Vec<Step> {
+        let mut step = operation.clone();
+        let [from, to] = step.argument;
+        match (
+            step.f,
+            operation.result.as_deref(),
+            self.options.cas_returns,
+        ) {
+            ("drain", Some(drained), _) => {
+                let results = drained.iter().map(|it| vec![*it]).chain([Vec::new()]);
+                let dequeue = |result| Step {
+                    result: Some(result),
+                    ..step.clone()
+                };
+                return results.map(dequeue).collect();
+            }
+            ("cas", Some(found), Some(CasReturns::Found)) if found != [from] => step.f = "read",
+            ("cas", Some(left), Some(CasReturns::Left)) if left != [to] => step.f = "read",
+            ("cas", Some(_), Some(CasReturns::Left)) => {
+                (step.span.outcome, step.result) = (Kind::Info, None);
+            }
+            ("cas", ..) => step.result = None,
+            ("add" | "subtract", ..) if self.options.increments_return_sums != Some(true) => {
+                step.result = None;
+            }
+            _ => {}
+        }
+        if self.is_register() && !self.options.strict_nil {
+            step.result.take_if(|read| read.is_empty());
+        }
+        vec![step]
+    }
+
+    /// Returns whether the steps can run in an order that keeps `precedes` and the order within each operation.
+    fn has_order(&self, steps: &[Step], precedes: fn(Span, Span) -> bool) -> bool {
+        let spans: Vec<Span> = steps.iter().map(|step| step.span).collect();
+        let states = [self.start.clone(), self.start.clone()];
+        any_execution(
+            &spans,
+            |a, b| (spans[a].start == spans[b].start && a < b) || precedes(spans[a], spans[b]),
+            |order| {
+                can_run(
+                    self.model,
+                    &states,
+                    &Vec::from_iter(order.iter().map(|it| &steps[*it])),
+                )
             },
-            text,
-            holds,
-            may_be_unknown: (is_sequential && !(model == "register" && is_unique))
-                || (model == "set" && (0..keys).any(lacks_read))
-                || steps
-                    .iter()
-                    .any(|it| it.f == "drain" && it.result.is_none()),
+        )
+    }
+
+    /// Returns the operations on registers as transactions.
+    fn transactions(&self, steps: &[Step]) -> Txns {
+        let transaction = |step: &Step| {
+            let access = |is_read, value: &[i64]| transactions::Step {
+                is_read,
+                key: step.key,
+                value: Vec::from_iter(
+                    value
+                        .iter()
+                        .filter(|it| **it != INITIAL)
+                        .map(|it| *it as usize),
+                ),
+            };
+            let [from, to] = step.argument;
+            match step.f {
+                "read" => Vec::from_iter(step.result.iter().map(|it| access(true, it))),
+                "write" => vec![access(false, &[to])],
+                _ => vec![access(true, &[from]), access(false, &[to])],
+            }
+        };
+        Txns {
+            is_list: false,
+            spans: steps.iter().map(|step| step.span).collect(),
+            steps: steps.iter().map(transaction).collect(),
         }
-    });
+    }
+
+    fn verdict(&self, name: &str, steps: &[Step]) -> Verdict {
+        let Definition { precedes, is_exact } = Definition::of(name);
+        match self.model {
+            "counter" if name == "eventual" => eventual::counter(steps, self.start[0]),
+            "set" if name == "eventual" => eventual::set(steps),
+            _ if is_exact => Verdict::from_valid(self.has_order(steps, precedes)),
+            _ if self.is_register() && name != "eventual" => {
+                Verdict::from_valid(self.transactions(steps).holds(name))
+            }
+            _ if self.has_order(steps, precedes) => Verdict::Valid,
+            _ => Verdict::Unknown,
+        }
+    }
+}
+
+/// The order of operations that implies a consistency model.
+struct Definition {
+    precedes: fn(Span, Span) -> bool,
+    /// Whether the model also implies the order.
+    is_exact: bool,
+}
+
+impl Definition {
+    fn of(name: &str) -> Definition {
+        let name = if name == "eventual" {
+            name
+        } else {
+            definition(name)
+        };
+        let has_sessions = name.starts_with("strong-session-")
+            || [
+                "causal",
+                "PRAM",
+                "read-your-writes",
+                "monotonic-reads",
+                "monotonic-writes",
+                "writes-follow-reads",
+            ]
+            .contains(&name);
+        Definition {
+            precedes: if has_sessions {
+                Span::precedes_in_session
+            } else if name.starts_with("strong-") || name == "eventual" {
+                Span::precedes
+            } else {
+                |_, _| false
+            },
+            is_exact: (name.ends_with("serializable") && name != "update-serializable")
+                || ["repeatable-read", "1SR"].contains(&name),
+        }
+    }
+}
+
+pub(super) fn case(model: &str, options: &Options<'_>, rng: &mut ChaCha8Rng) -> Case {
+    let initial = options.initial.as_int();
+    let setting = Setting {
+        model,
+        options,
+        start: Vec::from_iter(initial.or((model == "counter").then_some(0))),
+    };
+    let mut names: Vec<&str> = options.consistency.iter().map(String::as_str).collect();
+    if names.is_empty() {
+        names.push("linearizable");
+    }
+    // The models of transactions are defined for unique values only.
+    let as_transactions =
+        setting.is_register() && names.iter().any(|name| !Definition::of(name).is_exact);
+    let operations = setting.generate(as_transactions || rng.random_bool(0.6), rng);
+    let spans: Vec<Span> = operations.iter().map(|it| it.span).collect();
+    let steps: Vec<Step> = operations.iter().flat_map(|it| setting.steps(it)).collect();
+    let is_indeterminate = |f| (steps.iter()).any(|it| it.f == f && it.span.outcome == Kind::Info);
+    let is_eventual = names.contains(&"eventual");
+    let is_untested = |step: &Step| match model {
+        "set" => !eventual::is_set_tested(&steps, step.key, is_eventual),
+        "counter" => is_eventual && eventual::final_reads(&steps, step.key).next().is_none(),
+        _ => false,
+    };
+    Case {
+        text: to_edn(&spans, |operation, kind| {
+            let step = &operations[operation];
+            keyed(options, step.key, step.f, &setting.value(step, kind))
+        }),
+        verdict: names
+            .iter()
+            .map(|name| setting.verdict(name, &steps))
+            .max()
+            .unwrap(),
+        may_be_unknown: is_indeterminate("drain")
+            || (as_transactions && is_indeterminate("cas"))
+            || steps.iter().any(is_untested),
+    }
 }

@@ -3,10 +3,11 @@
 use std::collections::BTreeSet;
 
 use rand::RngExt;
-use rand::seq::IndexedRandom;
 use rand_chacha::ChaCha8Rng;
 
-use super::{Case, Span, any_execution, compare, respects, spans, to_edn};
+use super::settings::INITIAL;
+use super::{Case, Span, any_execution, respects, spans, to_edn};
+use crate::check::Verdict;
 use crate::check::models::Options;
 use crate::check::txn::model_names;
 use crate::edn::Value;
@@ -14,16 +15,16 @@ use crate::history::Kind;
 
 /// A read or a write. A register's value is a list of at most one element, and the initial value is the empty list.
 #[derive(Clone, Debug)]
-struct Step {
-    is_read: bool,
-    key: usize,
-    value: Vec<usize>,
+pub(super) struct Step {
+    pub is_read: bool,
+    pub key: usize,
+    pub value: Vec<usize>,
 }
 
-struct Txns {
-    is_list: bool,
-    spans: Vec<Span>,
-    steps: Vec<Vec<Step>>,
+pub(super) struct Txns {
+    pub is_list: bool,
+    pub spans: Vec<Span>,
+    pub steps: Vec<Vec<Step>>,
 }
 
 /// A read of the first `versions` writers of a key in the commit order.
@@ -183,6 +184,16 @@ impl Txns {
         })
     }
 
+    /// Returns whether some commit order satisfies the consistency model of this name.
+    pub fn holds(&self, name: &str) -> bool {
+        let name = definition(name);
+        any_execution(
+            &self.spans,
+            |_, _| false,
+            |order| self.satisfies(name, order),
+        )
+    }
+
     fn satisfies(&self, name: &str, order: &[usize]) -> bool {
         let session = |a: usize, b: usize| self.spans[a].precedes_in_session(self.spans[b]);
         let (time, name) = match (
@@ -284,11 +295,11 @@ impl Txns {
     }
 
     /// Generates transactions that read from stale, partial snapshots, and sometimes return a wrong value.
-    fn generate(rng: &mut ChaCha8Rng) -> Txns {
+    fn generate(is_list: bool, rng: &mut ChaCha8Rng) -> Txns {
         let spans = spans(rng, 5);
         let (count, keys) = (spans.len(), rng.random_range(1..=3));
         let mut txns = Txns {
-            is_list: rng.random_bool(0.4),
+            is_list,
             spans,
             steps: Vec::new(),
         };
@@ -352,7 +363,7 @@ impl Txns {
 }
 
 /// Returns the name under which the oracle knows a model. The list of names has each alias after its model.
-fn definition(name: &str) -> &'static str {
+pub(super) fn definition(name: &str) -> &'static str {
     let is_alias = |name: &str| {
         name.contains("PL-")
             || [
@@ -373,37 +384,18 @@ fn definition(name: &str) -> &'static str {
     }
 }
 
-#[test]
-fn transactions_are_valid_exactly_if_the_definition_holds() {
-    compare(6_000, |rng| {
-        let txns = Txns::generate(rng);
-        let count = if rng.random_bool(0.1) { 2 } else { 1 };
-        let names: Vec<&str> = (0..count)
-            .map(|_| *model_names().choose(rng).unwrap())
-            .collect();
-        let initial = rng.random_bool(0.2).then_some(0);
-        let holds = |name: &&str| {
-            any_execution(&txns.spans, |order| txns.satisfies(definition(name), order))
-        };
-        Case {
-            model: if txns.is_list {
-                "list-append"
-            } else {
-                "rw-register"
-            },
-            options: Options {
-                consistency: names.iter().map(|name| name.to_string()).collect(),
-                initial: if txns.is_list {
-                    initial.map(|it| Value::vector([it])).into()
-                } else {
-                    initial.into()
-                },
-                strict_nil: rng.random_bool(0.1),
-                ..Options::default()
-            },
-            text: txns.to_edn(initial),
-            holds: names.iter().all(holds),
-            may_be_unknown: txns.spans.iter().all(|span| span.outcome != Kind::Ok),
-        }
-    });
+pub(super) fn case(model: &str, options: &Options<'_>, rng: &mut ChaCha8Rng) -> Case {
+    let txns = Txns::generate(model == "list-append", rng);
+    let verdict = |name: &str| match name {
+        "eventual" => Verdict::Unknown,
+        name => Verdict::from_valid(txns.holds(name)),
+    };
+    let verdicts = options.consistency.iter().map(|name| verdict(name));
+    Case {
+        text: txns.to_edn((!options.initial.is_nil()).then_some(INITIAL as usize)),
+        verdict: verdicts
+            .max()
+            .unwrap_or_else(|| verdict("strict-serializable")),
+        may_be_unknown: txns.spans.iter().all(|span| span.outcome != Kind::Ok),
+    }
 }

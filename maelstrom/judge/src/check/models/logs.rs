@@ -1,0 +1,37 @@
+//! Kafka-style logs.
+
+use super::judged::{Judged, Noted};
+use super::{Options, unknown_operation};
+use crate::check::{Analysis, log};
+use crate::history::{History, Kind};
+
+/// Checks logs. A message that no poll returned counts as lost, which assumes that the last polls read everything.
+pub(super) fn judge(history: &History, _: &Options<'_>) -> Box<dyn Analysis> {
+    let is_transactional = |f: &str| ["send", "poll", "txn"].contains(&f);
+    let is_known = |f: &str| {
+        is_transactional(f)
+            || ["assign", "subscribe", "crash"].contains(&f)
+            || f.starts_with("debug")
+    };
+    if let Some(operation) = history.clients().find(|it| !is_known(&it.f)) {
+        return Box::new(unknown_operation(
+            operation.index,
+            &operation.f,
+            "log",
+            &["send", "poll", "assign"],
+        ));
+    }
+    if !(history.clients()).any(|it| it.kind == Kind::Ok && is_transactional(&it.f)) {
+        return Box::new(Judged::unknown(
+            "no send or poll succeeded, so nothing was tested",
+        ));
+    }
+    let analysis = Box::new(log::check_by(history, log::Rules::Definition));
+    let errors = analysis.errors().keys().filter(|error| error.invalidates());
+    let note = "the history was taken to end with polls that read each log to its end, as in Jepsen; nothing else is wrong";
+    if errors.eq([&log::ErrorType::Unseen]) {
+        Box::new(Noted(vec![note.to_owned()], analysis))
+    } else {
+        analysis
+    }
+}

@@ -1,0 +1,297 @@
+//! Searches for an order of the operations on all objects that need not respect real time.
+//!
+//! Sequential consistency is not a local property: each object can have an order while all together have none. The search
+//! is depth first, and tries operations in the order of their completions. It visits each combination of placed operations
+//! and states once.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::hash::{BuildHasher, Hash};
+
+use foldhash::HashSet;
+use foldhash::quality::FixedState;
+
+use super::judged::{Judged, list};
+use super::object::Sequential;
+use super::objects::Objects;
+use super::operations::{Attempt, shortened};
+use crate::check::Verdict;
+
+/// The work after which a search gives up, in elements of states that it has copied. That takes a few seconds, and
+/// a few hundred megabytes.
+const BUDGET: usize = 10_000_000;
+
+/// The further work that each operation adds to the budget, so that a long history without conflicts is decided.
+const BUDGET_PER_STEP: usize = 20;
+
+/// What an order of operations must respect.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Order {
+    /// The order of each process: sequential consistency.
+    Sessions,
+    /// Nothing: serializability.
+    Any,
+}
+
+/// One atomic step of an operation. Only a drain has several.
+struct Step<'a, Op> {
+    object: usize,
+    op: Op,
+    attempt: &'a Attempt,
+}
+
+/// Decides whether the operations on all objects have one order in which each returns what its client saw.
+pub(super) fn judge<M: Sequential>(model: &M, objects: &Objects<'_>, order: Order) -> Judged {
+    let attempts: Vec<Vec<Attempt>> = (0..objects.len())
+        .map(|object| objects.get(object).attempts())
+        .collect();
+    let mut steps = Vec::new();
+    for (object, attempts) in attempts.iter().enumerate() {
+        let own = match model.steps(attempts) {
+            Ok(own) => own,
+            Err(unknown) => return unknown,
+        };
+        let own = own.into_iter();
+        let own = own.filter(|(op, attempt)| attempt.result.is_some() || !model.is_read(op));
+        steps.extend(own.map(|(op, attempt)| Step {
+            object,
+            op,
+            attempt,
+        }));
+    }
+    let budget = BUDGET + BUDGET_PER_STEP * steps.len();
+    // Each object is searched alone first. That finds most violations, and explains them with fewer operations.
+    let (mut left, mut undecided) = (budget, None);
+    for own in steps.chunk_by(|a, b| a.object == b.object) {
+        let judged = Search::new(model, own, order).run(objects, &mut left);
+        match judged.verdict {
+            Verdict::Valid => {}
+            Verdict::Invalid => return judged,
+            Verdict::Unknown => undecided = undecided.or(Some(judged)),
+        }
+    }
+    if order == Order::Any || objects.len() == 1 {
+        return undecided.unwrap_or_default();
+    }
+    steps.sort_by_key(|step| step.attempt.invoked);
+    left = budget;
+    Search::new(model, &steps, order).run(objects, &mut left)
+}
+
+/// A step that can come next, with the number of the state that it leaves.
+#[derive(Clone, Copy)]
+struct Move {
+    step: usize,
+    state: usize,
+}
+
+/// A step in the current order.
+struct Placed {
+    step: usize,
+    /// The number of the state of its object before it.
+    before: usize,
+    /// The moves that have not been tried in its place, the most likely one last.
+    alternatives: Vec<Move>,
+}
+
+struct Search<'a, M: Sequential> {
+    model: &'a M,
+    steps: &'a [Step<'a, M::Op>],
+    order: Order,
+    /// For each step, those that wait for it. Nothing waits for an indeterminate step.
+    successors: Vec<Vec<usize>>,
+    /// The steps that are not placed and wait for nothing, by the time of their completion.
+    ready: BTreeSet<(usize, usize)>,
+    /// The number of acknowledged steps that are not placed.
+    missing: usize,
+    path: Vec<Placed>,
+    /// Every state so far, and the number of each.
+    states: Vec<M::State>,
+    numbers: BTreeMap<M::State, usize>,
+    /// The number of the current state of each object that has left its initial state, which is number 0.
+    current: BTreeMap<usize, usize>,
+    /// A hash of the placed steps and the current states. At 128 bits, collisions can be ignored.
+    fingerprint: u128,
+    visited: HashSet<u128>,
+}
+
+/// The point at which the fewest acknowledged steps were missing and none could be placed.
+struct DeadEnd {
+    missing: usize,
+    /// The steps that were ready, with the number of the state of their object.
+    blocked: Vec<Move>,
+}
+
+impl<'a, M: Sequential> Search<'a, M> {
+    /// Prepares a search of steps that are in the order of their invocations.
+    fn new(model: &'a M, steps: &'a [Step<'a, M::Op>], order: Order) -> Self {
+        let (mut successors, mut ready) = (vec![Vec::new(); steps.len()], BTreeSet::new());
+        let mut latest: BTreeMap<_, usize> = BTreeMap::new();
+        for (step, Step { attempt, .. }) in steps.iter().enumerate() {
+            let session = (
+                attempt.process,
+                (order == Order::Any).then_some(attempt.invoked),
+            );
+            match latest.get(&session) {
+                Some(previous) => successors[*previous].push(step),
+                None => _ = ready.insert((attempt.returned, step)),
+            }
+            if attempt.result.is_some() {
+                latest.insert(session, step);
+            }
+        }
+        Search {
+            model,
+            steps,
+            order,
+            successors,
+            ready,
+            missing: (steps.iter())
+                .filter(|step| step.attempt.result.is_some())
+                .count(),
+            path: Vec::new(),
+            states: vec![model.initial()],
+            numbers: BTreeMap::from([(model.initial(), 0)]),
+            current: BTreeMap::new(),
+            fingerprint: 0,
+            visited: HashSet::default(),
+        }
+    }
+
+    fn run(mut self, objects: &Objects<'_>, budget: &mut usize) -> Judged {
+        let mut deepest = DeadEnd {
+            missing: usize::MAX,
+            blocked: Vec::new(),
+        };
+        while self.missing > 0 {
+            if *budget == 0 {
+                return Judged::unknown(format!(
+                    "the history is not linearizable, and the search for another order of {} operations stopped before \
+                     it finished",
+                    self.steps.len()
+                ));
+            }
+            let mut moves = Vec::new();
+            if self.visited.insert(self.fingerprint) {
+                moves = self.moves(budget);
+                if moves.is_empty() && self.missing < deepest.missing {
+                    deepest = self.dead_end();
+                }
+            }
+            while moves.is_empty() {
+                let Some(placed) = self.path.pop() else {
+                    return self.explain(&deepest, objects);
+                };
+                self.undo(&placed);
+                moves = placed.alternatives;
+            }
+            let next = moves.pop().expect("there is a move");
+            self.place(next, moves);
+        }
+        Judged::default()
+    }
+
+    fn state_of(&self, step: usize) -> usize {
+        let current = self.current.get(&self.steps[step].object);
+        current.copied().unwrap_or(0)
+    }
+
+    /// Returns the moves that can come next, the most likely one last.
+    fn moves(&mut self, budget: &mut usize) -> Vec<Move> {
+        // A read that fits changes nothing and only lets other steps follow, so nothing else needs to be tried.
+        let (reads, changes): (Vec<usize>, Vec<usize>) = (self.ready.iter().rev())
+            .map(|(_, step)| *step)
+            .partition(|step| self.model.is_read(&self.steps[*step].op));
+        *budget = budget.saturating_sub(self.ready.len());
+        for step in reads {
+            let (state, op) = (self.state_of(step), &self.steps[step].op);
+            if !self.model.step(&self.states[state], op).is_empty() {
+                return vec![Move { step, state }];
+            }
+        }
+        let mut moves = Vec::new();
+        for step in changes {
+            let before = &self.states[self.state_of(step)];
+            for next in self.model.step(before, &self.steps[step].op) {
+                *budget = budget.saturating_sub(self.model.size(&next));
+                let state = *self.numbers.entry(next).or_insert_with_key(|next| {
+                    self.states.push(next.clone());
+                    self.states.len() - 1
+                });
+                moves.push(Move { step, state });
+            }
+        }
+        moves
+    }
+
+    fn place(&mut self, Move { step, state }: Move, alternatives: Vec<Move>) {
+        let before = self.state_of(step);
+        self.toggle(step, state);
+        self.missing -= usize::from(self.steps[step].attempt.result.is_some());
+        self.path.push(Placed {
+            step,
+            before,
+            alternatives,
+        });
+    }
+
+    fn undo(&mut self, placed: &Placed) {
+        self.toggle(placed.step, placed.before);
+        self.missing += usize::from(self.steps[placed.step].attempt.result.is_some());
+    }
+
+    /// Places a step or takes it back, and sets the state of its object.
+    fn toggle(&mut self, step: usize, state: usize) {
+        for &step in self.successors[step].iter().chain([&step]) {
+            let entry = (self.steps[step].attempt.returned, step);
+            if !self.ready.remove(&entry) {
+                self.ready.insert(entry);
+            }
+        }
+        let object = self.steps[step].object;
+        let before = self.current.insert(object, state).unwrap_or(0);
+        self.fingerprint ^= hash(step) ^ hash([object, before]) ^ hash([object, state]);
+    }
+
+    fn dead_end(&self) -> DeadEnd {
+        let ready = self.ready.iter().map(|&(_, step)| Move {
+            step,
+            state: self.state_of(step),
+        });
+        DeadEnd {
+            missing: self.missing,
+            blocked: ready
+                .filter(|it| self.steps[it.step].attempt.result.is_some())
+                .collect(),
+        }
+    }
+
+    fn explain(&self, deepest: &DeadEnd, objects: &Objects<'_>) -> Judged {
+        let lines = deepest.blocked.iter().map(|&Move { step, state }| {
+            let Step {
+                object, attempt, ..
+            } = self.steps[step];
+            let key = objects.get(object).key();
+            let key = key.map_or(String::new(), |key| format!("key {key}, "));
+            let state = self.model.describe(&self.states[state]);
+            format!("{key}{}, when {}", attempt.line(), shortened(state))
+        });
+        let property = match self.order {
+            Order::Sessions => {
+                "sequentially consistent: no order that keeps the order of each process"
+            }
+            Order::Any => "serializable: no order",
+        };
+        let text = format!(
+            "the history is not {property} explains every response. The longest one ends before these operations:{}",
+            list(lines)
+        );
+        let blocked = deepest.blocked.iter();
+        let operations = blocked.map(|it| self.steps[it.step].attempt.invoked);
+        Judged::invalid("no-valid-order", text, operations.collect())
+    }
+}
+
+fn hash(value: impl Hash + Copy) -> u128 {
+    let [high, low] = [1, 2].map(|seed| FixedState::with_seed(seed).hash_one(value));
+    u128::from(high) << 64 | u128::from(low)
+}

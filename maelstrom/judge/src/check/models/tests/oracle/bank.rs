@@ -1,0 +1,45 @@
+//! Banks, which are defined by a condition on each read.
+
+use rand::seq::IndexedRandom;
+use rand_chacha::ChaCha8Rng;
+
+use super::{Case, keyed, spans, to_edn};
+use crate::check::Verdict;
+use crate::check::models::Options;
+use crate::history::Kind;
+
+const BALANCES: [&[i64]; 7] = [
+    &[5, 5],
+    &[4, 6],
+    &[0, 10],
+    &[7, 3],
+    &[-1, 11],
+    &[5, 6],
+    &[5, 5, 0],
+];
+
+/// The operations with odd numbers are reads.
+pub(super) fn case(_: &str, options: &Options<'_>, rng: &mut ChaCha8Rng) -> Case {
+    let spans = spans(rng, 6);
+    let balances: Vec<&[i64]> = spans
+        .iter()
+        .map(|_| *BALANCES.choose(rng).unwrap())
+        .collect();
+    let is_read = |it: &usize| it % 2 == 1 && spans[*it].outcome == Kind::Ok;
+    let reads: Vec<usize> = (0..spans.len()).filter(is_read).collect();
+    let sum = |read: usize| i128::from(balances[read].iter().sum::<i64>());
+    let holds = reads.iter().all(|&read| {
+        sum(read) == options.total.unwrap_or(sum(reads[0]))
+            && balances[read].len() == balances[reads[0]].len()
+            && (options.overdrafts || balances[read].iter().all(|balance| *balance >= 0))
+    });
+    Case {
+        text: to_edn(&spans, |operation, kind| match (operation % 2, kind) {
+            (0, _) => keyed(options, 20, "transfer", "{:from 0 :to 1 :amount 1}"),
+            (_, Kind::Ok) => keyed(options, 20, "read", &format!("{:?}", balances[operation])),
+            _ => keyed(options, 20, "read", "nil"),
+        }),
+        verdict: Verdict::from_valid(holds),
+        may_be_unknown: reads.is_empty(),
+    }
+}

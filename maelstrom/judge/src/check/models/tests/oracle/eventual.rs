@@ -1,0 +1,77 @@
+//! Eventual consistency of counters and sets, which is a condition on the last reads.
+
+use super::objects::Step;
+use super::{Span, any_execution};
+use crate::check::Verdict;
+use crate::history::Kind;
+
+/// Returns the successful reads of one object, in the order of their invocations.
+fn reads(steps: &[Step], key: usize) -> impl Iterator<Item = &Step> {
+    let is_read = move |it: &&Step| it.key == key && it.f == "read" && it.span.outcome == Kind::Ok;
+    steps.iter().filter(is_read)
+}
+
+fn changes(steps: &[Step], key: usize) -> impl Iterator<Item = &Step> {
+    steps
+        .iter()
+        .filter(move |it| it.key == key && it.f != "read")
+}
+
+fn shown(read: &Step) -> &[i64] {
+    read.result.as_deref().unwrap()
+}
+
+/// Returns the reads of a counter that began after its last addition.
+pub(super) fn final_reads(steps: &[Step], key: usize) -> impl Iterator<Item = &Step> {
+    reads(steps, key)
+        .filter(move |read| changes(steps, key).all(|it| it.span.end < read.span.start))
+}
+
+/// Every final read must return the sum of the acknowledged changes and some of the indeterminate ones.
+pub(super) fn counter(steps: &[Step], initial: i64) -> Verdict {
+    let is_possible = |read: &Step| {
+        let changes: Vec<&Step> = changes(steps, read.key).collect();
+        let spans: Vec<Span> = changes.iter().map(|it| it.span).collect();
+        let delta =
+            |it: &usize| changes[*it].argument[0] * if changes[*it].f == "add" { 1 } else { -1 };
+        any_execution(
+            &spans,
+            |a, b| a < b,
+            |applied| shown(read) == [initial + applied.iter().map(delta).sum::<i64>()],
+        )
+    };
+    Verdict::from_valid(
+        (0..2)
+            .flat_map(|key| final_reads(steps, key))
+            .all(is_possible),
+    )
+}
+
+/// Reads must show only added elements, and the last one every element that was acknowledged or read before it began.
+pub(super) fn set(steps: &[Step]) -> Verdict {
+    let holds = |key| {
+        let was_added = |element: &i64, read: &Step| {
+            changes(steps, key).any(|add| {
+                add.argument[0] == *element
+                    && add.span.outcome != Kind::Fail
+                    && add.span.start < read.span.end
+            })
+        };
+        let is_complete = |last: &Step| {
+            let added = changes(steps, key).map(|add| (add.span, &add.argument[..1]));
+            let known = added.chain(reads(steps, key).map(|read| (read.span, shown(read))));
+            known
+                .filter(|(span, _)| span.precedes(last.span))
+                .all(|(_, elements)| elements.iter().all(|it| shown(last).contains(it)))
+        };
+        reads(steps, key).all(|read| shown(read).iter().all(|it| was_added(it, read)))
+            && reads(steps, key).last().is_none_or(is_complete)
+    };
+    Verdict::from_valid((0..2).all(holds))
+}
+
+/// Returns whether a set was read. For eventual consistency, the last read must also show something.
+pub(super) fn is_set_tested(steps: &[Step], key: usize, is_eventual: bool) -> bool {
+    let last = reads(steps, key).last();
+    last.is_some_and(|read| !is_eventual || !shown(read).is_empty())
+}

@@ -1,0 +1,141 @@
+//! Decides consistency models that are weaker than linearizability, for objects that are not linearizable.
+//!
+//! Sequential consistency and serializability are defined for every object, and [`reorder`](super::reorder) searches for
+//! their orders. The other models are defined by reads and writes, so only registers have them, as transactions of one
+//! step. For other objects they hold if a model that implies them does.
+
+use super::canonical::expectation;
+use super::judged::Judged;
+use super::objects::Objects;
+use super::operations::Role;
+use super::reorder::Order;
+use super::{JudgeTogether, Options, Settings, transactions};
+use crate::check::txn::exact::Level;
+use crate::check::{Analysis, Verdict};
+use crate::edn::Value;
+use crate::history::{History, Kind, Operation};
+
+/// The anomalies of collections that no order of the operations can explain.
+const IN_EVERY_ORDER: [&str; 3] = [
+    "unexpected-element",
+    "duplicate-element",
+    "incomparable-reads",
+];
+
+/// Objects that were not found to be linearizable.
+pub(super) struct Weaker<'a> {
+    pub objects: &'a Objects<'a>,
+    pub search: JudgeTogether,
+    pub settings: &'a Settings,
+    pub options: &'a Options<'a>,
+    /// The result of the check for linearizability.
+    pub linearizable: &'a dyn Analysis,
+}
+
+impl Weaker<'_> {
+    /// Checks the consistency model of this name.
+    pub fn check(&self, name: &str) -> Box<dyn Analysis> {
+        let Some(level) = Level::named(name).filter(|_| self.objects.without_key.is_none()) else {
+            return self.undecided(name, "this model has no checker for it");
+        };
+        let mut reason = "it is defined only for registers and transactions".to_owned();
+        if self
+            .objects
+            .functions
+            .iter()
+            .any(|it| it.role == Role::Swap)
+        {
+            let options = Options {
+                consistency: vec![name.to_owned()],
+                on_search: (self.options.on_search).filter(|_| self.options.consistency.len() == 1),
+                ..self.options.clone()
+            };
+            match as_transactions(self.objects, &options) {
+                Ok(history) => {
+                    let analysis = transactions::rw_register(&history, &options);
+                    if analysis.verdict() != Verdict::Unknown {
+                        return analysis;
+                    }
+                    reason = analysis.explanation().unwrap_or_default();
+                }
+                Err(obstacle) => reason = obstacle.to_owned(),
+            }
+        }
+        if level.has_real_time() || self.linearizable.verdict() != Verdict::Invalid {
+            return self.undecided(name, &reason);
+        }
+        let judged = self.reordered(if level.has_sessions() {
+            Order::Sessions
+        } else {
+            Order::Any
+        });
+        if level.is_serial() || judged.verdict == Verdict::Valid {
+            Box::new(judged)
+        } else {
+            self.undecided(name, &reason)
+        }
+    }
+
+    fn reordered(&self, order: Order) -> Judged {
+        let mut findings = self.linearizable.findings();
+        findings.retain(|finding| IN_EVERY_ORDER.contains(&&*finding.anomaly));
+        if findings.is_empty() {
+            return (self.search)(self.objects, self.settings, order);
+        }
+        Judged {
+            verdict: Verdict::Invalid,
+            findings,
+            ..Judged::default()
+        }
+    }
+
+    fn undecided(&self, name: &str, reason: &str) -> Box<dyn Analysis> {
+        Box::new(Judged::unknown(match self.linearizable.verdict() {
+            Verdict::Invalid => format!(
+                "the history is not linearizable, and --consistency {name} could not be decided: {reason}"
+            ),
+            _ => self.linearizable.explanation().unwrap_or_default(),
+        }))
+    }
+}
+
+/// Returns the operations on registers as transactions of one step each, or two for a compare-and-set.
+fn as_transactions(objects: &Objects<'_>, options: &Options<'_>) -> Result<History, &'static str> {
+    let transcript = &objects.transcript;
+    let is_nil_a_value = options.strict_nil || objects.tell_nothing;
+    let mut entries = Vec::new();
+    for object in (0..objects.len()).map(|number| objects.get(number)) {
+        let key = object.key().unwrap_or_else(|| Value::keyword("register"));
+        let step =
+            |f, value: &Value| Value::vector([Value::keyword(f), key.clone(), value.clone()]);
+        for call in object.calls {
+            let [argument, result] =
+                [call.argument, call.result].map(|it| transcript.cells.value(it));
+            let steps = match object.role(call) {
+                Role::Ask if result.is_nil() && !is_nil_a_value => Vec::new(),
+                Role::Ask => vec![step("r", &result)],
+                Role::Swap => match (call.outcome, expectation(argument).as_seq()) {
+                    (Kind::Ok | Kind::Fail, Some([from, to])) => {
+                        vec![step("r", from), step("w", to)]
+                    }
+                    _ => return Err("a cas has no known outcome, or is not [from to]"),
+                },
+                _ => vec![step("w", &argument)],
+            };
+            let [invoked, completed] = call.places;
+            let steps = Value::vector(steps);
+            entries.push((invoked, Kind::Invoke, steps.clone()));
+            entries.extend((completed != invoked).then_some((completed, call.outcome, steps)));
+        }
+    }
+    entries.sort_unstable_by_key(|(place, ..)| *place);
+    let mut history = History::default();
+    for (place, kind, steps) in entries {
+        let entry = &transcript.entries[place as usize];
+        history.push_numbered(Operation {
+            kind,
+            ..transcript.operation(entry, "txn".into(), steps)
+        });
+    }
+    Ok(history)
+}
