@@ -110,9 +110,13 @@ impl Cells {
         !self.others.is_empty()
     }
 
-    /// Whether a text has a number.
-    pub fn has_text(&self, text: &str) -> bool {
-        self.text_numbers.contains_key(text)
+    /// Whether a text has a number, or is a key of a map.
+    pub fn has_name(&self, text: &str) -> bool {
+        fn has_key(value: &Value, text: &str) -> bool {
+            let mut fields = value.as_map().into_iter().flatten();
+            fields.any(|(name, value)| name.as_name() == Some(text) || has_key(value, text))
+        }
+        self.text_numbers.contains_key(text) || self.others.iter().any(|it| has_key(it, text))
     }
 
     pub fn str(&mut self, text: &str) -> Cell {

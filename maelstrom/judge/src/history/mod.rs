@@ -27,7 +27,7 @@ pub use read::{read_bytes, read_edn, read_file, read_jsonl};
 pub(crate) use transcript::{
     Answers, Besides, Choice, Entry, Field, Said, mentions_outcome, option, scoped_answer, spelling,
 };
-pub use transcript::{Dialect, MAX_ENTRY_BYTES, MAX_TEXT_BYTES, Transcript, read_text};
+pub use transcript::{Dialect, MAX_ENTRY_BYTES, MAX_TEXT_BYTES, Order, Transcript, read_text};
 pub use well_formed::NotWellFormed;
 
 /// The process that performed an operation.

@@ -29,6 +29,7 @@ mod logs;
 mod object;
 mod objects;
 mod operations;
+mod questions;
 mod queue;
 mod registers;
 mod reorder;
@@ -52,6 +53,7 @@ use self::judged::{Judged, Noted};
 use self::keyed::{Keyed, judge_all};
 use self::objects::{Object, Objects};
 use self::operations::Function;
+use self::questions::Stake;
 use self::reorder::Order;
 use self::weaker::Weaker;
 use super::{Analysis, OnKey, Verdict};
@@ -215,8 +217,16 @@ impl NamedModel {
                 )));
             }
         }
+        let questions = questions::of(self, transcript, options);
+        // A result that is still in question must not be reported when the time runs out.
+        let is_certain = questions.iter().all(|it| it.stake == Stake::Remark);
+        let options = &Options {
+            on_key: options.on_key.filter(|_| is_certain),
+            on_search: options.on_search.filter(|_| is_certain),
+            ..options.clone()
+        };
         let analysis = self.judge_with_ties(transcript, options);
-        doubts::doubted(analysis, self, transcript, options)
+        doubts::doubted(analysis, questions, self, transcript, options)
     }
 
     /// Returns the options of `eddy check` that select the way in which a transcript is read, quoted for a shell. They
@@ -230,11 +240,15 @@ impl NamedModel {
         let mut choices = transcript.dialect.choices();
         match self.judge {
             Judge::Objects(..) => {
-                let objects = Objects::of(transcript, self, options);
+                let options = Options {
+                    strict: true,
+                    ..options.clone()
+                };
+                let objects = Objects::of(transcript, self, &options);
                 choices.extend(objects.map_or(Vec::new(), |objects| objects.choices));
             }
             Judge::Transactions(write, _) => {
-                choices.extend(steps::choices(&transcript.to_history_of_answers(), write));
+                choices.extend(steps::choices(transcript, write));
             }
             Judge::Whole(_) => {}
         }

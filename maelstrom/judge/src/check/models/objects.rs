@@ -22,7 +22,7 @@ pub(super) struct Objects<'t> {
     calls: Vec<(Cell, Vec<Call>)>,
     /// What was taken for granted, and how to say otherwise.
     pub notes: Vec<String>,
-    /// The options that select what was inferred.
+    /// The options that select what was inferred. They are complete only under [`Options::strict`].
     pub choices: Vec<Choice>,
     /// An answer whose meaning is not known, with the options that decide it.
     pub doubt: Option<String>,
@@ -150,8 +150,8 @@ impl<'t> Objects<'t> {
             false => Cow::Borrowed(transcript),
         };
         let pairing = Pairing::of(&transcript, model)?;
-        let mut notes = Vec::new();
-        let keys = wrapping::unwrap(&mut transcript, &pairing, options, &mut notes);
+        let (mut notes, mut choices) = (Vec::new(), pairing.choices.clone());
+        let keys = wrapping::unwrap(&mut transcript, &pairing, options, &mut notes, &mut choices);
         let survey = Survey::of(
             &transcript,
             &pairing,
@@ -159,7 +159,6 @@ impl<'t> Objects<'t> {
             options,
             &mut notes,
         );
-        let mut choices = pairing.choices.clone();
         choices.extend(survey.choices(
             &transcript,
             &pairing,

@@ -11,7 +11,7 @@ use super::canonical::{Parts, expectation};
 use super::objects::Pairing;
 use super::operations::{Function, Role};
 use super::survey::Survey;
-use super::wrapping::field;
+use super::wrapping::{field, inferred_names};
 use super::{CasReturns, Options};
 use crate::edn::{Cell, Value};
 use crate::history::{
@@ -32,7 +32,7 @@ pub(super) struct Replies {
     pub cas_returns: Option<CasReturns>,
     /// Whether a compare-and-set that returned `nil` found an empty register.
     pub cas_may_return_nil: bool,
-    /// The options that select what was inferred.
+    /// The options that select what was inferred. They are complete only under [`Options::strict`].
     pub choices: Vec<Choice>,
     /// The first answer whose meaning is not known, with the options that decide it.
     pub doubt: Option<String>,
@@ -140,10 +140,26 @@ impl Replies {
                 .doubt
                 .take()
                 .or_else(|| answers.doubt(transcript, may_find_nil));
-            replies.choices.extend(answers.choices(transcript));
+            if options.strict {
+                replies.choices.extend(answers.choices(transcript));
+            }
             notes.extend(answers.note().filter(|_| !may_find_nil));
         }
         replies.read(transcript, &questions, &written, notes);
+        // A map is read by its parts.
+        for (cell, function) in questions.iter().filter(|_| options.strict) {
+            let answer = transcript.cells.value(*cell);
+            if answer.as_map().is_some() && replies.results.contains_key(cell) {
+                replies
+                    .choices
+                    .extend(transcript.inferred_in(function.name, &answer));
+                replies.choices.extend(inferred_names(
+                    &answer,
+                    &[Field::Value, Field::Answer],
+                    transcript,
+                ));
+            }
+        }
         replies
     }
 

@@ -13,6 +13,9 @@ use crate::history::{
     Choice, History, Kind, Operation, Said, Transcript, mentions_outcome, option,
 };
 
+/// Returns what an answer says.
+type SaidBy<'a> = &'a mut dyn FnMut(&Value) -> Option<Said>;
+
 /// Judges a history in that form. `write` names the step that writes, and the transcript knows what answers say.
 pub(super) fn judge(
     history: &History,
@@ -41,7 +44,9 @@ pub(super) fn judge(
         if operation.is_client() {
             let begun = history.invocation(&operation).unwrap_or(&operation);
             let ended = history.completion(begun).unwrap_or(begun);
-            let Some((outcome, steps)) = transaction(begun, ended, write, transcript) else {
+            let Some((outcome, steps)) =
+                transaction(begun, ended, write, &mut |it| transcript.said(it))
+            else {
                 let (index, f, value) = (ended.index, &ended.f, &ended.value);
                 return Box::new(Judged::unknown(format!(
                     "operation {index} is not a transaction of steps such as [:r key value] and [:{write} key value]: {f} {value}. \
@@ -59,10 +64,18 @@ pub(super) fn judge(
     judge(&usual)
 }
 
-/// Returns the options that map the names of steps, where they are not those of Jepsen.
-pub(super) fn choices(history: &History, write: &str) -> Vec<Choice> {
-    let mut names = BTreeSet::new();
+/// Returns the options that map the names of steps, where they are not those of Jepsen, and the words in answers.
+pub(super) fn choices(transcript: &Transcript, write: &str) -> Vec<Choice> {
+    let history = transcript.to_history_of_answers();
+    let (mut names, mut words) = (BTreeSet::new(), Vec::new());
     for operation in history.clients() {
+        if operation.kind == Kind::Ok {
+            let begun = history.invocation(operation).unwrap_or(operation);
+            transaction(begun, operation, write, &mut |answer| {
+                words.extend(transcript.inferred_in("", answer));
+                transcript.said(answer)
+            });
+        }
         let steps = operation.value.as_seq().unwrap_or_default().iter();
         let listed = steps.filter_map(|step| {
             step.as_seq()
@@ -76,7 +89,7 @@ pub(super) fn choices(history: &History, write: &str) -> Vec<Choice> {
         let meaning = step_name(name, write).filter(|meaning| *meaning != name)?;
         Some(Choice::inferred(option("operation", meaning, name)))
     };
-    names.into_iter().filter_map(choice).collect()
+    names.into_iter().filter_map(choice).chain(words).collect()
 }
 
 /// How a transaction ended if it returned, and its steps with what they read.
@@ -84,7 +97,7 @@ fn transaction(
     begun: &Operation,
     ended: &Operation,
     write: &str,
-    transcript: &Transcript,
+    said: SaidBy<'_>,
 ) -> Option<(Kind, Vec<Value>)> {
     let (asked, answered) = (steps(begun, write), steps(ended, write));
     let Some(asked) = asked else {
@@ -106,7 +119,7 @@ fn transaction(
         {
             let answer = answered.first().map(|step| &parts(step)[2]);
             return Some((
-                answer.map_or(Some(Kind::Ok), |it| outcome(it, transcript))?,
+                answer.map_or(Some(Kind::Ok), |it| outcome(it, said))?,
                 asked,
             ));
         }
@@ -121,9 +134,8 @@ fn transaction(
         // What it read is not known if the answer only says how it ended.
         (None, _) => {
             let has_reads = asked.iter().any(is_read);
-            let is_told =
-                ended.value.is_nil() || !has_reads || transcript.said(&ended.value).is_some();
-            let outcome = outcome(&ended.value, transcript).filter(|_| is_told)?;
+            let is_told = ended.value.is_nil() || !has_reads || said(&ended.value).is_some();
+            let outcome = outcome(&ended.value, said).filter(|_| is_told)?;
             return Some((
                 outcome,
                 asked.into_iter().filter(|step| !is_read(step)).collect(),
@@ -141,12 +153,11 @@ fn transaction(
 }
 
 /// Returns how a write ended that got this answer; `None` if the answer is a word that is not known.
-fn outcome(answer: &Value, transcript: &Transcript) -> Option<Kind> {
+fn outcome(answer: &Value, said: SaidBy<'_>) -> Option<Kind> {
     let is_data = answer.as_name().is_none_or(|text| {
         text.contains(|c: char| c.is_ascii_digit()) && mentions_outcome(text).is_none()
     });
-    transcript
-        .said(answer)
+    said(answer)
         .map(Said::outcome)
         .or(is_data.then_some(Kind::Ok))
 }

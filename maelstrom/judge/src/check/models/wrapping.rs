@@ -11,8 +11,17 @@ use super::objects::{Pair, Pairing};
 use super::operations::Role;
 use super::{Keys, Options};
 use crate::edn::{Cell, Cells, Value};
-use crate::history::{Field, Transcript};
+use crate::history::{Choice, Field, Transcript};
 use crate::sort::Sort;
+
+/// The fields that a map of arguments may have.
+const ARGUMENT_FIELDS: [Field; 5] = [
+    Field::Key,
+    Field::Value,
+    Field::Answer,
+    Field::Expected,
+    Field::Replacement,
+];
 
 /// How the arguments of all operations are wrapped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -31,6 +40,7 @@ pub(super) fn unwrap(
     pairing: &Pairing,
     options: &Options<'_>,
     notes: &mut Vec<String>,
+    choices: &mut Vec<Choice>,
 ) -> Option<Keys> {
     let (wrapping, has_keys) = find(transcript, pairing, options, notes)?;
     let places = pairing
@@ -48,8 +58,11 @@ pub(super) fn unwrap(
                 transcript.cells.are_equal(cell, asked) || (has_keys && role == Role::Ask);
             if is_wrapped {
                 let inner = known.entry(cell).or_insert_with(|| {
-                    let inner =
-                        wrapping.content(&transcript.cells.value(cell), has_keys, transcript);
+                    let value = transcript.cells.value(cell);
+                    if options.strict && wrapping == Wrapping::Fields {
+                        choices.extend(inferred_names(&value, &ARGUMENT_FIELDS, transcript));
+                    }
+                    let inner = wrapping.content(&value, has_keys, transcript);
                     inner.map_or(cell, |inner| transcript.cells.cell(&inner))
                 });
                 transcript.entries[place as usize].value = *inner;
@@ -154,6 +167,20 @@ fn map_in(cell: Cell, cells: &Cells) -> Option<&Value> {
     cells
         .as_other(cell)
         .filter(|value| value.as_map().is_some())
+}
+
+/// Returns the options that give the fields of a map these meanings, where they were inferred.
+pub(super) fn inferred_names(
+    map: &Value,
+    meanings: &[Field],
+    transcript: &Transcript,
+) -> Vec<Choice> {
+    let names = map.as_map().into_iter().flatten();
+    names
+        .filter_map(|(name, _)| name.as_name())
+        .filter(|name| meanings.contains(&transcript.meaning(name)))
+        .filter_map(|name| transcript.inferred_name(name))
+        .collect()
 }
 
 /// The value of a map that has a meaning.

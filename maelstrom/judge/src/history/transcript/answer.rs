@@ -4,6 +4,7 @@
 //! [`answers`](super::infer::answers).
 
 use super::Transcript;
+use super::choice::{Choice, scoped_answer};
 use super::field::{Field, words};
 use super::infer::names::classify;
 use crate::edn::{Value, look_up};
@@ -87,71 +88,137 @@ const CODES: [(Said, &[i64]); 4] = [
     (Said::Open, &[202, 408, 500, 502, 503, 504]),
 ];
 
-impl Transcript {
-    /// What an answer says by itself; `None` if it is something else, such as the number of a version.
-    pub(crate) fn said(&self, answer: &Value) -> Option<Said> {
-        self.dialect.answer(answer).or_else(|| match answer {
-            Value::Bool(true) => Some(Said::Yes),
-            Value::Bool(false) => Some(Said::No),
-            Value::Str(text) | Value::Keyword(text) | Value::Symbol(text) => said_in_words(text),
-            // Whether it was done, with the value that was found or an explanation.
-            Value::Vector(parts) | Value::List(parts) => match &parts[..] {
-                [flag @ Value::Bool(_), _] | [_, flag @ Value::Bool(_)] => self.said(flag),
-                [word @ Value::Keyword(_), ..] => self.said(word),
-                _ => None,
-            },
-            _ => {
-                let fields = answer.as_map()?.iter();
-                self.said_by(fields.filter_map(|(name, value)| {
-                    Some((self.meaning(name.as_name()?), value.clone()))
-                }))
-            }
-        })
-    }
+/// What one field of an entry or of an answer says.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Signal {
+    Status(Said),
+    /// A flag, or an error that is known.
+    Other(Said),
+    UnknownError,
+}
 
-    /// What the fields of an entry or of an answer say together.
-    pub(super) fn said_by(&self, fields: impl Iterator<Item = (Field, Value)>) -> Option<Said> {
+impl Signal {
+    /// Returns what several fields say together.
+    pub fn together(signals: impl Iterator<Item = Signal>) -> Option<Said> {
         let (mut most, mut is_refused, mut has_error) = (None, false, false);
-        for (field, value) in fields {
-            let flag = match value {
-                Value::Bool(flag) => Some(flag),
-                _ => value
-                    .as_int()
-                    .filter(|n| matches!(n, 0 | 1))
-                    .map(|n| n == 1),
-            };
-            let field = if field == Field::Condition {
-                Field::Success
-            } else {
-                field
-            };
-            let said = match (field, flag) {
-                (Field::Success, Some(true)) => Some(Said::Yes),
-                (Field::Success, Some(false)) | (Field::Failure, Some(true)) => Some(Said::No),
-                (Field::Success, None) if value.is_nil() => Some(Said::Open),
-                (Field::Open, Some(true)) => Some(Said::Open),
-                (Field::Found, Some(false)) => Some(Said::Empty),
-                (Field::Status | Field::Kind | Field::Answer, _) => {
-                    let said = self.said(&value).or_else(|| code(value.as_int()?));
-                    is_refused |= said == Some(Said::No);
-                    said
-                }
-                (Field::Error, _) if flag != Some(false) && !is_blank(&value) => {
-                    let said = self.said(&value).filter(|_| flag.is_none());
-                    has_error = said.is_none();
-                    said
-                }
-                _ => None,
-            };
-            most = most.max(said);
+        for signal in signals {
+            is_refused |= signal == Signal::Status(Said::No);
+            match signal {
+                Signal::Status(said) | Signal::Other(said) => most = most.max(Some(said)),
+                Signal::UnknownError => has_error = true,
+            }
         }
         // An error that is not known may have come after the effect.
         most.max((has_error && !is_refused).then_some(Said::Open))
+    }
+}
+
+impl Transcript {
+    /// What an answer says by itself; `None` if it is something else, such as the number of a version.
+    pub(crate) fn said(&self, answer: &Value) -> Option<Said> {
+        self.said_in("", answer)
+    }
+
+    /// The same for an answer to one operation, or in one field.
+    pub(crate) fn said_in(&self, scope: &str, answer: &Value) -> Option<Said> {
+        self.dialect
+            .answer_in(scope, answer)
+            .or_else(|| match answer {
+                Value::Bool(true) => Some(Said::Yes),
+                Value::Bool(false) => Some(Said::No),
+                Value::Str(text) | Value::Keyword(text) | Value::Symbol(text) => {
+                    said_in_words(text)
+                }
+                Value::Vector(parts) | Value::List(parts) => {
+                    self.said_in(scope, deciding_part(parts)?)
+                }
+                _ => Signal::together(answer.as_map()?.iter().filter_map(|(name, value)| {
+                    let name = name.as_name()?;
+                    self.signal(name, self.meaning(name), value)
+                })),
+            })
+    }
+
+    /// Returns what a value says in the field of this name and meaning.
+    pub(super) fn signal(&self, name: &str, field: Field, value: &Value) -> Option<Signal> {
+        let said = || self.said_in(name, value);
+        let flag = || match value.as_int() {
+            Some(number) => matches!(number, 0 | 1).then_some(number == 1),
+            None if value.as_name().is_none() && !matches!(value, Value::Bool(_)) => None,
+            None => said()
+                .and_then(|said| matches!(said, Said::Yes | Said::No).then_some(said == Said::Yes)),
+        };
+        Some(match field {
+            Field::Success | Field::Condition if value.is_nil() => Signal::Other(Said::Open),
+            Field::Success | Field::Condition => {
+                Signal::Other(if flag()? { Said::Yes } else { Said::No })
+            }
+            Field::Failure if flag()? => Signal::Other(Said::No),
+            Field::Open if flag()? => Signal::Other(Said::Open),
+            Field::Found if !flag()? => Signal::Other(Said::Empty),
+            Field::Status | Field::Kind | Field::Answer => {
+                Signal::Status(said().or_else(|| code(value.as_int()?))?)
+            }
+            Field::Error if *value == Value::Bool(true) => Signal::UnknownError,
+            Field::Error if !is_blank(value) => said().map_or(Signal::UnknownError, Signal::Other),
+            _ => return None,
+        })
+    }
+
+    /// Returns the options that give the words and field names in an answer the meanings that were inferred.
+    pub(crate) fn inferred_in(&self, scope: &str, answer: &Value) -> Vec<Choice> {
+        if self.dialect.answer_in(scope, answer).is_some() {
+            return Vec::new();
+        }
+        if let Some(parts) = answer.as_seq() {
+            return deciding_part(parts).map_or(Vec::new(), |part| self.inferred_in(scope, part));
+        }
+        let said = answer.as_name().and_then(said_in_words);
+        let mut choices =
+            Vec::from_iter(said.map(|said| Choice::inferred(scoped_answer(scope, said, answer))));
+        for (name, value) in answer.as_map().into_iter().flatten() {
+            let Some(name) = name.as_name() else { continue };
+            let field = self.meaning(name);
+            if self.signal(name, field, value).is_some() {
+                choices.extend(self.inferred_name(name));
+                choices.extend(self.inferred_in_field(name, field, value));
+            }
+        }
+        choices
+    }
+
+    /// The same for the value of a field, which may also be a status code.
+    pub(super) fn inferred_in_field(&self, name: &str, field: Field, value: &Value) -> Vec<Choice> {
+        match (self.signal(name, field, value), value.as_int()) {
+            (Some(Signal::Status(said)), Some(_))
+                if self.dialect.answer_in(name, value).is_none() =>
+            {
+                vec![Choice::inferred(scoped_answer(name, said, value))]
+            }
+            _ if field == Field::Error && is_blank(value) => Vec::new(),
+            _ => self.inferred_in(name, value),
+        }
+    }
+
+    /// Returns the option that gives a field inside a value its meaning, unless the dialect has it.
+    pub(crate) fn inferred_name(&self, name: &str) -> Option<Choice> {
+        let (field, rank) = classify(name);
+        Choice::of_field(name, field, rank)
+            .filter(|it| it.is_inferred && self.dialect.field(name).is_none())
     }
 
     /// What a field of this name says.
     pub(crate) fn meaning(&self, name: &str) -> Field {
         self.dialect.field(name).unwrap_or_else(|| classify(name).0)
+    }
+}
+
+/// Returns the part of a list that says whether something was done, beside the value that was found or an explanation.
+fn deciding_part(parts: &[Value]) -> Option<&Value> {
+    match parts {
+        [flag @ Value::Bool(_), _] | [_, flag @ Value::Bool(_)] => Some(flag),
+        [word @ Value::Keyword(_), ..] => Some(word),
+        _ => None,
     }
 }
 
@@ -190,6 +257,8 @@ pub(super) fn code(number: i64) -> Option<Said> {
 /// Whether a value is what languages write for no error.
 fn is_blank(value: &Value) -> bool {
     value.is_nil()
+        || *value == Value::Bool(false)
+        || value.as_int() == Some(0)
         || value
             .as_str()
             .is_some_and(|text| matches!(text, "" | "<nil>"))

@@ -1,17 +1,17 @@
 //! What the fields, types, operations and answers of a file mean.
 
-use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use anyhow::{Result, anyhow, ensure};
 
 use super::answer::Said;
+use super::choice::{Choice, option, spelling};
 use super::field::{Field, Rank};
 use crate::edn::Value;
 use crate::history::Kind;
 
 /// The meanings that a field can be given.
-const FIELDS: [(&str, Field); 22] = [
+pub(super) const FIELDS: [(&str, Field); 22] = [
     ("type", Field::Kind),
     ("process", Field::Process),
     ("f", Field::Function),
@@ -37,10 +37,10 @@ const FIELDS: [(&str, Field); 22] = [
 ];
 
 /// The meaning of a field that holds arguments and never answers.
-const ARGUMENT: &str = "argument";
+pub(super) const ARGUMENT: &str = "argument";
 
 /// The meanings that an answer can be given.
-const ANSWERS: [(&str, Said); 5] = [
+pub(super) const ANSWERS: [(&str, Said); 5] = [
     ("ok", Said::Yes),
     ("fail", Said::No),
     ("info", Said::Open),
@@ -73,8 +73,30 @@ pub struct Dialect {
     types: BTreeMap<String, Kind>,
     operations: BTreeMap<String, String>,
     answers: Vec<AnswerMeaning>,
+    /// The operations for which the field for the answer is known to be a status, or an answer.
+    answer_fields: Vec<(String, Field)>,
+    order: Option<Order>,
+    is_order_given: bool,
     /// The options that select this dialect, in the order in which they were set or inferred.
     choices: Vec<Choice>,
+}
+
+/// What gives the order in which the entries of a file happened.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Order {
+    /// Their order in the file.
+    File,
+    /// Their indices.
+    Index,
+    /// Their times.
+    Time,
+}
+
+impl Order {
+    fn option(self) -> String {
+        format!("--order {self:?}").to_lowercase()
+    }
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -94,43 +116,31 @@ struct AnswerMeaning {
     said: Said,
 }
 
-/// One decision about how to read a file, as the option that makes it.
-#[derive(Clone, Debug)]
-pub(crate) struct Choice {
-    pub option: String,
-    /// Whether `--strict` requires the option. It does not for one that was given, or that Jepsen's format implies.
-    pub is_inferred: bool,
-    /// Where the option belongs in a command line, on which the first of two fields with one meaning counts.
-    rank: Rank,
-}
-
-impl Choice {
-    pub fn inferred(option: String) -> Choice {
-        Choice {
-            option,
-            is_inferred: true,
-            rank: Rank::Possible,
-        }
-    }
-
-    pub fn standard(option: String) -> Choice {
-        Choice {
-            is_inferred: false,
-            ..Choice::inferred(option)
-        }
-    }
-}
-
 impl Dialect {
     /// Gives the field of this name a meaning: `type`, `process`, `f`, `value`, `argument`, `answer`, `key`, `from`, `to`,
     /// `status`, `success`, `failure`, `indeterminate`, `found`, `condition`, `error`, `index`, `time`, `start`, `end`,
-    /// `duration`, or `ignore` for none. Several fields can form the key together.
+    /// `duration`, or `ignore` for none. Several fields can form the key together. With an operation as a prefix, as
+    /// in `read:status`, `status` and `answer` say what the field for the answer holds for that operation.
     ///
     /// # Errors
     ///
     /// There is no such meaning, or the field has one already.
     pub fn set_field(&mut self, meaning: &str, name: &str) -> Result<()> {
-        let (field, name) = (parse(&FIELDS, meaning)?, without_colon(name));
+        let name = without_colon(name);
+        if let Some((operation, role)) = meaning.rsplit_once(':') {
+            let role = parse(
+                &[("status", Field::Status), ("answer", Field::Answer)],
+                role,
+            )?;
+            ensure!(
+                self.answer_field_of(operation).is_none(),
+                "{name:?} has two meanings"
+            );
+            self.answer_fields.push((operation.to_owned(), role));
+            self.given(option("field", meaning, name));
+            return Ok(());
+        }
+        let field = parse(&FIELDS, meaning)?;
         ensure!(!self.fields.contains_key(name), "{name:?} has two meanings");
         self.insert_field(name, field, Rank::Given, meaning == ARGUMENT);
         self.given(option("field", meaning, name));
@@ -187,6 +197,12 @@ impl Dialect {
         Ok(())
     }
 
+    /// Says what gives the order of the entries.
+    pub fn set_order(&mut self, order: Order) {
+        (self.order, self.is_order_given) = (Some(order), true);
+        self.given(order.option());
+    }
+
     fn given(&mut self, option: String) {
         self.choices.push(Choice {
             option,
@@ -224,12 +240,39 @@ impl Dialect {
             return;
         }
         self.insert_field(name, field, rank, is_argument);
-        if let Some((meaning, _)) = FIELDS.iter().find(|(_, known)| *known == field) {
-            self.choices.push(Choice {
-                option: option("field", if is_argument { ARGUMENT } else { meaning }, name),
-                is_inferred: *meaning != name && field != Field::Ignored,
-                rank,
-            });
+        self.choices.extend(Choice::of_field(name, field, rank));
+    }
+
+    /// Replaces the meaning that was inferred from the name of a field.
+    pub(super) fn revise_field(&mut self, name: &str, field: Field) {
+        let meaning = self.fields.get_mut(name).expect("the field has a meaning");
+        let earlier = Choice::of_field(name, meaning.field, meaning.rank).map(|it| it.option);
+        self.choices
+            .retain(|choice| Some(&choice.option) != earlier.as_ref());
+        self.choices
+            .extend(Choice::of_field(name, field, meaning.rank));
+        meaning.field = field;
+    }
+
+    /// Sets the order, unless there is one. `is_unusual` says whether Jepsen's format implies another.
+    pub(super) fn infer_order(&mut self, order: Order, is_unusual: bool) {
+        if self.order.is_none() {
+            self.order = Some(order);
+            self.choices
+                .extend(is_unusual.then(|| Choice::inferred(order.option())));
+        }
+    }
+
+    /// Makes the field for the answer a status for one operation, unless the user said what it is.
+    pub(super) fn infer_status_in_answer(&mut self, operation: &str, name: &str) {
+        if self.answer_field_of(operation).is_none() {
+            self.answer_fields
+                .push((operation.to_owned(), Field::Status));
+            self.add(Choice::inferred(option(
+                "field",
+                &format!("{operation}:status"),
+                name,
+            )));
         }
     }
 
@@ -279,14 +322,49 @@ impl Dialect {
             .is_some_and(|it| (it.field, it.rank) == (Field::Key, Rank::Given))
     }
 
+    pub(super) fn order(&self) -> Option<Order> {
+        self.order
+    }
+
+    pub(super) fn is_order_given(&self) -> bool {
+        self.is_order_given
+    }
+
+    /// Returns whether some type means that an operation begins.
+    pub(super) fn has_invocations(&self) -> bool {
+        self.types.values().any(|kind| *kind == Kind::Invoke)
+    }
+
+    /// Returns whether the field for the answer is a status for this operation.
+    pub(super) fn has_status_in_answer(&self, operation: &str) -> bool {
+        self.answer_field_of(operation) == Some(Field::Status)
+    }
+
+    fn answer_field_of(&self, operation: &str) -> Option<Field> {
+        let mut fields = self.answer_fields.iter();
+        let found = fields.find(|(name, _)| self.operation(name).eq_ignore_ascii_case(operation));
+        found.map(|(_, field)| *field)
+    }
+
     pub(super) fn kind(&self, word: &Value) -> Option<Kind> {
         let answer = || word.as_name().and(self.answer(word)).map(Said::outcome);
         self.types.get(&spelling(word)).copied().or_else(answer)
     }
 
-    /// Returns the name that the model has for an operation or a step.
+    /// Returns the name that the model has for an operation or a step, in any letter case.
     pub(crate) fn operation<'a>(&'a self, name: &'a str) -> &'a str {
-        self.operations.get(name).map_or(name, |meaning| meaning)
+        let mut operations = self.operations.iter();
+        let alike = || {
+            Some(
+                operations
+                    .find(|(other, _)| other.eq_ignore_ascii_case(name))?
+                    .1,
+            )
+        };
+        self.operations
+            .get(name)
+            .or_else(alike)
+            .map_or(name, |meaning| meaning)
     }
 
     pub(crate) fn has_operations(&self) -> bool {
@@ -330,35 +408,6 @@ fn parse<T: Copy>(meanings: &[(&str, T)], meaning: &str) -> Result<T> {
     })
 }
 
-fn without_colon(word: &str) -> &str {
+pub(super) fn without_colon(word: &str) -> &str {
     word.strip_prefix(':').unwrap_or(word)
-}
-
-/// Returns a value as an option spells it.
-pub(crate) fn spelling(value: &Value) -> String {
-    match value {
-        Value::Nil => "null".to_owned(),
-        value => without_colon(&value.words()).to_owned(),
-    }
-}
-
-/// Returns the option that gives an answer a meaning in one scope: `--answer cas:fail=null`.
-pub(crate) fn scoped_answer(scope: &str, said: Said, answer: &Value) -> String {
-    let (meaning, _) = ANSWERS
-        .iter()
-        .find(|(_, known)| *known == said)
-        .expect("all have names");
-    option("answer", &format!("{scope}:{meaning}"), &spelling(answer))
-}
-
-/// An option as a shell takes it: `--answer fail=nope`, `--answer 'fail=not now'`.
-pub(crate) fn option(name: &str, meaning: &str, word: &str) -> String {
-    let mut argument = Cow::from(format!("{meaning}={word}"));
-    if !argument
-        .chars()
-        .all(|c| c.is_alphanumeric() || "_-+.@/:=".contains(c))
-    {
-        argument = format!("'{}'", argument.replace('\'', r"'\''")).into();
-    }
-    format!("--{name} {argument}")
 }

@@ -1,7 +1,7 @@
 //! The meanings that the fields of an entry can have.
 
 use super::Dialect;
-use crate::edn::{Cells, look_up};
+use crate::edn::{Cells, look_up, plain};
 
 /// What a field says.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -123,4 +123,10 @@ pub(super) fn words(name: &str) -> Vec<String> {
     }
     words.retain(|word| !word.is_empty());
     words
+}
+
+/// Whether a function is a compare-and-set, by its name.
+pub(super) fn is_swap(function: &str) -> bool {
+    let name = plain(function);
+    name == "cas" || name.starts_with("compare")
 }

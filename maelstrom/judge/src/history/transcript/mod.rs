@@ -11,6 +11,7 @@
 
 mod answer;
 mod apply;
+mod choice;
 mod dialect;
 mod field;
 mod history;
@@ -27,12 +28,12 @@ use super::{History, Kind};
 use crate::edn::{Cell, Cells};
 use field::Named;
 
-pub use dialect::Dialect;
+pub use dialect::{Dialect, Order};
 pub use parse::encoding::{MAX_TEXT_BYTES, read_text};
 pub use parse::source::MAX_ENTRY_BYTES;
 pub(crate) use {
     answer::{Said, mentions_outcome},
-    dialect::{Choice, option, scoped_answer, spelling},
+    choice::{Choice, option, scoped_answer, spelling},
     field::Field,
     infer::answers::{Answers, Besides},
     time::Moment,
@@ -62,9 +63,6 @@ pub struct Transcript {
     has_spans: bool,
     /// Whether one of these says when it ended.
     has_ends: bool,
-    /// Whether an entry was read that only begins an operation, and whether it called its time `start`.
-    has_invocations: bool,
-    has_starts_as_times: bool,
     /// Whether values stand under a name for arguments, so that they are no answers.
     has_arguments: bool,
     /// Whether a field says of some operation that it found no value.

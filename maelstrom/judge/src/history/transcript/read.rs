@@ -6,7 +6,7 @@ use std::path::Path;
 use anyhow::{Context, Result};
 
 use super::parse::{Table, encoding, source};
-use super::{Dialect, Transcript, apply, infer};
+use super::{Dialect, Field, Transcript, apply, infer};
 use crate::edn::Notation;
 
 impl Transcript {
@@ -58,8 +58,38 @@ impl Transcript {
         Transcript::of_table(dialect, source::parse(notation, from)?)
     }
 
+    /// Infers the dialect and applies it. Each round of inference looks at the entries as the rounds before it left them.
     pub(super) fn of_table(given: &Dialect, table: Table) -> Result<Transcript> {
-        let dialect = infer::infer(&table, given);
-        apply::apply(table, dialect)
+        let dialect = infer::fields(&table, given);
+        let mut transcript = apply::entries(table, dialect)?;
+
+        transcript.infer_order_by_index();
+        transcript.apply_order_by_index()?;
+        transcript.processes()?;
+
+        transcript.infer_order_by_time();
+        transcript.apply_order_by_time()?;
+        transcript.complete()?;
+
+        if transcript.has(&[Field::Answer]) {
+            let (counterparts, _) = transcript.pairs();
+            transcript.infer_statuses_in_answers(&counterparts);
+            transcript.apply_answers(&counterparts);
+        }
+        transcript.resolve_outcomes();
+        transcript.number();
+        Ok(transcript)
+    }
+
+    /// Infers and applies what statuses, flags and errors say.
+    pub(super) fn resolve_outcomes(&mut self) {
+        use Field::{Condition, Error, Failure, Found, Open, Status, Success};
+        let is_remark = self.is_of_jepsen();
+        if self.has(&[Status, Success, Condition, Failure, Open, Found])
+            || (self.has(&[Error]) && !is_remark)
+        {
+            let signals = self.infer_signals();
+            self.apply_signals(&signals);
+        }
     }
 }

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::edn;
-use crate::history::Dialect;
+use crate::history::{Dialect, Order};
 
 /// One case of the file.
 struct Case {
@@ -63,6 +63,7 @@ fn set(option: &str, value: &str, options: &mut Options<'_>, dialect: &mut Diale
         ("initial", ..) => options.initial = initial(value),
         ("consistency", ..) => options.consistency.push(value.to_owned()),
         ("overdrafts", ..) => options.overdrafts = true,
+        ("strict-nil", ..) => options.strict_nil = true,
         ("strict", ..) => options.strict = true,
         ("numbers-as-text", ..) => options.numbers_as_text = true,
         ("keys", "field", _) => options.keys = Some(Keys::Field),
@@ -72,6 +73,9 @@ fn set(option: &str, value: &str, options: &mut Options<'_>, dialect: &mut Diale
         ("cas-returns", "found", _) => options.cas_returns = Some(CasReturns::Found),
         ("cas-returns", "left", _) => options.cas_returns = Some(CasReturns::Left),
         ("cas-returns", "version", _) => options.cas_returns = Some(CasReturns::Version),
+        ("order", "file", _) => dialect.set_order(Order::File),
+        ("order", "index", _) => dialect.set_order(Order::Index),
+        ("order", "time", _) => dialect.set_order(Order::Time),
         ("field", _, Some((meaning, name))) => dialect.set_field(meaning, name).unwrap(),
         ("answer", _, Some((meaning, word))) => dialect.set_answer(meaning, word).unwrap(),
         ("type", _, Some((meaning, word))) => dialect.set_type(meaning, word).unwrap(),

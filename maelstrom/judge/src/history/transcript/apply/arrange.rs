@@ -11,27 +11,30 @@ use crate::history::transcript::parse::source::at_line;
 use crate::history::transcript::{Entry, Field, NO_INDEX, Transcript};
 
 impl Transcript {
-    /// Puts the entries into the order in which they happened, and fills in what they leave out.
+    /// Checks the entries against each other, and gives each its type and its time.
     ///
     /// # Errors
     ///
     /// Names the first entry that lacks something that no other entry tells, with its line.
-    pub(super) fn arrange(&mut self) -> Result<()> {
+    pub(super) fn settle(&mut self) -> Result<()> {
         self.given_fields()?;
         self.other_maps()?;
         self.times.settle(&mut self.entries);
-        self.kinds_of_entries()?;
-        let has_indices = self.order_by_index();
-        self.processes()?;
-        self.order_by_time(has_indices);
+        self.kinds_of_entries()
+    }
+
+    /// Fills in what entries leave out, and removes the operations that the dialect ignores.
+    ///
+    /// # Errors
+    ///
+    /// Names the first operation without a name, with its line.
+    pub(in crate::history) fn complete(&mut self) -> Result<()> {
         self.letter_case();
         self.fill_in()?;
         if self.dialect.has_operations() {
             let ignored = self.cells.text("ignore");
             self.entries.retain(|entry| entry.function != ignored);
         }
-        self.outcomes();
-        self.number();
         Ok(())
     }
 
@@ -49,7 +52,7 @@ impl Transcript {
 
     /// A field that the dialect names and no entry has was probably mistyped.
     fn given_fields(&self) -> Result<()> {
-        match self.dialect.names().find(|name| !self.cells.has_text(name)) {
+        match self.dialect.names().find(|name| !self.cells.has_name(name)) {
             Some(name) => bail!("--field names {name:?}, and no entry has such a field"),
             None => Ok(()),
         }
@@ -102,7 +105,7 @@ impl Transcript {
     /// Completions have what they leave out from their invocations.
     fn fill_in(&mut self) -> Result<()> {
         let lacks_something = |entry: &Entry| entry.function == 0 || entry.value.is_absent();
-        if !self.has(&[Field::Answer]) && !self.entries.iter().any(lacks_something) {
+        if !self.entries.iter().any(lacks_something) {
             return Ok(());
         }
         let transaction = self.cells.text("txn");
@@ -135,7 +138,6 @@ impl Transcript {
                 ..entry
             };
         }
-        self.answers(&counterparts);
         Ok(())
     }
 

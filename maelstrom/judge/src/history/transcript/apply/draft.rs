@@ -3,24 +3,26 @@
 mod kind;
 mod times;
 
-use crate::edn::{Cell, Cells, Value, plain};
+use crate::edn::{Cell, Cells, Value};
 use crate::history::Kind;
-use crate::history::transcript::field::{FIELDS, Field, Named, Rank};
+use crate::history::transcript::field::{FIELDS, Field, Named, Rank, is_swap};
 use crate::history::transcript::parse::format::path_to_entries;
-use crate::history::transcript::{Entry, Moment, NO_INDEX, Transcript};
+use crate::history::transcript::{Dialect, Entry, Moment, NO_INDEX, Transcript};
 
 /// The fields of an entry, while it is read. Those that are taken say what the entry means; the others are only kept.
 #[derive(Debug)]
 pub(super) struct Draft {
     pub line: u32,
+    /// Whether the dialect has a word for invocations.
+    has_invocations: bool,
     /// The fields as they come, after an absent one.
     fields: Vec<(Named, Cell)>,
     /// For each meaning the place of the field that has it, or of the absent one.
     places: [usize; FIELDS],
 }
 
-impl Default for Draft {
-    fn default() -> Draft {
+impl Draft {
+    pub fn new(dialect: &Dialect) -> Draft {
         let absent = Named {
             field: Field::Other,
             rank: Rank::Possible,
@@ -31,22 +33,24 @@ impl Default for Draft {
         };
         Draft {
             line: 0,
+            has_invocations: dialect.has_invocations(),
             fields: vec![(absent, Cell::ABSENT)],
             places: [0; FIELDS],
         }
     }
-}
 
-impl Draft {
     pub fn begin(&mut self, line: u32) {
         self.line = line;
         self.fields.truncate(1);
         self.places = [0; FIELDS];
     }
 
-    /// Whether the entry says who does something, or what.
+    /// Whether the entry says who does something, or what is done and something about it.
     pub fn is_operation(&self) -> bool {
-        !self.at(Field::Process).is_absent() || !self.at(Field::Function).is_absent()
+        use Field::{Answer, End, Key, Start, Time, Value};
+        let has = |field| !self.at(field).is_absent();
+        has(Field::Process)
+            || (has(Field::Function) && [Value, Answer, Key, Start, End, Time].into_iter().any(has))
     }
 
     /// Adds a field. If two say the same, the one with the more certain name counts, else the first.
@@ -94,9 +98,9 @@ impl Draft {
             self.join_keys(&mut to.cells);
         }
         let kind = self.kind(to)?;
-        let is_whole = self.is_whole_operation(kind, to);
-        if !is_whole {
-            self.single_time(kind, to);
+        let is_whole = self.is_whole_operation(kind, self.has_invocations);
+        if !is_whole && self.has_invocations {
+            self.single_time(kind);
         }
         let is_header = kind.is_none() && (!is_whole || self.at(Field::Value).is_absent());
         if is_header && !self.is_operation() {
@@ -288,12 +292,6 @@ impl Draft {
             });
         }
     }
-}
-
-/// Whether a function is a compare-and-set, by its name.
-pub(super) fn is_swap(function: &str) -> bool {
-    let name = plain(function);
-    name == "cas" || name.starts_with("compare")
 }
 
 impl Transcript {

@@ -1,9 +1,10 @@
-//! The third stage: from a table and a complete dialect to a [`Transcript`]. Only the dialect gives a field its meaning.
+//! The third stage: from a table and a complete dialect to a [`Transcript`]. Its rules are fixed, and only the
+//! dialect gives a field or a word its meaning.
 
 mod arrange;
 mod draft;
-mod order;
-mod outcome;
+pub(super) mod order;
+pub(super) mod outcome;
 mod process;
 
 use anyhow::Result;
@@ -14,12 +15,12 @@ use super::parse::Table;
 use super::parse::source::at_line;
 use super::{Dialect, Transcript};
 
-/// Reads the rows of a table as operations.
+/// Reads the rows of a table as entries, in the order of the file.
 ///
 /// # Errors
 ///
 /// Names the first entry that does not fit the dialect, with its line.
-pub(super) fn apply(table: Table, dialect: Dialect) -> Result<Transcript> {
+pub(super) fn entries(table: Table, dialect: Dialect) -> Result<Transcript> {
     let mut transcript = Transcript {
         cells: table.cells,
         is_json: table.is_json,
@@ -30,7 +31,7 @@ pub(super) fn apply(table: Table, dialect: Dialect) -> Result<Transcript> {
     let shapes: Vec<Vec<Named>> = (table.shapes.iter())
         .map(|names| names.iter().map(named).collect())
         .collect();
-    let mut draft = Draft::default();
+    let mut draft = Draft::new(&transcript.dialect);
     for block in table.blocks {
         for row in block.rows(&table.shapes) {
             draft.begin(row.line);
@@ -42,7 +43,7 @@ pub(super) fn apply(table: Table, dialect: Dialect) -> Result<Transcript> {
                 .map_err(|why| at_line(row.line, why))?;
         }
     }
-    transcript.arrange()?;
+    transcript.settle()?;
     if table.title_lines > 0 {
         transcript.notes.push(format!(
             "the first operation was found after line {}; the text before it was skipped",

@@ -1,89 +1,60 @@
 //! The order in which the entries of a file happened.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+
+use anyhow::{Result, ensure};
 
 use crate::history::Kind;
-use crate::history::transcript::dialect::option;
-use crate::history::transcript::pairs::{own_client, pairs};
+use crate::history::transcript::dialect::Order;
+use crate::history::transcript::pairs::own_client;
 use crate::history::transcript::{Entry, Moment, NO_INDEX, Transcript};
 use crate::sort::Sort;
 
 impl Transcript {
-    /// Puts the entries into the order of their indices. Returns whether they have any that tell an order: those that repeat
-    /// count the entries of each client, and those of whole operations do not say what overlaps.
-    pub(super) fn order_by_index(&mut self) -> bool {
-        if self.has_spans {
-            return false;
-        }
-        let indices = self.entries.iter().map(|entry| entry.index);
-        let mut indices = indices.filter(|index| *index != NO_INDEX).peekable();
-        if indices.peek().is_none() || indices.is_sorted_by(|a, b| a < b) {
-            return self.entries.iter().any(|entry| entry.index != NO_INDEX);
-        }
-        let mut sorted = self.entries.clone();
-        sorted.order_by_key(|entry| entry.index);
-        let differ = sorted.is_sorted_by(|a, b| a.index < b.index && b.index != NO_INDEX);
-        if differ && self.may_become(&sorted) {
-            self.entries = sorted;
-        }
-        differ
+    pub(in crate::history) fn has_indices(&self) -> bool {
+        self.entries.iter().any(|entry| entry.index != NO_INDEX)
     }
 
-    /// Puts the entries into the order of their times, unless indices tell the order.
-    pub(super) fn order_by_time(&mut self, has_indices: bool) {
-        let unknown = (!has_indices).then(|| self.unknown_time()).flatten();
-        self.obstacle = self.unknown_spans().or(unknown);
-        if self.is_in_time() {
-            return;
+    /// Sorts the entries by index, if the dialect says so.
+    ///
+    /// # Errors
+    ///
+    /// The entries lack what the dialect's order needs.
+    pub(in crate::history) fn apply_order_by_index(&mut self) -> Result<()> {
+        let order = self.dialect.order();
+        ensure!(
+            !self.has_spans || order.is_none_or(|order| order == Order::Time),
+            "--order must be time, because each entry has the start and the end of an operation"
+        );
+        if order == Some(Order::Index) {
+            ensure!(
+                self.has_indices(),
+                "--order is index, and no entry has an index"
+            );
+            sort_by_index(&mut self.entries);
         }
-        let are_apart = !self.has_spans && are_apart(&self.entries);
-        if has_indices {
-            let note = "the entries were taken in the order of their indices; if their times tell the order, say --field \
-                        ignore=index";
-            self.notes.extend(are_apart.then(|| note.to_owned()));
-            return;
+        Ok(())
+    }
+
+    /// Sorts the entries by time, if the dialect says so.
+    ///
+    /// # Errors
+    ///
+    /// An entry of a client has no time.
+    pub(in crate::history) fn apply_order_by_time(&mut self) -> Result<()> {
+        if self.dialect.order() != Some(Order::Time) {
+            return Ok(());
         }
-        let mut sorted = match self.has_spans {
-            true => std::mem::take(&mut self.entries),
-            false => self.entries.clone(),
-        };
-        // Faults may come without a time.
-        let mut latest = Moment::NONE;
-        for entry in &mut sorted {
-            latest = Some(entry.moment)
-                .filter(|it| !it.is_none())
-                .unwrap_or(latest);
-            (entry.moment, entry.index) = (latest, NO_INDEX);
-        }
-        sorted.sort_by_key(|entry| entry.moment);
-        let guess = untie(&mut sorted);
-        if !self.has_spans && !self.may_become(&sorted) {
-            return;
-        }
-        (self.entries, self.guess) = (sorted, guess);
+        let is_timed = |entry: &Entry| entry.client().is_none() || !entry.moment.is_none();
+        ensure!(
+            self.has_spans || self.entries.iter().all(is_timed),
+            "--order is time, and not every operation has a time"
+        );
+        self.guess = sort_by_time(&mut self.entries);
         if self.has_spans {
             self.separate_clients();
-        } else if !are_apart {
-            let name = self.cells.named(self.time_name);
-            self.notes.push(format!(
-                "the entries were put into the order of their times; if the clocks of clients differ and the file has \
-                 the true order, say {}",
-                option("field", "ignore", name)
-            ));
         }
-    }
-
-    /// Whether times tell no other order than the text does.
-    fn is_in_time(&self) -> bool {
-        let clients = || self.entries.iter().filter(|entry| entry.client().is_some());
-        !self.has_spans
-            && (clients().is_sorted_by_key(|entry| entry.moment)
-                || clients().any(|entry| entry.moment.is_none()))
-    }
-
-    /// An order in which operations end before they begin is not the one in which they happened.
-    fn may_become(&self, sorted: &[Entry]) -> bool {
-        !is_well_formed(&self.entries) || is_well_formed(sorted)
+        Ok(())
     }
 
     /// Gives each whole operation a client of its own, if some of one client overlap: its times say all about it.
@@ -94,7 +65,7 @@ impl Transcript {
                 "the operation in line {line} ends before it begins"
             ));
         }
-        if backwards.is_some() || self.has_invocations || self.pairs().1 {
+        if backwards.is_some() || self.dialect.has_invocations() || self.pairs().1 {
             return;
         }
         let clients = self.entries.iter_mut().filter(|it| it.client().is_some());
@@ -117,30 +88,26 @@ impl Transcript {
     }
 }
 
-/// Whether each stretch of ascending times has clients of its own, as if one log had been written after the other.
-fn are_apart(entries: &[Entry]) -> bool {
-    let mut ended: BTreeSet<u64> = BTreeSet::new();
-    let mut timed = entries
-        .iter()
-        .filter(|entry| entry.client().is_some())
-        .peekable();
-    while let Some(mut last) = timed.next() {
-        let mut clients = BTreeSet::from([last.process.bits()]);
-        while let Some(next) = timed.next_if(|next| last.moment <= next.moment) {
-            clients.insert(next.process.bits());
-            last = next;
-        }
-        if !ended.is_disjoint(&clients) {
-            return false;
-        }
-        ended.extend(clients);
+/// Sorts entries by index, unless those that have one are in order.
+pub(in crate::history) fn sort_by_index(entries: &mut [Entry]) {
+    let indices = entries.iter().map(|entry| entry.index);
+    if !indices.filter(|index| *index != NO_INDEX).is_sorted() {
+        entries.order_by_key(|entry| entry.index);
     }
-    true
 }
 
-/// Whether each client does one operation at a time, and begins it before it ends.
-fn is_well_formed(entries: &[Entry]) -> bool {
-    pairs(entries, false).1
+/// Sorts entries by time. Returns the line of the first entry whose place the times leave open.
+pub(in crate::history) fn sort_by_time(entries: &mut [Entry]) -> Option<u32> {
+    // Faults may come without a time.
+    let mut latest = Moment::NONE;
+    for entry in entries.iter_mut() {
+        if !entry.moment.is_none() {
+            latest = entry.moment;
+        }
+        (entry.moment, entry.index) = (latest, NO_INDEX);
+    }
+    entries.sort_by_key(|entry| entry.moment);
+    untie(entries)
 }
 
 /// Orders entries with the same time so that as many operations overlap as possible: one ends only when its client goes on

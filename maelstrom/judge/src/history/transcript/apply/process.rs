@@ -21,7 +21,7 @@ enum Who {
 impl Transcript {
     /// Gives each client a number. If some are numbers, then anything else is no client, as in Jepsen; names count as
     /// clients if all have names.
-    pub(super) fn processes(&mut self) -> Result<()> {
+    pub(in crate::history) fn processes(&mut self) -> Result<()> {
         let is_number = |entry: &Entry| entry.process.as_int().is_some_and(|number| number >= 0);
         if self.entries.iter().all(is_number) {
             return Ok(());

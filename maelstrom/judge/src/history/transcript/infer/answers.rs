@@ -8,7 +8,7 @@ use foldhash::HashMap;
 use crate::edn::{Cell, Value};
 use crate::history::Kind;
 use crate::history::transcript::answer::{Said, code, mentions_outcome};
-use crate::history::transcript::dialect::{Choice, option, scoped_answer, spelling};
+use crate::history::transcript::choice::{Choice, option, scoped_answer, spelling};
 use crate::history::transcript::{Field, Transcript};
 
 /// More different texts than these are data, such as tokens, and not words for yes and no.
@@ -94,7 +94,7 @@ impl Answers {
         let given = transcript.dialect.answer_in(&self.scope, &value);
         let known = given
             .map(Reading::Given)
-            .or_else(|| transcript.said(&value).map(Reading::Known));
+            .or_else(|| transcript.said_in(&self.scope, &value).map(Reading::Known));
         let reading = match (known, answer.as_int()) {
             (Some(reading), _) => reading,
             _ if value.is_nil() => {
@@ -137,7 +137,7 @@ impl Answers {
     }
 
     /// What an answer means; `None` if that cannot be inferred.
-    fn meaning(&self, answer: Cell) -> Option<Said> {
+    pub(super) fn meaning(&self, answer: Cell) -> Option<Said> {
         let is_flag = matches!(self.besides, Besides::Token | Besides::Found);
         let Some(reading) = self.readings.get(&answer) else {
             return match (answer.as_int(), self.numbers) {
@@ -196,16 +196,21 @@ impl Answers {
 
     /// The options that give the answers the meanings that were inferred.
     pub fn choices(&self, transcript: &Transcript) -> Vec<Choice> {
-        let choice = |answer: Cell| {
+        let choices = |answer: Cell| {
             let value = transcript.cells.value(answer);
-            let said = self.meaning(answer).filter(|said| *said != Said::Data)?;
-            let is_given = matches!(self.readings.get(&answer), Some(Reading::Given(_)));
             // A record or a list is read by its parts.
-            let is_word = value.as_map().is_none() && value.as_seq().is_none() && !value.is_nil();
-            (is_word && !is_given)
-                .then(|| Choice::inferred(scoped_answer(&self.scope, said, &value)))
+            if value.as_map().is_some() || value.as_seq().is_some() {
+                return transcript.inferred_in(&self.scope, &value);
+            }
+            let is_given = matches!(self.readings.get(&answer), Some(Reading::Given(_)));
+            let said = self
+                .meaning(answer)
+                .filter(|said| *said != Said::Data && !is_given && !value.is_nil());
+            Vec::from_iter(
+                said.map(|said| Choice::inferred(scoped_answer(&self.scope, said, &value))),
+            )
         };
-        self.distinct().filter_map(choice).collect()
+        self.distinct().flat_map(choices).collect()
     }
 
     /// The first answer whose meaning is not known, with the options that give it one.

@@ -1,10 +1,13 @@
 //! The second stage: completes a [`Dialect`] from the names and words in a table. It accepts exact, known spellings only.
 //!
-//! [`names`] and this module decide what fields and types mean. The meaning of [`answers`] depends on the operation, so it is
-//! inferred once the entries are paired. [`unknown`] examines the fields that are left.
+//! [`names`], [`layout`] and this module decide what fields and types mean. The [`order`] of the entries and the meaning of
+//! [`outcomes`] and [`answers`] are inferred from the entries that result. [`unknown`] examines the fields that are left.
 
 pub(super) mod answers;
+mod layout;
 pub(super) mod names;
+mod order;
+mod outcomes;
 mod unknown;
 
 use std::collections::BTreeSet;
@@ -40,19 +43,15 @@ const TYPES: [(Kind, &str); 4] = [
 ];
 
 /// Returns the given dialect with a meaning for every known field and type in the table.
-pub(super) fn infer(table: &Table, given: &Dialect) -> Dialect {
+pub(super) fn fields(table: &Table, given: &Dialect) -> Dialect {
     let mut dialect = given.clone();
-    let mut seen = HashSet::default();
-    for name in table
-        .shapes
-        .iter()
-        .flatten()
-        .filter(|name| seen.insert(**name))
-    {
-        infer_field(table.cells.named(*name), &mut dialect);
+    for name in table.names() {
+        infer_field(table.cells.named(name), &mut dialect);
     }
+    layout::infer_operation_field(table, &mut dialect);
     infer_requests(table, &mut dialect);
     infer_types(table, &mut dialect);
+    layout::infer_ends(table, &mut dialect);
     dialect
 }
 
@@ -79,18 +78,35 @@ fn meanings(table: &Table, dialect: &Dialect) -> Vec<Vec<Field>> {
 
 /// Returns the distinct values of the fields that `select` picks by their meaning and that of the others in their entry.
 fn values(table: &Table, dialect: &Dialect, select: impl Fn(Field, &[Field]) -> bool) -> Vec<Cell> {
-    let columns: Vec<Vec<usize>> = meanings(table, dialect)
-        .iter()
-        .map(|shape| {
-            (0..shape.len())
-                .filter(|at| select(shape[*at], shape))
+    let shapes = meanings(table, dialect);
+    values_of(table, |shape, name| {
+        let field = dialect.field(table.cells.named(name));
+        select(field.unwrap_or(Field::Other), &shapes[shape])
+    })
+}
+
+/// Returns the distinct values of the fields that `select` picks by the number of their shape and of their name.
+fn values_of(table: &Table, select: impl Fn(usize, u32) -> bool) -> Vec<Cell> {
+    let columns: Vec<Vec<usize>> = (table.shapes.iter().enumerate())
+        .map(|(shape, names)| {
+            (0..names.len())
+                .filter(|at| select(shape, names[*at]))
                 .collect()
         })
         .collect();
     let (mut values, mut seen) = (Vec::new(), HashSet::default());
+    if columns.iter().all(Vec::is_empty) {
+        return values;
+    }
+    // Most rows repeat one of the last two values, and that is faster to test than the set.
+    let mut recent = [Cell::ABSENT; 2];
     for row in table.rows() {
-        let selected = columns[row.shape].iter().map(|at| row.values[*at]);
-        values.extend(selected.filter(|value| seen.insert(*value)));
+        for value in columns[row.shape].iter().map(|at| row.values[*at]) {
+            if !recent.contains(&value) {
+                recent = [value, recent[0]];
+                values.extend(seen.insert(value).then_some(value));
+            }
+        }
     }
     values
 }
@@ -119,24 +135,19 @@ fn infer_requests(table: &Table, dialect: &mut Dialect) {
         .for_each(|name| infer_field(name, dialect));
 }
 
-fn infer_types(table: &Table, dialect: &mut Dialect) {
-    let known = |cell: Cell| {
-        let value = table.cells.value(cell);
-        let kind = match (cell.as_int(), cell) {
-            // Porcupine numbers its events, or says whether one is a return.
-            (Some(0), _) | (_, Cell::FALSE) => Kind::Invoke,
-            (Some(1), _) | (_, Cell::TRUE) => Kind::Ok,
-            _ => look_up(&TYPES, table.cells.as_name(cell)?)?,
-        };
-        Some((value, kind))
-    };
-    let mut words = values(table, dialect, |field, _| field == Field::Kind);
-    // Some tools put the function under `type`, and the type under a name such as `action`.
-    if words.iter().any(|word| known(*word).is_none()) {
-        let is_swapped =
-            |field, shape: &[Field]| field == Field::Function && shape.contains(&Field::Kind);
-        words.extend(values(table, dialect, is_swapped));
+/// Returns the type that a value is a known spelling of.
+fn known_type(table: &Table, cell: Cell) -> Option<Kind> {
+    match (cell.as_int(), cell) {
+        // Porcupine numbers its events, or says whether one is a return.
+        (Some(0), _) | (_, Cell::FALSE) => Some(Kind::Invoke),
+        (Some(1), _) | (_, Cell::TRUE) => Some(Kind::Ok),
+        _ => look_up(&TYPES, table.cells.as_name(cell)?),
     }
+}
+
+fn infer_types(table: &Table, dialect: &mut Dialect) {
+    let known = |cell: Cell| Some((table.cells.value(cell), known_type(table, cell)?));
+    let words = values(table, dialect, |field, _| field == Field::Kind);
     let mut types: Vec<_> = words.into_iter().filter_map(known).collect();
     // A status can say that an operation begins, unless the entry has a type or describes a whole operation.
     if meanings(table, dialect).concat().contains(&Field::Status) {

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use crate::edn::Cell;
 use crate::history::Kind;
-use crate::history::transcript::dialect::option;
+use crate::history::transcript::choice::option;
 use crate::history::transcript::time::Stamp;
 use crate::history::transcript::{Entry, Field, Transcript};
 use crate::sort::Sort;
@@ -62,7 +62,7 @@ impl Transcript {
             entry.is_whole &= meaning != Field::Answer;
         }
         if matches!(meaning, Field::Success | Field::Status) {
-            other.outcomes();
+            other.resolve_outcomes();
         }
         other
     }

@@ -6,7 +6,7 @@ pub(super) mod halves;
 mod scan;
 pub(super) mod source;
 
-use foldhash::HashMap;
+use foldhash::{HashMap, HashSet};
 
 use crate::edn::{Cell, Cells};
 
@@ -64,6 +64,13 @@ impl Table {
         self.blocks
             .iter()
             .flat_map(|block| block.rows(&self.shapes))
+    }
+
+    /// Returns the distinct names of fields, in the order in which they first appear.
+    pub fn names(&self) -> Vec<u32> {
+        let mut seen = HashSet::default();
+        let names = self.shapes.iter().flatten().copied();
+        names.filter(|name| seen.insert(*name)).collect()
     }
 
     fn push(&mut self, line: u32, names: &[u32], values: &[Cell]) {

@@ -1,34 +1,20 @@
 //! Whether an entry begins an operation or ends it.
 
-use super::{Draft, Field, Named, Transcript};
+use super::{Draft, Field, Transcript};
 use crate::edn::Cell;
 use crate::history::Kind;
 
 impl Draft {
-    /// Whether the operation begins, or how it ended. Some tools call the function `type`, and what it is now
-    /// `event` or `status`. What else a status says, [`outcome`](super::super::outcome) finds out.
+    /// Whether the operation begins, or how it ended. What else a status says, [`outcome`](super::super::outcome) finds out.
     pub(super) fn kind(&mut self, to: &mut Transcript) -> Result<Option<Kind>, String> {
         let (named, cell) = (self.named(Field::Kind), self.take(Field::Kind));
-        match to.kind(cell) {
+        let found = match to.kind(cell) {
             // A second field may tell how an operation ended that has returned.
-            Some(Kind::Ok) => return Ok(self.second_kind(to).max(Some(Kind::Ok))),
-            Some(kind) => return Ok(Some(kind)),
-            None => {}
-        }
-        let mut found = self.second_kind(to).or_else(|| self.kind_by_status(to));
-        if cell.is_nothing() {
-            return Ok(found);
-        }
-        // The kind may stand under a name for the function, and the other way round.
-        if let Some(kind) = to.kind(self.at(Field::Function)) {
-            self.take(Field::Function);
-            found = Some(kind);
-        }
-        let is_known = found.is_some() || !self.at(Field::Start).is_absent();
-        if is_known && self.at(Field::Function).is_absent() {
-            let field = Field::Function;
-            self.set(Named { field, ..named }, cell);
-        } else if found.is_none() && self.is_operation() {
+            Some(Kind::Ok) => self.second_kind(to).max(Some(Kind::Ok)),
+            Some(kind) => Some(kind),
+            None => self.second_kind(to).or_else(|| self.kind_by_status(to)),
+        };
+        if found.is_none() && !cell.is_nothing() && self.is_operation() {
             return Err(format!(
                 ":{} must be one of :invoke :ok :fail :info, not {}; say what it means with --type, as in --type ok=WORD",
                 to.cells.named(named.name),

@@ -5,45 +5,28 @@ use crate::history::Kind;
 use crate::history::transcript::time::Stamp;
 
 impl Draft {
-    /// Whether an entry speaks of a whole operation, with the times at which it began and ended. Those of Jepsen may have
-    /// such fields for other purposes.
-    pub(super) fn is_whole_operation(&self, kind: Option<Kind>, to: &Transcript) -> bool {
+    /// Whether an entry speaks of a whole operation, with the times at which it began and ended. Beside the `time` of a file
+    /// with invocations, a start or an end is only a remark.
+    pub(super) fn is_whole_operation(&self, kind: Option<Kind>, has_invocations: bool) -> bool {
         let has = |field| !self.at(field).is_absent();
-        if !has(Field::Start) && !has(Field::End) || kind == Some(Kind::Invoke) {
-            return false;
-        }
-        let has_jepsen_type = || {
-            to.cells
-                .named(self.named(Field::Kind).name)
-                .eq_ignore_ascii_case("type")
-        };
-        match has(Field::Start) {
-            true if !has(Field::Time) => true,
-            _ if to.has_invocations => false,
-            true if has(Field::End) => true,
-            _ if kind.is_some() && has_jepsen_type() => false,
-            has_start => has_start || has(Field::Time) || has(Field::Duration),
+        if kind == Some(Kind::Invoke) {
+            false
+        } else if has_invocations {
+            has(Field::Start) && !has(Field::Time)
+        } else {
+            has(Field::Start) || (has(Field::End) && (has(Field::Time) || has(Field::Duration)))
         }
     }
 
-    /// Of two entries for an operation, the first may call its time `start` and the second `end`. Elsewhere, `return` is
-    /// what the second one returns.
-    pub(super) fn single_time(&mut self, kind: Option<Kind>, to: &mut Transcript) {
-        let is_invocation = kind == Some(Kind::Invoke);
-        to.has_invocations |= is_invocation;
-        if self.at(Field::Start).is_absent() && self.at(Field::End).is_absent() {
-            return;
-        }
-        let lacks_time = self.at(Field::Time).is_absent();
-        let end = to.cells.named(self.named(Field::End).name);
-        let is_return = end.eq_ignore_ascii_case("return");
-        if is_invocation && lacks_time {
-            to.has_starts_as_times = true;
-            self.rename(Field::Start, Field::Time);
-        } else if to.has_starts_as_times && lacks_time {
-            self.rename(Field::End, Field::Time);
-        } else if to.has_invocations && is_return {
-            self.rename(Field::End, Field::Answer);
+    /// Without a field for the time, an invocation happens at its start and a completion at its end.
+    pub(super) fn single_time(&mut self, kind: Option<Kind>) {
+        let field = if kind == Some(Kind::Invoke) {
+            Field::Start
+        } else {
+            Field::End
+        };
+        if self.at(Field::Time).is_absent() && !self.at(field).is_absent() {
+            self.rename(field, Field::Time);
         }
     }
 

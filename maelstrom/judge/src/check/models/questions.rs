@@ -1,0 +1,382 @@
+//! The last step of inference: fields whose names are not known, and whose values have the form of keys, outcomes or values.
+//!
+//! Such a field gets no meaning. It becomes a question, which [`doubts`](super::doubts) puts to the user if the verdict rests
+//! on it. No checker runs here.
+
+use std::cell::OnceCell;
+use std::collections::{BTreeMap, BTreeSet};
+
+use foldhash::HashSet;
+
+use super::canonical::Call;
+use super::objects::{Object, Objects};
+use super::operations::{Role, find};
+use super::{Judge, Keys, NamedModel, Options};
+use crate::edn::{Cell, Value};
+use crate::history::{Entry, Field, Kind, Said, Transcript, option};
+
+/// The most operations of a history in which each may have an object of its own.
+const SINGLE_MAX: usize = 8;
+
+/// The models that return only values that a client wrote, or the initial one.
+const RETURN_WHAT_WAS_WRITTEN: [&str; 6] = [
+    "register",
+    "cas-register",
+    "set",
+    "queue",
+    "unordered-queue",
+    "stack",
+];
+
+/// A meaning that a field may have.
+#[derive(Clone, Copy)]
+pub(super) struct Meaning {
+    pub field: Field,
+    /// Its name in `--field`.
+    option: &'static str,
+    /// What such a field does, for a message.
+    pub effect: &'static str,
+}
+
+const fn meaning(field: Field, option: &'static str, effect: &'static str) -> Meaning {
+    Meaning {
+        field,
+        option,
+        effect,
+    }
+}
+
+const FLAG: Meaning = meaning(
+    Field::Success,
+    "success",
+    "says whether an operation was done",
+);
+const STATUS: Meaning = meaning(Field::Status, "status", "holds the outcomes");
+const VALUES: Meaning = meaning(Field::Value, "value", "holds the values");
+const ANSWERS: Meaning = meaning(Field::Answer, "answer", "holds the answers");
+const KEYS: Meaning = meaning(Field::Key, "key", "tells objects apart");
+
+/// The verdicts that a question puts in doubt.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Stake {
+    Any,
+    Invalid,
+    /// None. It is a note on an invalid history.
+    Remark,
+}
+
+/// Whether a field has a meaning.
+pub(super) struct Question {
+    /// The number of the field's name.
+    pub name: u32,
+    pub meaning: Meaning,
+    pub stake: Stake,
+    /// The options that give the field this meaning.
+    pub options: String,
+    /// Where the keys are with this meaning.
+    pub keys: Option<Keys>,
+    /// Whether the history is certainly invalid with this meaning.
+    pub is_then_invalid: bool,
+}
+
+/// Returns the questions that the unknown fields of a transcript raise.
+pub(super) fn of(
+    model: &NamedModel,
+    transcript: &Transcript,
+    options: &Options<'_>,
+) -> Vec<Question> {
+    if !transcript.has(&[Field::Other, Field::Label]) || transcript.obstacle.is_some() {
+        return Vec::new();
+    }
+    let (counterparts, _) = transcript.pairs();
+    let objects = OnceCell::new();
+    let objects = || {
+        objects
+            .get_or_init(|| Objects::of(transcript, model, options).ok())
+            .as_ref()
+    };
+    let question = |name| {
+        let column = Column {
+            model,
+            transcript,
+            counterparts: &counterparts,
+            name,
+        };
+        column.question(options, objects)
+    };
+    transcript
+        .unknown_fields()
+        .into_iter()
+        .filter_map(question)
+        .collect()
+}
+
+/// One field in all entries.
+struct Column<'t> {
+    model: &'t NamedModel,
+    transcript: &'t Transcript,
+    counterparts: &'t [u32],
+    name: u32,
+}
+
+impl<'t> Column<'t> {
+    /// Returns the meaning that the field may have, and the verdicts that this may change.
+    fn meaning(&self, options: &Options<'_>) -> Option<(Meaning, Stake)> {
+        let is_flag = |ended| matches!(self.of(ended), Cell::TRUE | Cell::FALSE | Cell::ABSENT);
+        let is_everywhere = self.operations().all(|(begun, _)| self.has(begun));
+        let key = || {
+            let may_be_key = is_everywhere && options.keys != Some(Keys::None);
+            Some((KEYS, may_be_key.then(|| self.stake_as_key())??))
+        };
+        // Jepsen's histories give the outcome in `:type`.
+        let of_outcomes = |stake| {
+            if self.transcript.is_of_jepsen() {
+                Stake::Remark
+            } else {
+                stake
+            }
+        };
+        let name = self.transcript.cells.named(self.name);
+        if self.transcript.dialect.field(name) == Some(Field::Label) {
+            key()
+        } else if self.returned().all(|(_, ended)| is_flag(ended))
+            && self.returned().any(|(_, ended)| self.has(ended))
+        {
+            let varies = (self.returned()).any(|(_, ended)| self.of(ended) == Cell::TRUE);
+            let stake = if varies { Stake::Any } else { Stake::Invalid };
+            self.may_refuse().then(|| (FLAG, of_outcomes(stake)))
+        } else if self.holds_outcomes() {
+            Some((STATUS, of_outcomes(Stake::Any)))
+        } else if self.lacks_all_values() {
+            Some((VALUES, Stake::Any))
+        } else if self.may_answer() {
+            Some((ANSWERS, Stake::Any))
+        } else if is_everywhere {
+            key()
+        } else {
+            let mut asked = self
+                .operations()
+                .filter(|(begun, _)| self.has(begun))
+                .peekable();
+            let may_be_argument =
+                asked.peek().is_some() && asked.all(|(begun, _)| begun.value.is_nothing());
+            may_be_argument.then_some((VALUES, Stake::Invalid))
+        }
+    }
+
+    /// Returns the question that the field raises. `objects` are those that the history has without it.
+    fn question(
+        &self,
+        options: &Options<'_>,
+        objects: impl Fn() -> Option<&'t Objects<'t>>,
+    ) -> Option<Question> {
+        let (meaning, stake) = self.meaning(options)?;
+        let name = self.transcript.cells.named(self.name);
+        let mut question = Question {
+            name: self.name,
+            meaning,
+            stake,
+            options: option("field", meaning.option, name),
+            keys: options.keys,
+            is_then_invalid: false,
+        };
+        if meaning.field != Field::Key {
+            return Some(question);
+        }
+        // The field adds to the keys that the history has.
+        let objects = objects()?;
+        match (objects.keys, self.key_field()) {
+            (Keys::Field, Some(key)) if key == &**name => return None,
+            (Keys::Field, Some(key)) if !self.transcript.dialect.is_given_key(key) => {
+                question.options += &format!(" {}", option("field", "key", key));
+            }
+            (Keys::Value, _) if options.keys.is_none() => question.options += " --keys value",
+            _ => {}
+        }
+        question.keys = (objects.keys == Keys::Value).then_some(Keys::Value);
+        question.is_then_invalid = RETURN_WHAT_WAS_WRITTEN.contains(&self.model.name)
+            && (0..objects.len())
+                .any(|it| self.is_crossed(&objects.get(it), &options.initial) == Some(true));
+        Some(question)
+    }
+
+    /// Returns whether a client saw a value that was not written under its own value of this field; `None` if values are
+    /// lists, which equal cells do not identify.
+    fn is_crossed(&self, object: &Object<'_>, initial: &Value) -> Option<bool> {
+        let transcript = &object.objects.transcript;
+        let cells = &transcript.cells;
+        let single = |cell| cells.as_seq(cell).is_none().then_some(cell);
+        let part = |call: &Call| {
+            single(transcript.named_field(&transcript.entries[call.places[0] as usize], self.name))
+        };
+        let mut written = HashSet::default();
+        for call in object
+            .calls
+            .iter()
+            .filter(|call| object.role(call) != Role::Ask)
+        {
+            let value = match object.role(call) {
+                Role::Swap => *cells.as_seq(call.argument)?.last()?,
+                _ => call.argument,
+            };
+            written.insert((part(call)?, single(value)?));
+        }
+        let initial = cells.find(initial);
+        for call in object
+            .calls
+            .iter()
+            .filter(|call| object.role(call) == Role::Ask && call.outcome == Kind::Ok)
+        {
+            let function = object.objects.functions[usize::from(call.function)];
+            let seen = if self.model.name == "set" || function.name == "drain" {
+                cells.as_seq(call.result).unwrap_or_default()
+            } else {
+                std::slice::from_ref(&call.result)
+            };
+            for &value in seen
+                .iter()
+                .filter(|it| !it.is_nothing() && Some(**it) != initial)
+            {
+                if !written.contains(&(part(call)?, single(value)?)) {
+                    return Some(true);
+                }
+            }
+        }
+        Some(false)
+    }
+
+    /// Whether it is false for some change, and for no read: nearly any history is valid without its reads.
+    fn may_refuse(&self) -> bool {
+        let refused = || {
+            self.returned()
+                .filter(|(_, ended)| self.of(ended) == Cell::FALSE)
+        };
+        refused().next().is_some()
+            && refused().all(|(_, ended)| self.role(ended) != Some(Role::Ask))
+    }
+
+    /// Whether no operation has a value, although those of the model need one.
+    fn lacks_all_values(&self) -> bool {
+        let mut functions = self.model.functions.iter();
+        let mut entries = self.operations().flat_map(|(begun, ended)| [begun, ended]);
+        functions.all(|function| function.role != Role::Hold)
+            && entries.all(|entry| entry.value.is_nothing())
+    }
+
+    /// Whether only completions have it that say nothing else, and a read among them.
+    fn may_answer(&self) -> bool {
+        let cells = &self.transcript.cells;
+        let length = |cell| cells.as_seq(cell).map(<[Cell]>::len);
+        let says_nothing = |(begun, ended): (&Entry, &Entry)| match ended.is_whole {
+            // The steps of a transaction, beside their results.
+            true if length(ended.value).is_some() => length(ended.value) == length(self.of(ended)),
+            true => ended.value.is_nothing(),
+            false => {
+                !self.has(begun)
+                    && (ended.value.is_nothing() || cells.are_equal(ended.value, begun.value))
+            }
+        };
+        let answered = || self.returned().filter(|(_, ended)| self.has(ended));
+        answered().all(says_nothing)
+            && answered().any(|(_, ended)| self.role(ended).is_none_or(|role| role == Role::Ask))
+    }
+
+    /// Whether its values are a few words, one of which is a known refusal or timeout.
+    fn holds_outcomes(&self) -> bool {
+        let (cells, mut words) = (&self.transcript.cells, BTreeSet::new());
+        let is_word = |cell: Cell| {
+            cell.is_nothing()
+                || cells.as_name(cell).is_some_and(|it| {
+                    words.insert(it);
+                    it.len() > 1 && words.len() <= SINGLE_MAX
+                })
+        };
+        self.returned()
+            .map(|(_, ended)| self.of(ended))
+            .all(is_word)
+            && words
+                .iter()
+                .any(|word| self.transcript.said(&(*word).into()) >= Some(Said::No))
+    }
+
+    /// The name of the field that holds the keys, if one does.
+    fn key_field(&self) -> Option<&str> {
+        let (first, _) = self.operations().next()?;
+        [Field::Key, Field::Label]
+            .into_iter()
+            .find_map(|it| self.transcript.name_of(first, it))
+    }
+
+    /// Whether each client's values ascend, as sequence numbers and clocks do. A few operations can do so by chance.
+    fn counts_operations(&self) -> bool {
+        let (mut latest, mut steps) = (BTreeMap::new(), 0);
+        let ascends = self.operations().all(|(begun, _)| {
+            let number = self.of(begun).as_int();
+            let earlier = latest.insert(begun.client(), number).flatten();
+            steps += usize::from(earlier.is_some());
+            earlier < number
+        });
+        ascends && steps > 1
+    }
+
+    /// Whether it may name objects: its values differ and repeat, or are a few names. Names that never repeat are more
+    /// likely to identify requests.
+    fn stake_as_key(&self) -> Option<Stake> {
+        let values = || self.operations().map(|(begun, _)| self.of(begun));
+        let is_same_at_end = |(begun, ended): (&Entry, &Entry)| {
+            !self.has(ended)
+                || self
+                    .transcript
+                    .cells
+                    .are_equal(self.of(begun), self.of(ended))
+        };
+        let is_name = |(begun, _)| self.transcript.cells.as_name(self.of(begun)).is_some();
+        let are_few_names =
+            || self.operations().count() <= SINGLE_MAX && self.operations().all(is_name);
+        let varies = matches!(self.model.judge, Judge::Objects(..))
+            && !values().is_sorted_by(|a, b| a == b)
+            && self.operations().all(is_same_at_end)
+            && !self.counts_operations();
+        if varies && self.repeats() {
+            Some(Stake::Any)
+        } else {
+            (varies && are_few_names()).then_some(Stake::Remark)
+        }
+    }
+
+    /// What the function of an entry does; nothing for transactions and logs.
+    fn role(&self, entry: &Entry) -> Option<Role> {
+        let functions = self.model.functions;
+        Some(functions[find(functions, self.transcript.cells.named(entry.function))?].role)
+    }
+
+    fn has(&self, entry: &Entry) -> bool {
+        !self.of(entry).is_nothing()
+    }
+
+    fn returned(&self) -> impl Iterator<Item = (&Entry, &Entry)> {
+        self.operations()
+            .filter(|(_, ended)| ended.kind == Some(Kind::Ok))
+    }
+
+    fn of(&self, entry: &Entry) -> Cell {
+        self.transcript.named_field(entry, self.name)
+    }
+
+    /// The first and the last entry of each operation of a client.
+    fn operations(&self) -> impl Iterator<Item = (&Entry, &Entry)> {
+        let entries = &self.transcript.entries;
+        let pairs = entries.iter().zip(self.counterparts).enumerate();
+        let pairs = pairs.filter(|(place, (begun, ended))| {
+            begun.client().is_some() && **ended as usize >= *place
+        });
+        pairs.map(|(_, (begun, ended))| (begun, &entries[*ended as usize]))
+    }
+
+    /// Whether two operations have the same value in the field.
+    fn repeats(&self) -> bool {
+        let mut seen = HashSet::default();
+        self.operations()
+            .any(|(begun, _)| !seen.insert(self.of(begun).bits()))
+    }
+}

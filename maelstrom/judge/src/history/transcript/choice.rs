@@ -1,0 +1,80 @@
+//! Decisions about how to read a file, as the options of `eddy check` that make them.
+
+use std::borrow::Cow;
+
+use super::answer::Said;
+use super::dialect::{ANSWERS, ARGUMENT, FIELDS, without_colon};
+use super::field::{Field, Rank};
+use crate::edn::Value;
+
+/// One decision about how to read a file, as the option that makes it.
+#[derive(Clone, Debug)]
+pub(crate) struct Choice {
+    pub option: String,
+    /// Whether `--strict` requires the option. It does not for one that was given, or that Jepsen's format implies.
+    pub is_inferred: bool,
+    /// Where the option belongs in a command line, on which the first of two fields with one meaning counts.
+    pub(super) rank: Rank,
+}
+
+impl Choice {
+    pub fn inferred(option: String) -> Choice {
+        Choice {
+            option,
+            is_inferred: true,
+            rank: Rank::Possible,
+        }
+    }
+
+    /// Returns the option that gives a field the meaning that its name has with this certainty.
+    pub(super) fn of_field(name: &str, field: Field, rank: Rank) -> Option<Choice> {
+        let (meaning, _) = FIELDS.iter().find(|(_, known)| *known == field)?;
+        let is_argument = field == Field::Value && rank == Rank::Argument;
+        Some(Choice {
+            option: option("field", if is_argument { ARGUMENT } else { meaning }, name),
+            is_inferred: *meaning != name && field != Field::Ignored,
+            rank,
+        })
+    }
+
+    pub fn standard(option: String) -> Choice {
+        Choice {
+            is_inferred: false,
+            ..Choice::inferred(option)
+        }
+    }
+}
+
+/// Returns a value as an option spells it.
+pub(crate) fn spelling(value: &Value) -> String {
+    match value {
+        Value::Nil => "null".to_owned(),
+        value => without_colon(&value.words()).to_owned(),
+    }
+}
+
+/// Returns the option that gives an answer a meaning in one scope, or in all if that is empty: `--answer cas:fail=null`.
+pub(crate) fn scoped_answer(scope: &str, said: Said, answer: &Value) -> String {
+    let (meaning, _) = ANSWERS
+        .iter()
+        .find(|(_, known)| *known == said)
+        .expect("all have names");
+    let separator = if scope.is_empty() { "" } else { ":" };
+    option(
+        "answer",
+        &format!("{scope}{separator}{meaning}"),
+        &spelling(answer),
+    )
+}
+
+/// An option as a shell takes it: `--answer fail=nope`, `--answer 'fail=not now'`.
+pub(crate) fn option(name: &str, meaning: &str, word: &str) -> String {
+    let mut argument = Cow::from(format!("{meaning}={word}"));
+    if !argument
+        .chars()
+        .all(|c| c.is_alphanumeric() || "_-+.@/:=".contains(c))
+    {
+        argument = format!("'{}'", argument.replace('\'', r"'\''")).into();
+    }
+    format!("--{name} {argument}")
+}

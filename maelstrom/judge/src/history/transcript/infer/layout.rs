@@ -1,0 +1,86 @@
+//! Fields whose usual meaning does not fit the file: a `type` that names operations, or a `return` that is not a time.
+
+use super::{known_type, meanings, values_of};
+use crate::history::transcript::dialect::Dialect;
+use crate::history::transcript::field::{Field, Rank};
+use crate::history::transcript::parse::Table;
+
+/// Returns the names with an inferred meaning, the most certain one first.
+fn inferred(table: &Table, dialect: &Dialect, field: Field) -> Vec<u32> {
+    let meaning = |name: &u32| dialect.meaning(table.cells.named(*name));
+    let mut names = table.names();
+    names.retain(|name| meaning(name).is_some_and(|it| it.field == field && it.rank < Rank::Given));
+    names.sort_by_key(|name| std::cmp::Reverse(meaning(name).map(|it| it.rank)));
+    names
+}
+
+/// Some tools put the operation under `type`, and the type under a name such as `event`, `action` or `status`.
+pub(super) fn infer_operation_field(table: &Table, dialect: &mut Dialect) {
+    let shapes = meanings(table, dialect);
+    let is_operation = |shape: &[Field]| {
+        let fields = [Field::Process, Field::Function, Field::Value, Field::Answer];
+        fields.iter().any(|field| shape.contains(field))
+    };
+    let holds_types = |name: &u32| {
+        let values = values_of(table, |shape, it| {
+            it == *name && is_operation(&shapes[shape])
+        });
+        values.into_iter().all(|value| {
+            value.is_nothing()
+                || known_type(table, value).is_some()
+                || dialect.kind(&table.cells.value(value)).is_some()
+        })
+    };
+    let types = inferred(table, dialect, Field::Kind);
+    let Some(&name) = types.iter().find(|name| !holds_types(name)) else {
+        return;
+    };
+    // Other shapes, such as those of faults, do not matter.
+    let beside = || {
+        let shapes = table.shapes.iter().zip(&shapes);
+        shapes
+            .filter(|(names, shape)| names.contains(&name) && is_operation(shape))
+            .flat_map(|(names, shape)| names.iter().copied().zip(shape.iter().copied()))
+            .filter(|(other, _)| *other != name)
+    };
+    let function = beside().find(|(_, field)| *field == Field::Function);
+    let swapped = function.map(|(other, _)| other);
+    let is_operation_field = match swapped {
+        Some(other) => {
+            inferred(table, dialect, Field::Function).contains(&other) && holds_types(&other)
+        }
+        None => beside().any(|(_, field)| {
+            matches!(
+                field,
+                Field::Kind | Field::Status | Field::Success | Field::Start
+            )
+        }),
+    };
+    if is_operation_field {
+        dialect.revise_field(table.cells.named(name), Field::Function);
+        if let Some(other) = swapped {
+            dialect.revise_field(table.cells.named(other), Field::Kind);
+        }
+    }
+}
+
+/// If invocations are entries of their own and have no start, a field such as `return` is not the end of an operation.
+pub(super) fn infer_ends(table: &Table, dialect: &mut Dialect) {
+    let is_timed_by_start =
+        |shape: &Vec<Field>| shape.contains(&Field::Start) && !shape.contains(&Field::Time);
+    if !dialect.has_invocations() || meanings(table, dialect).iter().any(is_timed_by_start) {
+        return;
+    }
+    for name in inferred(table, dialect, Field::End) {
+        let name = table.cells.named(name);
+        let is_answer = name.eq_ignore_ascii_case("return");
+        dialect.revise_field(
+            name,
+            if is_answer {
+                Field::Answer
+            } else {
+                Field::Ignored
+            },
+        );
+    }
+}

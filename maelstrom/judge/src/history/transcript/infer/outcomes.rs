@@ -1,0 +1,204 @@
+//! Infers what the fields for answers, statuses, flags and errors say about outcomes.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use foldhash::HashMap;
+
+use super::answers::{Answers, Besides};
+use crate::edn::{Cell, plain};
+use crate::history::Kind;
+use crate::history::transcript::answer::{Said, Signal, mentions_outcome};
+use crate::history::transcript::apply::outcome::Signals;
+use crate::history::transcript::choice::option;
+use crate::history::transcript::field::{Field, is_swap};
+use crate::history::transcript::{Further, Transcript};
+
+/// What the completions of one function have in `value` and in a field for the answer.
+#[derive(Clone, Copy, Debug, Default)]
+struct Columns {
+    /// Whether `value` says more than the invocation did.
+    has_values: bool,
+    /// Whether the other field may hold more than a word for the outcome.
+    has_answers: bool,
+    /// The number of the name of that field.
+    name: Option<u32>,
+}
+
+/// What one field for the status holds.
+#[derive(Clone, Debug)]
+struct Statuses {
+    answers: Answers,
+    /// The functions that ever have a status in it. For the others, `nil` there says nothing.
+    functions: BTreeSet<u32>,
+}
+
+impl Transcript {
+    /// Finds the functions for which the field for the answer is a status, because `value` holds their answers already.
+    pub(in crate::history) fn infer_statuses_in_answers(&mut self, counterparts: &[u32]) {
+        let mut columns: BTreeMap<u32, Columns> = BTreeMap::new();
+        let mut are_words: HashMap<Cell, bool> = HashMap::default();
+        for (entry, begun) in self.entries.iter().zip(counterparts) {
+            if !entry.has_returned() {
+                continue;
+            }
+            let begun = &self.entries[*begun as usize];
+            let field = self
+                .place_of(entry, Field::Answer)
+                .map(|at| self.further[at]);
+            let answer = field.map_or(Cell::ABSENT, |field| field.value);
+            let columns = columns.entry(entry.function).or_default();
+            columns.name = columns.name.or(field.map(|field| field.name));
+            let is_alone = entry.is_whole || begun.kind != Some(Kind::Invoke);
+            let is_new = if is_alone {
+                !self.has_arguments
+            } else {
+                !self.cells.are_equal(entry.value, begun.value)
+            };
+            columns.has_values |= is_new && !entry.value.is_nothing();
+            if is_alone && !columns.has_answers && !answer.is_nothing() {
+                columns.has_answers = !*are_words.entry(answer).or_insert_with(|| {
+                    let word = self.cells.as_name(answer).filter(|word| word.len() > 1);
+                    let scope = self.cells.named(columns.name.unwrap_or_default());
+                    word.is_some_and(|word| {
+                        self.said_in(scope, &word.into()).is_some()
+                            || mentions_outcome(word).is_some()
+                    })
+                });
+            }
+        }
+        for (function, columns) in columns {
+            if let Some(name) = columns
+                .name
+                .filter(|_| columns.has_values && !columns.has_answers)
+            {
+                let [function, name] = [function, name].map(|it| self.cells.named(it));
+                self.dialect.infer_status_in_answer(function, name);
+            }
+        }
+    }
+
+    /// Returns the meaning of every value of a status, flag or error field. Adds the inferred ones to the dialect's options,
+    /// and notes the first word that is not known.
+    pub(in crate::history) fn infer_signals(&mut self) -> Signals {
+        let (statuses, conditional) = (self.statuses(), self.conditional_functions());
+        let (mut signals, mut choices) = (Signals::default(), Vec::new());
+        // In Jepsen's histories, an operation that ended ok may have an error as a remark.
+        let has_errors = !self.is_of_jepsen();
+        for entry in self.entries.iter().filter(|entry| entry.has_returned()) {
+            for field in self.further(entry) {
+                let counts = match field.field {
+                    Field::Status
+                    | Field::Success
+                    | Field::Failure
+                    | Field::Open
+                    | Field::Found => true,
+                    Field::Condition => conditional.contains(&entry.function),
+                    Field::Error => has_errors,
+                    _ => false,
+                };
+                if !counts || signals.knows(entry, field) {
+                    continue;
+                }
+                let (name, value) = (self.cells.named(field.name), self.cells.value(field.value));
+                let signal = if field.field == Field::Status {
+                    let status = statuses.get(&field.name);
+                    let status = status.filter(|it| it.functions.contains(&entry.function));
+                    status.map(|it| {
+                        Signal::Status(it.answers.meaning(field.value).unwrap_or(Said::Open))
+                    })
+                } else {
+                    choices.extend(self.inferred_in_field(name, field.field, &value));
+                    self.signal(name, field.field, &value)
+                };
+                signals.set(entry, field, signal);
+            }
+        }
+        let mut doubt = self.doubt.take().or_else(|| self.error_doubt(&signals));
+        for Statuses { answers, .. } in statuses.values() {
+            doubt = doubt.or_else(|| answers.doubt(self, false));
+            choices.extend(answers.choices(self));
+        }
+        self.doubt = doubt;
+        choices
+            .into_iter()
+            .for_each(|choice| self.dialect.add(choice));
+        signals
+    }
+
+    /// An error that is not known leaves the outcome indeterminate. That is in doubt if it reads like a refusal, and no status
+    /// says that it is one.
+    fn error_doubt(&self, signals: &Signals) -> Option<String> {
+        let mut returned = self.entries.iter().filter(|entry| entry.has_returned());
+        let text = signals.has_unknown_errors().then(|| {
+            returned.find_map(|entry| {
+                let has = |field: &Further, signal| signals.of(entry, field) == Some(signal);
+                let error = self
+                    .further(entry)
+                    .find(|it| has(it, Signal::UnknownError))?;
+                let is_refused = |it: &Further| {
+                    [Said::No, Said::Empty]
+                        .iter()
+                        .any(|said| has(it, Signal::Status(*said)))
+                };
+                let text = self.cells.as_name(error.value)?;
+                (!self.further(entry).any(is_refused) && mentions_outcome(text) == Some(Said::No))
+                    .then_some(text)
+            })
+        })??;
+        let [fail, info] = ["fail", "info"].map(|it| option("answer", it, text));
+        Some(format!(
+            "it is not known what the error {text:?} means: say {fail} if the operation did not take effect, or {info} if \
+             it may have"
+        ))
+    }
+
+    /// The fields for statuses, by the numbers of their names.
+    fn statuses(&self) -> BTreeMap<u32, Statuses> {
+        let (mut statuses, mut blank) = (BTreeMap::new(), BTreeSet::new());
+        for entry in self.entries.iter().filter(|entry| entry.has_returned()) {
+            let fields = self.further(entry);
+            for field in fields.filter(|it| it.field == Field::Status) {
+                if field.value.is_nothing() {
+                    blank.insert((field.name, entry.function));
+                    continue;
+                }
+                let status = statuses.entry(field.name).or_insert_with(|| Statuses {
+                    answers: Answers::new(self.cells.named(field.name), Besides::Nothing),
+                    functions: BTreeSet::new(),
+                });
+                status.answers.add(field.value, self);
+                status.functions.insert(entry.function);
+            }
+        }
+        for (name, function) in blank {
+            if let Some(status) = statuses
+                .get_mut(&name)
+                .filter(|it| it.functions.contains(&function))
+            {
+                status.answers.add(Cell::NIL, self);
+            }
+        }
+        statuses
+    }
+
+    /// The functions for which a flag such as `swapped` counts: those that are called so, and those for which it is ever true.
+    fn conditional_functions(&self) -> BTreeSet<u32> {
+        let (mut seen, mut conditional) = (BTreeSet::new(), BTreeSet::new());
+        let is_called_so = |function| {
+            let name = plain(self.cells.named(function));
+            let has = |words: &[&str]| words.iter().any(|word| name.contains(word));
+            is_swap(&name) || has(&["acquire", "lock"]) && !has(&["unlock", "release"])
+        };
+        for entry in self
+            .entries
+            .iter()
+            .filter(|_| self.has(&[Field::Condition]))
+        {
+            let is_true = self.field(entry, Field::Condition) == Cell::TRUE;
+            if is_true || seen.insert(entry.function) && is_called_so(entry.function) {
+                conditional.insert(entry.function);
+            }
+        }
+        conditional
+    }
+}
