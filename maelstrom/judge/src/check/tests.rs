@@ -13,3 +13,8 @@ pub(crate) fn deterministic() -> ProptestConfig {
         ..ProptestConfig::with_cases(512)
     }
 }
+
+/// Returns the number of random histories that a test tries: `ORACLE_CASES`, or else a quick sample.
+pub(crate) fn cases(sample: u64) -> u64 {
+    std::env::var("ORACLE_CASES").map_or(sample, |it| it.parse().expect("ORACLE_CASES is a number"))
+}

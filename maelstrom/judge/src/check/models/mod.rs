@@ -20,6 +20,7 @@ mod catalogue;
 mod collection;
 mod consistency;
 mod counter;
+mod crossing;
 mod doubts;
 mod drain;
 mod elements;
@@ -53,7 +54,7 @@ use self::judged::{Judged, Noted};
 use self::keyed::{Keyed, judge_all};
 use self::objects::{Object, Objects};
 use self::operations::Function;
-use self::questions::Stake;
+use self::questions::{Question, Stake};
 use self::reorder::Order;
 use self::weaker::Weaker;
 use super::{Analysis, OnKey, Verdict};
@@ -219,10 +220,16 @@ impl NamedModel {
         }
         let questions = questions::of(self, transcript, options);
         // A result that is still in question must not be reported when the time runs out.
-        let is_certain = questions.iter().all(|it| it.stake == Stake::Remark);
+        let is_remark = |question: &Question| question.stake == Stake::Remark;
         let options = &Options {
-            on_key: options.on_key.filter(|_| is_certain),
-            on_search: options.on_search.filter(|_| is_certain),
+            on_key: (options.on_key).filter(|_| {
+                questions
+                    .iter()
+                    .all(|it| is_remark(it) || it.is_then_invalid)
+            }),
+            on_search: options
+                .on_search
+                .filter(|_| questions.iter().all(is_remark)),
             ..options.clone()
         };
         let analysis = self.judge_with_ties(transcript, options);

@@ -8,25 +8,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use foldhash::HashSet;
 
-use super::canonical::Call;
-use super::objects::{Object, Objects};
+use super::objects::Objects;
 use super::operations::{Role, find};
-use super::{Judge, Keys, NamedModel, Options};
-use crate::edn::{Cell, Value};
+use super::{Judge, Keys, NamedModel, Options, crossing};
+use crate::edn::Cell;
 use crate::history::{Entry, Field, Kind, Said, Transcript, option};
 
 /// The most operations of a history in which each may have an object of its own.
 const SINGLE_MAX: usize = 8;
-
-/// The models that return only values that a client wrote, or the initial one.
-const RETURN_WHAT_WAS_WRITTEN: [&str; 6] = [
-    "register",
-    "cas-register",
-    "set",
-    "queue",
-    "unordered-queue",
-    "stack",
-];
 
 /// A meaning that a field may have.
 #[derive(Clone, Copy)]
@@ -183,6 +172,16 @@ impl<'t> Column<'t> {
         if meaning.field != Field::Key {
             return Some(question);
         }
+        if let Judge::Transactions(write, _) = self.model.judge {
+            question.is_then_invalid = crossing::in_transactions(
+                self.transcript,
+                self.operations(),
+                write,
+                self.name,
+                &options.initial,
+            )?;
+            return Some(question);
+        }
         // The field adds to the keys that the history has.
         let objects = objects()?;
         match (objects.keys, self.key_field()) {
@@ -194,55 +193,15 @@ impl<'t> Column<'t> {
             _ => {}
         }
         question.keys = (objects.keys == Keys::Value).then_some(Keys::Value);
-        question.is_then_invalid = RETURN_WHAT_WAS_WRITTEN.contains(&self.model.name)
-            && (0..objects.len())
-                .any(|it| self.is_crossed(&objects.get(it), &options.initial) == Some(true));
+        question.is_then_invalid = (0..objects.len()).any(|object| {
+            crossing::in_object(
+                &objects.get(object),
+                self.model.name,
+                self.name,
+                &options.initial,
+            ) == Some(true)
+        });
         Some(question)
-    }
-
-    /// Returns whether a client saw a value that was not written under its own value of this field; `None` if values are
-    /// lists, which equal cells do not identify.
-    fn is_crossed(&self, object: &Object<'_>, initial: &Value) -> Option<bool> {
-        let transcript = &object.objects.transcript;
-        let cells = &transcript.cells;
-        let single = |cell| cells.as_seq(cell).is_none().then_some(cell);
-        let part = |call: &Call| {
-            single(transcript.named_field(&transcript.entries[call.places[0] as usize], self.name))
-        };
-        let mut written = HashSet::default();
-        for call in object
-            .calls
-            .iter()
-            .filter(|call| object.role(call) != Role::Ask)
-        {
-            let value = match object.role(call) {
-                Role::Swap => *cells.as_seq(call.argument)?.last()?,
-                _ => call.argument,
-            };
-            written.insert((part(call)?, single(value)?));
-        }
-        let initial = cells.find(initial);
-        for call in object
-            .calls
-            .iter()
-            .filter(|call| object.role(call) == Role::Ask && call.outcome == Kind::Ok)
-        {
-            let function = object.objects.functions[usize::from(call.function)];
-            let seen = if self.model.name == "set" || function.name == "drain" {
-                cells.as_seq(call.result).unwrap_or_default()
-            } else {
-                std::slice::from_ref(&call.result)
-            };
-            for &value in seen
-                .iter()
-                .filter(|it| !it.is_nothing() && Some(**it) != initial)
-            {
-                if !written.contains(&(part(call)?, single(value)?)) {
-                    return Some(true);
-                }
-            }
-        }
-        Some(false)
     }
 
     /// Whether it is false for some change, and for no read: nearly any history is valid without its reads.
@@ -333,15 +292,21 @@ impl<'t> Column<'t> {
         let is_name = |(begun, _)| self.transcript.cells.as_name(self.of(begun)).is_some();
         let are_few_names =
             || self.operations().count() <= SINGLE_MAX && self.operations().all(is_name);
-        let varies = matches!(self.model.judge, Judge::Objects(..))
+        let varies = !matches!(self.model.judge, Judge::Whole(_))
             && !values().is_sorted_by(|a, b| a == b)
-            && self.operations().all(is_same_at_end)
-            && !self.counts_operations();
-        if varies && self.repeats() {
-            Some(Stake::Any)
-        } else {
-            (varies && are_few_names()).then_some(Stake::Remark)
+            && self.operations().all(is_same_at_end);
+        if !varies || !self.repeats() {
+            return (varies && are_few_names()).then_some(Stake::Remark);
         }
+        // Transactions have keys of their own, and ascending numbers usually count operations. Such a field is suspected
+        // only if it would explain a violation.
+        let is_unlikely =
+            matches!(self.model.judge, Judge::Transactions(..)) || self.counts_operations();
+        Some(if is_unlikely {
+            Stake::Invalid
+        } else {
+            Stake::Any
+        })
     }
 
     /// What the function of an entry does; nothing for transactions and logs.

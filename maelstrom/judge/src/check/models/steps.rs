@@ -10,11 +10,38 @@ use super::judged::Judged;
 use crate::check::Analysis;
 use crate::edn::Value;
 use crate::history::{
-    Choice, History, Kind, Operation, Said, Transcript, mentions_outcome, option,
+    Choice, Field, History, Kind, Operation, Said, Transcript, mentions_outcome, option,
 };
 
 /// Returns what an answer says.
 type SaidBy<'a> = &'a mut dyn FnMut(&Value) -> Option<Said>;
+
+/// The field for the key of an operation.
+#[derive(Clone, Copy)]
+struct KeyField<'a> {
+    value: &'a Value,
+    /// Whether the user named the field. It is then also a part of the keys of listed steps.
+    is_given: bool,
+}
+
+impl<'a> KeyField<'a> {
+    fn of(operation: &'a Operation, transcript: &Transcript) -> Option<KeyField<'a>> {
+        let is_key =
+            |name: &str| name == "key" || transcript.dialect.field(name) == Some(Field::Key);
+        let (name, value) = operation.extra.iter().find(|(name, _)| is_key(name))?;
+        Some(KeyField {
+            value,
+            is_given: transcript.dialect.is_given_key(name),
+        })
+    }
+
+    /// Returns a step whose key is the pair of this field and its own key.
+    fn qualify(self, step: &Value) -> Value {
+        let mut parts = parts(step).to_vec();
+        parts[1] = Value::vector([self.value.clone(), parts[1].clone()]);
+        Value::vector(parts)
+    }
+}
 
 /// Judges a history in that form. `write` names the step that writes, and the transcript knows what answers say.
 pub(super) fn judge(
@@ -32,6 +59,7 @@ pub(super) fn judge(
     let is_usual = |operation: &Operation| {
         let steps = operation.value.as_seq().filter(|_| operation.f == "txn");
         steps.is_some_and(|steps| steps.iter().all(is_usual_step))
+            && KeyField::of(operation, transcript).is_none_or(|key| !key.is_given)
     };
     if history.clients().all(is_usual)
         || history.well_formed().is_err() && history.pairs().next().is_some()
@@ -44,9 +72,9 @@ pub(super) fn judge(
         if operation.is_client() {
             let begun = history.invocation(&operation).unwrap_or(&operation);
             let ended = history.completion(begun).unwrap_or(begun);
-            let Some((outcome, steps)) =
-                transaction(begun, ended, write, &mut |it| transcript.said(it))
-            else {
+            let Some((outcome, steps)) = transaction(begun, ended, write, transcript, &mut |it| {
+                transcript.said(it)
+            }) else {
                 let (index, f, value) = (ended.index, &ended.f, &ended.value);
                 return Box::new(Judged::unknown(format!(
                     "operation {index} is not a transaction of steps such as [:r key value] and [:{write} key value]: {f} {value}. \
@@ -71,7 +99,7 @@ pub(super) fn choices(transcript: &Transcript, write: &str) -> Vec<Choice> {
     for operation in history.clients() {
         if operation.kind == Kind::Ok {
             let begun = history.invocation(operation).unwrap_or(operation);
-            transaction(begun, operation, write, &mut |answer| {
+            transaction(begun, operation, write, transcript, &mut |answer| {
                 words.extend(transcript.inferred_in("", answer));
                 transcript.said(answer)
             });
@@ -97,9 +125,11 @@ fn transaction(
     begun: &Operation,
     ended: &Operation,
     write: &str,
+    transcript: &Transcript,
     said: SaidBy<'_>,
 ) -> Option<(Kind, Vec<Value>)> {
-    let (asked, answered) = (steps(begun, write), steps(ended, write));
+    let key = KeyField::of(begun, transcript).or_else(|| KeyField::of(ended, transcript));
+    let (asked, answered) = (steps(begun, write, key), steps(ended, write, key));
     let Some(asked) = asked else {
         // Some clients say what they ask for only once it is done.
         return match (answered, ended.kind) {
@@ -168,22 +198,24 @@ fn parts(step: &Value) -> &[Value] {
 }
 
 /// The steps of an operation: those that it lists, or the one that it is.
-fn steps(operation: &Operation, write: &str) -> Option<Vec<Value>> {
+fn steps(operation: &Operation, write: &str, key: Option<KeyField<'_>>) -> Option<Vec<Value>> {
     let value = &operation.value;
     let name = step_name(&operation.f, write);
     // An empty list is a transaction without steps, or what the only step read.
     let listed = value
         .as_seq()
         .filter(|steps| !steps.is_empty() || name.is_none());
-    let listed =
+    let listed: Option<Vec<Value>> =
         listed.and_then(|steps| steps.iter().map(|step| usual_step(step, write)).collect());
-    if listed.is_some() {
-        return listed;
+    if let Some(listed) = listed {
+        return Some(match key {
+            Some(key) if key.is_given => listed.iter().map(|step| key.qualify(step)).collect(),
+            _ => listed,
+        });
     }
     let name = Value::keyword(name?);
-    let key = operation.extra.iter().find(|(name, _)| name == "key");
     let step = match (key, value.as_seq()) {
-        (Some((_, key)), _) => [name, key.clone(), value.clone()],
+        (Some(key), _) => [name, key.value.clone(), value.clone()],
         // A list in a list is a step that was not understood, and not a key.
         (None, Some([key, ..])) if key.as_seq().is_some_and(|step| step.len() == 3) => return None,
         (None, Some([key, value])) => [name, key.clone(), value.clone()],
@@ -214,7 +246,7 @@ fn usual_step(step: &Value, write: &str) -> Option<Value> {
     ]))
 }
 
-fn step_name<'a>(name: &str, write: &'a str) -> Option<&'a str> {
+pub(super) fn step_name<'a>(name: &str, write: &'a str) -> Option<&'a str> {
     match name.trim().trim_start_matches(':').to_lowercase().as_str() {
         "r" | "read" | "get" => Some("r"),
         "append" if write == "append" => Some(write),

@@ -93,6 +93,12 @@ impl Checker<'_> {
         level: Level,
         on_search: Option<&dyn Fn()>,
     ) -> Result<Decision, Box<TxnAnalysis>> {
+        let quick = QUICK_STEPS * self.history.len();
+        // Lists show the order of their writes, and leave few choices.
+        let shortcut = level.shortcut().filter(|_| self.data == DataType::Register);
+        if shortcut.is_some_and(|stronger| self.is_proven(stronger, quick)) {
+            return Ok(Decision::Holds);
+        }
         let mut search = match Search::new(self.history, self.data, level, self.initial) {
             Ok(search) => search,
             Err(Decision::Violated(finding)) => {
@@ -101,7 +107,6 @@ impl Checker<'_> {
             }
             Err(decision) => return Ok(decision),
         };
-        let quick = QUICK_STEPS * self.history.len();
         let decision = search.run(quick);
         if search.has_unique_writes()
             && matches!(decision, Decision::Violated(_) | Decision::OutOfSteps)
@@ -115,6 +120,11 @@ impl Checker<'_> {
             on_search();
         }
         Ok(search.run(quick + FURTHER_STEPS))
+    }
+
+    fn is_proven(&self, level: Level, steps: usize) -> bool {
+        Search::new(self.history, self.data, level, self.initial)
+            .is_ok_and(|mut search| matches!(search.run(steps), Decision::Holds))
     }
 
     fn require_no_anomaly(&mut self) -> Result<(), Box<TxnAnalysis>> {

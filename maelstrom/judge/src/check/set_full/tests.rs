@@ -282,8 +282,9 @@ fn long_histories_with_long_reads_are_quick() {
     // 4,000 adds, each followed by a read of everything so far but the newest element.
     let read: Vec<_> = (0..4000i64).map(crate::edn::Value::from).collect();
     let mut history = History::default();
+    let template = crate::check::tests::operation("0 invoke read nil");
     let entry = |kind, f: &'static str, value| {
-        let mut op = crate::check::tests::operation("0 invoke read nil");
+        let mut op = template.clone();
         (op.kind, op.f, op.value) = (kind, f.into(), value);
         op
     };

@@ -95,9 +95,26 @@ pub(super) enum Signal {
     /// A flag, or an error that is known.
     Other(Said),
     UnknownError,
+    /// A flag for success or a status that holds a word which is not known.
+    UnknownFlag,
 }
 
 impl Signal {
+    /// Returns the first word among these fields that decides an outcome and is not known: in a flag, or in an error that
+    /// reads like a refusal although no status says that it is one.
+    pub fn unknown_word(signals: impl Iterator<Item = (Signal, Value)> + Clone) -> Option<Value> {
+        let is_refused =
+            (signals.clone()).any(|(it, _)| matches!(it, Signal::Status(Said::No | Said::Empty)));
+        let is_unknown = |(signal, value): &(Signal, Value)| match signal {
+            Signal::UnknownFlag => true,
+            Signal::UnknownError => {
+                !is_refused && value.as_name().and_then(mentions_outcome) == Some(Said::No)
+            }
+            _ => false,
+        };
+        signals.into_iter().find(is_unknown).map(|(_, value)| value)
+    }
+
     /// Returns what several fields say together.
     pub fn together(signals: impl Iterator<Item = Signal>) -> Option<Said> {
         let (mut most, mut is_refused, mut has_error) = (None, false, false);
@@ -106,6 +123,7 @@ impl Signal {
             match signal {
                 Signal::Status(said) | Signal::Other(said) => most = most.max(Some(said)),
                 Signal::UnknownError => has_error = true,
+                Signal::UnknownFlag => most = Some(Said::Open),
             }
         }
         // An error that is not known may have come after the effect.
@@ -150,6 +168,9 @@ impl Transcript {
         };
         Some(match field {
             Field::Success | Field::Condition if value.is_nil() => Signal::Other(Said::Open),
+            Field::Success | Field::Condition if value.as_name().is_some_and(is_word) => {
+                said().map_or(Signal::UnknownFlag, Signal::Other)
+            }
             Field::Success | Field::Condition => {
                 Signal::Other(if flag()? { Said::Yes } else { Said::No })
             }
@@ -220,6 +241,11 @@ fn deciding_part(parts: &[Value]) -> Option<&Value> {
         [word @ Value::Keyword(_), ..] => Some(word),
         _ => None,
     }
+}
+
+/// Returns whether a text is a word, and not an identifier or a date.
+pub(super) fn is_word(text: &str) -> bool {
+    !text.is_empty() && !text.contains(|c: char| c.is_ascii_digit())
 }
 
 fn said_in_words(text: &str) -> Option<Said> {

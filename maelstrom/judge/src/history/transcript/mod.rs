@@ -182,7 +182,7 @@ impl Transcript {
     }
 
     /// The further fields of an entry.
-    fn further(&self, entry: &Entry) -> impl Iterator<Item = &Further> {
+    fn further(&self, entry: &Entry) -> impl Iterator<Item = &Further> + Clone {
         let first = entry.further;
         let fields = self.further.get(first as usize..).unwrap_or_default();
         fields.iter().take_while(move |field| field.first == first)

@@ -252,10 +252,12 @@ fn named_processes_are_numbered() {
         .map(|op| op.process.to_string())
         .collect();
     assert_eq!(processes, ["0", "1", "0", ":nemesis"]);
-    // Where others have numbers, a name is no client.
+    // Where others have numbers, a name is a client only if it completes one of their operations.
     let mixed = format!("{text} {{:type :invoke, :f :read, :process 0}}");
     let history = read(&mixed).unwrap();
-    assert_eq!(history.clients().count(), 1);
+    assert_eq!(history.clients().count(), 3);
+    let other = read(&mixed.replace(":f :read, :process 0", ":f :write, :process 0")).unwrap();
+    assert_eq!(other.clients().count(), 1);
 }
 
 #[test]

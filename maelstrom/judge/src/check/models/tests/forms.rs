@@ -23,6 +23,7 @@ fn cases() -> Vec<Case> {
         include_str!("outcomes.txt"),
         include_str!("names.txt"),
         include_str!("evidence.txt"),
+        include_str!("dialects.txt"),
     ];
     for line in files
         .iter()

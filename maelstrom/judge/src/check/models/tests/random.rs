@@ -1,6 +1,7 @@
-//! The quick checkers of queues and sets say what the search for an order says, on thousands of small histories.
+//! The quick checkers of queues and sets say what the search for an order says, on small random histories.
 
 use std::collections::BTreeSet;
+use std::sync::LazyLock;
 
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
@@ -11,10 +12,11 @@ use super::super::set;
 use super::*;
 use crate::check::Verdict;
 use crate::check::object::{Answer, Call, Model, judge as search};
+use crate::check::tests::{cases, operation};
 use crate::edn::Value;
 use crate::history::{Kind, Operation, Process};
 
-const HISTORIES: u64 = 3000;
+static TEMPLATE: LazyLock<Operation> = LazyLock::new(|| operation("0 invoke read nil"));
 
 /// A history of up to eight operations, one for each process. `effect` applies an operation to the object and
 /// returns its result.
@@ -62,7 +64,7 @@ fn draw(
             f: (*f).into(),
             value: value.clone(),
             process: Process::Client(number as u64),
-            ..crate::check::tests::operation("0 invoke read nil")
+            ..TEMPLATE.clone()
         });
     }
     history
@@ -76,10 +78,10 @@ fn attempts(model: &str, history: &History) -> Vec<Attempt> {
     objects.get(0).attempts()
 }
 
-/// Compares verdicts, and returns how many histories are valid.
-fn count_valid(verdicts: impl Fn(&mut ChaCha8Rng) -> (Verdict, Verdict, History)) -> u64 {
-    let mut valid = 0;
-    for seed in 0..HISTORIES {
+/// Compares verdicts, and makes sure that both valid and invalid histories occur.
+fn compare(verdicts: impl Fn(&mut ChaCha8Rng) -> (Verdict, Verdict, History)) {
+    let (histories, mut valid) = (cases(1000), 0);
+    for seed in 0..histories {
         let (quick, searched, history) = verdicts(&mut ChaCha8Rng::seed_from_u64(seed));
         assert_eq!(
             quick,
@@ -89,12 +91,15 @@ fn count_valid(verdicts: impl Fn(&mut ChaCha8Rng) -> (Verdict, Verdict, History)
         );
         valid += u64::from(quick == Verdict::Valid);
     }
-    valid
+    assert!(
+        (histories / 4..histories * 9 / 10).contains(&valid),
+        "{valid} are valid"
+    );
 }
 
 /// Compares the verdicts on collections that hand out the element at a place.
 fn collections(name: &str, collection: Collection, place: fn(usize) -> usize) {
-    let valid = count_valid(|rng| {
+    compare(|rng| {
         let mut held: Vec<Value> = Vec::new();
         let operation = |rng: &mut ChaCha8Rng, number: usize| match rng.random_bool(0.5) {
             true => ("enqueue", Value::from(number)),
@@ -121,10 +126,6 @@ fn collections(name: &str, collection: Collection, place: fn(usize) -> usize) {
             .verdict();
         (quick, searched.verdict, history)
     });
-    assert!(
-        (HISTORIES / 4..HISTORIES * 9 / 10).contains(&valid),
-        "{valid} are valid"
-    );
 }
 
 #[test]
@@ -136,7 +137,7 @@ fn patterns_of_collections_are_all_that_can_go_wrong() {
 
 #[test]
 fn registers_are_judged_alike_with_and_without_their_results() {
-    let valid = count_valid(|rng| {
+    compare(|rng| {
         let mut held = Value::Nil;
         let operation = |rng: &mut ChaCha8Rng, _: usize| {
             let [from, to] = [0; 2].map(|_| Value::from(rng.random_range(0..4)));
@@ -165,10 +166,6 @@ fn registers_are_judged_alike_with_and_without_their_results() {
         };
         (verdict(true), verdict(false), history)
     });
-    assert!(
-        (HISTORIES / 4..HISTORIES * 9 / 10).contains(&valid),
-        "{valid} are valid"
-    );
 }
 
 /// A set that only grows: an operation adds an element, or reads all.
@@ -195,7 +192,7 @@ impl Model for GrowingSet {
 
 #[test]
 fn layers_of_a_set_decide_whether_there_is_an_order() {
-    let valid = count_valid(|rng| {
+    compare(|rng| {
         let mut held: BTreeSet<Value> = BTreeSet::new();
         let operation = |rng: &mut ChaCha8Rng, _: usize| match rng.random_bool(0.5) {
             true => ("add", Value::from(rng.random_range(0..5))),
@@ -254,8 +251,4 @@ fn layers_of_a_set_decide_whether_there_is_an_order() {
             history,
         )
     });
-    assert!(
-        (HISTORIES / 4..HISTORIES * 9 / 10).contains(&valid),
-        "{valid} are valid"
-    );
 }

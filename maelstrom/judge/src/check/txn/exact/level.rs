@@ -131,6 +131,19 @@ impl Level {
         })
     }
 
+    /// Returns a stronger model whose order is easier to find, if the search for this one has to make choices. Real time
+    /// settles most of them.
+    pub fn shortcut(self) -> Option<Level> {
+        use Rule::*;
+        Level::named(match self.rule {
+            _ if self.has_real_time() => return None,
+            Serial | UpdateSerial => "strong-serializable",
+            CursorStability | MonotonicView | MonotonicSnapshot | UpdateAtomic
+            | ParallelSnapshot | Prefix | Snapshot => "strong-snapshot-isolation",
+            _ => return None,
+        })
+    }
+
     /// Returns whether the commit order must respect real time.
     pub fn has_real_time(self) -> bool {
         self.order == Realtime

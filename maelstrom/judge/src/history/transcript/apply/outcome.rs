@@ -58,8 +58,10 @@ impl Signals {
         *self.0.get(&Occurrence::of(entry, field))?
     }
 
-    pub fn has_unknown_errors(&self) -> bool {
-        self.0.values().any(|it| *it == Some(Signal::UnknownError))
+    pub fn has_unknown_words(&self) -> bool {
+        self.0
+            .values()
+            .any(|it| matches!(it, Some(Signal::UnknownError | Signal::UnknownFlag)))
     }
 }
 

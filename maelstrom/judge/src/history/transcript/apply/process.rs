@@ -1,8 +1,10 @@
 //! Who did what: clients have numbers, and everything else injects faults.
 
+use std::collections::BTreeSet;
 use std::collections::btree_map::{self, BTreeMap};
 
 use anyhow::Result;
+use foldhash::HashSet;
 
 use crate::edn::Cell;
 use crate::history::Kind;
@@ -19,8 +21,8 @@ enum Who {
 }
 
 impl Transcript {
-    /// Gives each client a number. If some are numbers, then anything else is no client, as in Jepsen; names count as
-    /// clients if all have names.
+    /// Gives each client a number. Among numbers, a name injects faults as in Jepsen, unless it completes an operation
+    /// that a numbered client also has.
     pub(in crate::history) fn processes(&mut self) -> Result<()> {
         let is_number = |entry: &Entry| entry.process.as_int().is_some_and(|number| number >= 0);
         if self.entries.iter().all(is_number) {
@@ -36,17 +38,29 @@ impl Transcript {
         if !has_numbers && !known.values().any(|who| matches!(who, Who::Name(_))) {
             return self.anonymous();
         }
+        let named_clients = if has_numbers {
+            self.named_clients(&known)
+        } else {
+            BTreeSet::new()
+        };
+        let taken = known.values().filter_map(|who| match who {
+            Who::Number(number) => Some(number + 1),
+            _ => None,
+        });
+        let first_free = taken.max().unwrap_or(0);
         let mut numbers: BTreeMap<&str, u64> = BTreeMap::new();
         let mut other = None;
         for entry in &mut self.entries {
             let number = match &known[&entry.process.bits()] {
                 Who::Number(number) => Some(*number),
-                Who::Name(name) if has_numbers => {
+                Who::Name(name)
+                    if has_numbers && !named_clients.contains(&entry.process.bits()) =>
+                {
                     other = other.or(entry.kind.filter(|kind| *kind != Kind::Info).map(|_| name));
                     None
                 }
                 Who::Name(name) => {
-                    let next = numbers.len() as u64;
+                    let next = first_free + numbers.len() as u64;
                     Some(*numbers.entry(name).or_insert(next))
                 }
                 Who::Nemesis => None,
@@ -63,6 +77,26 @@ impl Transcript {
             format!("process {name} is no number as the others are, so it was taken for one that injects faults")
         }));
         Ok(())
+    }
+
+    /// Returns the processes that have names, and complete an operation that a process with a number has too.
+    fn named_clients(&self, known: &BTreeMap<u64, Who>) -> BTreeSet<u64> {
+        let (mut of_numbers, mut of_names) = (HashSet::default(), BTreeSet::new());
+        if !known.values().any(|who| matches!(who, Who::Name(_))) {
+            return BTreeSet::new();
+        }
+        for entry in &self.entries {
+            let process = entry.process.bits();
+            match known[&process] {
+                Who::Number(_) => _ = of_numbers.insert(entry.function),
+                Who::Name(_) if entry.kind == Some(Kind::Ok) => {
+                    _ = of_names.insert((process, entry.function))
+                }
+                _ => {}
+            }
+        }
+        of_names.retain(|(_, function)| of_numbers.contains(function));
+        of_names.into_iter().map(|(process, _)| process).collect()
     }
 
     fn who(&self, entry: &Entry) -> Result<Who> {

@@ -7,8 +7,8 @@ use foldhash::HashMap;
 
 use crate::edn::{Cell, Value};
 use crate::history::Kind;
-use crate::history::transcript::answer::{Said, code, mentions_outcome};
-use crate::history::transcript::choice::{Choice, option, scoped_answer, spelling};
+use crate::history::transcript::answer::{Said, Signal, code, is_word, mentions_outcome};
+use crate::history::transcript::choice::{Choice, option, scoped_answer};
 use crate::history::transcript::{Field, Transcript};
 
 /// More different texts than these are data, such as tokens, and not words for yes and no.
@@ -96,6 +96,9 @@ impl Answers {
             .map(Reading::Given)
             .or_else(|| transcript.said_in(&self.scope, &value).map(Reading::Known));
         let reading = match (known, answer.as_int()) {
+            (Some(Reading::Known(_)), _) if unknown_word_in(&value, transcript).is_some() => {
+                Reading::Message
+            }
             (Some(reading), _) => reading,
             _ if value.is_nil() => {
                 self.has_nil = true;
@@ -106,6 +109,7 @@ impl Answers {
             }
             (_, Some(number)) => return self.add_number(number),
             _ if self.besides == Besides::Nothing => Reading::Message,
+            _ if self.unknown_flag(&value, transcript).is_some() => Reading::Message,
             _ => unknown_reading(&value, transcript),
         };
         match reading {
@@ -223,24 +227,37 @@ impl Answers {
             .filter(is_unknown)
             .min_by_key(|it| it.as_int() == Some(0))?;
         let value = transcript.cells.value(answer);
-        let [ok, fail, info] =
-            [("ok", Said::Yes), ("fail", Said::No), ("info", Said::Open)].map(|(name, said)| {
-                // `null` and numbers mean other things to other operations.
-                if value.as_name().is_some() || self.besides == Besides::Nothing {
-                    option("answer", name, &spelling(&value))
-                } else {
-                    scoped_answer(&self.scope, said, &value)
-                }
-            });
+        if let Some(name) = self.unknown_flag(&value, transcript) {
+            let [success, ignore] = ["success", "ignore"].map(|it| option("field", it, name));
+            return Some(format!(
+                "if {name:?} in the answer to {} says whether it was done, say {success}. If not, say {ignore}",
+                self.scope
+            ));
+        }
+        let value = unknown_word_in(&value, transcript).unwrap_or(value);
         let place = match self.besides {
             Besides::Nothing => format!("in the field {:?}", self.scope),
             _ => format!("as the answer to {}", self.scope),
         };
-        Some(format!(
-            "it is not known what {} means {place}: say {ok} if the operation took effect, {fail} if it did not, or \
-             {info} if it may have",
-            value.to_json()
+        // `null` and numbers mean other things to other operations.
+        let is_general = value.as_name().is_some() || self.besides == Besides::Nothing;
+        Some(doubt(
+            if is_general { "" } else { &self.scope },
+            &value,
+            &place,
         ))
+    }
+
+    /// Returns the name of a flag that is false and not known, in a map with which a lock or a compare-and-set was answered.
+    fn unknown_flag<'v>(&self, answer: &'v Value, transcript: &Transcript) -> Option<&'v str> {
+        let map = answer
+            .as_map()
+            .filter(|_| matches!(self.besides, Besides::Token | Besides::Found))?;
+        let flags = map
+            .iter()
+            .filter(|(_, value)| **value == Value::Bool(false));
+        let mut names = flags.filter_map(|(name, _)| name.as_name());
+        names.find(|name| transcript.meaning(name) == Field::Other)
     }
 
     /// A note on answers that were read as a success although they do not say so.
@@ -259,6 +276,32 @@ impl Answers {
     }
 }
 
+/// Asks what an answer means. `place` says where it appears, and `scope` where the options apply.
+pub(super) fn doubt(scope: &str, answer: &Value, place: &str) -> String {
+    let [ok, fail, info] =
+        [Said::Yes, Said::No, Said::Open].map(|said| scoped_answer(scope, said, answer));
+    format!(
+        "it is not known what {} means {place}: say {ok} if the operation took effect, {fail} if it did not, or {info} if \
+         it may have",
+        answer.to_json()
+    )
+}
+
+/// Returns a status, a flag or an error inside a map that decides the outcome and is not known.
+fn unknown_word_in(answer: &Value, transcript: &Transcript) -> Option<Value> {
+    let signals = answer.as_map()?.iter().filter_map(|(name, value)| {
+        let name = name.as_name()?;
+        let field = transcript.meaning(name);
+        let unknown =
+            (field == Field::Status && value.as_name().is_some()).then_some(Signal::UnknownFlag);
+        Some((
+            transcript.signal(name, field, value).or(unknown)?,
+            value.clone(),
+        ))
+    });
+    Signal::unknown_word(signals)
+}
+
 fn unknown_reading(answer: &Value, transcript: &Transcript) -> Reading {
     let mut fields = answer.as_map().into_iter().flatten();
     let is_status = |name: &str| transcript.meaning(name) == Field::Status;
@@ -266,9 +309,7 @@ fn unknown_reading(answer: &Value, transcript: &Transcript) -> Reading {
     match answer.as_name() {
         _ if has_status => Reading::Message,
         Some(text) if mentions_outcome(text).is_some() => Reading::Message,
-        Some(text) if !text.contains(|c: char| c.is_ascii_digit()) && !text.is_empty() => {
-            Reading::Word
-        }
+        Some(text) if is_word(text) => Reading::Word,
         _ => Reading::Data,
     }
 }

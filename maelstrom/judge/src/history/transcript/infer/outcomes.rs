@@ -4,12 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use foldhash::HashMap;
 
-use super::answers::{Answers, Besides};
+use super::answers::{Answers, Besides, doubt};
 use crate::edn::{Cell, plain};
 use crate::history::Kind;
 use crate::history::transcript::answer::{Said, Signal, mentions_outcome};
 use crate::history::transcript::apply::outcome::Signals;
-use crate::history::transcript::choice::option;
 use crate::history::transcript::field::{Field, is_swap};
 use crate::history::transcript::{Further, Transcript};
 
@@ -113,43 +112,30 @@ impl Transcript {
                 signals.set(entry, field, signal);
             }
         }
-        let mut doubt = self.doubt.take().or_else(|| self.error_doubt(&signals));
+        let mut first_doubt = self.doubt.take().or_else(|| self.word_doubt(&signals));
         for Statuses { answers, .. } in statuses.values() {
-            doubt = doubt.or_else(|| answers.doubt(self, false));
+            first_doubt = first_doubt.or_else(|| answers.doubt(self, false));
             choices.extend(answers.choices(self));
         }
-        self.doubt = doubt;
+        self.doubt = first_doubt;
         choices
             .into_iter()
             .for_each(|choice| self.dialect.add(choice));
         signals
     }
 
-    /// An error that is not known leaves the outcome indeterminate. That is in doubt if it reads like a refusal, and no status
-    /// says that it is one.
-    fn error_doubt(&self, signals: &Signals) -> Option<String> {
+    /// Returns the first flag or error whose meaning is in doubt, with the options that give it one.
+    fn word_doubt(&self, signals: &Signals) -> Option<String> {
+        if !signals.has_unknown_words() {
+            return None;
+        }
         let mut returned = self.entries.iter().filter(|entry| entry.has_returned());
-        let text = signals.has_unknown_errors().then(|| {
-            returned.find_map(|entry| {
-                let has = |field: &Further, signal| signals.of(entry, field) == Some(signal);
-                let error = self
-                    .further(entry)
-                    .find(|it| has(it, Signal::UnknownError))?;
-                let is_refused = |it: &Further| {
-                    [Said::No, Said::Empty]
-                        .iter()
-                        .any(|said| has(it, Signal::Status(*said)))
-                };
-                let text = self.cells.as_name(error.value)?;
-                (!self.further(entry).any(is_refused) && mentions_outcome(text) == Some(Said::No))
-                    .then_some(text)
-            })
-        })??;
-        let [fail, info] = ["fail", "info"].map(|it| option("answer", it, text));
-        Some(format!(
-            "it is not known what the error {text:?} means: say {fail} if the operation did not take effect, or {info} if \
-             it may have"
-        ))
+        let word = returned.find_map(|entry| {
+            let signal =
+                |field: &Further| Some((signals.of(entry, field)?, self.cells.value(field.value)));
+            Signal::unknown_word(self.further(entry).filter_map(signal))
+        })?;
+        Some(doubt("", &word, "in a flag or an error"))
     }
 
     /// The fields for statuses, by the numbers of their names.

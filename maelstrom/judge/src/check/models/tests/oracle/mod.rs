@@ -17,6 +17,7 @@ use rand_chacha::ChaCha8Rng;
 
 use crate::check::Verdict;
 use crate::check::models::{Judge, Keys, MODELS, NamedModel, Options};
+use crate::check::tests::cases;
 use crate::history::{Kind, Transcript};
 
 /// When an operation ran and how it ended.
@@ -160,8 +161,8 @@ fn oracle(model: &str) -> Oracle {
 }
 
 /// Runs generated cases through the reader and the checker.
-fn compare(model: &NamedModel, default_cases: usize) {
-    let cases = std::env::var("ORACLE_CASES").map_or(default_cases, |it| it.parse().unwrap());
+fn compare(model: &NamedModel, sample: u64) {
+    let cases = cases(sample) as usize;
     let (generate, combinations) = (oracle(model.name), settings::combinations(model));
     let mut verdicts: BTreeMap<Verdict, usize> = BTreeMap::new();
     for seed in 0..combinations.len() + cases {
@@ -207,7 +208,7 @@ fn is_transactional(model: &&NamedModel) -> bool {
 #[test]
 fn transactions_are_valid_exactly_if_the_definition_holds() {
     for model in MODELS.iter().filter(is_transactional) {
-        compare(model, 400);
+        compare(model, 1_500);
     }
 }
 

@@ -1,0 +1,115 @@
+//! Whether values cross a field: a client saw a value that nobody wrote under the same value of that field.
+//!
+//! If the field were part of the key, such a history would be invalid under every consistency model. That answers most
+//! [questions](super::questions) about keys in one pass, without a checker.
+
+use foldhash::HashSet;
+
+use super::canonical::Call;
+use super::objects::Object;
+use super::operations::Role;
+use super::steps::step_name;
+use crate::edn::{Cell, Cells, Value};
+use crate::history::{Entry, Kind, Transcript};
+
+/// The models of objects that return only values that a client wrote, or the initial one.
+const RETURN_WHAT_WAS_WRITTEN: [&str; 6] = [
+    "register",
+    "cas-register",
+    "set",
+    "queue",
+    "unordered-queue",
+    "stack",
+];
+
+/// Returns a cell unless it is a list, because equal lists may be in different cells.
+fn single(cell: Cell, cells: &Cells) -> Option<Cell> {
+    cells.as_seq(cell).is_none().then_some(cell)
+}
+
+/// Returns whether values of an object cross the field of this name; `None` if that cannot be told.
+pub(super) fn in_object(
+    object: &Object<'_>,
+    model: &str,
+    name: u32,
+    initial: &Value,
+) -> Option<bool> {
+    if !RETURN_WHAT_WAS_WRITTEN.contains(&model) {
+        return None;
+    }
+    let transcript = &object.objects.transcript;
+    let cells = &transcript.cells;
+    let part = |call: &Call| {
+        let begun = &transcript.entries[call.places[0] as usize];
+        single(transcript.named_field(begun, name), cells)
+    };
+    let mut written = HashSet::default();
+    for call in object.calls {
+        let value = match object.role(call) {
+            Role::Ask => continue,
+            Role::Swap => *cells.as_seq(call.argument)?.last()?,
+            _ => call.argument,
+        };
+        written.insert((part(call)?, single(value, cells)?));
+    }
+    let initial = cells.find(initial);
+    let is_read = |call: &&Call| object.role(call) == Role::Ask && call.outcome == Kind::Ok;
+    for call in object.calls.iter().filter(is_read) {
+        let function = object.objects.functions[usize::from(call.function)];
+        let seen = if model == "set" || function.name == "drain" {
+            cells.as_seq(call.result).unwrap_or_default()
+        } else {
+            std::slice::from_ref(&call.result)
+        };
+        for &value in seen
+            .iter()
+            .filter(|it| !it.is_nothing() && Some(**it) != initial)
+        {
+            if !written.contains(&(part(call)?, single(value, cells)?)) {
+                return Some(true);
+            }
+        }
+    }
+    Some(false)
+}
+
+/// The same for transactions, given the first and last entry of each. Their steps must be lists such as `[:r k v]`.
+pub(super) fn in_transactions<'t>(
+    transcript: &Transcript,
+    operations: impl Iterator<Item = (&'t Entry, &'t Entry)>,
+    write: &str,
+    name: u32,
+    initial: &Value,
+) -> Option<bool> {
+    let cells = &transcript.cells;
+    let (mut written, mut seen) = (HashSet::default(), Vec::new());
+    for (begun, ended) in operations {
+        let part = single(transcript.named_field(begun, name), cells)?;
+        let is_ok = ended.kind == Some(Kind::Ok);
+        for step in cells.as_seq(if is_ok { ended.value } else { begun.value })? {
+            let &[function, key, value] = cells.as_seq(*step)? else {
+                return None;
+            };
+            let key = single(key, cells)?;
+            if step_name(
+                transcript.dialect.operation(cells.as_name(function)?),
+                write,
+            )? == write
+            {
+                written.insert([part, key, single(value, cells)?]);
+            } else if is_ok {
+                let last = cells.as_seq(value).map_or(Some(&value), <[Cell]>::last);
+                seen.extend(last.map(|value| [part, key, *value]));
+            }
+        }
+    }
+    let initial = initial
+        .as_seq()
+        .and_then(<[Value]>::last)
+        .unwrap_or(initial);
+    let initial = cells.find(initial);
+    let is_crossed = |read @ [.., value]: [Cell; 3]| {
+        !value.is_nothing() && Some(value) != initial && !written.contains(&read)
+    };
+    Some(seen.into_iter().any(is_crossed))
+}
