@@ -1,7 +1,7 @@
 //! Withholds a verdict that rests on the meaning of an unknown field.
 //!
 //! A file that leaves one [question](super::questions) open has two possible dialects, and its verdict stands if it is the same
-//! in both. A file that leaves more open gets no verdict. So a history is checked twice at most.
+//! in both. A file that leaves more open gets no verdict. So at most one further dialect is checked.
 
 use super::judged::{Judged, Noted};
 use super::questions::{Question, Stake};

@@ -22,8 +22,29 @@ const STACK_BYTES: usize = 64 << 20;
 
 type Judged = Box<dyn Analysis + Send>;
 
+/// Checks each object on its own.
+pub(super) fn each_object(
+    objects: &Objects<'_>,
+    judge: JudgeObject,
+    settings: &Settings,
+    on_key: Option<OnKey<'_>>,
+) -> Box<dyn Analysis> {
+    let mut judged = judge_all(objects, judge, settings, on_key);
+    if objects.len() == 1 && objects.get(0).key().is_none() {
+        return judged.remove(0).1;
+    }
+    let unchecked = objects.without_key.map(|operation| {
+        format!("operation {operation} names no key, as others do, so it was not checked")
+    });
+    let keys = judged.into_iter().map(|(number, analysis)| {
+        let key = objects.get(number).key();
+        (key.unwrap_or_default(), analysis)
+    });
+    Box::new(Keyed::new(keys.collect(), unchecked))
+}
+
 /// Judges all objects, and returns them with their numbers.
-pub(super) fn judge_all(
+fn judge_all(
     objects: &Objects<'_>,
     judge: JudgeObject,
     settings: &Settings,
@@ -63,7 +84,7 @@ pub(super) fn judge_all(
 
 /// The analysis of a history of several objects.
 #[derive(Debug)]
-pub(super) struct Keyed {
+struct Keyed {
     /// Each object with its key, in the order of the keys.
     keys: Vec<(Value, Judged)>,
     /// Why some operations were not checked.
@@ -71,7 +92,7 @@ pub(super) struct Keyed {
 }
 
 impl Keyed {
-    pub fn new(mut keys: Vec<(Value, Judged)>, unchecked: Option<String>) -> Keyed {
+    fn new(mut keys: Vec<(Value, Judged)>, unchecked: Option<String>) -> Keyed {
         keys.order_by(|(a, _), (b, _)| a.cmp(b));
         Keyed { keys, unchecked }
     }

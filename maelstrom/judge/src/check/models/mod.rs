@@ -51,10 +51,10 @@ use std::cell::OnceCell;
 use std::collections::BTreeSet;
 
 use self::judged::{Judged, Noted};
-use self::keyed::{Keyed, judge_all};
+use self::keyed::each_object;
 use self::objects::{Object, Objects};
 use self::operations::Function;
-use self::questions::{Question, Stake};
+use self::questions::Stake;
 use self::reorder::Order;
 use self::weaker::Weaker;
 use super::{Analysis, OnKey, Verdict};
@@ -220,16 +220,14 @@ impl NamedModel {
         }
         let questions = questions::of(self, transcript, options);
         // A result that is still in question must not be reported when the time runs out.
-        let is_remark = |question: &Question| question.stake == Stake::Remark;
+        let open = || questions.iter().filter(|it| it.stake != Stake::Remark);
         let options = &Options {
-            on_key: (options.on_key).filter(|_| {
-                questions
-                    .iter()
-                    .all(|it| is_remark(it) || it.is_then_invalid)
-            }),
+            on_key: options
+                .on_key
+                .filter(|_| open().all(|it| it.is_then_invalid)),
             on_search: options
                 .on_search
-                .filter(|_| questions.iter().all(is_remark)),
+                .filter(|_| open().all(|it| it.stake == Stake::Invalid)),
             ..options.clone()
         };
         let analysis = self.judge_with_ties(transcript, options);
@@ -357,64 +355,20 @@ impl NamedModel {
         if objects.len() == 0 && objects.without_key.is_none() {
             return Box::new(nothing());
         }
-        let settings = Settings::new(options);
         let Some(search) = search.filter(|_| consistency::is_weaker(options)) else {
-            return each_object(&objects, judge, &settings, options.on_key);
+            return each_object(&objects, judge, &Settings::new(options), options.on_key);
         };
-        let linearizable = OnceCell::new();
-        let check = |name: &String| -> Option<Box<dyn Analysis>> {
-            if consistency::is_eventual(self, name) {
-                let settings = Settings {
-                    is_eventual: true,
-                    ..Settings::new(options)
-                };
-                let on_key = options.on_key.filter(|_| options.consistency.len() == 1);
-                return Some(each_object(&objects, judge, &settings, on_key));
-            }
-            if transcript.lacks_invocations {
-                return Some(Box::new(Judged::unknown(
-                    "--consistency needs the invocations of these operations, and the history has completions only",
-                )));
-            }
-            let linearizable =
-                linearizable.get_or_init(|| each_object(&objects, judge, &settings, None));
-            let weaker = Weaker {
-                objects: &objects,
-                search,
-                settings: &settings,
-                options,
-                linearizable: &**linearizable,
-            };
-            // Linearizability implies every other model.
-            (linearizable.verdict() != Verdict::Valid).then(|| weaker.check(name))
+        let weaker = Weaker {
+            model: self,
+            objects: &objects,
+            judge,
+            search,
+            options,
+            lacks_invocations: transcript.lacks_invocations,
+            linearizable: OnceCell::new(),
         };
-        let analyses = options.consistency.iter().filter_map(check);
-        analyses
-            .max_by_key(|analysis| (analysis.verdict(), analysis.remarks().len()))
-            .or_else(|| linearizable.into_inner())
-            .expect("some model was checked")
+        weaker.check()
     }
-}
-
-/// Checks each object on its own.
-fn each_object(
-    objects: &Objects<'_>,
-    judge: JudgeObject,
-    settings: &Settings,
-    on_key: Option<OnKey<'_>>,
-) -> Box<dyn Analysis> {
-    let mut judged = judge_all(objects, judge, settings, on_key);
-    if objects.len() == 1 && objects.get(0).key().is_none() {
-        return judged.remove(0).1;
-    }
-    let unchecked = objects.without_key.map(|operation| {
-        format!("operation {operation} names no key, as others do, so it was not checked")
-    });
-    let keys = judged.into_iter().map(|(number, analysis)| {
-        let key = objects.get(number).key();
-        (key.unwrap_or_default(), analysis)
-    });
-    Box::new(Keyed::new(keys.collect(), unchecked))
 }
 
 const WITHOUT_REAL_TIME: &str = "the history has completions only, so it was judged without real time; if its entries say when \

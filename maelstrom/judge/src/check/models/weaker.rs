@@ -1,15 +1,19 @@
-//! Decides consistency models that are weaker than linearizability, for objects that are not linearizable.
+//! Decides consistency models that are weaker than linearizability for objects.
 //!
 //! Sequential consistency and serializability are defined for every object, and [`reorder`](super::reorder) searches for
 //! their orders. The other models are defined by reads and writes, so only registers have them, as transactions of one
 //! step. For other objects they hold if a model that implies them does.
 
+use std::cell::OnceCell;
+
 use super::canonical::expectation;
+use super::consistency::is_eventual;
 use super::judged::Judged;
+use super::keyed::each_object;
 use super::objects::Objects;
 use super::operations::Role;
 use super::reorder::Order;
-use super::{JudgeTogether, Options, Settings, transactions};
+use super::{JudgeObject, JudgeTogether, NamedModel, Options, Settings, transactions};
 use crate::check::txn::exact::Level;
 use crate::check::{Analysis, Verdict};
 use crate::edn::Value;
@@ -22,19 +26,58 @@ const IN_EVERY_ORDER: [&str; 3] = [
     "incomparable-reads",
 ];
 
-/// Objects that were not found to be linearizable.
+/// Objects, and options that ask only for weaker models.
 pub(super) struct Weaker<'a> {
+    pub model: &'a NamedModel,
     pub objects: &'a Objects<'a>,
+    pub judge: JudgeObject,
     pub search: JudgeTogether,
-    pub settings: &'a Settings,
     pub options: &'a Options<'a>,
-    /// The result of the check for linearizability.
-    pub linearizable: &'a dyn Analysis,
+    pub lacks_invocations: bool,
+    /// The result of the check for linearizability, once it has run.
+    pub linearizable: OnceCell<Box<dyn Analysis>>,
 }
 
 impl Weaker<'_> {
-    /// Checks the consistency model of this name.
-    pub fn check(&self, name: &str) -> Box<dyn Analysis> {
+    /// Checks every consistency model that the options name, and returns the worst result.
+    pub fn check(self) -> Box<dyn Analysis> {
+        let names = self.options.consistency.iter();
+        names
+            .filter_map(|name| self.check_one(name))
+            .max_by_key(|analysis| (analysis.verdict(), analysis.remarks().len()))
+            .or_else(|| self.linearizable.into_inner())
+            .expect("some model was checked")
+    }
+
+    /// Returns `None` if the model holds because the objects are linearizable.
+    fn check_one(&self, name: &str) -> Option<Box<dyn Analysis>> {
+        if is_eventual(self.model, name) {
+            let settings = Settings {
+                is_eventual: true,
+                ..Settings::new(self.options)
+            };
+            // At a timeout, the keys that were reported as valid must be valid under every model.
+            let on_key = self
+                .options
+                .on_key
+                .filter(|_| self.options.consistency.len() == 1);
+            return Some(each_object(self.objects, self.judge, &settings, on_key));
+        }
+        if self.lacks_invocations {
+            return Some(Box::new(Judged::unknown(
+                "--consistency needs the invocations of these operations, and the history has completions only",
+            )));
+        }
+        (self.linearizable().verdict() != Verdict::Valid).then(|| self.search_for(name))
+    }
+
+    fn linearizable(&self) -> &dyn Analysis {
+        let check = || each_object(self.objects, self.judge, &Settings::new(self.options), None);
+        &**self.linearizable.get_or_init(check)
+    }
+
+    /// Decides a model for objects that were not found to be linearizable.
+    fn search_for(&self, name: &str) -> Box<dyn Analysis> {
         let Some(level) = Level::named(name).filter(|_| self.objects.without_key.is_none()) else {
             return self.undecided(name, "this model has no checker for it");
         };
@@ -61,7 +104,7 @@ impl Weaker<'_> {
                 Err(obstacle) => reason = obstacle.to_owned(),
             }
         }
-        if level.has_real_time() || self.linearizable.verdict() != Verdict::Invalid {
+        if level.has_real_time() || self.linearizable().verdict() != Verdict::Invalid {
             return self.undecided(name, &reason);
         }
         let judged = self.reordered(if level.has_sessions() {
@@ -77,10 +120,10 @@ impl Weaker<'_> {
     }
 
     fn reordered(&self, order: Order) -> Judged {
-        let mut findings = self.linearizable.findings();
+        let mut findings = self.linearizable().findings();
         findings.retain(|finding| IN_EVERY_ORDER.contains(&&*finding.anomaly));
         if findings.is_empty() {
-            return (self.search)(self.objects, self.settings, order);
+            return (self.search)(self.objects, &Settings::new(self.options), order);
         }
         Judged {
             verdict: Verdict::Invalid,
@@ -90,11 +133,11 @@ impl Weaker<'_> {
     }
 
     fn undecided(&self, name: &str, reason: &str) -> Box<dyn Analysis> {
-        Box::new(Judged::unknown(match self.linearizable.verdict() {
+        Box::new(Judged::unknown(match self.linearizable().verdict() {
             Verdict::Invalid => format!(
                 "the history is not linearizable, and --consistency {name} could not be decided: {reason}"
             ),
-            _ => self.linearizable.explanation().unwrap_or_default(),
+            _ => self.linearizable().explanation().unwrap_or_default(),
         }))
     }
 }

@@ -108,7 +108,12 @@ impl Answers {
                 code(number).map_or(Reading::Message, Reading::Known)
             }
             (_, Some(number)) => return self.add_number(number),
-            _ if self.besides == Besides::Nothing => Reading::Message,
+            _ if self.besides == Besides::Nothing => {
+                let number = value.as_str().and_then(|text| text.parse().ok());
+                number
+                    .and_then(code)
+                    .map_or(Reading::Message, Reading::Known)
+            }
             _ if self.unknown_flag(&value, transcript).is_some() => Reading::Message,
             _ => unknown_reading(&value, transcript),
         };

@@ -5,6 +5,8 @@
 
 use std::collections::BTreeSet;
 
+use foldhash::HashSet;
+
 use crate::edn::Cell;
 use crate::history::Kind;
 use crate::history::transcript::choice::option;
@@ -115,16 +117,18 @@ impl Transcript {
         }
         let entries = self.entries.iter().filter(|entry| entry.client().is_some());
         let entries: Vec<&Entry> = entries.collect();
-        let mut by_client = entries.clone();
-        by_client.order_by_key(|entry| entry.client());
         let same = |a: &&Entry, b: &&Entry| a.process == b.process;
-        let clients: Vec<&[&Entry]> = by_client.chunk_by(same).collect();
+        let count = (entries.iter().map(|entry| entry.process))
+            .collect::<HashSet<Cell>>()
+            .len();
         let overlap = |pair: &[&Entry]| pair.iter().all(|entry| entry.kind == Some(Kind::Invoke));
-        let is_listed =
-            entries.chunk_by(same).count() == clients.len() || !entries.windows(2).any(overlap);
-        if clients.len() < 2 || clients.len() == entries.len() || !is_listed {
+        let is_listed = entries.chunk_by(same).count() == count || !entries.windows(2).any(overlap);
+        if count < 2 || count == entries.len() || !is_listed {
             return None;
         }
+        let mut by_client = entries.clone();
+        by_client.order_by_key(|entry| entry.client());
+        let clients: Vec<&[&Entry]> = by_client.chunk_by(same).collect();
         let is_time = |name: &u32| {
             let time = |entry: &&Entry| self.time_in(entry, *name);
             let ascends =
