@@ -107,6 +107,29 @@ fn printed_dialect_satisfies_strict() {
 }
 
 #[test]
+fn order_and_consistency_are_honoured() {
+    let eddy = Eddy::new();
+    let text = r#"{"time": 1, "type": "invoke", "process": 0, "f": "dequeue"}
+                  {"time": 5, "type": "ok", "process": 0, "value": 1}
+                  {"time": 2, "type": "invoke", "process": 1, "f": "enqueue", "value": 1}
+                  {"time": 3, "type": "ok", "process": 1}"#;
+    std::fs::write(eddy.path("queue.jsonl"), text).expect("it is written");
+    for (options, code, says) in [
+        ("", 0, "valid"),
+        ("--order file", 1, "taken out before it was put in"),
+        (
+            "--order file --consistency Strong_Session_Serializable",
+            0,
+            "valid",
+        ),
+        ("--order index", 254, "no entry has an index"),
+    ] {
+        eddy.run(&format!("check --model queue queue.jsonl {options}"))
+            .expect(code, &[says]);
+    }
+}
+
+#[test]
 fn history_comes_from_standard_input() {
     let eddy = Eddy::new();
     let mut command = eddy.command("check --model queue -");

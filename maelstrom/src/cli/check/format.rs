@@ -1,0 +1,181 @@
+//! The options of `eddy check` that say how to read a file.
+
+use std::path::Path;
+
+use anyhow::{Context, Result};
+use clap::{Args, ValueEnum};
+use eddy_judge::check::models::{CasReturns, Keys, Options};
+use eddy_judge::history::{Dialect, Order, Transcript};
+
+#[derive(Args, Clone)]
+#[command(next_help_heading = FORMAT)]
+pub(super) struct FormatOptions {
+    /// What a field means, such as key=room. The meanings are type, process, f, value, argument, answer, key, from, to,
+    /// status, success, failure, indeterminate, found, condition, error, index, time, start, end, duration and ignore.
+    /// read:status=result makes the answer a status for one operation. May be repeated
+    #[arg(long, value_name = "MEANING=NAME", value_parser = parse_field)]
+    field: Vec<Meaning>,
+
+    /// Which of the model's operations a name stands for, such as add=credit, or ignore=ping to leave one out. May be
+    /// repeated
+    #[arg(long, value_name = "OPERATION=NAME", value_parser = parse_operation)]
+    operation: Vec<Meaning>,
+
+    /// What an answer or a status means, such as fail=nope, 'info=timeout*' or cas:fail=null. The meanings are ok, fail,
+    /// info (indeterminate), empty (nothing was found) and value. May be repeated
+    #[arg(long, value_name = "MEANING=ANSWER", value_parser = parse_answer)]
+    answer: Vec<Meaning>,
+
+    /// What a value of the type field means, such as invoke=sent. The meanings are invoke, ok, fail and info. May be
+    /// repeated
+    #[arg(long = "type", value_name = "MEANING=WORD", value_parser = parse_type)]
+    types: Vec<Meaning>,
+
+    /// What gives the order of the entries [default: inferred]
+    #[arg(long, value_name = "WHAT", value_enum)]
+    order: Option<EntryOrder>,
+
+    /// Where the keys are [default: inferred]
+    #[arg(long, value_name = "WHERE", value_enum)]
+    keys: Option<WhereKeys>,
+
+    /// What an increment of a counter returns [default: inferred]
+    #[arg(long, value_name = "WHAT", value_enum)]
+    increments_return: Option<Increments>,
+
+    /// What a compare-and-set returns, if that is not a flag [default: inferred]
+    #[arg(long, value_name = "WHAT", value_enum)]
+    cas_returns: Option<CasAnswer>,
+
+    /// Reads may return numbers as strings, such as "1" for 1 [default: inferred for JSON]
+    #[arg(long)]
+    numbers_as_text: bool,
+
+    /// Infer nothing. If the history needs an option that was not given, the result is unknown
+    #[arg(long)]
+    strict: bool,
+}
+
+/// The heading of the options that say how to read a file.
+pub(super) const FORMAT: &str = "Input format";
+
+/// What a compare-and-set returns.
+#[derive(Clone, Copy, ValueEnum)]
+enum CasAnswer {
+    /// The value that it found
+    Found,
+    /// The value that it left
+    Left,
+    /// A version or other data, if it succeeded
+    Version,
+}
+
+/// What gives the order of the entries.
+#[derive(Clone, Copy, ValueEnum)]
+enum EntryOrder {
+    /// Their order in the file
+    File,
+    /// Their indices
+    Index,
+    /// Their times
+    Time,
+}
+
+/// Where a history names the object of an operation.
+#[derive(Clone, Copy, ValueEnum)]
+enum WhereKeys {
+    /// In a field of its own
+    Field,
+    /// At the beginning of the value
+    Value,
+    /// Nowhere: there is one object
+    None,
+}
+
+/// What an increment returns.
+#[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
+enum Increments {
+    /// The sum
+    Sum,
+    /// What was added
+    Argument,
+}
+
+/// A meaning, and the name or the answer that has it.
+type Meaning = (String, String);
+
+/// Gives a name or an answer a meaning in a dialect.
+type Setter = fn(&mut Dialect, &str, &str) -> Result<()>;
+
+fn parse_field(text: &str) -> Result<Meaning> {
+    parse_meaning(text, Dialect::set_field, "key=topic")
+}
+
+fn parse_answer(text: &str) -> Result<Meaning> {
+    parse_meaning(text, Dialect::set_answer, "fail=busy")
+}
+
+fn parse_operation(text: &str) -> Result<Meaning> {
+    parse_meaning(text, Dialect::set_operation, "add=credit")
+}
+
+fn parse_type(text: &str) -> Result<Meaning> {
+    parse_meaning(text, Dialect::set_type, "invoke=sent")
+}
+
+fn parse_meaning(text: &str, set: Setter, example: &str) -> Result<Meaning> {
+    let parts = text.split_once('=');
+    let (meaning, word) = parts.with_context(|| format!("expected a form such as {example}"))?;
+    set(&mut Dialect::default(), meaning, word)?;
+    Ok((meaning.to_owned(), word.to_owned()))
+}
+
+impl FormatOptions {
+    /// Reads a file, or standard input for `-`.
+    pub fn read(&self, file: &Path) -> Result<Transcript> {
+        let mut dialect = Dialect::default();
+        let meanings: [(&str, &[Meaning], Setter); 4] = [
+            ("--field", &self.field, Dialect::set_field),
+            ("--answer", &self.answer, Dialect::set_answer),
+            ("--type", &self.types, Dialect::set_type),
+            ("--operation", &self.operation, Dialect::set_operation),
+        ];
+        for (option, meanings, set) in meanings {
+            for (meaning, word) in meanings {
+                set(&mut dialect, meaning, word).context(option)?;
+            }
+        }
+        if let Some(order) = self.order {
+            dialect.set_order(match order {
+                EntryOrder::File => Order::File,
+                EntryOrder::Index => Order::Index,
+                EntryOrder::Time => Order::Time,
+            });
+        }
+        match file == Path::new("-") {
+            true => {
+                Transcript::read_in(&dialect, std::io::stdin().lock()).context("standard input")
+            }
+            false => Transcript::read_file_in(&dialect, file),
+        }
+    }
+
+    /// Returns the options that depend on the model, and so are not part of a [`Dialect`].
+    pub fn options(&self) -> Options<'static> {
+        let mut options = Options::default();
+        options.keys = self.keys.map(|keys| match keys {
+            WhereKeys::Field => Keys::Field,
+            WhereKeys::Value => Keys::Value,
+            WhereKeys::None => Keys::None,
+        });
+        options.increments_return_sums = self.increments_return.map(|what| what == Increments::Sum);
+        options.cas_returns = self.cas_returns.map(|what| match what {
+            CasAnswer::Found => CasReturns::Found,
+            CasAnswer::Left => CasReturns::Left,
+            CasAnswer::Version => CasReturns::Version,
+        });
+        options.numbers_as_text = self.numbers_as_text;
+        options.strict = self.strict;
+        options
+    }
+}

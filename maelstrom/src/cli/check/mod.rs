@@ -1,0 +1,49 @@
+//! `eddy check`: checks a history against a model, such as a register, a queue or transactions.
+
+mod format;
+mod options;
+mod output;
+mod worker;
+
+use anyhow::Result;
+
+use self::worker::Worker;
+use super::{EXIT_USAGE, console};
+
+pub(super) use self::options::{CheckOptions, help};
+
+pub(super) fn run(options: &CheckOptions) -> Result<u8> {
+    if options.print_dialect {
+        return print_dialects(options);
+    }
+    let worker = Worker::start(options)?;
+    let mut outcomes = Vec::new();
+    for (number, file) in options.files.iter().enumerate() {
+        let judged = worker.outcome(number);
+        if !options.json {
+            console::print(&output::text(file, options.model, &judged));
+        }
+        outcomes.push((file, judged));
+    }
+    if options.json {
+        console::print(&format!("{:#}", output::to_json(options.model, &outcomes)));
+    }
+    let verdicts = outcomes.iter().map(|(_, judged)| judged.verdict);
+    Ok(match verdicts.clone().any(|verdict| verdict.is_none()) {
+        true => EXIT_USAGE,
+        false => verdicts.flatten().max().unwrap_or_default().exit_code(),
+    })
+}
+
+fn print_dialects(options: &CheckOptions) -> Result<u8> {
+    for file in &options.files {
+        let transcript = options.format.read(file)?;
+        console::print(
+            &options
+                .model
+                .dialect(&transcript, &options.options())
+                .join(" "),
+        );
+    }
+    Ok(0)
+}

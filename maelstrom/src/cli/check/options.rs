@@ -1,0 +1,131 @@
+//! The arguments of `eddy check`, and its help.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::Args;
+use eddy_bench::names::{nearest, similar};
+use eddy_judge::check::models::{self, MODELS, NamedModel, Options};
+use eddy_judge::check::txn;
+use eddy_judge::edn::{self, Value};
+
+use super::format::{FORMAT, FormatOptions};
+use crate::cli::values;
+
+#[derive(Args, Clone)]
+pub(in crate::cli) struct CheckOptions {
+    /// Histories in EDN or JSON, plain or gzipped; - is standard input. Each is checked on its own
+    #[arg(required = true, value_name = "FILE")]
+    pub(super) files: Vec<PathBuf>,
+
+    /// The model to check against; see the list below
+    #[arg(short, long, value_name = "MODEL", value_parser = parse_model)]
+    pub(super) model: &'static NamedModel,
+
+    /// Consistency models that must all hold, such as snapshot-isolation, causal, sequential or eventual [default:
+    /// strict-serializable for transactions, otherwise linearizable]
+    #[arg(long, value_name = "NAMES", value_delimiter = ',', value_parser = parse_consistency)]
+    consistency: Vec<String>,
+
+    /// Stop after this many seconds, and report what was decided until then
+    #[arg(long, value_name = "SECONDS", value_parser = values::parse_interval)]
+    pub(super) timeout: Option<Duration>,
+
+    /// A read of nil means that the register was empty. By default such a read matches any value
+    #[arg(long)]
+    strict_nil: bool,
+
+    /// The initial value of every register, counter, string or list, such as 0, "x" or [1 2] [default: empty, or 0]
+    #[arg(long, value_name = "VALUE", allow_hyphen_values = true, value_parser = parse_value)]
+    initial: Option<Value>,
+
+    /// Allow negative balances in a bank
+    #[arg(long)]
+    overdrafts: bool,
+
+    /// The sum of a bank's balances [default: the sum in the first read]
+    #[arg(long, value_name = "SUM", allow_negative_numbers = true)]
+    total: Option<i128>,
+
+    /// Print the results as JSON, and nothing else
+    #[arg(long)]
+    pub(super) json: bool,
+
+    #[command(flatten)]
+    pub(super) format: FormatOptions,
+
+    /// Print the options that select the inferred format, one line per file, instead of checking
+    #[arg(long, conflicts_with_all = ["json", "timeout"], help_heading = FORMAT)]
+    pub(super) print_dialect: bool,
+}
+
+impl CheckOptions {
+    /// Returns the options of the checker.
+    pub(super) fn options(&self) -> Options<'static> {
+        let mut options = self.format.options();
+        options.consistency = self.consistency.clone();
+        options.strict_nil = self.strict_nil;
+        options.initial = self.initial.clone().unwrap_or_default();
+        options.overdrafts = self.overdrafts;
+        options.total = self.total;
+        options.verdicts_only = !self.json;
+        options
+    }
+}
+
+/// A value in EDN or JSON; any other word is a string.
+fn parse_value(text: &str) -> Result<Value, String> {
+    Ok(match edn::parse(text) {
+        Ok(Value::Symbol(word)) if &*word == "null" => Value::Nil,
+        Ok(Value::Symbol(_)) | Err(_) => Value::from(text),
+        Ok(value) => value,
+    })
+}
+
+fn parse_model(name: &str) -> Result<&'static NamedModel, String> {
+    models::find(name).ok_or_else(|| match similar(name, txn::model_names())[..] {
+        ["linearizable", ..] => {
+            "linearizability is the default for every object: name its model, such as register; \
+             `eddy check --help` lists them"
+                .to_owned()
+        }
+        [consistency, ..] => format!(
+            "{consistency} is a consistency model; for transactions, use --model list-append (or \
+             rw-register) --consistency {consistency}"
+        ),
+        [] => {
+            let names = MODELS.iter();
+            let names = names.flat_map(|model| [&model.name].into_iter().chain(model.aliases));
+            let near = nearest(name, names.copied()).unwrap_or("register");
+            format!("did you mean {near}? `eddy check --help` lists the models")
+        }
+    })
+}
+
+/// Accepts a name in any letter case, and with `_` or spaces for `-`.
+fn parse_consistency(name: &str) -> Result<String, String> {
+    let wanted = name.trim().trim_start_matches(':').replace(['_', ' '], "-");
+    let names = models::consistency_names();
+    if let Some(name) = names.iter().find(|it| it.eq_ignore_ascii_case(&wanted)) {
+        return Ok((*name).to_owned());
+    }
+    let near = nearest(&wanted.to_lowercase(), names);
+    Err(format!("did you mean {}?", near.unwrap_or_default()))
+}
+
+/// The list of models, for the help.
+pub(in crate::cli) fn help() -> String {
+    let mut text = "Models:\n".to_owned();
+    for model in &MODELS {
+        text += &format!("  {:<17}{}\n", model.name, model.summary);
+    }
+    text += "\nExamples:
+  eddy check --model register history.edn
+  eddy check --model list-append --consistency snapshot-isolation history.jsonl
+  eddy check --model mutex --field key=room --answer fail=occupied locks.jsonl
+  eddy check --model counter --operation add=credit --operation subtract=debit ledger.jsonl
+  zstd -dc run.edn.zst | eddy check --model queue --timeout 10 -
+
+Exit codes: 0 valid, 1 invalid, 2 unknown, 254 bad arguments or a file that cannot be parsed.";
+    text
+}
