@@ -56,7 +56,7 @@ fn bar(workload: &str) -> Markup {
                 (figure("slowest", "ms 99 %"))
             }
             a id="verdict" class="verdict running" href="#why" { "no verdict yet" }
-            button id="stop" title="Faults end, the last operations follow, and the run is judged" { "End the run" }
+            button id="stop" title="Heals all faults, runs the final operations and checks the history" { "End the run" }
             p id="over" hidden {}
         }
     }
@@ -66,11 +66,11 @@ fn stage() -> Markup {
     html! {
         section id="stage" aria-label="Cluster" {
             div class="tools" role="toolbar" aria-label="Faults of the network" {
-                button id="split" { "Split in two" }
+                button id="split" title="Partitions the nodes into two halves" { "Partition" }
                 button id="heal" { "Heal" }
                 button id="lose" aria-pressed="false" title="Loses a tenth of the messages between nodes" { "Lose 10 %" }
                 button id="delay" aria-pressed="false" title="Delays a tenth of the messages by up to a second" { "Delay 10 %" }
-                button id="duplicate" aria-pressed="false" title="Delivers a tenth of the messages twice" { "Repeat 10 %" }
+                button id="duplicate" aria-pressed="false" title="Delivers a tenth of the messages twice" { "Duplicate 10 %" }
             }
             div id="picture" {}
             div id="states" hidden {}
@@ -100,7 +100,7 @@ fn side() -> Markup {
                 ol id="replies" aria-live="polite" {}
             }
             section {
-                h2 { "Traffic of its own" }
+                h2 { "Generated traffic" }
                 form id="traffic" {}
             }
             section id="table" hidden {}

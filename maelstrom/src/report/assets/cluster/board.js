@@ -54,7 +54,8 @@ export class Board {
     const grid = gridOf(states, room, (term) => this.recording.states.colourOf(term));
     this.host.replaceChildren(element('table', { className: 'logs' },
       grid && element('tr', {}, element('th'), element('th', {}, grid.title), ...grid.columns.map((name) => element('th', {}, name))),
-      ...states.map(([node, state], i) => this.row(node, state, stopped[i], grid))), rule ? element('p', { className: 'rule' }, rule) : '');
+      ...states.map(([node, state], i) => this.row(node, state, stopped[i], grid))),
+      grid?.legend ? element('small', { className: 'quiet' }, grid.legend) : '', rule ? element('p', { className: 'rule' }, rule) : '');
   }
 
   /**

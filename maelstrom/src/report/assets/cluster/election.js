@@ -24,10 +24,10 @@ export function ruleOf(states, faults) {
   const near = (/** @type {string} */ node) => running.filter(([other]) => hears(node, other));
   const leaders = running.filter(([, { role }]) => toneOf(role) === 'leads').sort(([, a], [, b]) => Number(b.term) - Number(a.term));
   const [leader] = leaders.find(([node]) => near(node).length >= majority) ?? [];
-  if (leader) return `${leader} leads. An entry of its term is safe once ${most} have it.`;
-  const idle = leaders.length ? `${leaders[0][0]} leads, but does not reach ${most}: its new entries are not safe. ` : 'No node leads. ';
+  if (leader) return `${leader} leads. An entry of its term is committed once ${most} have it.`;
+  const idle = leaders.length ? `${leaders[0][0]} leads, but does not reach ${most}: it cannot commit new entries. ` : 'No node leads. ';
   const able = running.filter(([node]) => near(node).length >= majority);
-  if (!able.length) return `${idle}None can be elected before ${most} hear each other.`;
+  if (!able.length) return `${idle}None can be elected before ${most} can reach each other.`;
   const may = able.filter(([node, state]) => near(node).filter(([, other]) => compared(other, state) <= 0).length >= majority);
   const behind = able.filter((candidate) => !may.includes(candidate)).map(([node]) => node);
   const names = may.map(([node]) => node).join(' or ');

@@ -4,13 +4,14 @@
 import { element } from './dom.js';
 import { byName } from './order.js';
 import { toneOf } from './spots.js';
-import { replicasOf } from './takeover.js';
+import { currentReplicas } from './takeover.js';
 
 /** @typedef {import('./states.js').State} State */
 
 /**
  * @typedef {object} Grid
  * @property {string} title
+ * @property {string} [legend]  explains the styles of the cells
  * @property {string[]} columns
  * @property {(node: string, state: State, column: string) => Node} cell
  */
@@ -33,7 +34,9 @@ export function gridOf(states, room, colourOf) {
   if (title === undefined) return undefined;
   const rows = states.flatMap(([, { tables }]) => tables.find(({ name }) => name === title)?.rows ?? []);
   const keys = [...new Set(rows.map(([key]) => key))].sort(byName);
-  return { title, columns: keys.slice(-room), cell: (node, state, column) => rowCell(node, state, title, column) };
+  const replicas = currentReplicas(states);
+  const legend = replicas.size ? 'Each column is a key. Shaded: an in-sync replica. Outlined: the node reports that it leads.' : '';
+  return { title, legend, columns: keys.slice(-room), cell: (node, state, column) => rowCell(node, state, title, column, replicas.get(column)) };
 }
 
 /**
@@ -61,14 +64,15 @@ function entryCell({ log, last, committed }, index, colourOf) {
  * @param {State} state
  * @param {string} title
  * @param {string} key
+ * @param {import('./takeover.js').Replicas} [replicas]  of the key
  */
-function rowCell(node, state, title, key) {
+function rowCell(node, state, title, key, replicas) {
   const table = state.tables.find(({ name }) => name === title);
   const [, ...values] = table?.rows.find(([name]) => name === key) ?? [];
   const { columns = [] } = table ?? {};
   const field = (/** @type {string} */ name) => values[columns.indexOf(name)];
   const leads = field('leader') === node || toneOf(field('role') ?? '') === 'leads';
   const all = values.map((value, i) => [columns[i], value].filter(Boolean).join(' ')).join(', ');
-  const isInSync = replicasOf(node, state).some((view) => view.key === key && view.inSync.includes(node));
+  const isInSync = replicas?.inSync.includes(node);
   return element('td', { className: `of${leads ? ' leads' : ''}${isInSync ? ' in-sync' : ''}`, title: values.length ? `${key}: ${all}` : '' }, field('committed') ?? values[0]);
 }

@@ -24,7 +24,7 @@ const KEYS_MAX = 4;
  * @param {State} state
  * @returns {Replicas[]}
  */
-export function replicasOf(node, { tables }) {
+function replicasOf(node, { tables }) {
   const table = tables.find(({ columns }) => columns.includes('in sync') && columns.includes('leader'));
   if (!table) return [];
   return table.rows.flatMap(([key, ...values]) => {
@@ -32,6 +32,26 @@ export function replicasOf(node, { tables }) {
     const inSync = field('in sync').split(', ').filter(Boolean).sort(byName);
     return inSync.length ? { node, key, leader: field('leader'), inSync, version: Number(field('version')) } : [];
   });
+}
+
+/**
+ * Returns the current leader and in-sync replicas of each key. A stopped or partitioned node may report older ones.
+ * @param {[string, State][]} states  of all nodes
+ * @returns {Map<string, Replicas>}
+ */
+export function currentReplicas(states) {
+  const views = states.flatMap(([node, state]) => replicasOf(node, state));
+  /** @type {Map<string, Replicas>} */
+  const current = new Map();
+  for (const key of new Set(views.map((view) => view.key))) {
+    const ofKey = views.filter((view) => view.key === key);
+    const newest = ofKey.reduce((best, view) => (view.version > best.version ? view : best));
+    // Only a restarted node itself knows that it has lost its messages.
+    const hasLost = (/** @type {string} */ node) =>
+      ofKey.some((view) => view.node === node && view.version === newest.version && !view.inSync.includes(node));
+    current.set(key, { ...newest, inSync: newest.inSync.filter((node) => !hasLost(node)) });
+  }
+  return current;
 }
 
 /**
@@ -45,13 +65,8 @@ export function takeoverOf(states, faults) {
   const keys = new Set(views.filter(({ node }) => !stopOf(node, faults)).map(({ key }) => key));
   /** The keys that share a leader and its replicas. @type {Map<string, { latest: Replicas, keys: string[] }>} */
   const groups = new Map();
-  for (const key of [...keys].sort(byName)) {
-    const ofKey = views.filter((view) => view.key === key);
-    const newest = ofKey.reduce((best, view) => (view.version > best.version ? view : best));
-    // Only a restarted node itself knows that it has lost its messages.
-    const hasLost = (/** @type {string} */ node) =>
-      ofKey.some((view) => view.node === node && view.version === newest.version && !view.inSync.includes(node));
-    const latest = { ...newest, inSync: newest.inSync.filter((node) => !hasLost(node)) };
+  const inUse = [...currentReplicas(states)].filter(([key]) => keys.has(key));
+  for (const [key, latest] of inUse.sort(([a], [b]) => byName(a, b))) {
     const id = `${latest.leader} ${latest.inSync}`;
     groups.set(id, { latest, keys: [...(groups.get(id)?.keys ?? []), key] });
   }

@@ -85,7 +85,7 @@ export function nodeDetails(player, name) {
     element('h2', { textContent: name }),
     ...stopped.map((fault) => element('p', { className: 'fault', textContent: `${fault.name}: ${fault.place}, until ${seconds(fault.to)}` })),
     ...saidBy(player, name),
-    facts.length && role === 'node' && !learner.values ? element('h3', { textContent: 'Its last answers to clients' }) : null,
+    facts.length && role === 'node' && !learner.values ? element('h3', { textContent: 'Latest replies to clients' }) : null,
     facts.length ? element('dl', {}, ...facts.slice(0, FACTS_MAX).flatMap((fact) => [
       element('dt', { textContent: fact.name, className: fact.isWrong ? 'lost' : '' }), element('dd', { textContent: fact.value.slice(0, 400) }),
     ])) : element('p', { className: 'quiet', textContent: role === 'client' ? 'A client.' : 'It has answered nothing yet.' }),
@@ -108,7 +108,7 @@ function saidBy({ recording, clock }, name) {
   const all = [['role', role], ['term', term], ['log', log ? `${last} entries, ${committed} committed` : ''], ['has', has ? `${has.length}: ${has.join(', ')}` : ''], ...lines];
   const shown = all.filter(([, value]) => value);
   return [
-    element('h3', { textContent: stopOf(name, recording.faultsAt(clock.now)) ? 'It said last' : 'It says' }),
+    element('h3', { textContent: stopOf(name, recording.faultsAt(clock.now)) ? 'Last reported state' : 'State' }),
     element('dl', {}, ...shown.flatMap(([title, value]) => [element('dt', { textContent: title }), element('dd', { textContent: value.slice(0, 400) })])),
     ...tables.map(({ name: title, columns, rows }) => element('div', { className: 'scroll' }, element('table', {}, element('caption', { textContent: title }),
       columns.length ? element('tr', {}, ...['', ...columns].map((column) => element('th', { textContent: column }))) : null,

@@ -121,7 +121,7 @@ export class Marks {
  * @param {Command} command
  */
 export function nameOf({ do: what, node, groups, message, body }) {
-  if (what === 'cut') return `cut ${/** @type {string[][]} */ (groups).map((group) => group.join(' ')).join(' | ')}`;
+  if (what === 'cut') return `partition ${/** @type {string[][]} */ (groups).map((group) => group.join(' ')).join(' | ')}`;
   if (what === 'request') return `${/** @type {{ type: string }} */ (body).type} to ${node}`;
   if (typeof message === 'object' && message !== null && 'from' in message && 'to' in message) return `${what} ${message.from} → ${message.to}`;
   return node ? `${what} ${node}` : what;

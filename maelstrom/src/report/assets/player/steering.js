@@ -35,7 +35,7 @@ import { Marks } from './marks.js';
  */
 
 /** What the panel says while nothing is selected. */
-const HINT = 'Kill, pause or cut off a node. Deliver, hold or drop a message that is on its way. Draw a line through the picture to cut the network.';
+const HINT = 'Kill, pause or cut off a node. Deliver, hold or drop a message in flight. Drag across the picture to partition the network.';
 
 /** The longest main phase that is asked for, in seconds. */
 const SECONDS_MAX = 120;

@@ -29,6 +29,8 @@ export function brief(body, length) {
     .replace(/^\{|[,}\s]+$/g, '')
     // The name of a single field says little.
     .replace(/^"\w+":\s*(?!.*":)/, '')
+    // An empty object has lost its closing brace above.
+    .replace(/^\{$/, '{}')
     .replace(/"([a-z][\w-]*)"/gi, '$1')
     .replace(/([:,])\s*/g, '$1 ')
     .slice(0, length);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { States, stateOf } from '../cluster/states.js';
-import { takeoverOf } from '../cluster/takeover.js';
+import { currentReplicas, takeoverOf } from '../cluster/takeover.js';
 
 /** @typedef {import('../cluster/recording.js').Fault} Fault */
 
@@ -31,6 +31,15 @@ test('only a running in-sync replica may replace a killed leader', () => {
 test('the latest record wins over the view of a killed leader', () => {
   const n1 = { leader: 'n1', in_sync: ['n1', 'n2'], version: 1 };
   assert.equal(sentence(['n0'], { n1 }), 'n1 leads key 7. In sync: n1, n2.');
+});
+
+test('a killed leader leaves the in-sync set, although its last state still lists it', () => {
+  const n1 = { leader: 'n1', in_sync: ['n1', 'n2'], version: 1 };
+  const replicas = currentReplicas([
+    ['n0', stateOf({ logs: { 7: FIRST } })],
+    ['n1', stateOf({ logs: { 7: n1 } })],
+  ]);
+  assert.deepEqual(replicas.get('7')?.inSync, ['n1', 'n2']);
 });
 
 test('a restarted replica may not take over', () => {
