@@ -14,7 +14,11 @@ jobs:
       - uses: actions/checkout@v5
       - uses: Swatinem/rust-cache@v2
       - run: rustup target add wasm32-wasip1
-      - run: scripts/book
+      - id: pages
+        uses: actions/configure-pages@v5
+      # Link previews need the absolute address of the site.
+      - run: scripts/book --url "$BASE_URL"
+        env: { BASE_URL: "${{ steps.pages.outputs.base_url }}" }
       - name: The clusters are those of the native program, and the pages work in a browser
         run: BOOK_MODULE=$PWD/target/wasm32-wasip1/book/glomers-book.wasm cargo test --locked -p glomers-book -p book-site
       - uses: actions/upload-pages-artifact@v5

@@ -12,6 +12,8 @@ use flate2::write::GzEncoder;
 use lzma_rust2::{LzmaOptions, LzmaWriter};
 use serde_json::json;
 
+use crate::page::PREVIEW;
+
 /// The style sheets: those of `eddy`'s pages, and the book's own, which comes last.
 const STYLES: [&str; 4] = [
     "maelstrom/src/report/assets/page.css",
@@ -26,8 +28,8 @@ const UNPACKER: &str = "book-unpack.wasm";
 /// The part of the module that repetitions are looked for in, in bytes: all of it. Unpacking takes that much memory.
 const DICTIONARY: u32 = 8 << 20;
 
-/// Writes them into the root of the site.
-pub fn write(repository: &Path, module: &Path, out: &Path) -> Result<()> {
+/// Writes them into the root of the site. A draft is compressed faster, and less.
+pub fn write(repository: &Path, module: &Path, out: &Path, is_draft: bool) -> Result<()> {
     let styles = STYLES
         .iter()
         .map(|path| fs::read_to_string(repository.join(path)).with_context(|| (*path).to_owned()));
@@ -35,13 +37,15 @@ pub fn write(repository: &Path, module: &Path, out: &Path) -> Result<()> {
     let read =
         |path: &Path| fs::read(path).with_context(|| format!("the module {}", path.display()));
     let unpacker = gzip(&read(&module.with_file_name(UNPACKER))?)?;
-    let clusters = lzma(&read(module)?)?;
+    let clusters = lzma(&read(module)?, if is_draft { 0 } else { 9 })?;
     fs::write(out.join("unpack.wasm.gz"), &unpacker)?;
     fs::write(out.join("clusters.wasm.lzma"), &clusters)?;
     // The same for pages that are opened from a file.
     let both = [unpacker, clusters].map(|packed| BASE64_STANDARD.encode(packed));
     let script = format!("globalThis.CLUSTERS = {};\n", json!(both));
     fs::write(out.join("clusters.js"), script)?;
+    let preview = repository.join("book/site/assets").join(PREVIEW);
+    fs::copy(&preview, out.join(PREVIEW)).with_context(|| format!("{}", preview.display()))?;
     bundle(repository, out)
 }
 
@@ -66,10 +70,10 @@ fn gzip(bytes: &[u8]) -> Result<Vec<u8>> {
     Ok(packer.finish()?)
 }
 
-fn lzma(bytes: &[u8]) -> Result<Vec<u8>> {
+fn lzma(bytes: &[u8], preset: u32) -> Result<Vec<u8>> {
     let options = LzmaOptions {
         dict_size: DICTIONARY,
-        ..LzmaOptions::with_preset(9)
+        ..LzmaOptions::with_preset(preset)
     };
     let mut packer = LzmaWriter::new_use_header(Vec::new(), &options, Some(bytes.len() as u64))?;
     packer.write_all(bytes)?;

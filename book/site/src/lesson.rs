@@ -10,6 +10,7 @@ use pulldown_cmark::{
     CodeBlockKind, CowStr, Event, HeadingLevel, Options, Parser, Tag, TagEnd, html::push_html,
 };
 
+use self::script::Command;
 pub use self::script::Script;
 use crate::excerpt::Place;
 use crate::highlight;
@@ -37,7 +38,7 @@ pub struct Rendered {
 
 /// Renders Markdown.
 pub fn render(text: &str, around: &mut dyn Surroundings) -> Rendered {
-    Writer::read(text, None, around).finish()
+    Writer::read(text, Commands::Text, around).finish()
 }
 
 /// Renders a lesson, with a button for each step's heading and for each command that replays a scenario.
@@ -48,7 +49,7 @@ pub fn render_lesson(
     script: &Script,
     around: &mut dyn Surroundings,
 ) -> Result<Rendered> {
-    let mut writer = Writer::read(text, Some(script), around);
+    let mut writer = Writer::read(text, Commands::Buttons(script), around);
     if let Some(error) = writer.error.take() {
         return Err(error);
     }
@@ -56,9 +57,24 @@ pub fn render_lesson(
     Ok(writer.finish())
 }
 
+/// Renders a part of a lesson for another page in the lesson's directory. Its commands become links to the lesson.
+pub fn render_hint(text: &str, script: &Script, around: &mut dyn Surroundings) -> String {
+    Writer::read(text, Commands::Links(script), around)
+        .finish()
+        .html
+}
+
+/// What becomes of the commands that replay a scenario.
+#[derive(Clone, Copy)]
+enum Commands<'a> {
+    Text,
+    Buttons(&'a Script),
+    Links(&'a Script),
+}
+
 struct Writer<'a, 't> {
     around: &'a mut dyn Surroundings,
-    script: Option<&'a Script>,
+    commands: Commands<'a>,
     /// The first command that the script could not resolve.
     error: Option<anyhow::Error>,
     headings: Vec<String>,
@@ -75,12 +91,12 @@ struct Writer<'a, 't> {
 }
 
 impl<'a, 't> Writer<'a, 't> {
-    fn read(text: &'t str, script: Option<&'a Script>, around: &'a mut dyn Surroundings) -> Self {
+    fn read(text: &'t str, commands: Commands<'a>, around: &'a mut dyn Surroundings) -> Self {
         let options =
             Options::ENABLE_TABLES | Options::ENABLE_STRIKETHROUGH | Options::ENABLE_FOOTNOTES;
         let mut writer = Writer {
             around,
-            script,
+            commands,
             error: None,
             headings: Vec::new(),
             question: None,
@@ -211,9 +227,8 @@ impl<'a, 't> Writer<'a, 't> {
                 attrs,
             });
         }
-        if let Some(button) = self
-            .script
-            .and_then(|script| script.heading_button(&self.plain))
+        if let Commands::Buttons(script) = self.commands
+            && let Some(button) = script.heading_button(&self.plain)
         {
             self.html(html! { " " (button) }.into_string());
         }
@@ -221,16 +236,22 @@ impl<'a, 't> Writer<'a, 't> {
         self.events.push(Event::End(TagEnd::Heading(level)));
     }
 
-    /// Writes inline code, or a button if the code is a command that replays a scenario.
+    /// Writes inline code, or a button or a link if the code is a command that replays a scenario.
     fn inline_code(&mut self, code: CowStr<'t>) {
         let before = self.plain.trim_end();
         let starts_sentence = before.is_empty() || before.ends_with(['.', '?', '!']);
         self.plain.push_str(&code);
-        let button = self.script.map_or(Ok(None), |script| {
-            script.command_button(&code, starts_sentence)
-        });
-        match button.with_context(|| format!("`{code}`")) {
-            Ok(Some(button)) => self.html(button.into_string()),
+        let markup = match self.commands {
+            Commands::Text => Ok(None),
+            Commands::Buttons(script) => script
+                .command(&code, starts_sentence)
+                .map(|command| command.map(Command::button)),
+            Commands::Links(script) => script
+                .command(&code, starts_sentence)
+                .map(|command| command.map(Command::link)),
+        };
+        match markup.with_context(|| format!("`{code}`")) {
+            Ok(Some(markup)) => self.html(markup.into_string()),
             Ok(None) => self.events.push(Event::Code(code)),
             Err(error) => {
                 self.error.get_or_insert(error);

@@ -5,12 +5,14 @@
 //!
 //! - `site.rs` follows the links from file to file;
 //! - `lesson.rs` renders a README, `excerpt.rs` finds its code in the sources, `highlight.rs` colours it;
+//! - `claims.rs` checks the lessons' steps and verdicts against the simulator;
 //! - `own.rs` has the pages on which readers write a node;
 //! - `page.rs` has what pages share;
 //! - `assets.rs` packs what all pages load, and runs `bundle.mjs` to bundle the scripts;
 //! - `serve.rs` serves the site.
 
 mod assets;
+mod claims;
 mod excerpt;
 mod highlight;
 mod lesson;
@@ -24,6 +26,8 @@ use std::path::PathBuf;
 use anyhow::Result;
 use clap::Parser;
 
+use crate::page::SiteUrl;
+
 /// Builds the static site of the book.
 #[derive(Parser)]
 struct Arguments {
@@ -36,6 +40,12 @@ struct Arguments {
     /// Where the site is written.
     #[arg(long, value_name = "DIR", default_value = "target/book")]
     out: PathBuf,
+    /// The address at which the site will be published, such as `https://example.org/book/`. Link previews need it.
+    #[arg(long, value_name = "URL")]
+    url: Option<SiteUrl>,
+    /// Builds faster: compresses the module less, and does not run the lessons' scenarios to check their verdicts.
+    #[arg(long)]
+    draft: bool,
     /// Serves the site on this machine until Ctrl-C.
     #[arg(long)]
     serve: bool,
@@ -46,7 +56,13 @@ struct Arguments {
 
 fn main() -> Result<()> {
     let arguments = Arguments::parse();
-    let pages = site::build(&arguments.repository, &arguments.module, &arguments.out)?;
+    let options = site::Options {
+        module: &arguments.module,
+        out: &arguments.out,
+        url: arguments.url.as_ref(),
+        is_draft: arguments.draft,
+    };
+    let pages = site::build(&arguments.repository, &options)?;
     eprintln!("{pages} pages in {}", arguments.out.display());
     match arguments.serve {
         true => serve::serve(&arguments.out, arguments.port),

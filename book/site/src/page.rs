@@ -1,15 +1,41 @@
 //! What pages share: the head, the bar at the top, and the running cluster beside a lesson.
 
+use std::path::Path;
+use std::str::FromStr;
+
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use serde_json::Value as Json;
 
 /// The elements of the running cluster, which the scripts fill.
 const STAGE: &str = include_str!("../assets/stage.html");
 
+/// The image of link previews, in the root of the site. `preview.mjs` draws it.
+pub const PREVIEW: &str = "preview.png";
+
+/// The absolute address of the site's root, with a final slash.
+#[derive(Clone)]
+pub struct SiteUrl(String);
+
+impl FromStr for SiteUrl {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        let root = text.trim_end_matches('/');
+        let is_absolute = root.starts_with("https://") || root.starts_with("http://");
+        if is_absolute && !root.contains(['?', '#', ' ']) {
+            Ok(SiteUrl(format!("{root}/")))
+        } else {
+            Err("expected an address without a query, such as https://example.org/book/")
+        }
+    }
+}
+
 /// A page under construction.
 pub struct Page<'a> {
     /// The title, which the tab of the browser shows.
     pub title: &'a str,
+    /// A sentence or two for search results and link previews.
+    pub description: &'a str,
     /// The way from the page to the root of the site, such as `../../`.
     pub root: &'a str,
     /// The links at the end of the bar at the top.
@@ -21,15 +47,13 @@ pub struct Page<'a> {
 }
 
 impl Page<'_> {
-    /// Returns the text of the page.
-    pub fn render(self) -> String {
-        self.render_described("Distributed systems lessons with clusters that run in your browser.")
-    }
-
-    /// Returns the text of the page, with a description for search results and link previews.
-    pub fn render_described(self, description: &str) -> String {
+    /// Returns the text of the page, which will be at `address` within the site.
+    ///
+    /// Without the site's `url`, the address of the preview image is relative, which most crawlers ignore.
+    pub fn render(self, address: &Path, url: Option<&SiteUrl>) -> String {
         let Page {
             title,
+            description,
             root,
             nav,
             content,
@@ -52,7 +76,14 @@ impl Page<'_> {
                     meta property="og:site_name" content="Glomers";
                     meta property="og:title" content=(title);
                     meta property="og:description" content=(description);
-                    meta name="twitter:card" content="summary";
+                    @if let Some(SiteUrl(url)) = url {
+                        meta property="og:url" content={ (url) (address.display()) };
+                    }
+                    meta property="og:image" content={ (url.map_or(root, |SiteUrl(url)| url)) (PREVIEW) };
+                    meta property="og:image:width" content="1200";
+                    meta property="og:image:height" content="630";
+                    meta property="og:image:alt" content="Five nodes on two sides of a network partition, which drops their messages";
+                    meta name="twitter:card" content="summary_large_image";
                     link rel="icon" href="data:,";
                     link rel="stylesheet" href={ (root) "book.css" };
                     @if has_editor {
@@ -78,5 +109,44 @@ impl Page<'_> {
             }
         }
         .into_string()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn lesson(url: Option<&str>) -> String {
+        let page = Page {
+            title: "Echo",
+            description: "",
+            root: "../../",
+            nav: html! {},
+            content: html! {},
+            cluster: None,
+        };
+        let url = url.map(|url| url.parse().unwrap());
+        page.render(Path::new("challenges/echo/index.html"), url.as_ref())
+    }
+
+    #[test]
+    fn link_preview_is_absolute_if_the_site_has_an_address() {
+        for url in ["https://example.org/book", "https://example.org/book/"] {
+            let html = lesson(Some(url));
+            for tag in [
+                r#""og:image" content="https://example.org/book/preview.png""#,
+                r#""og:url" content="https://example.org/book/challenges/echo/index.html""#,
+            ] {
+                assert!(html.contains(tag), "{html}");
+            }
+        }
+        assert!(lesson(None).contains(r#""og:image" content="../../preview.png""#));
+    }
+
+    #[test]
+    fn site_address_must_be_absolute() {
+        for url in ["", "example.org", "https://", "https://example.org/?a=1"] {
+            assert!(url.parse::<SiteUrl>().is_err(), "{url}");
+        }
     }
 }

@@ -13,20 +13,40 @@ use serde_json::json;
 use self::course::{BASICS, Card, LESSONS, Links, PITCH};
 use crate::excerpt::{Place, Sources};
 use crate::lesson::{self, Script, Surroundings};
-use crate::page::Page;
-use crate::{assets, highlight, own};
+use crate::page::{Page, SiteUrl};
+use crate::{assets, claims, highlight, own};
 
 /// Files that are shown as they are.
 const PICTURES: [&str; 4] = ["svg", "png", "jpg", "gif"];
 
+/// How the site is built. The command line's help describes each field.
+pub struct Options<'a> {
+    pub module: &'a Path,
+    pub out: &'a Path,
+    pub url: Option<&'a SiteUrl>,
+    pub is_draft: bool,
+}
+
 /// Builds the site, and returns the number of its pages.
-pub fn build(repository: &Path, module: &Path, out: &Path) -> Result<usize> {
+pub fn build(repository: &Path, options: &Options) -> Result<usize> {
+    let &Options {
+        module,
+        out,
+        url,
+        is_draft,
+    } = options;
     let repository = repository.canonicalize().context("the repository")?;
+    let scripts = LESSONS
+        .iter()
+        .map(|entry| Script::read(&repository, entry.name))
+        .collect::<Result<Vec<_>>>()?;
+    claims::check(&repository, module, &scripts, !is_draft)?;
     clear(out).with_context(|| format!("{}", out.display()))?;
-    assets::write(&repository, module, out)?;
+    assets::write(&repository, module, out, is_draft)?;
     let mut site = Site {
         repository,
         out,
+        url,
         seen: BTreeSet::new(),
         waiting: Vec::new(),
     };
@@ -38,7 +58,7 @@ pub fn build(repository: &Path, module: &Path, out: &Path) -> Result<usize> {
     for (at, entry) in LESSONS.iter().enumerate() {
         let file = file(entry.name);
         lessons.push(
-            site.lesson(at, &file)
+            site.lesson(at, &file, &scripts[at])
                 .with_context(|| format!("{}", file.display()))?,
         );
     }
@@ -68,6 +88,7 @@ fn clear(out: &Path) -> Result<()> {
 struct Site<'a> {
     repository: PathBuf,
     out: &'a Path,
+    url: Option<&'a SiteUrl>,
     /// The files that have a page, relative to the repository.
     seen: BTreeSet<PathBuf>,
     /// Those of them whose page is not written yet.
@@ -99,32 +120,16 @@ impl Surroundings for Around<'_, '_> {
 }
 
 impl Site<'_> {
-    /// Reads the `lesson.toml` of a challenge. A challenge without one has no steps and no scenarios.
-    fn script(&self, name: &str) -> Result<Script> {
-        let file = self
-            .repository
-            .join("challenges")
-            .join(name)
-            .join("lesson.toml");
-        let text = if file.exists() {
-            fs::read_to_string(&file)?
-        } else {
-            String::new()
-        };
-        Script::parse(name, &text).with_context(|| format!("{}", file.display()))
-    }
-
     /// Writes the page of the lesson at this index of [`LESSONS`].
-    fn lesson(&mut self, at: usize, file: &Path) -> Result<Card> {
+    fn lesson(&mut self, at: usize, file: &Path, script: &Script) -> Result<Card> {
         let entry = &LESSONS[at];
         let name = entry.name;
         let folder = self.repository.join("challenges").join(name);
-        let script = self.script(name)?;
         let text = fs::read_to_string(self.repository.join(file))?;
         let sources = Some(Sources::read(&folder.join("src"))?);
         let rendered = lesson::render_lesson(
             &text,
-            &script,
+            script,
             &mut Around {
                 site: self,
                 file,
@@ -140,6 +145,7 @@ impl Site<'_> {
         };
         let page = Page {
             title: &format!("{} · Glomers", rendered.title),
+            description: &rendered.question,
             root: "../../",
             nav: html! {
                 b { (name) }
@@ -153,10 +159,7 @@ impl Site<'_> {
             content: html! { (PreEscaped(&rendered.html)) },
             cluster: Some(script.about()),
         };
-        self.write(
-            &Path::new("challenges").join(name).join("index.html"),
-            &page.render_described(&rendered.question),
-        )?;
+        self.write(&Path::new("challenges").join(name).join("index.html"), page)?;
         Ok(Card {
             entry,
             text: rendered,
@@ -183,9 +186,21 @@ impl Site<'_> {
         let api = self.prose(&api, Path::new(own::API), &page);
         let lesson = fs::read_to_string(repository.join(&folder).join("README.md"))?;
         let hints = own::hints(&lesson);
+        let script = Script::read(&repository, name)?;
+        let mut around = Around {
+            site: self,
+            file: &folder.join("README.md"),
+            page: &page,
+            sources: None,
+        };
         let hints: Vec<_> = hints
             .iter()
-            .map(|(step, text)| (step, self.prose(text, &folder.join("README.md"), &page)))
+            .map(|(step, text)| {
+                (
+                    step,
+                    PreEscaped(lesson::render_hint(text, &script, &mut around)),
+                )
+            })
             .collect();
         let at = own::TASKS.iter().position(|(task, _)| *task == name);
         let next = at.and_then(|at| own::TASKS.get(at + 1));
@@ -199,6 +214,9 @@ impl Site<'_> {
         };
         let content = Page {
             title: &format!("Your own {name} · Glomers"),
+            description: &format!(
+                "Write a {name} node in JavaScript, and run the official tests in your browser."
+            ),
             root: "../../",
             nav: html! {
                 b { "your own " (name) }
@@ -212,7 +230,7 @@ impl Site<'_> {
                 "start": own::START,
             })),
         };
-        self.write(&page, &content.render())
+        self.write(&page, content)
     }
 
     /// Renders a text of `file` for another page.
@@ -231,12 +249,13 @@ impl Site<'_> {
         let links = self.links(Path::new("index"));
         let page = Page {
             title: "Glomers: distributed systems that run while you read",
+            description: PITCH,
             root: "",
             nav: html! { a href=(links.glossary) { "glossary" } },
             content: course::index(lessons, &links),
-            cluster: Some(self.script("broadcast")?.about()),
+            cluster: Some(Script::read(&self.repository, "broadcast")?.about()),
         };
-        self.write(Path::new("index.html"), &page.render_described(PITCH))
+        self.write(Path::new("index.html"), page)
     }
 
     /// Returns the addresses of the course's general pages, relative to `page`.
@@ -299,6 +318,8 @@ impl Site<'_> {
             .extension()
             .and_then(|extension| extension.to_str())
             .unwrap_or_default();
+        let mut title = file.display().to_string();
+        let mut description = PITCH.to_owned();
         let content = if full.is_dir() {
             self.folder(file)?
         } else if PICTURES.contains(&extension) {
@@ -317,19 +338,31 @@ impl Site<'_> {
                         page: file,
                         sources: None,
                     };
-                    PreEscaped(lesson::render(&text, &mut around).html)
+                    let rendered = lesson::render(&text, &mut around);
+                    if !rendered.title.is_empty() {
+                        title = rendered.title;
+                    }
+                    if !rendered.question.is_empty() {
+                        description = rendered.question;
+                    }
+                    PreEscaped(rendered.html)
                 }
                 _ => code(file, &text),
             }
         };
         let page = Page {
-            title: &format!("{} · Glomers", file.display()),
+            title: &format!("{title} · Glomers"),
+            description: &description,
             root: &root,
-            nav: html! { b { (file.display()) } },
+            nav: if file == Path::new(BASICS) {
+                course::basics_nav(&root, &self.links(file))
+            } else {
+                html! { b { (file.display()) } }
+            },
             content,
             cluster: None,
         };
-        self.write(&address, &page.render())
+        self.write(&address, page)
     }
 
     /// Lists the files of a folder.
@@ -351,10 +384,11 @@ impl Site<'_> {
         })
     }
 
-    fn write(&self, address: &Path, text: &str) -> Result<()> {
+    fn write(&self, address: &Path, page: Page) -> Result<()> {
         let path = self.out.join(address);
         fs::create_dir_all(path.parent().unwrap_or(self.out))?;
-        fs::write(&path, text).with_context(|| format!("{}", path.display()))
+        fs::write(&path, page.render(address, self.url))
+            .with_context(|| format!("{}", path.display()))
     }
 }
 

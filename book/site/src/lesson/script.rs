@@ -1,6 +1,8 @@
 //! A lesson's `lesson.toml`: its scenarios, its steps, and the buttons that run them.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::path::Path;
 
 use anyhow::{Context, Result, bail, ensure};
 use maud::{Markup, html};
@@ -88,9 +90,39 @@ impl Run {
     }
 }
 
+/// A command in a lesson's text that replays a scenario.
+pub(super) struct Command<'a> {
+    run: &'a Run,
+    step: &'a str,
+    label: String,
+}
+
+impl Command<'_> {
+    /// Returns a button that runs the scenario on the lesson's page.
+    pub(super) fn button(self) -> Markup {
+        self.run.button(self.step, &self.label)
+    }
+
+    /// Returns a link that opens the lesson with the scenario, from a page in the same directory.
+    pub(super) fn link(self) -> Markup {
+        html! { a href={ "index.html?run=" (self.run.name()) "&step=" (self.step) } { (self.label) } }
+    }
+}
+
 impl Script {
+    /// Reads the `lesson.toml` of a challenge. A challenge without one has no steps and no scenarios.
+    pub fn read(repository: &Path, challenge: &str) -> Result<Script> {
+        let file = repository.join(format!("challenges/{challenge}/lesson.toml"));
+        let text = if file.exists() {
+            fs::read_to_string(&file)?
+        } else {
+            String::new()
+        };
+        Script::parse(challenge, &text).with_context(|| format!("{}", file.display()))
+    }
+
     /// Parses a `lesson.toml`. Fails if it is malformed, or refers to a step or run that it does not define.
-    pub fn parse(challenge: &str, text: &str) -> Result<Script> {
+    pub(super) fn parse(challenge: &str, text: &str) -> Result<Script> {
         let script = Script {
             challenge: challenge.to_owned(),
             ..toml::from_str(text)?
@@ -162,12 +194,8 @@ impl Script {
         Ok(())
     }
 
-    /// Returns the button that replaces inline code, or `None` if the code does not replay a scenario.
-    pub(super) fn command_button(
-        &self,
-        code: &str,
-        starts_sentence: bool,
-    ) -> Result<Option<Markup>> {
+    /// Parses inline code. Returns `None` if the code does not replay a scenario.
+    pub(super) fn command(&self, code: &str, starts_sentence: bool) -> Result<Option<Command<'_>>> {
         let Some(arguments) = code.strip_prefix(COMMAND) else {
             return Ok(None);
         };
@@ -187,13 +215,14 @@ impl Script {
             "scenario"
         };
         let label = format!("{noun} “{}”", run.name());
-        Ok(Some(match step {
-            Some(step) => run.button(
+        let (step, label) = match step {
+            Some(step) => (
                 &self.step(step)?.name,
-                &format!("{label} with step “{step}”"),
+                format!("{label} with step “{step}”"),
             ),
-            None => run.button(&run.step, &label),
-        }))
+            None => (&run.step, label),
+        };
+        Ok(Some(Command { run, step, label }))
     }
 
     fn run(&self, name: &str) -> Result<&Run> {

@@ -65,6 +65,16 @@ pub struct Links {
     pub readme: String,
 }
 
+/// Returns the links at the top of lesson 0. `root` leads from that page to the root of the site.
+pub fn basics_nav(root: &str, links: &Links) -> Markup {
+    let first = LESSONS[0].name;
+    html! {
+        b { "lesson 0" }
+        a href=(links.glossary) { "glossary" }
+        span.others { a.after href={ (root) "challenges/" (first) "/index.html" } { (first) } }
+    }
+}
+
 /// Returns the content of the index page.
 pub fn index(cards: &[Card], links: &Links) -> Markup {
     html! {
