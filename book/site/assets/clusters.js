@@ -179,5 +179,14 @@ async function fromScript(address) {
   });
   // @ts-ignore: the script sets it.
   const packed = /** @type {string[]} */ (globalThis.CLUSTERS);
-  return packed.map((text) => Uint8Array.from(atob(text), (character) => character.charCodeAt(0)).buffer);
+  return packed.map(decodeBase64);
+}
+
+/** @param {string} text */
+function decodeBase64(text) {
+  const binary = atob(text);
+  const bytes = new Uint8Array(binary.length);
+  // `Uint8Array.from` with a callback would block the page much longer.
+  for (let i = 0; i < bytes.length; i++) bytes[i] = binary.charCodeAt(i);
+  return bytes.buffer;
 }

@@ -68,6 +68,24 @@ export class Commands {
   }
 
   /**
+   * Returns the lines of the schedule, followed by commands that end its faults just before the run ends.
+   *
+   * A fault that nothing ends lasts only until the last request, so without random requests it would have no effect.
+   * @param {number} seconds  the length of the run
+   */
+  linesUntil(seconds) {
+    const at = seconds - 0.001;
+    /** @type {Command[]} */
+    const ending = [{ at, do: 'heal' }];
+    for (const node of this.nodes) {
+      const given = this.list.filter((command) => command.node === node).map((command) => command.do);
+      if (given.lastIndexOf('kill') > given.lastIndexOf('restart')) ending.push({ at, do: 'restart', node });
+      else if (given.lastIndexOf('pause') > given.lastIndexOf('resume')) ending.push({ at, do: 'resume', node });
+    }
+    return [...this.list, ...ending].map((command) => JSON.stringify(command)).join('\n');
+  }
+
+  /**
    * Takes the lines of a schedule in place of all commands.
    * @param {string} lines
    */
@@ -133,7 +151,7 @@ export class Commands {
     this.marks?.draw(this.list);
     by('commands').replaceChildren(...this.list.map((command) => {
       const text = `${command.at.toFixed(1)} s: ${wordsOf(command)}`;
-      const back = element('button', { textContent: '✕', title: 'Take it back', ariaLabel: `Take back: ${text}` });
+      const back = element('button', { textContent: '✕', title: 'Remove', ariaLabel: `Remove ${text}` });
       back.onclick = () => {
         this.list = this.list.filter((other) => other !== command);
         this.changed();
@@ -145,7 +163,7 @@ export class Commands {
 
 /** @param {Command} command */
 function wordsOf({ do: what, node, groups, body }) {
-  if (what === 'cut') return `split ${(groups ?? []).map((group) => group.join(' ')).join(' | ')}`;
+  if (what === 'cut') return `partition ${(groups ?? []).map((group) => group.join(' ')).join(' | ')}`;
   if (what === 'request') {
     const { type, ...fields } = /** @type {Record<string, unknown>} */ (body ?? {});
     return `${type} ${Object.values(fields).map((value) => JSON.stringify(value)).join(' ')} to ${node}`;

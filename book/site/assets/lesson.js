@@ -1,6 +1,7 @@
 // A lesson with its cluster. Buttons select a step and a scenario, and the reader's commands change the scenario.
 
 import { by, element } from '../../../maelstrom/src/report/assets/cluster/dom.js';
+import { Runs } from './runs.js';
 import { Scene } from './scene.js';
 import { compare } from './verdict.js';
 
@@ -30,8 +31,12 @@ const AFTER = 6;
 const SECONDS_MAX = 120;
 /** Runs with more messages are not repeated for all steps. */
 const COMPARED_MAX = 4000;
+/** The comparison waits this long, so that it does not hold up the next of several quick changes. */
+const COMPARE_DELAY_MS = 150;
 /** The width from which the cluster is beside the text, as in `book.css`. */
 const SIDE_BY_SIDE = '(width > 62rem)';
+
+const VARIANT = 'The lesson does not cover this variant, so it has no scenario of its own. DESIGN.md describes it.';
 
 export class Lesson {
   /**
@@ -42,7 +47,7 @@ export class Lesson {
    */
   constructor(about, clusters, challenge, onStep) {
     this.about = about;
-    this.clusters = clusters;
+    this.runs = new Runs(clusters);
     this.challenge = challenge;
     this.onStep = onStep;
     this.step = challenge.steps[0].name;
@@ -60,10 +65,12 @@ export class Lesson {
     document.addEventListener('keydown', (event) => this.playOnSpace(event));
   }
 
-  /** Runs the step that the address names, or the first one. */
+  /** Runs the step and the scenario that the address names, or the first step. */
   open() {
-    const wanted = new URLSearchParams(location.search).get('step');
-    return this.selectStep(this.challenge.steps.find(({ name }) => name === wanted)?.name ?? this.step);
+    const query = new URLSearchParams(location.search);
+    const step = this.challenge.steps.find(({ name }) => name === query.get('step'))?.name ?? this.step;
+    const run = Object.keys(this.about.runs).find((name) => name === query.get('run'));
+    return run ? this.selectScenario(run, step) : this.selectStep(step);
   }
 
   get scenario() {
@@ -156,7 +163,8 @@ export class Lesson {
     if (!this.isEdited) return request;
     const last = Math.max(0, ...commands.list.map(({ at }) => at));
     const usual = request.seconds ?? this.challenge.steps.find(({ name }) => name === this.step)?.setting.seconds ?? 0;
-    return { ...request, seconds: Math.min(SECONDS_MAX, Math.max(usual, Math.ceil(last + AFTER))) };
+    const seconds = Math.min(SECONDS_MAX, Math.max(usual, Math.ceil(last + AFTER)));
+    return { ...request, seconds, commands: commands.linesUntil(seconds) };
   }
 
   /**
@@ -168,7 +176,10 @@ export class Lesson {
     const request = this.request();
     by('stage').classList.add('pending');
     by('compare').hidden = true;
-    const answer = await this.clusters.ask(request);
+    // While a command is dragged, requests arrive faster than they can be simulated. Only the latest one runs.
+    await this.runs.idle;
+    if (number !== this.requestCount) return;
+    const answer = await this.runs.recorded(request);
     if (number !== this.requestCount) return;
     by('stage').classList.remove('pending');
     if (answer.error === undefined) this.show(answer, rewinds);
@@ -191,11 +202,14 @@ export class Lesson {
    */
   show(answer, rewinds) {
     const { name, steps } = this.challenge;
-    const { nodes, rate, latency_ms } = answer.setting;
+    const { nodes, rate, latency_ms, seconds } = answer.setting;
+    // A quiet cluster records nothing after the last command, but the reader needs that time to give the next one.
+    if (this.isEdited) answer.run.end = Math.max(answer.run.end, seconds * 1e6);
     this.scene.show(answer, rewinds, answer.step);
     if (rewinds) {
-      const firstCommand = this.scene.commands.list[0]?.at ?? 0;
-      this.scene.stage?.cue(answer.story?.events[0]?.time ?? firstCommand * 1e6);
+      const { list } = this.scene.commands;
+      const decisive = list.find((command) => command.do !== 'request') ?? list[0];
+      this.scene.stage?.cue(answer.story?.events[0]?.time ?? (decisive?.at ?? 0) * 1e6);
     }
     const summary = steps.find((step) => step.name === answer.step)?.summary ?? '';
     const scenario = this.run ? `Scenario “${this.run}”${this.isEdited ? ', edited' : ''}: ` : '';
@@ -223,7 +237,7 @@ export class Lesson {
       return fix ? [runButton(`Try step “${fix}” in the same scenario`, () => this.switchStep(fix))] : [];
     }
     const planned = this.about.steps.find(({ name }) => name === step);
-    if (!planned) return [];
+    if (!planned) return this.about.steps.length ? [VARIANT] : [];
     if (planned.run === this.run && !this.isEdited) return planned.note ? [planned.note] : [];
     const own = this.about.runs[planned.run].claim;
     if (own.step !== step || own.expect !== 'invalid') return [];
@@ -240,10 +254,12 @@ export class Lesson {
    * @param {number} number
    */
   async compare(request, answer, number) {
+    await new Promise((resolve) => setTimeout(resolve, COMPARE_DELAY_MS));
+    if (number !== this.requestCount) return;
     const isSmall = answer.bodies.length <= COMPARED_MAX;
     const answers = [];
     for (const { name } of isSmall ? this.challenge.steps : []) {
-      answers.push(name === answer.step ? answer : await this.clusters.ask({ ...request, step: name, brief: true }));
+      answers.push(name === answer.step ? answer : await this.runs.summary(request, name));
       if (number !== this.requestCount) return;
     }
     const completed = answers.filter(({ error }) => error === undefined);

@@ -44,23 +44,23 @@ export class Stage {
     this.cluster = new Cluster(by('cluster'), this.recording, {
       onNode: (name) => {
         this.node = name;
-        this.isDrawn = false;
+        this.redraw();
         onNode(name);
       },
       onCut,
-      onResize: () => (this.isDrawn = false),
+      onResize: () => this.redraw(),
     });
     this.knowledge = new Map();
     this.isDrawn = false;
     this.isLearned = false;
     this.textsAt = 0;
-    /** @type {number | undefined} */
+    /** The time of the previous frame, while frames follow each other. @type {number | undefined} */
     this.frameAt = undefined;
+    this.isFrameRequested = false;
     by('play').onclick = () => this.play(!this.clock.isPlaying);
     this.offerPaces();
     this.bar.redraw();
     this.play(!this.clock.isStill);
-    requestAnimationFrame((at) => this.frame(at));
   }
 
   /** The time that is shown, in seconds. */
@@ -90,8 +90,7 @@ export class Stage {
       this.play(!this.clock.isStill);
     }
     this.clock.now = Math.min(this.clock.now, this.recording.end);
-    this.isDrawn = false;
-    this.textsAt = 0;
+    this.redraw();
     this.bar.redraw();
     this.onSpan();
   }
@@ -116,8 +115,11 @@ export class Stage {
   play(on) {
     if (on && this.clock.now >= this.recording.end) this.clock.now = 0;
     this.clock.isPlaying = on;
+    // With reduced motion the clock waits before each step. It need not wait before the first.
+    this.clock.stood = Infinity;
     by('play').setAttribute('aria-label', on ? 'Pause' : 'Play');
     by('play').classList.toggle('playing', on);
+    this.requestFrame();
   }
 
   /**
@@ -127,8 +129,7 @@ export class Stage {
   seek(time) {
     this.play(false);
     this.clock.now = Math.min(this.recording.end, Math.max(0, time));
-    this.isDrawn = false;
-    this.textsAt = 0;
+    this.redraw();
   }
 
   /**
@@ -140,8 +141,25 @@ export class Stage {
     this.play(!this.clock.isStill);
   }
 
-  /** @param {number} at */
+  /** Draws the picture and its texts again in the next frame. */
+  redraw() {
+    this.isDrawn = false;
+    this.textsAt = -Infinity;
+    this.requestFrame();
+  }
+
+  requestFrame() {
+    if (this.isFrameRequested) return;
+    this.isFrameRequested = true;
+    requestAnimationFrame((at) => this.frame(at));
+  }
+
+  /**
+   * Advances and draws. A paused cluster requests no further frame, so that it uses no processor time.
+   * @param {number} at
+   */
   frame(at) {
+    this.isFrameRequested = false;
     const passed = Math.min(100, at - (this.frameAt ?? at));
     this.frameAt = at;
     const wasPlaying = this.clock.isPlaying;
@@ -149,10 +167,11 @@ export class Stage {
     if (wasPlaying && !this.clock.isPlaying) this.play(false);
     if (!this.isLearned) {
       this.isLearned = this.learner.learn(LEARNING_MS);
-      if (this.isLearned) [this.textsAt, this.isDrawn] = [0, false];
+      if (this.isLearned) this.redraw();
     }
     if (hasMoved || !this.isDrawn) this.draw(at);
-    requestAnimationFrame((next) => this.frame(next));
+    if (this.clock.isPlaying || !this.isLearned || !this.isDrawn) this.requestFrame();
+    else this.frameAt = undefined;
   }
 
   /** @param {number} at */

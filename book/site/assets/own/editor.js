@@ -29,7 +29,7 @@ export class Editor {
       extensions: [
         lineNumbers(),
         history(),
-        drawSelection(),
+        drawSelection(matchMedia('(prefers-reduced-motion: reduce)').matches ? { cursorBlinkRate: 0 } : {}),
         indentOnInput(),
         bracketMatching(),
         closeBrackets(),

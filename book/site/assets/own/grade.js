@@ -27,6 +27,9 @@ const TARGETS = {
   max: { label: 'Maximum latency', metrics: ['stable-latency-max-ms', 'latency-max-ms'], format: milliseconds },
 };
 
+const NO_SUCCESS =
+  'No request succeeded. Check that `handle` returns the right reply, and that each `await` in it ends.';
+
 /**
  * Compares the metrics of a run with the targets of a test.
  * @param {Test} test
@@ -56,7 +59,9 @@ export function objectionsTo(test, answer) {
   if (verdict !== 'valid') {
     const lines = (explanation ?? '').split('\n').map((line) => line.trim().replace(/^(workload|stats): /, ''));
     const reason = story?.headline ?? lines.find((line) => line && !line.endsWith(':')) ?? '';
-    return [`The run is ${verdict === 'unknown' ? 'inconclusive' : verdict}: ${reason}`, ...disproofs];
+    const hasNoSuccess = answer.figures.some(({ name, value }) => name === 'ok-fraction' && value === 0);
+    const advice = hasNoSuccess && !answer.output?.failures.length ? [NO_SUCCESS] : [];
+    return [...advice, `The run is ${verdict === 'unknown' ? 'inconclusive' : verdict}: ${reason}`, ...disproofs];
   }
   const missed = targetsOf(test, answer).filter(({ isMet }) => !isMet);
   return [...disproofs, ...missed.map(({ label, goal, result }) => `${label}: ${result}, but the target is ${goal}.`)];

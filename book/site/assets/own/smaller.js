@@ -6,6 +6,8 @@
 
 /** The seeds that are tried for each size. */
 const SEEDS = 3;
+/** Above this rate, in ops/s, each attempt takes seconds, so the rate is reduced before anything else. */
+const SLOW_RATE = 100;
 
 /**
  * Returns what went wrong, without its details.
@@ -51,6 +53,7 @@ export async function smallest(question, own, correct) {
  */
 function* candidates(question) {
   const { nodes = 1, seconds = 1, rate = 1, faults = [], latency_ms = 0 } = question;
+  if (rate > SLOW_RATE) yield { ...question, rate: SLOW_RATE };
   if (faults.length) yield { ...question, faults: [] };
   for (const fewer of new Set([2, Math.ceil(nodes / 2), nodes - 1])) {
     if (fewer < nodes && fewer > 0)

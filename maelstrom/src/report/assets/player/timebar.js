@@ -47,10 +47,11 @@ export class TimeBar {
   /** Draws everything again, since the messages, the part in view or the size have changed. */
   redraw() {
     const { canvas, context, width, height, colours } = this.surface;
+    const [first, last] = this.span.bounds;
+    set(this.host, { 'aria-valuemin': Math.round(first), 'aria-valuemax': Math.round(last) });
     if (!width || !height) return;
     context.clearRect(0, 0, width, height);
     const body = { top: OVERVIEW + 4, bottom: height - AXIS };
-    const [first, last] = this.span.bounds;
     const whole = (/** @type {number} */ time) => ((time - first) / (last - first)) * width;
     const inView = (/** @type {number} */ time) => this.span.place(time) * width;
     this.drawFaults(inView, body.top, body.bottom, true);
@@ -197,11 +198,10 @@ export class TimeBar {
 
   listen() {
     const { host, span } = this;
-    const [first, last] = span.bounds;
-    set(host, { 'aria-valuemin': Math.round(first), 'aria-valuemax': Math.round(last) });
     let isPressed = false;
     let isInOverview = false;
     const seek = (/** @type {PointerEvent} */ event) => {
+      const [first, last] = span.bounds;
       const place = Math.min(1, Math.max(0, event.offsetX / this.surface.width));
       const time = isInOverview ? first + place * (last - first) : span.time(place);
       if (isInOverview) span.show(time - span.length / 2, time + span.length / 2);
@@ -225,6 +225,7 @@ export class TimeBar {
       else span.zoom(Math.exp(event.deltaY * 0.0025), span.time(event.offsetX / this.surface.width));
     }, { passive: false });
     host.addEventListener('keydown', (event) => {
+      const [first, last] = span.bounds;
       const steps = { ArrowLeft: -0.01, ArrowRight: 0.01, PageDown: -0.1, PageUp: 0.1 };
       const step = steps[/** @type {keyof typeof steps} */ (event.key)];
       const goal = { Home: first, End: last }[event.key] ?? (step && this.now + step * span.length);
