@@ -1,8 +1,10 @@
-//! Runs the tests in `pages/` against the built site in Chromium, and checks the book's scripts.
+//! Runs the tests in `pages/` against the built site in browsers, and checks the book's scripts and its build.
 
 #[path = "../../tests/rig/module.rs"]
 mod module;
 
+use std::fs;
+use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -38,17 +40,10 @@ fn assert_succeeds(command: &mut Command) {
     );
 }
 
-/// Returns a command that runs every `*.test.js` file of a directory in `tests/`.
-fn node_tests(directory: &str) -> Command {
-    let files = book().join("site/tests").join(directory).read_dir();
-    let files: Vec<PathBuf> = files
-        .unwrap()
-        .map(|entry| entry.unwrap().path())
-        .filter(|file| file.to_string_lossy().ends_with(".test.js"))
-        .collect();
-    assert!(!files.is_empty(), "{directory} has no tests");
-    let mut command = Command::new("node");
-    command.arg("--test").args(files);
+fn book_site(repository: &Path, module: &Path, out: &Path) -> Command {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_book-site"));
+    command.arg("--repository").arg(repository);
+    command.arg("--module").arg(module).arg("--out").arg(out);
     command
 }
 
@@ -60,7 +55,7 @@ fn scripts_are_formatted_typed_and_free_of_lints() {
 }
 
 #[test]
-fn pages_work_in_chromium() {
+fn pages_work_in_browsers() {
     if std::env::var_os("EDDY_BROWSER").is_none() && !BROWSERS.into_iter().any(is_on_path) {
         return skipped("pages need chromium on the PATH, or its path in EDDY_BROWSER");
     }
@@ -70,13 +65,55 @@ fn pages_work_in_chromium() {
     let Some(module) = module::module() else {
         return;
     };
+    // The smoke tests look for the same programs, and leave out a browser that is missing.
+    if !["firefox-esr", "firefox"].into_iter().any(is_on_path) {
+        skipped("the smoke test in Firefox needs firefox-esr or firefox on the PATH");
+    }
+    if !["WebKitWebDriver", "Xvfb"].into_iter().all(is_on_path) {
+        skipped("the smoke test in WebKit needs WebKitWebDriver and Xvfb on the PATH");
+    }
     let site = tempfile::tempdir().unwrap();
+    // A draft is enough, because the page tests run every scenario that the lessons offer.
+    assert_succeeds(book_site(Path::new(".."), &module, site.path()).arg("--draft"));
     assert_succeeds(
-        Command::new(env!("CARGO_BIN_EXE_book-site"))
-            .args(["--repository", "..", "--module"])
-            .arg(module)
-            .arg("--out")
-            .arg(site.path()),
+        Command::new("node")
+            .args(["--test", "site/tests/pages/all.js"])
+            .env("BOOK_SITE", site.path()),
     );
-    assert_succeeds(node_tests("pages").env("BOOK_SITE", site.path()));
+}
+
+#[test]
+fn build_fails_for_an_unknown_step_or_a_wrong_verdict() {
+    if !has_packages() {
+        return;
+    }
+    let Some(module) = module::module() else {
+        return;
+    };
+    let repository = tempfile::tempdir().unwrap();
+    let root = repository.path();
+    symlink(book(), root.join("book")).unwrap();
+    for (challenge, step, expect) in [
+        ("kafka", "paxos", "valid"),
+        ("broadcast", "flood", "invalid"),
+    ] {
+        let folder = root.join("challenges").join(challenge);
+        let script = format!(
+            "step = [{{ name = '{step}', run = 'calm' }}]
+             run = [{{ name = 'calm', step = '{step}', expect = '{expect}', seconds = 1 }}]"
+        );
+        fs::create_dir_all(&folder).unwrap();
+        fs::write(folder.join("lesson.toml"), script).unwrap();
+    }
+    let out = root.join("site");
+    let output = book_site(root, &module, &out).output().unwrap();
+    let errors = String::from_utf8_lossy(&output.stderr);
+    for expected in [
+        "challenges/kafka/lesson.toml: step paxos is not in the book's catalog, which has memory",
+        "challenges/broadcast/lesson.toml: run calm is valid with step flood, but expects invalid",
+    ] {
+        assert!(errors.contains(expected), "{errors}");
+    }
+    assert!(!output.status.success());
+    assert!(!out.exists());
 }

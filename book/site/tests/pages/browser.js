@@ -1,55 +1,74 @@
-// Opens pages of the built site in Chromium. BOOK_SITE names the site's directory, and EDDY_BROWSER the browser.
+// Opens pages of the built site in Chromium.
 
 import assert from 'node:assert/strict';
-import { existsSync } from 'node:fs';
-import { delimiter, join, resolve } from 'node:path';
 import { after } from 'node:test';
-import { pathToFileURL } from 'node:url';
 
 import { chromium } from 'playwright-core';
 
-/** How long a page may take to react on a loaded machine, in milliseconds. */
-const TIMEOUT_MS = 180_000;
+import { TIMEOUT_MS } from './inside/actions.js';
+import { chromiumPath } from './programs.js';
+import { INSIDE, SITE } from './site.js';
 
-const BROWSERS = ['chromium', 'chromium-browser', 'google-chrome', 'chrome'];
+/** @typedef {import('playwright-core').Page} Page */
 
-/** @type {Promise<import('playwright-core').Browser> | undefined} */
-let browser;
+/**
+ * The tests share one browser window, because opening a window costs more than most tests.
+ * @type {Promise<import('playwright-core').BrowserContext> | undefined}
+ */
+let window;
 
-after(async () => (await browser)?.close());
+after(async () => (await window)?.close());
 
-function launch() {
-  const directories = (process.env.PATH ?? '').split(delimiter);
-  const candidates = BROWSERS.flatMap((name) => directories.map((directory) => join(directory, name)));
-  const executablePath = process.env.EDDY_BROWSER ?? candidates.find((path) => existsSync(path));
-  assert.ok(executablePath, 'the tests need Chromium on the PATH, or its path in EDDY_BROWSER');
-  return chromium.launch({ executablePath, args: ['--disable-gpu'] });
+async function launch() {
+  const context = await chromium.launchPersistentContext('', {
+    executablePath: chromiumPath(),
+    args: ['--disable-gpu', '--process-per-site'],
+    // No test looks at pixels, and painting fewer of them is faster.
+    deviceScaleFactor: 0.25,
+    timeout: TIMEOUT_MS,
+  });
+  context.setDefaultTimeout(TIMEOUT_MS);
+  await context.addInitScript(INSIDE);
+  // Pages in one process share the compiled simulator for as long as one of them has it, so this page stays open.
+  const [keeper] = context.pages();
+  await keeper.goto(new URL('challenges/echo/own.html', SITE).href);
+  await keeper.locator('body[data-outcome]').waitFor();
+  return context;
 }
 
 /**
- * Opens a page in a fresh profile and passes it to `use`. Fails if the page throws or logs an error.
+ * Opens a page with empty storage and passes it to `use`. Fails if the page throws or logs an error.
  * @param {string} path  relative to the site's root
- * @param {(page: import('playwright-core').Page) => Promise<void>} use
- * @param {{ width?: number, height?: number, before?: (page: import('playwright-core').Page) => Promise<unknown> }} [options]
- *   `before` runs before the page loads
+ * @param {(page: Page) => Promise<void>} use
+ * @param {object} [options]
+ * @param {number} [options.width]
+ * @param {number} [options.height]
+ * @param {boolean} [options.hasMotion]  whether the cluster plays by itself, which takes much processor time
+ * @param {(page: Page) => Promise<unknown>} [options.before]  runs before the page loads
  */
-export async function withPage(path, use, { width = 1400, height = 900, before } = {}) {
-  assert.ok(process.env.BOOK_SITE, 'BOOK_SITE must name the directory of the built site');
-  browser ??= launch();
-  // With reduced motion the cluster does not play by itself, which saves most of the CPU time.
-  const context = await (await browser).newContext({ viewport: { width, height }, reducedMotion: 'reduce' });
-  context.setDefaultTimeout(TIMEOUT_MS);
+export async function withPage(path, use, { width = 1400, height = 900, hasMotion = false, before } = {}) {
+  const context = await (window ??= launch());
+  const page = await context.newPage();
   try {
-    const page = await context.newPage();
     /** @type {string[]} */
     const errors = [];
     page.on('pageerror', (error) => errors.push(error.stack ?? error.message));
     page.on('console', (message) => message.type() === 'error' && errors.push(message.text()));
+    await page.setViewportSize({ width, height });
+    await page.emulateMedia({ reducedMotion: hasMotion ? 'no-preference' : 'reduce' });
+    await page.addInitScript(clearStorageOnce);
     await before?.(page);
-    await page.goto(`${pathToFileURL(resolve(process.env.BOOK_SITE))}/${path}`);
+    await page.goto(new URL(path, SITE).href);
     await use(page);
     assert.deepEqual(errors, [], `${path} logged errors`);
   } finally {
-    await context.close();
+    await page.close();
   }
+}
+
+/** Runs in the page. Session storage belongs to one tab, so later pages of the same test keep what was stored. */
+function clearStorageOnce() {
+  if (location.protocol !== 'file:' || sessionStorage.getItem('is-cleared')) return;
+  localStorage.clear();
+  sessionStorage.setItem('is-cleared', 'yes');
 }

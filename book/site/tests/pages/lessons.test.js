@@ -1,13 +1,11 @@
 import assert from 'node:assert/strict';
-import { existsSync, readFileSync, readdirSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 
 import { withPage } from './browser.js';
+import { CHALLENGES, lessons } from './site.js';
 
 /** @typedef {import('playwright-core').Page} Page */
-
-const CHALLENGES = new URL('../../../../challenges/', import.meta.url);
-const LESSONS = readdirSync(CHALLENGES).filter((name) => existsSync(new URL(`${name}/lesson.toml`, CHALLENGES)));
 
 /**
  * Clicks a button and waits for the run that it starts.
@@ -23,41 +21,6 @@ async function press(page, button) {
 /** @param {Page} page */
 function verdictOf(page) {
   return page.locator('#verdict .verdict').textContent();
-}
-
-/** Runs in the page, which saves a round trip and a repaint per button. Returns what each button promised and did. */
-async function pressAllRunButtons() {
-  const results = [];
-  for (const button of document.querySelectorAll('article button.run')) {
-    await new Promise((resolve) => {
-      new MutationObserver(resolve).observe(document.documentElement, { attributeFilter: ['data-shown'] });
-      button.click();
-    });
-    results.push({
-      ...button.dataset,
-      shownStep: document.querySelector('#steps [aria-current]').textContent,
-      verdict:
-        document.querySelector('#verdict .verdict')?.textContent ?? document.querySelector('#verdict').textContent,
-    });
-  }
-  return results;
-}
-
-for (const lesson of LESSONS) {
-  test(`every run button of ${lesson} gives the verdict that the lesson claims`, () =>
-    withPage(`challenges/${lesson}/index.html`, async (page) => {
-      await page.locator('html[data-shown]').waitFor();
-      const opening = await verdictOf(page);
-      const results = await page.evaluate(pressAllRunButtons);
-      const text = readFileSync(new URL(`${lesson}/README.md`, CHALLENGES), 'utf8');
-      const headings = await page.locator('h2 button.run').count();
-      assert.equal(results.length, headings + text.match(/`make lesson-/g).length);
-      assert.equal(opening, results[0].expect, 'the page opens on the scenario of its first step');
-      for (const { run, step, expect, shownStep, verdict } of results) {
-        assert.equal(shownStep, step);
-        assert.match(verdict, new RegExp(`^(${expect ?? 'valid|invalid'})$`), `RUN=${run} STEP=${step}: ${verdict}`);
-      }
-    }));
 }
 
 test('a failing step starts just before its fault, and offers the step that survives it', () =>
@@ -87,6 +50,71 @@ test('flooding passes without its partition, and fails when the reader adds one'
     assert.ok(isMarked, 'the old verdict is marked while the next run is computed');
   }));
 
+test('dragging moves the time, moves a command, and draws a partition', () =>
+  withPage('challenges/broadcast/index.html', async (page) => {
+    /** @type {(from: number[], to: number[]) => Promise<void>} */
+    const drag = async (from, to) => {
+      await page.mouse.move(...from);
+      await page.mouse.down();
+      await page.mouse.move(...to, { steps: 2 });
+      await page.mouse.up();
+      await page.locator('#stage:not(.pending)').waitFor();
+    };
+    await page.locator('html[data-shown]').waitFor();
+    // The timeline shows 20.5 seconds, and the scenario heals at 10 s.
+    const bar = await page.locator('#bar').boundingBox();
+    const second = bar.width / 20.5;
+    const heal = await page.locator('#marks button', { hasText: 'heal' }).boundingBox();
+    await drag([heal.x + 20, heal.y + 8], [heal.x + 20 + 2 * second, heal.y + 8]);
+    await page.locator('#commands li', { hasText: '12.0 s: heal' }).waitFor();
+
+    const { y, height } = await page.locator('#bar').boundingBox();
+    await drag([bar.x + second, y + height / 2], [bar.x + 15.5 * second, y + height / 2]);
+    await page.locator('#now', { hasText: /^15\./ }).waitFor();
+
+    // A horizontal line below n0, n1 and n4, which are in the upper half of the ring.
+    const picture = await page.locator('#cluster').boundingBox();
+    const level = picture.y + 0.55 * picture.height;
+    await drag([picture.x + 10, level], [picture.x + picture.width - 10, level]);
+    assert.match(await page.locator('#commands li').last().innerText(), /^15\.\d s: partition n2 n3 \| n0 n1 n4/);
+  }));
+
+test('playback follows the speed and the Space key, and a paused cluster draws no frames', () =>
+  withPage(
+    'challenges/broadcast/index.html',
+    async (page) => {
+      await page.locator('#play.playing').waitFor();
+      await page.keyboard.press('Space');
+      await page.locator('#play:not(.playing)').waitFor();
+      await page.locator('#pace').selectOption({ label: '1000 × slower' });
+      const slow = await page.evaluate(() => inside.playForFrames(3));
+      await page.locator('#pace').selectOption({ label: 'real time' });
+      const fast = await page.evaluate(() => inside.playForFrames(3));
+      // A frame counts for at most 100 ms, however loaded the machine is, and usually for 16 ms.
+      assert.ok(slow > 0 && slow < 1000 && fast > 1000, `${slow} µs and ${fast} µs passed`);
+      await page.evaluate(() => inside.untilFramesEnd());
+    },
+    { hasMotion: true },
+  ));
+
+test('a step with a fault starts just before the fault, and a variant says that it has no scenario', () =>
+  withPage('challenges/orders/index.html?step=ring', async (page) => {
+    await page.locator('#advice', { hasText: 'does not cover this variant' }).waitFor();
+    await page.goto(new URL('../kafka/index.html?step=in-sync', page.url()).href);
+    await page.locator('#now', { hasText: /^4\.9\d s$/ }).waitFor();
+  }));
+
+test('a hint links to its scenario in the lesson', () =>
+  withPage('challenges/kafka/own.html', async (page) => {
+    const { href, label } = await page
+      .locator('.hint a[href*="run="]')
+      .last()
+      .evaluate((link) => ({ href: link.href, label: link.textContent }));
+    await page.goto(href);
+    await page.locator('html[data-shown]').waitFor();
+    assert.match(await page.locator('#summary').textContent(), new RegExp(`Scenario ${/“.+?”/.exec(label)}`));
+  }));
+
 test('on a phone, a button scrolls to the cluster and offers a way back', () =>
   withPage(
     'challenges/echo/index.html',
@@ -110,5 +138,5 @@ test('the index follows the order of the README and shows progress', () =>
     const order = [...readme.matchAll(/^\|[^|]+\| \[[^\]]+\]\(challenges\/([^/]+)\/README/gm)].map((row) => row[1]);
     const cards = await page.locator('[data-lesson]').evaluateAll((all) => all.map((card) => card.dataset.lesson));
     assert.deepEqual(cards, order);
-    assert.deepEqual(cards.toSorted(), LESSONS.toSorted());
+    assert.deepEqual(cards.toSorted(), lessons().toSorted());
   }));

@@ -1,23 +1,19 @@
-// The "write your own" pages: every button, and the mistakes that readers make.
+// The "write your own" pages: what solves a challenge, and the mistakes that readers make.
 
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 
 import { withPage } from './browser.js';
+import { solution } from './site.js';
 
 /** @typedef {import('playwright-core').Page} Page */
 
 const ECHO = 'challenges/echo/own.html';
 const BROADCAST = 'challenges/broadcast/own.html';
-
-/** @param {string} name */
-function solution(name) {
-  return readFileSync(new URL(`../../../own/solutions/${name}.js`, import.meta.url), 'utf8');
-}
 
 /**
  * Returns a broadcast node that forwards each value once, without retries.
@@ -75,20 +71,6 @@ async function run(page, code) {
   return press(page, 'Run');
 }
 
-test('every page has a task for each part, hints, and fails the initial code with a reason', () =>
-  withPage(ECHO, async (page) => {
-    for (const name of ['echo', 'unique-ids', 'broadcast', 'g-counter', 'kafka', 'txn-rw-register']) {
-      await page.goto(new URL(`../${name}/own.html`, page.url()).href);
-      for (const part of await page.locator('#parts button').allTextContents()) {
-        assert.match(await press(page, part), new RegExp(`against challenge ${part}`));
-        assert.match(await page.locator('.task:visible h1').innerText(), new RegExp(`^Challenge ${part}:`));
-      }
-      while (await page.locator('#hint').isVisible()) await page.locator('#hint').click();
-      assert.equal(await page.locator('.hint:visible').count(), await page.locator('.hint').count());
-      if (name === 'echo') assert.match(await press(page, 'Run'), /1 is not solved.*returned no reply to echo/s);
-    }
-  }));
-
 test('code saved by the first release loads, does not run by itself, and solves its challenge', () => {
   const before = (/** @type {Page} */ page) =>
     page.addInitScript((code) => localStorage.setItem('glomers.echo', code), solution('echo'));
@@ -123,10 +105,7 @@ test('neither a smaller run nor a run with commands solves a challenge', () =>
     assert.match(await page.locator('#summary').innerText(), /5 nodes, 10 ops\/s for 20 s/);
 
     await enter(page, solution('broadcast'));
-    for (const command of ['Partition', 'Heal', 'Pause', 'Resume', 'Kill', 'Restart', 'Send']) {
-      assert.match(await press(page, command), /not the official test/, command);
-    }
-    assert.equal(await page.locator('#commands li').count(), 7);
+    assert.match(await press(page, 'Partition'), /not the official test/);
     assert.match(await press(page, 'Run'), /not the official test/);
     assert.equal(await page.locator('#part-3c').innerText(), '3c');
     assert.match(await press(page, 'Run the official test'), /3c is solved/);
@@ -176,6 +155,7 @@ test('Stop and the watchdog end code that no budget can, and the page runs again
 
 test('mistakes are named at their line, and replace the earlier result', () =>
   withPage(ECHO, async (page) => {
+    assert.match(await press(page, 'Run'), /1 is not solved.*returned no reply to echo/s);
     await run(page, solution('echo'));
     for (const [code, expected] of [
       ["return { type: 'echo_ok' echo: 1 };", /Line 2 Syntax error: Unexpected echo/],

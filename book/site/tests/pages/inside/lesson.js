@@ -1,0 +1,102 @@
+// Checks the controls of a lesson, or of the index.
+
+import { all, check, checkDisclosures, checkText, click, frame, isChecked, isVisible, one, until } from './actions.js';
+import { checkStage, checkStory } from './stage.js';
+
+/** Waits until the latest run is shown, and requires that it has a verdict. */
+export async function settle() {
+  await until(() => document.querySelector('html[data-shown] #stage:not(.pending)'), 'the run is shown');
+  checkText('#verdict', /^(valid|invalid|unknown) /);
+}
+
+export async function tourLesson() {
+  const about = JSON.parse(one('#about').textContent);
+  await settle();
+  const [first] = about.steps;
+  if (first) checkRun(about, first.run, first.name);
+  await checkDisclosures();
+
+  // Buttons that run the same scenario are pressed in a row, so that the page simulates it once.
+  const buttons = [...all('#steps button').filter(isVisible), ...all('article button.run')];
+  const runOf = ({ dataset }) => dataset.run ?? about.steps.find(({ name }) => name === dataset.step)?.run;
+  const keyOf = (button) => `${runOf(button)} ${button.dataset.step}`;
+  /** @param {string} key */
+  const checkScenario = async (key) => {
+    for (const button of buttons.filter((other) => keyOf(other) === key)) {
+      await checkRunButton(about, button, runOf(button));
+    }
+    await checkResult();
+  };
+  const [opening, ...others] = new Set(buttons.filter(runOf).map(keyOf));
+
+  // The opening scenario is usually small, so everything that works in any scenario is checked in it.
+  await checkScenario(opening);
+  await checkStage(settle);
+  for (const variant of buttons.filter((button) => !runOf(button))) await checkRunButton(about, variant);
+  for (const key of others) await checkScenario(key);
+}
+
+/** Checks the controls that come with some runs, each the first time that it appears. */
+async function checkResult() {
+  await checkStory();
+  await checkAdvice();
+  await checkComparison();
+}
+
+/**
+ * @param {import('../../../assets/lesson.js').About} about
+ * @param {HTMLElement} button
+ * @param {string} [run]  the scenario that the button promises
+ */
+async function checkRunButton(about, button, run) {
+  const before = document.documentElement.dataset.shown;
+  click(button);
+  await settle();
+  check(document.documentElement.dataset.shown !== before, `"${button.textContent}" runs nothing`);
+  checkRun(about, run, button.dataset.step);
+  if (!isVisible(one('#back'))) return;
+  click('#back');
+  await frame();
+  const { top } = button.getBoundingClientRect();
+  check(top >= 0 && top < innerHeight, 'the way back does not lead to the button');
+}
+
+/**
+ * Requires that the page shows a step in a scenario, with the verdict that the lesson claims.
+ * @param {import('../../../assets/lesson.js').About} about
+ * @param {string | undefined} run
+ * @param {string} step
+ */
+function checkRun(about, run, step) {
+  checkText('#steps [aria-current]', new RegExp(`^${step}$`));
+  if (!run) return;
+  checkText('#summary', `Scenario “${run}”: `);
+  const { claim } = about.runs[run];
+  const expected = (claim.step === step && claim.expect) || (claim.fixedBy === step && 'valid') || '(valid|invalid)';
+  checkText('#verdict .verdict', new RegExp(`^${expected}$`));
+}
+
+/** Follows the advice below a failing run, which offers a step that survives the same scenario. */
+async function checkAdvice() {
+  const [button] = all('#advice button');
+  if (!button || isChecked(button)) return;
+  const [, step] = /step “(.+)”/.exec(button.textContent);
+  click(button);
+  await settle();
+  checkText('#steps [aria-current]', new RegExp(`^${step}$`));
+  checkText('#verdict .verdict', /^valid$/);
+}
+
+/** Selects another row of the table that compares all steps, which only small scenarios have. */
+async function checkComparison() {
+  const { dataset } = document.documentElement;
+  if (all('#compare button').some(isChecked)) return;
+  await until(() => dataset.shown.endsWith(` ${dataset.compared}`), 'all steps are compared');
+  const button = all('#compare button:not([aria-current])').findLast(isVisible);
+  if (!button) return;
+  const verdict = button.closest('tr').querySelector('.verdict').textContent;
+  click(button);
+  await settle();
+  checkText('#steps [aria-current]', new RegExp(`^${button.textContent}$`));
+  checkText('#verdict .verdict', new RegExp(`^${verdict}$`));
+}
