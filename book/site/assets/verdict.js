@@ -37,7 +37,7 @@ function badge({ verdict }) {
 
 /** Returns the first line that gives a reason, and not only announces one. @param {string} explanation */
 function firstReason(explanation) {
-  const lines = explanation.split('\n').map((line) => line.trim().replace(/^workload: /, ''));
+  const lines = explanation.split('\n').map((line) => line.trim().replace(/^(workload|stats): /, ''));
   return lines.find((line) => line && !line.endsWith(':')) ?? lines[0];
 }
 

@@ -67,7 +67,9 @@ export function showTargets(name, rows, warnings) {
       ),
     ),
   );
-  const notes = warnings.map(({ text }) => element('p', { className: 'warning' }, `Warning: ${text}.`));
+  const notes = warnings.map(({ text }) =>
+    element('p', { className: 'warning' }, `Warning: ${text.replace(/[^.?!]$/, '$&.')}`),
+  );
   by('targets').replaceChildren(table, ...notes);
 }
 

@@ -256,6 +256,8 @@ export class Workshop {
       this.shown = question;
       document.body.classList.add('has-run');
       this.scene.show(answer, rewinds, this.test.name);
+      const decisive = answer.story?.events[0];
+      if (rewinds && decisive) this.scene.stage?.cue(decisive.time);
       by('summary').textContent = `Seed ${answer.seed}: ${describe(question)}`;
       by('smaller').hidden = answer.verdict === 'valid';
       showTargets(this.test.name, targetsOf(this.test, answer), answer.warnings ?? []);

@@ -123,7 +123,9 @@ export class Cluster {
     if (isNew || isMoving || this.wasMoving) this.drawLinks(faults);
     this.wasMoving = isMoving;
     this.spots.draw(this.places.values(), this.layout, view, faults);
-    this.traffic.draw(view, this.places, (name) => this.places.get(this.spotIds.get(name) ?? ''), this.layout.isRoomy);
+    // In a narrow picture, the labels of messages would cover the roles and logs in the nodes.
+    const hasRoom = this.layout.isRoomy && !(this.layout.isTall && this.recording.states.hasForms);
+    this.traffic.draw(view, this.places, (name) => this.places.get(this.spotIds.get(name) ?? ''), hasRoom);
     return isMoving;
   }
 

@@ -176,7 +176,7 @@ function ring(layout, group, { x, y, w, h }, centre, most) {
   const outside = group.filter((unit) => !inside.includes(unit));
   const r = ringRadius(outside.length, w, h, most);
   // Clients stand outside, with a word where there is room.
-  const word = layout.isRoomy ? { x: 62, y: 47 } : { x: 16, y: 14 };
+  const word = layout.isRoomy ? { x: layout.isTall ? 30 : 62, y: 47 } : { x: 16, y: 14 };
   const ry = Math.max(0, h / 2 - r - 24 - word.y);
   const rx = Math.min(Math.max(0, w / 2 - r - word.x), layout.isRoomy ? ry * 2 + 60 : Infinity);
   const [cx, cy] = [x + w / 2, y + h / 2];

@@ -9,7 +9,7 @@ import { element } from '../cluster/dom.js';
 const STEP = 0.1;
 /** The height of a row of commands, in rem, and the maximum number of rows. */
 const ROW = 1.7;
-const ROWS_MAX = 3;
+const ROWS_MAX = 4;
 
 export class Marks {
   /**
@@ -57,7 +57,7 @@ export class Marks {
       mark.classList.toggle('before', isBefore);
       const left = place * width - (isBefore ? mark.offsetWidth : 0);
       const free = ends.findIndex((end) => end <= left);
-      const row = free < 0 ? Math.min(ends.length, ROWS_MAX - 1) : free;
+      const row = free >= 0 ? free : ends.length < ROWS_MAX ? ends.length : ends.indexOf(Math.min(...ends));
       ends[row] = left + mark.offsetWidth;
       mark.style.left = `${(100 * place).toFixed(3)}%`;
       mark.style.top = `${row * ROW}rem`;
