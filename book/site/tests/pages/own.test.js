@@ -117,7 +117,9 @@ test('neither a smaller run nor a run with commands solves a challenge', () =>
 
 test('a valid run does not solve a challenge if a warning disproves it', () =>
   withPage('challenges/txn-rw-register/own.html', async (page) => {
-    const result = await run(page, "function handle({ txn }) { return { type: 'txn_ok', txn }; }");
+    // The delay holds up the clients, which makes the run much smaller.
+    const code = "async function handle({ txn }, cx) { await cx.sleep(50); return { type: 'txn_ok', txn }; }";
+    const result = await run(page, code);
     assert.match(result, /6a is not solved/);
     assert.equal(await page.locator('#verdict .verdict').innerText(), 'valid');
     assert.ok(await page.locator('#targets .warning').first().isVisible());
