@@ -148,7 +148,7 @@ fn ninth_tab_of_a_browser_shows_the_cluster_and_its_buttons_work() {
         "the page hears of the run",
         "parseFloat(document.querySelector('#time').textContent) > 0",
     );
-    page.click("#split", "Split in two");
+    page.click("#split", "Partition");
     cluster.until("the cluster is cut", |state| {
         state["faults"][0]["name"] == "partition"
     });
@@ -375,7 +375,7 @@ fn last_piece_is_sold_twice_across_a_partition_and_the_page_says_oversold() {
     page.go(&format!("{}/", cluster.base));
     let restock = json!({ "type": "restock", "restock": "r1", "product": "p0", "quantity": 1 });
     cluster.until_answered("n0", &restock, "restock_ok");
-    page.click("#split", "Split in two");
+    page.click("#split", "Partition");
     cluster.until("the cluster is cut", |state| {
         state["faults"][0]["name"] == "partition"
     });
