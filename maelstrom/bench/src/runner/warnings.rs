@@ -65,8 +65,9 @@ pub enum WarningKind {
 }
 
 impl WarningKind {
-    /// Every kind.
-    pub const ALL: [WarningKind; 27] = [
+    /// The kinds about the protocol and the processes of nodes. Its length is part of its type, so it cannot list
+    /// every kind; [`WarningKind::all`] does.
+    pub const ALL: [WarningKind; 18] = [
         WarningKind::ErrorReply,
         WarningKind::StackTrace,
         WarningKind::SilentNode,
@@ -85,6 +86,10 @@ impl WarningKind {
         WarningKind::UnloggedOutput,
         WarningKind::IneffectiveFault,
         WarningKind::NodeExited,
+    ];
+
+    /// The kinds that [`WarningKind::ALL`] does not list.
+    const OTHERS: &[WarningKind] = &[
         WarningKind::TwoLeaders,
         WarningKind::CommittedEntryChanged,
         WarningKind::CommittedOffsetLost,
@@ -96,11 +101,14 @@ impl WarningKind {
         WarningKind::TruncatedRecord,
     ];
 
+    /// Returns every kind.
+    pub fn all() -> impl Iterator<Item = WarningKind> {
+        WarningKind::ALL.iter().chain(WarningKind::OTHERS).copied()
+    }
+
     /// Returns the kind with this [name](WarningKind::name), as `results.json` has it.
     pub fn from_name(name: &str) -> Option<WarningKind> {
-        WarningKind::ALL
-            .into_iter()
-            .find(|kind| kind.name() == name)
+        WarningKind::all().find(|kind| kind.name() == name)
     }
 
     /// Returns the name for programs, such as `malformed-line`.
@@ -307,9 +315,9 @@ mod tests {
 
     #[test]
     fn names_of_kinds_are_distinct() {
-        let names: BTreeSet<_> = WarningKind::ALL.map(WarningKind::name).into();
-        let labels: BTreeSet<_> = WarningKind::ALL.map(WarningKind::label).into();
-        let count = WarningKind::ALL.len();
+        let names: BTreeSet<_> = WarningKind::all().map(WarningKind::name).collect();
+        let labels: BTreeSet<_> = WarningKind::all().map(WarningKind::label).collect();
+        let count = WarningKind::all().count();
         assert_eq!((names.len(), labels.len()), (count, count));
     }
 }
