@@ -67,6 +67,7 @@ pub(super) struct Console {
     /// The size of the notes that were meant for the log.
     noted_bytes: Cell<usize>,
     bar: Option<ProgressBar>,
+    shows_progress: bool,
     verbosity: Verbosity,
     operations: usize,
     failures: usize,
@@ -80,6 +81,10 @@ impl Console {
             log,
             noted_bytes: Cell::new(0),
             bar: None,
+            // Maelstrom's log of every operation takes the place of a progress bar.
+            shows_progress: verbosity != Verbosity::Quiet
+                && !as_maelstrom::is_enabled()
+                && io::stderr().is_terminal(),
             verbosity,
             operations: 0,
             failures: 0,
@@ -104,15 +109,8 @@ impl Console {
         self.spin_if_long("Writing the history and the pages of", entries);
     }
 
-    fn shows_progress(&self) -> bool {
-        // Maelstrom's log of every operation takes the place of a progress bar.
-        self.verbosity != Verbosity::Quiet
-            && !as_maelstrom::is_enabled()
-            && io::stderr().is_terminal()
-    }
-
     fn spin_if_long(&mut self, what: &str, entries: usize) {
-        if self.shows_progress() && entries >= LARGE_HISTORY {
+        if self.shows_progress && entries >= LARGE_HISTORY {
             self.spin(format!("{what} {}", counted(entries / 2, "operation")));
         }
     }
@@ -219,7 +217,7 @@ impl Observer for Console {
     }
 
     fn progress(&mut self, elapsed: Duration, total: Duration) {
-        if !self.shows_progress() {
+        if !self.shows_progress {
             return;
         }
         let bar = self.bar.get_or_insert_with(|| {

@@ -233,7 +233,9 @@ fn steps(value: &Value) -> Option<String> {
 fn all_steps(value: &Value, elements_max: usize) -> Option<String> {
     let steps = value.as_seq().filter(|steps| !steps.is_empty())?;
     let is_step = |step: &Value| Some(step.as_seq()?.first()?.as_keyword().is_some());
-    let is_steps = steps.iter().all(|step| is_step(step) == Some(true));
+    if !steps.iter().all(|step| is_step(step) == Some(true)) {
+        return None;
+    }
     let words = steps.iter().map(|step| match step.as_seq() {
         // What a read finds is not known when it is asked for.
         Some([name, key, Value::Nil]) if name.as_keyword() == Some("r") => {
@@ -242,7 +244,7 @@ fn all_steps(value: &Value, elements_max: usize) -> Option<String> {
         _ => step_in_words(step, elements_max),
     });
     let words: Vec<String> = words.collect();
-    is_steps.then(|| words.join(", "))
+    Some(words.join(", "))
 }
 
 /// Returns what a client asked for.
