@@ -18,6 +18,14 @@ pub(super) type Row = usize;
 pub(super) enum Cause {
     /// No poll ever returns the message at the offset that it asks for.
     PollsSkipRequestedOffset { poll: PollStart },
+    /// The messages of one poll are not in the order of their offsets.
+    PollOutOfOrder { poll: usize, order: PollOrder },
+    /// A node returned a definite error for an operation after it had passed the write on in `message`.
+    PrematureError {
+        operation: usize,
+        message: Row,
+        error: Row,
+    },
     /// A node wrote to a service over a value that it had not read. The rows are those of the requests.
     LostUpdate {
         same_read: Option<Row>,
@@ -117,6 +125,8 @@ pub(super) enum Cause {
     NeverSent,
     /// A poll returned a later offset while the send of an earlier one was still in progress.
     PollOvertookSend { poll: PollStart, send: usize },
+    /// A poll returned the messages before and after an offset whose send was still in progress.
+    PollPassedSend { send: usize, offset: i64 },
     /// A poll started before the offset that it asked for, or after a message that its node had already returned.
     PollFromWrongOffset { poll: PollStart },
     /// The nodes sent each other no messages.
@@ -172,6 +182,14 @@ pub(super) struct PollStart {
     pub first: i64,
 }
 
+/// The order in which all polls of a key list their messages.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum PollOrder {
+    Descending,
+    AsStrings,
+    Other,
+}
+
 /// The message after which a node's count was wrong for the first time.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Merge {
@@ -224,7 +242,9 @@ impl Cause {
             Cause::NotForwarded { .. } => "not-forwarded",
             Cause::ArrivedLate { .. } => "arrived-late",
             Cause::NeverSent => "never-sent",
-            Cause::PollOvertookSend { .. } => "poll-overtook-send",
+            Cause::PollOvertookSend { .. } | Cause::PollPassedSend { .. } => "poll-overtook-send",
+            Cause::PollOutOfOrder { .. } => "poll-out-of-order",
+            Cause::PrematureError { .. } => "premature-error",
             Cause::PollFromWrongOffset { .. } => "poll-from-wrong-offset",
             Cause::NoMessages => "no-messages",
             Cause::LocalAnswer { .. } => "local-answer",

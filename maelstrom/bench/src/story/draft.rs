@@ -181,6 +181,15 @@ impl<'a> Draft<'a> {
                 (format!("A partition separated {a} from {b}."), between)
             }
             ("kill", Some([_, node])) => (format!("{node} was killed."), Some([node; 2])),
+            ("partition", None) if !fault.place.is_empty() => {
+                (format!("A partition began: {}.", fault.place), None)
+            }
+            ("kill", None) if fault.nodes.len() == 1 => {
+                (format!("{} was killed.", fault.place), None)
+            }
+            ("pause", None) if fault.nodes.len() == 1 => {
+                (format!("{} was paused.", fault.place), None)
+            }
             ("loss", _) => ("The network began to lose messages.".to_owned(), None),
             (name, _) => {
                 let place = match fault.place.is_empty() {

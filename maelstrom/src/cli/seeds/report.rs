@@ -224,10 +224,11 @@ impl<'a> Report<'a> {
         let explanation = self.explanation(first).unwrap_or_default();
         let shown = explanation.lines().take(LINES_SHOWN);
         lines.extend(shown.map(|line| cut_off(line, LINE_CHARS_MAX)));
-        if first.is_aborted && explanation.lines().count() > LINES_SHOWN {
-            // The last line names the directory of the run.
+        if explanation.lines().count() > LINES_SHOWN {
             lines.push("…".to_owned());
-            lines.extend(explanation.lines().last().map(str::to_owned));
+            // The last line of an aborted run names its directory.
+            let last = explanation.lines().last().filter(|_| first.is_aborted);
+            lines.extend(last.map(str::to_owned));
         }
         lines.push(format!("replay: {}", first.replay));
         if let Some(directory) = kept.and_then(|kept| kept.directory.as_ref()) {

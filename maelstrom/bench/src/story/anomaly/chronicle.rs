@@ -3,7 +3,7 @@
 
 use super::{Anomaly, Symptom};
 use crate::edn::Value;
-use crate::history::Operation;
+use crate::history::{Kind, Operation};
 use crate::story::case::{Case, interval};
 use crate::story::draft::Draft;
 use crate::story::phrases::echoed;
@@ -65,7 +65,24 @@ pub(super) fn find<'a>(case: &'a Case<'a>) -> Option<Anomaly<'a>> {
         draft.tell(operation, Tone::Wrong);
     }
     let is_told = !draft.events.is_empty();
-    is_told.then(|| Anomaly::new(&found.anomaly, claim, draft))
+    is_told.then(|| Anomaly {
+        symptoms: entries.into_iter().filter_map(refused_write).collect(),
+        ..Anomaly::new(&found.anomaly, claim, draft)
+    })
+}
+
+/// Returns the symptom of a failed transaction that is part of a contradiction, with the first value that it writes.
+fn refused_write(operation: &Operation) -> Option<Symptom<'_>> {
+    let steps = operation
+        .value
+        .as_seq()
+        .filter(|_| operation.kind == Kind::Fail)?;
+    steps.iter().find_map(|step| match step.as_seq()? {
+        [name, _, value] if name.as_keyword() != Some("r") => {
+            Some(Symptom::Refused { operation, value })
+        }
+        _ => None,
+    })
 }
 
 /// Tells the first operations of a run and its faults, whatever the verdict is.
@@ -211,13 +228,21 @@ mod tests {
     #[test]
     fn identifiers_that_are_the_time_are_recognized() {
         // The history has an entry every 10 ms. The first identifier is given twice.
-        let ids = (0..20).map(|number| (number % 2, 5010 + 20 * number.max(1)));
-        let history: Vec<String> = ids
-            .map(|(client, id)| format!("{client} invoke generate nil\n{client} ok generate {id}"))
-            .collect();
+        let headline = |first: i64, step: i64| {
+            let ids = (0..20).map(|number| (number % 2, first + step * number.max(1)));
+            let history: Vec<String> = ids
+                .map(|(client, id)| {
+                    format!("{client} invoke generate nil\n{client} ok generate {id}")
+                })
+                .collect();
+            tell(&UniqueIds, &history.join("\n"), &[]).headline()
+        };
         assert_eq!(
-            tell(&UniqueIds, &history.join("\n"), &[]).headline(),
-            "n0 and n1 both handed out the id 5030: ids are the time in milliseconds."
+            headline(1_800_000_000_010, 20),
+            "n0 and n1 both handed out the id 1800000000030: ids are the time in milliseconds."
         );
+        // A counter can keep pace with a clock.
+        assert!(!headline(5010, 20).contains("the time"));
+        assert!(!headline(1_800_000_000_010, 1).contains("the time"));
     }
 }

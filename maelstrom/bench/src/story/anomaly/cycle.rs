@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::Anomaly;
+use super::{Anomaly, Symptom, Unaware};
 use crate::check::txn::{Dependency, TxnAnalysis, step_in_words};
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
@@ -85,7 +85,7 @@ fn half_seen(links: &[Dependency]) -> Option<usize> {
     }
 }
 
-impl Cycle<'_> {
+impl<'a> Cycle<'a> {
     /// Returns what is wrong, and why, in two halves of a sentence. `reasons` say why each transaction comes before the next.
     fn claim(&self, case: &Case<'_>, reasons: &[String]) -> (String, String) {
         let (count, links) = (self.operations.len(), self.links);
@@ -118,6 +118,12 @@ impl Cycle<'_> {
                 format!("{subject} did not see each other's writes"),
                 format!("{first}, and {second}"),
             ),
+            ["rw", "realtime" | "process"] => {
+                (self.stale(case, 0), format!("{first}, but {second}"))
+            }
+            ["realtime" | "process", "rw"] => {
+                (self.stale(case, 1), format!("{first}, but {second}"))
+            }
             ["wr", "wr"] => (
                 format!("{subject} each read what the other one wrote"),
                 format!("{first}, and {second}"),
@@ -126,7 +132,18 @@ impl Cycle<'_> {
         }
     }
 
-    fn tell<'a>(&self, case: &'a Case<'a>, anomaly: &str) -> Anomaly<'a> {
+    /// Returns the claim that the transaction at this position missed a write that had already been acknowledged.
+    fn stale(&self, case: &Case<'_>, reader: usize) -> String {
+        let link = &self.links[reader];
+        let read = case.who(&[self.operations[reader]], ["showed", "read"]);
+        format!(
+            "{read} key {} without the acknowledged {}",
+            words(&link.key),
+            words(&link.next)
+        )
+    }
+
+    fn tell(&self, case: &'a Case<'a>, anomaly: &str) -> Anomaly<'a> {
         let count = self.operations.len();
         let name = |number: usize| format!("T{}", number % count + 1);
         let (mut draft, mut transactions, mut reasons) = (Draft::new(case), Vec::new(), Vec::new());
@@ -154,8 +171,32 @@ impl Cycle<'_> {
         draft.picture = Some(Picture::Cycle(transactions));
         Anomaly {
             detail: Some(detail),
+            symptoms: self.missed_writes(),
             ..Anomaly::new(anomaly, claim, draft)
         }
+    }
+
+    /// Returns each write that a transaction had to see and missed: in a stale read, and in write skew. In other
+    /// cycles, missing a write is allowed by itself, so the reason for missing it is not the cause.
+    fn missed_writes(&self) -> Vec<Symptom<'a>> {
+        let ([first, second], [a, b]) = (self.links, &self.operations[..]) else {
+            return Vec::new();
+        };
+        [(first, second, a, b), (second, first, b, a)]
+            .into_iter()
+            .filter(|(link, back, ..)| {
+                link.relation == "rw" && ["realtime", "process", "rw"].contains(&back.relation)
+            })
+            .filter_map(|(link, _, reader, writer)| {
+                Some(Symptom::Unaware(Unaware {
+                    first: writer,
+                    second: reader,
+                    key: link.key.as_ref()?,
+                    old: None,
+                    new: link.next.as_ref()?,
+                }))
+            })
+            .collect()
     }
 
     /// Returns the operations of a transaction; of many those that prove a link.

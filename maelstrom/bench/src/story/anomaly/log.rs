@@ -126,9 +126,11 @@ fn tell_one<'a>(case: &'a Case<'a>, found: &'a Contradiction) -> Option<Anomaly<
     });
     let seen = chosen.iter().map(|view| subject.event(view));
     let mut draft = Draft::new(case);
-    draft.events = refused.into_iter().chain(seen).collect();
+    let refusal = refused.map(|(send, _)| subject.refusal(send));
+    draft.events = refusal.into_iter().chain(seen).collect();
     draft.picture = Some(picture);
-    let mut symptoms = Vec::new();
+    let mut symptoms =
+        Vec::from_iter(refused.map(|(operation, value)| Symptom::Refused { operation, value }));
     if POLL_ANOMALIES.contains(&&*found.anomaly) {
         symptoms.push(Symptom::BadPolls {
             key,
@@ -172,7 +174,7 @@ struct Subject<'a> {
     offsets: BTreeSet<i64>,
 }
 
-impl Subject<'_> {
+impl<'a> Subject<'a> {
     /// Returns the operations that prove the anomaly, and further ones that saw the same offsets.
     fn choose<'v, 'h>(&self, views: &'v [View<'h>]) -> Vec<&'v View<'h>> {
         let proves = |view: &View<'_>| self.found.operations.contains(&view.operation.index);
@@ -199,25 +201,32 @@ impl Subject<'_> {
         chosen
     }
 
-    /// Returns the request whose message was polled although it had been refused.
-    fn refused_send(&self, key: &Value) -> Option<Event> {
-        let mut refused = self.case.history.clients();
-        let send = refused.find(|op| {
-            let steps = op.value.as_seq().unwrap_or_default().iter();
-            let mut sent = steps.filter_map(|step| match step.as_seq()? {
-                [_, of, message] if of == key => Some(message),
+    /// Returns the send whose message was polled although it had been refused, and that message.
+    fn refused_send(&self, key: &Value) -> Option<(&'a Operation, &'a Value)> {
+        let mut refused = self
+            .case
+            .history
+            .clients()
+            .filter(|op| op.kind == Kind::Fail);
+        refused.find_map(|op| {
+            let mut steps = op.value.as_seq().unwrap_or_default().iter();
+            steps.find_map(|step| match step.as_seq()? {
+                [_, of, message] if of == key && self.found.values.contains(message) => {
+                    Some((op, message))
+                }
                 _ => None,
-            });
-            op.kind == Kind::Fail && sent.any(|message| self.found.values.contains(message))
-        })?;
+            })
+        })
+    }
+
+    fn refusal(&self, send: &Operation) -> Event {
         let (at, [_, text]) = told(self.case, send, Default::default());
-        let record = Record::Operation(send.index);
-        Some(Event {
+        Event {
             at,
             place: self.case.node(send),
             text,
-            record,
-        })
+            record: Record::Operation(send.index),
+        }
     }
 
     /// Returns what an operation saw at an offset.

@@ -10,7 +10,7 @@ mod stock;
 mod sum;
 
 pub(super) use chronicle::first_operations;
-pub(super) use log::view::View;
+pub(super) use log::view::{View, keys};
 
 use super::case::Case;
 use super::draft::Draft;
@@ -53,6 +53,11 @@ pub(super) enum Symptom<'a> {
         key: &'a Value,
         reads: [&'a Operation; 2],
         elements: [&'a Value; 2],
+    },
+    /// An operation failed with a definite error, and the value that it wrote was read all the same.
+    Refused {
+        operation: &'a Operation,
+        value: &'a Value,
     },
     /// Two operations got the same identifier.
     SameId([&'a Operation; 2]),

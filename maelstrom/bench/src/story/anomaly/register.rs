@@ -144,6 +144,12 @@ impl<'a> Register<'a> {
                 to: call.used.set?,
             })
         });
+        let refused = plot.holds.filter(|call| call.is_refused).and_then(|call| {
+            Some(Symptom::Refused {
+                operation: call.invocation,
+                value: call.used.set?,
+            })
+        });
         let holds = plot.holds.map(|holds| {
             let event = draft.tell(holds.invocation, Tone::Holds);
             let value = holds.shows().unwrap_or(&Value::Nil).words();
@@ -158,7 +164,7 @@ impl<'a> Register<'a> {
         }
         Anomaly {
             detail: plot.detail.map(str::to_owned),
-            symptoms: unaware.into_iter().chain(swaps).collect(),
+            symptoms: unaware.into_iter().chain(refused).chain(swaps).collect(),
             ..Anomaly::new("not-linearizable", plot.claim, draft)
         }
     }

@@ -1,5 +1,8 @@
 //! How nodes make identifiers, where that explains a duplicate.
 
+use std::ops::Range;
+
+use super::handling::last_hop;
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
 use crate::story::case::Case;
@@ -7,6 +10,10 @@ use crate::story::cause::Cause;
 
 /// Identifiers are taken for the time if they differ from it by less than this part of the run.
 const CLOCK_PRECISION: i128 = 8;
+
+/// The years 2001 to 2100, in nanoseconds since the Unix epoch. A counter keeps pace with a clock too if requests
+/// arrive at the right rate, but its values are not dates.
+const DATES: Range<i128> = 978_307_200_000_000_000..4_102_444_800_000_000_000;
 
 /// The number of equal identifiers with which two nodes must start. Fewer may be equal by chance.
 const SEQUENCE_MIN: usize = 3;
@@ -22,7 +29,7 @@ fn answers<'a>(case: &Case<'a>) -> impl Iterator<Item = &'a Operation> {
     case.history.clients().filter(|op| op.kind == Kind::Ok)
 }
 
-/// Checks whether all identifiers follow the clock.
+/// Checks whether all identifiers follow the wall clock.
 pub(super) fn clock(case: &Case<'_>) -> Option<Cause> {
     let ids = answers(case).map(|op| {
         let id = op
@@ -37,10 +44,25 @@ pub(super) fn clock(case: &Case<'_>) -> Option<Cause> {
     let (_, unit) = UNITS.into_iter().find(|(nanos, _)| {
         let starts = || ids.iter().map(|(id, at)| id * nanos - at);
         let spread = starts().max().unwrap_or(0) - starts().min().unwrap_or(0);
-        // A counter keeps pace with a clock too if the rate is right, but it starts near zero.
-        spread * CLOCK_PRECISION < length && ids[0].0 > ids.len() as i128
+        spread * CLOCK_PRECISION < length && DATES.contains(&(ids[0].0 * nanos))
     })?;
     Some(Cause::ClockIds { unit })
+}
+
+/// Finds a kill of the node that generated both identifiers, between the two. It does not matter whom the node
+/// consulted in between: what it recovered was not enough.
+pub(super) fn restarted(case: &Case<'_>, both: [&Operation; 2]) -> Option<Cause> {
+    let [first, second] = both.map(|operation| match last_hop(case, operation) {
+        Some(decision) => Some(decision.node),
+        None => case.known_node(operation),
+    });
+    let node = first.filter(|node| second.as_ref() == Some(node))?;
+    let kill = case.last_kill(
+        &node,
+        case.whole(both[0]).0.time,
+        case.answer(both[1])?.time,
+    )?;
+    Some(Cause::Killed { kill, node })
 }
 
 /// Checks whether the two nodes started with the same identifiers.

@@ -2,6 +2,7 @@
 
 mod counter;
 mod counts;
+mod handling;
 mod ids;
 mod merge;
 mod polls;
@@ -46,7 +47,7 @@ pub(super) fn causes(case: &Case<'_>, examples: &[Anomaly<'_>]) -> Vec<(Cause, u
             causes.extend(found.into_iter().flatten().map(|cause| (cause, position)));
         }
     }
-    causes.extend(suspects(case).map(|cause| (cause, 0)));
+    causes.extend(suspects(case, &examples[0]).map(|cause| (cause, 0)));
     causes.order();
     causes
 }
@@ -90,10 +91,13 @@ fn explain(
             reads,
             elements,
         } => vec![replication::crossed_updates(case, key, reads, elements)],
+        Symptom::Refused { operation, value } => {
+            vec![handling::premature_error(case, operation, value)]
+        }
         Symptom::SameId(both) => {
             let mut causes = vec![
                 service::lost_update(case, |found| found.is_between(case, both)),
-                replication::killed(case, both),
+                ids::restarted(case, both),
                 ids::clock(case),
                 ids::same_sequence(case, both),
             ];
@@ -107,15 +111,23 @@ fn explain(
     }
 }
 
-/// Returns the few dropped messages or faults of a small run.
-fn suspects(case: &Case<'_>) -> impl Iterator<Item = Cause> {
+/// Returns the few dropped messages or faults of a small run. Of many faults, those during the anomaly are suspects.
+fn suspects(case: &Case<'_>, anomaly: &Anomaly<'_>) -> impl Iterator<Item = Cause> + use<> {
     let rows = case.table.rows.iter().enumerate();
     let dropped = rows.filter(|(_, row)| matches!(row.fate, Some(Fate::Partitioned | Fate::Lost)));
     let drops: Vec<Cause> = dropped
         .map(|(message, _)| Cause::NeededDrop { message })
         .take(SUSPECTS_MAX + 1)
         .collect();
+    let times = || anomaly.draft.events.iter().map(|event| event.at);
+    let (from, to) = (
+        times().min().unwrap_or_default(),
+        times().max().unwrap_or_default(),
+    );
     let faults: Vec<Cause> = (0..case.faults.len())
+        .filter(|&fault| {
+            case.faults.len() <= SUSPECTS_MAX || case.faults[fault].is_between(from, to)
+        })
         .map(|fault| Cause::NeededFault { fault })
         .collect();
     [drops, faults]

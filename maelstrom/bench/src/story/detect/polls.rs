@@ -1,47 +1,24 @@
-//! Polls that start at another offset than the client asked for. Only the messages show what it asked for.
+//! Polls that start at the wrong offset, skip one, or are out of order. Only the messages show what a client asked for.
 
 use std::collections::BTreeSet;
 
 use crate::edn::Value;
-use crate::story::anomaly::View;
+use crate::story::anomaly::{View, keys};
 use crate::story::case::Case;
-use crate::story::cause::{Cause, PollStart};
+use crate::story::cause::{Cause, PollOrder, PollStart};
 
-/// The fewest polls that show that a node always skips the requested offset, rather than that it lost one message.
-const POLLS_MIN: usize = 2;
+/// The fewest skipped messages that show that a node always skips the requested offset, rather than that it lost one.
+const SKIPPED_MIN: usize = 2;
+
+/// The most keys whose polls are compared. Each takes a pass over the history.
+const KEYS_MAX: usize = 10;
 
 /// Looks at the polls of a key. `proof` has the operations that show the anomaly.
 pub(super) fn causes(case: &Case<'_>, key: &Value, proof: &[usize]) -> Vec<Option<Cause>> {
     let views = View::of_key(case, key);
     let (sends, polls): (Vec<&View<'_>>, Vec<&View<'_>>) =
         views.iter().partition(|view| view.is_send);
-    let send_at = |offset: i64| sends.iter().find(|send| send.range().0 == offset);
-    let starts = polls.iter().filter_map(|poll| {
-        let request = &case.table.rows[case.request(poll.operation)?];
-        let asked = case
-            .table
-            .data(request)
-            .get("offsets")?
-            .get(key.as_str()?)?
-            .as_i64()?;
-        Some(PollStart {
-            operation: poll.operation.index,
-            key: key.clone(),
-            asked,
-            first: poll.range().0,
-        })
-    });
-    let starts: Vec<PollStart> = starts.collect();
-
-    let of_existing: Vec<&PollStart> = starts
-        .iter()
-        .filter(|poll| send_at(poll.asked).is_some())
-        .collect();
-    let skipped: BTreeSet<i64> = of_existing.iter().map(|poll| poll.asked).collect();
-    let always_skips =
-        skipped.len() >= POLLS_MIN && of_existing.iter().all(|poll| poll.first > poll.asked);
-    let systematic = of_existing.first().filter(|_| always_skips);
-
+    let starts = starts(case, key, &views);
     let accused = starts.iter().filter(|poll| proof.contains(&poll.operation));
     let single = accused.rev().find_map(|start| {
         let poll = start.clone();
@@ -71,7 +48,110 @@ pub(super) fn causes(case: &Case<'_>, key: &Value, proof: &[usize]) -> Vec<Optio
         (!was_killed).then_some(Cause::PollFromWrongOffset { poll })
     });
     vec![
-        systematic.map(|&poll| Cause::PollsSkipRequestedOffset { poll: poll.clone() }),
+        skips_requested_offset(case, key),
         single,
+        missorted(&polls, proof),
+        passed_send(case, &sends, &polls, proof),
     ]
+}
+
+/// Returns where each poll of a key should have started, and where it did.
+fn starts(case: &Case<'_>, key: &Value, views: &[View<'_>]) -> Vec<PollStart> {
+    let start = |poll: &View<'_>| {
+        let request = case
+            .table
+            .data(&case.table.rows[case.request(poll.operation)?]);
+        Some(PollStart {
+            operation: poll.operation.index,
+            key: key.clone(),
+            asked: request.get("offsets")?.get(key.as_str()?)?.as_i64()?,
+            first: poll.range().0,
+        })
+    };
+    views
+        .iter()
+        .filter(|view| !view.is_send)
+        .filter_map(start)
+        .collect()
+}
+
+/// Checks whether no poll, of this key or another, returns the message at the offset that it asks for.
+fn skips_requested_offset(case: &Case<'_>, key: &Value) -> Option<Cause> {
+    let others = keys(case).into_iter().filter(|other| *other != key);
+    let of_existing = |key: &Value| {
+        let views = View::of_key(case, key);
+        let mut starts = starts(case, key, &views);
+        starts.retain(|poll| {
+            views
+                .iter()
+                .any(|send| send.is_send && send.range().0 == poll.asked)
+        });
+        starts
+    };
+    let polls: Vec<PollStart> = [key]
+        .into_iter()
+        .chain(others)
+        .take(KEYS_MAX)
+        .flat_map(of_existing)
+        .collect();
+    let skipped: BTreeSet<(&Value, i64)> =
+        polls.iter().map(|poll| (&poll.key, poll.asked)).collect();
+    let always_skips =
+        skipped.len() >= SKIPPED_MIN && polls.iter().all(|poll| poll.first > poll.asked);
+    let poll = polls
+        .first()
+        .filter(|poll| always_skips && poll.key == *key)?;
+    Some(Cause::PollsSkipRequestedOffset { poll: poll.clone() })
+}
+
+fn offsets<'a>(poll: &'a View<'_>) -> impl Iterator<Item = i64> + 'a {
+    poll.messages.iter().map(|(offset, _)| *offset)
+}
+
+/// Finds a poll whose offsets do not ascend, and the order that all polls follow instead.
+fn missorted(polls: &[&View<'_>], proof: &[usize]) -> Option<Cause> {
+    let poll = polls
+        .iter()
+        .find(|poll| proof.contains(&poll.operation.index) && !offsets(poll).is_sorted())?;
+    let all = |follows: fn(&View<'_>) -> bool| polls.iter().all(|poll| follows(poll));
+    let order = if all(|poll| offsets(poll).is_sorted_by(|a, b| a > b)) {
+        PollOrder::Descending
+    } else if all(|poll| offsets(poll).map(|offset| offset.to_string()).is_sorted()) {
+        PollOrder::AsStrings
+    } else {
+        PollOrder::Other
+    };
+    Some(Cause::PollOutOfOrder {
+        poll: poll.operation.index,
+        order,
+    })
+}
+
+/// Finds a gap within a poll where the send was still in progress. Every gap in the key's polls must be like that,
+/// because a node that skips messages for another reason also hits such a send now and then.
+fn passed_send(
+    case: &Case<'_>,
+    sends: &[&View<'_>],
+    polls: &[&View<'_>],
+    proof: &[usize],
+) -> Option<Cause> {
+    let mut cause = None;
+    for poll in polls {
+        let began = case.whole(poll.operation).0.index;
+        let skipped = sends.iter().filter(|send| {
+            poll.passes(send.range().0) && !poll.messages.contains(&send.messages[0])
+        });
+        for send in skipped {
+            if send.operation.index < began {
+                return None;
+            }
+            if proof.contains(&poll.operation.index) {
+                cause.get_or_insert(Cause::PollPassedSend {
+                    send: send.operation.index,
+                    offset: send.range().0,
+                });
+            }
+        }
+    }
+    cause
 }

@@ -3,15 +3,14 @@
 //! The node that a client asked may only have forwarded the request, so every cause here starts from the node that
 //! decided the operation. If that node consulted others, what it knew by itself proves nothing, and no cause is named.
 
-use serde_json::Value as Json;
-
+use super::handling::{decision, last_hop};
 use crate::edn::Value;
 use crate::history::Operation;
 use crate::story::anomaly::Unaware;
 use crate::story::case::{Case, time};
 use crate::story::cause::{Cause, Decision, Row};
-use crate::story::fields::{self, Facts, ValueFields, entry};
-use crate::trace::{EndpointRole, MessageTable, role};
+use crate::story::fields::{Facts, ValueFields, entry};
+use crate::trace::{EndpointRole, role};
 
 pub(super) fn causes(case: &Case<'_>, unaware: Unaware<'_>) -> Vec<Option<Cause>> {
     let both = [unaware.first, unaware.second];
@@ -197,90 +196,4 @@ pub(super) fn crossed_updates(
         messages: messages.collect(),
         nodes,
     })
-}
-
-/// Returns where an operation was decided; `None` if that node waited for another server.
-fn decision(case: &Case<'_>, operation: &Operation) -> Option<Decision> {
-    let decision = last_hop(case, operation)?;
-    let request = decision.hops.last().copied().or(case.request(operation))?;
-    let table = case.table;
-    let answer = table.rows[request].answer?;
-    let has_waited = sent_while_handling(table, request, answer).any(|row| {
-        let asked = &table.rows[row];
-        table.rows[row + 1..answer].iter().any(|back| {
-            let is_in_time = back
-                .received_us
-                .is_some_and(|at| at <= table.rows[answer].sent_us);
-            [back.src, back.dest] == [asked.dest, asked.src] && is_in_time
-        })
-    });
-    (!has_waited).then_some(decision)
-}
-
-/// Follows an operation to the last node that it was forwarded to.
-fn last_hop(case: &Case<'_>, operation: &Operation) -> Option<Decision> {
-    let table = case.table;
-    let mut request = case.request(operation)?;
-    let mut hops = Vec::new();
-    while let Some(next) = forwarded(table, request) {
-        hops.push(next);
-        request = next;
-    }
-    let message = &table.rows[request];
-    Some(Decision {
-        operation: operation.index,
-        node: table.ends(message)[1].to_owned(),
-        hops,
-        arrived: time(message.received_us?),
-        answered: time(table.rows[message.answer?].sent_us),
-    })
-}
-
-/// Returns the message by which a node forwarded a request to one other node, whose reply it then relayed.
-fn forwarded(table: &MessageTable, request: Row) -> Option<Row> {
-    let answer = table.rows[request].answer?;
-    let (asked, answered) = (scalars(table, request), scalars(table, answer));
-    let kind = table.rows[request].kind;
-    let copies = sent_while_handling(table, request, answer).filter(|&row| {
-        let (message, data) = (&table.rows[row], scalars(table, row));
-        let has_type = message.kind == kind || data.contains(&table.kinds[kind].as_str().into());
-        has_type
-            && role(table.ends(message)[1]) == EndpointRole::Node
-            && asked.iter().all(|part| data.contains(part))
-    });
-    let copies: Vec<Row> = copies.collect();
-    // Copies to several nodes replicate the request.
-    let receiver = table.rows[*copies.first()?].dest;
-    if copies.iter().any(|&row| table.rows[row].dest != receiver) {
-        return None;
-    }
-    copies.into_iter().find(|&row| {
-        table.rows[row].answer.is_some_and(|reply| {
-            let data = scalars(table, reply);
-            let is_in_time = table.rows[reply]
-                .received_us
-                .is_some_and(|at| at <= table.rows[answer].sent_us);
-            is_in_time && answered.iter().all(|part| data.contains(part))
-        })
-    })
-}
-
-/// Returns the messages that a node sent to other servers between receiving a request and answering it.
-fn sent_while_handling(
-    table: &MessageTable,
-    request: Row,
-    answer: Row,
-) -> impl Iterator<Item = Row> {
-    let (node, arrived) = (table.rows[request].dest, table.rows[request].received_us);
-    (request + 1..answer).filter(move |&row| {
-        let message = &table.rows[row];
-        message.src == node && Some(message.sent_us) >= arrived && table.is_between_servers(message)
-    })
-}
-
-/// Returns the numbers and strings anywhere in a message's data.
-fn scalars(table: &MessageTable, row: Row) -> Vec<Json> {
-    fields::scalars(&Json::Object(table.data(&table.rows[row])))
-        .cloned()
-        .collect()
 }

@@ -1,12 +1,15 @@
 //! The one place where a cause becomes words, events and marks of a picture.
 
 mod counter;
+mod polls;
 mod service;
 mod set;
 
+use serde_json::Value as Json;
+
 use super::anomaly::{Anomaly, Symptom};
 use super::case::{interval, time};
-use super::cause::{Cause, Decision, PollStart};
+use super::cause::{Cause, Decision, Row};
 use super::draft::Draft;
 use super::phrases::list;
 use super::{Evidence, Story, Tone};
@@ -153,18 +156,25 @@ fn tell(anomaly: &mut Anomaly<'_>, cause: &Cause) -> String {
         }
         Cause::PollsSkipRequestedOffset { poll } => {
             format!(
-                "{}, and no poll of the key returned the offset that it asked for",
-                poll_start(draft, poll)
+                "{}, and no poll returned the offset that it asked for",
+                polls::start(draft, poll)
             )
         }
-        Cause::PollFromWrongOffset { poll } => poll_start(draft, poll),
+        Cause::PollFromWrongOffset { poll } => polls::start(draft, poll),
         Cause::PollOvertookSend { poll, send } => {
             draft.tell_index(*send, Tone::Holds);
             format!(
                 "{}, while the send of an earlier offset was still in progress",
-                poll_start(draft, poll)
+                polls::start(draft, poll)
             )
         }
+        &Cause::PollPassedSend { send, offset } => polls::passed_send(draft, send, offset),
+        &Cause::PollOutOfOrder { poll, order } => polls::out_of_order(draft, poll, order),
+        &Cause::PrematureError {
+            operation,
+            message,
+            error,
+        } => premature_error(draft, operation, message, error),
         Cause::NoMessages => "the nodes sent each other no message".to_owned(),
         Cause::Interleaved { node } => format!("{node} handled both requests at the same time"),
         Cause::ClockIds { unit } => format!("ids are the time in {unit}"),
@@ -240,30 +250,16 @@ fn local_answer(draft: &mut Draft<'_>, decision: &Decision) -> String {
     )
 }
 
-fn poll_start(draft: &mut Draft<'_>, poll: &PollStart) -> String {
-    let case = draft.case;
-    let operation = case.operation(poll.operation);
-    let (
-        node,
-        PollStart {
-            key, asked, first, ..
-        },
-    ) = (case.node(operation), poll);
-    if let Some(request) = case.request(operation) {
-        let text = format!(
-            "{} asked {node} for key {} from offset {asked}.",
-            case.client(operation),
-            key.words()
-        );
-        let message = &case.table.rows[request];
-        draft.event(
-            time(message.sent_us),
-            &node,
-            text,
-            super::Record::Message(message.id),
-        );
-    }
-    format!("{node} answered a poll from offset {asked} starting at offset {first}")
+fn premature_error(draft: &mut Draft<'_>, operation: usize, message: Row, error: Row) -> String {
+    let (case, table) = (draft.case, draft.case.table);
+    let (message, error) = (&table.rows[message], &table.rows[error]);
+    let ([from, to], f) = (table.ends(message), &case.operation(operation).f);
+    let text = format!("{to} received the {f} from {from}.");
+    draft.message(message, Tone::Holds, f, text);
+    let code = table.body(error).parse::<Json>().unwrap_or_default()["code"].take();
+    format!(
+        "{from} had already passed the {f} on to {to} when it returned the definite error {code}"
+    )
 }
 
 /// Returns what the replays showed, in a sentence; `None` if there were none.

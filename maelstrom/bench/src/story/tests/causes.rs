@@ -7,7 +7,7 @@ use crate::workload::GSet;
 /// if the line starts with `x`. The history has an
 /// entry every 10 ms, so the time of a client's request names its operation. A message answers the oldest open request in
 /// the other direction, if its type is that of an answer.
-fn told(workload: &dyn Workload, history: &str, messages: &str) -> Story {
+pub(super) fn told(workload: &dyn Workload, history: &str, messages: &str) -> Story {
     let (mut log, mut open) = (Vec::new(), Vec::new());
     for (id, line) in messages.trim().lines().enumerate() {
         let dropped = line.trim().strip_prefix("x ");
@@ -341,7 +341,7 @@ fn polls_that_always_skip_the_requested_offset_are_a_cause() {
     };
     assert_eq!(
         story(2).cause.unwrap(),
-        "n0 answered a poll from offset 0 starting at offset 1, and no poll of the key returned the offset that it asked for"
+        "n0 answered a poll from offset 0 starting at offset 1, and no poll returned the offset that it asked for"
     );
     assert_eq!(story(3).cause_name, None);
 }

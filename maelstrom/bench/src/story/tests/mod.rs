@@ -2,6 +2,7 @@
 
 mod causes;
 mod experiments;
+mod handling;
 
 use super::*;
 use crate::check;

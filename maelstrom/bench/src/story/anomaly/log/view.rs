@@ -64,7 +64,7 @@ impl<'a> View<'a> {
 }
 
 /// Returns the keys to which messages were sent.
-pub(super) fn keys<'a>(case: &Case<'a>) -> BTreeSet<&'a Value> {
+pub(in crate::story) fn keys<'a>(case: &Case<'a>) -> BTreeSet<&'a Value> {
     let answers = case.history.clients().filter(|op| op.kind == Kind::Ok);
     let parts = answers.flat_map(|op| op.value.as_seq().unwrap_or_default());
     let keys = parts.filter_map(|part| match part.as_seq()? {

@@ -1,0 +1,48 @@
+//! Causes that concern the polls of a log.
+
+use crate::story::case::time;
+use crate::story::cause::{PollOrder, PollStart};
+use crate::story::draft::Draft;
+use crate::story::{Record, Tone};
+
+pub(super) fn start(draft: &mut Draft<'_>, poll: &PollStart) -> String {
+    let case = draft.case;
+    let operation = case.operation(poll.operation);
+    let (
+        node,
+        PollStart {
+            key, asked, first, ..
+        },
+    ) = (case.node(operation), poll);
+    if let Some(request) = case.request(operation) {
+        let text = format!(
+            "{} asked {node} for key {} from offset {asked}.",
+            case.client(operation),
+            key.words()
+        );
+        let message = &case.table.rows[request];
+        draft.event(
+            time(message.sent_us),
+            &node,
+            text,
+            Record::Message(message.id),
+        );
+    }
+    format!("{node} answered a poll from offset {asked} starting at offset {first}")
+}
+
+pub(super) fn out_of_order(draft: &Draft<'_>, poll: usize, order: PollOrder) -> String {
+    let node = draft.case.node(draft.case.operation(poll));
+    let order = match order {
+        PollOrder::Descending => "in descending order of their offsets",
+        PollOrder::AsStrings => "with their offsets sorted as strings, so that 10 comes before 2",
+        PollOrder::Other => "out of the order of their offsets",
+    };
+    format!("{node} returned the messages of one poll {order}")
+}
+
+pub(super) fn passed_send(draft: &mut Draft<'_>, send: usize, offset: i64) -> String {
+    draft.tell_index(send, Tone::Holds);
+    let node = draft.case.node(draft.case.operation(send));
+    format!("the poll skipped offset {offset} while its send on {node} was still in progress")
+}

@@ -1,0 +1,100 @@
+//! Mistakes in how a node handles one request, each with a twin in which the records do not show the mistake.
+
+use super::causes::told;
+use crate::workload::{Kafka, LinKv, TxnListAppend};
+
+#[test]
+fn definite_error_for_a_forwarded_write_is_a_cause_unless_the_write_was_rejected() {
+    let history = "
+        1 invoke write [3 7]
+        1 fail write [3 7]
+        0 invoke read [3 nil]
+        0 ok read [3 7]";
+    let cause = |reply: &str| {
+        let messages = format!(
+            r#"0 c1 n1 write "key": 3, "value": 7
+            1 n1 n0 write "key": 3, "value": 7{reply}
+            9 n1 c1 error "code": 11"#
+        );
+        told(&LinKv, history, &messages).cause.unwrap()
+    };
+    assert_eq!(
+        cause(""),
+        "n1 had already passed the write on to n0 when it returned the definite error 11"
+    );
+    assert_eq!(
+        cause("\n2 n0 n1 error \"code\": 11"),
+        "the only operation that sets it was refused"
+    );
+}
+
+#[test]
+fn stale_transaction_is_blamed_on_a_node_that_asked_nobody() {
+    let history = "
+        0 invoke txn [[:append 8 3]]
+        0 ok txn [[:append 8 3]]
+        1 invoke txn [[:r 8 nil]]
+        1 ok txn [[:r 8 []]]
+        0 invoke txn [[:r 8 nil]]
+        0 ok txn [[:r 8 [3]]]";
+    let cause = |on_n1: &str| {
+        let messages = format!(
+            "0 c0 n0 txn\n1 n0 lin-kv cas\n2 lin-kv n0 cas_ok\n3 n0 c0 txn_ok\n20 c1 n1 txn{on_n1}\n23 n1 c1 txn_ok"
+        );
+        told(&TxnListAppend, history, &messages).cause_name
+    };
+    assert_eq!(cause(""), Some("local-answer"));
+    assert_eq!(cause("\n21 n1 n0 confirm\n22 n0 n1 confirm_ok"), None);
+}
+
+#[test]
+fn gap_in_a_poll_is_blamed_on_a_send_only_while_it_is_in_progress() {
+    let cause = |before: &str, after: &str| {
+        let history = format!(
+            r#"0 invoke send [[:send "k" 5]]
+            0 ok send [[:send "k" [0 5]]]
+            1 invoke send [[:send "k" 6]]
+            0 invoke send [[:send "k" 7]]
+            0 ok send [[:send "k" [2 7]]]{before}
+            0 invoke poll [[:poll]]
+            0 ok poll [[:poll {{"k" [[0 5] [2 7]]}}]]{after}
+            2 invoke poll [[:poll]]
+            2 ok poll [[:poll {{"k" [[0 5] [1 6] [2 7]]}}]]"#
+        );
+        told(&Kafka, &history, "0 n0 n1 hello").cause_name
+    };
+    let acknowledgement = "\n1 ok send [[:send \"k\" [1 6]]]";
+    assert_eq!(cause("", acknowledgement), Some("poll-overtook-send"));
+    assert_eq!(cause(acknowledgement, ""), None);
+}
+
+#[test]
+fn skipped_first_offsets_of_two_keys_are_a_cause() {
+    let history = r#"
+        0 invoke send [[:send "j" 5] [:send "j" 6] [:send "k" 7] [:send "k" 8]]
+        0 ok send [[:send "j" [0 5]] [:send "j" [1 6]] [:send "k" [0 7]] [:send "k" [1 8]]]
+        0 invoke poll [[:poll]]
+        0 ok poll [[:poll {"j" [[1 6]] "k" [[1 8]]}]]"#;
+    let story = told(
+        &Kafka,
+        history,
+        r#"20 c0 n0 poll "offsets": {"j": 0, "k": 0}"#,
+    );
+    assert_eq!(story.cause_name, Some("polls-skip-requested-offset"));
+}
+
+#[test]
+fn order_of_a_missorted_poll_is_named() {
+    let cause = |polled: &str| {
+        let history = format!(
+            r#"0 invoke send [[:send "k" 5] [:send "k" 6] [:send "k" 7]]
+            0 ok send [[:send "k" [1 5]] [:send "k" [2 6]] [:send "k" [10 7]]]
+            0 invoke poll [[:poll]]
+            0 ok poll [[:poll {{"k" [{polled}]}}]]"#
+        );
+        told(&Kafka, &history, "0 n0 n1 hello").cause.unwrap()
+    };
+    assert!(cause("[1 5] [10 7] [2 6]").contains("sorted as strings"));
+    assert!(cause("[10 7] [2 6] [1 5]").contains("descending"));
+    assert!(cause("[2 6] [1 5] [10 7]").contains("out of the order"));
+}
