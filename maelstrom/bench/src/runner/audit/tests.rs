@@ -228,6 +228,23 @@ fn writes_must_become_readable_on_their_node_and_on_others() {
 }
 
 #[test]
+fn write_must_be_readable_during_a_partition_if_it_had_time_to_spread_before() {
+    let is_reported = |calm_entries: usize, blocked: &str| {
+        let text = format!(
+            "0 invoke txn [[:w 1 7]]\n0 ok txn [[:w 1 7]]\n{}\
+             nemesis info start-partition :one\nnemesis info start-partition [:isolated {{\"n1\" #{{{blocked}}}}}]\n{}",
+            "0 invoke txn []\n0 ok txn []\n".repeat(calm_entries / 2),
+            "1 invoke txn [[:r 1 nil]]\n1 ok txn [[:r 1 nil]]\n".repeat(20)
+        );
+        let found = omissions(&Audit::new(&settings(2)), &text, ms(200), secs(20));
+        found.concat().contains("a write from another node")
+    };
+    assert!(!is_reported(0, "\"n0\""));
+    assert!(is_reported(12, "\"n0\""));
+    assert!(is_reported(0, ""));
+}
+
+#[test]
 fn partition_that_drops_nothing_is_reported_if_nodes_talk() {
     let partition = "nemesis info start-partition :one\nnemesis info start-partition [:isolated {\"n1\" #{\"n0\"}}]";
     let mut audit = Audit::new(&settings(2));

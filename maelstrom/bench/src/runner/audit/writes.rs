@@ -2,11 +2,14 @@
 //! node that stores or replicates nothing satisfies them.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::time::Duration;
 
 use super::{Ended, Finding, WarningKind, seconds};
 use crate::edn::Value;
 use crate::history::{Kind, Operation, Process};
+use crate::sort::Sort;
+use crate::trace::FaultInterval;
 
 /// The fewest reads by which a node counts as never showing writes. With fewer, concurrent writes may have hidden them.
 const READS_MIN: u64 = 10;
@@ -124,6 +127,7 @@ pub(super) fn findings(run: &Ended<'_>) -> Vec<Finding> {
 
 fn readers<'a>(run: &Ended<'a>) -> BTreeMap<&'a str, Reader> {
     let mut readers: BTreeMap<&str, Reader> = BTreeMap::new();
+    let calm = &calm_intervals(run);
     // The node of each write that was requested, by key and value; and each node's first acknowledged write of a key.
     let mut origins: BTreeMap<(&Value, &Value), &str> = BTreeMap::new();
     let mut first_writes: BTreeMap<&Value, Vec<Write<'_>>> = BTreeMap::new();
@@ -161,7 +165,7 @@ fn readers<'a>(run: &Ended<'a>) -> BTreeMap<&'a str, Reader> {
             let older_than = |age: Duration| {
                 earlier
                     .clone()
-                    .filter(move |write| has_settled(run, write.at, at, age))
+                    .filter(move |write| has_settled(run, calm, write.at, at, age))
             };
             if let Some(write) = older_than(Duration::ZERO).find(|write| write.node == node) {
                 reader.local.add(read.key, *write, node, at);
@@ -187,21 +191,49 @@ fn readers<'a>(run: &Ended<'a>) -> BTreeMap<&'a str, Reader> {
     readers
 }
 
-/// Returns whether a write had `age` and two round trips without a fault to spread before a read. A kill may erase it.
-fn has_settled(run: &Ended<'_>, written: Duration, read: Duration, age: Duration) -> bool {
-    let Some(calm_from) =
-        read.checked_sub(age.saturating_add(run.settings.latency.saturating_mul(4)))
-    else {
-        return false;
-    };
-    written < calm_from
-        && !run.faults.iter().any(|fault| {
-            let from = if fault.name == "kill" {
-                written
-            } else {
-                calm_from
-            };
-            // Only a kill keeps a node from reading its own writes, which need no time to spread.
-            fault.is_between(from, read) && (fault.name == "kill" || !age.is_zero())
+/// Returns the intervals in which no fault keeps a write from spreading, in order. Some partitions cut no link.
+fn calm_intervals(run: &Ended<'_>) -> Vec<Range<Duration>> {
+    let mut obstacles: Vec<&FaultInterval> = run
+        .faults
+        .iter()
+        .filter(|fault| {
+            fault.name != "partition" || fault.blocked.values().any(|senders| !senders.is_empty())
         })
+        .collect();
+    obstacles.order_by_key(|fault| fault.from);
+    let (mut intervals, mut start) = (Vec::new(), Duration::ZERO);
+    for fault in obstacles {
+        if start < fault.from {
+            intervals.push(start..fault.from);
+        }
+        start = start.max(fault.to);
+    }
+    intervals.push(start..Duration::MAX);
+    intervals
+}
+
+/// Returns whether a write had `age` and two round trips to spread, in one calm interval before a read. A kill may erase
+/// it.
+fn has_settled(
+    run: &Ended<'_>,
+    calm: &[Range<Duration>],
+    written: Duration,
+    read: Duration,
+    age: Duration,
+) -> bool {
+    let needed = age.saturating_add(run.settings.latency.saturating_mul(4));
+    let suffices =
+        |from: Duration, to: Duration| to.min(read).saturating_sub(from.max(written)) > needed;
+    let was_killed = || {
+        run.faults
+            .iter()
+            .any(|fault| fault.name == "kill" && fault.is_between(written, read))
+    };
+    // Only a kill keeps a node from reading its own writes, which need no time to spread.
+    suffices(written, read)
+        && (age.is_zero()
+            || calm
+                .iter()
+                .any(|interval| suffices(interval.start, interval.end)))
+        && !was_killed()
 }
