@@ -210,7 +210,7 @@ fn observe(
         ..run.for_runner()
     };
     if options.is_simulated() {
-        let mut host = SupervisedHost::new(command, nodes, Some(&log_dir), run.seed)?
+        let mut host = SupervisedHost::new(command, nodes, Some(&log_dir), run.seed_of_nodes())?
             .echo_stderr(options.log_stderr);
         return Ok(runner::run(plan, &mut host, recorder));
     }

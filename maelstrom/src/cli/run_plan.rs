@@ -19,6 +19,10 @@ use eddy_bench::host::{CannotSimulate, Command, Interrupted, SupervisedHost};
 use eddy_bench::runner::Plan;
 use eddy_bench::trace::counted;
 
+/// The share of a run that must be partitioned for the run to count as a test of partitions. In challenge 3c that is
+/// two seconds, or ten broadcasts. A much larger share would exclude the short partitions that Maelstrom also makes.
+const PARTITIONED_SHARE_MIN: f64 = 0.1;
+
 /// One run of a test.
 pub(super) struct RunPlan<'a> {
     pub test: &'a TestPlan,
@@ -48,6 +52,22 @@ impl TestPlan {
     pub fn simulate(&self, seed: Seed) -> Result<Run> {
         let run = RunPlan::new(self, seed).map_err(Error::msg)?;
         run.simulate(run.for_runner())
+    }
+
+    /// Returns whether the run of a seed tests partitions, if the test asks for them.
+    pub fn is_tested_by(&self, seed: Seed) -> bool {
+        let Settings {
+            nodes, time_limit, ..
+        } = &self.settings;
+        if nodes.len() < 2 || !self.options.faults().iter().any(|name| name == "partition") {
+            return true;
+        }
+        // A plan that cannot run reports that when it is run.
+        RunPlan::new(self, seed).ok().is_none_or(|run| {
+            let partitioned =
+                Nemesis::new(run.schedules()).time_partitioned(nodes, seed, *time_limit);
+            partitioned >= time_limit.mul_f64(PARTITIONED_SHARE_MIN)
+        })
     }
 
     /// Returns the kinds of fault that a swarm chooses from: those of `--nemesis`, or all.
@@ -165,9 +185,15 @@ impl RunPlan<'_> {
     pub fn simulate(&self, mut plan: Plan) -> Result<Run> {
         let options = &self.test.options;
         let command = Command::new(options.program(), options.node_args.clone())?;
-        let host = SupervisedHost::new(command, &self.settings.nodes, None, self.seed)?;
+        let host = SupervisedHost::new(command, &self.settings.nodes, None, self.seed_of_nodes())?;
         plan.keeps_states = true;
         Run::perform(plan, host, self.summary()).unless_failure(ends_all_runs)
+    }
+
+    /// Returns the seed of the nodes' random numbers and thread order.
+    pub fn seed_of_nodes(&self) -> Seed {
+        let reduction = self.test.options.simulation.shrunk.as_ref();
+        reduction.map_or(self.seed, |reduction| reduction.seed_of_nodes(self.seed))
     }
 
     /// Returns the suites whose official targets apply. A run that differs from the test's options has none.
@@ -293,6 +319,18 @@ mod tests {
         }
         assert_eq!(sizes, (1..=4).collect());
         assert_eq!(Vec::from_iter(faults), ["latency", "latency loss"]);
+    }
+
+    #[test]
+    fn seed_whose_partitions_cut_no_link_does_not_test_them() {
+        let tested = |options: &str| {
+            let test = plan(&format!("-w echo --node-count 2 --time-limit 20 {options}")).unwrap();
+            (1..=20)
+                .filter(|seed| test.is_tested_by(Seed(*seed)))
+                .count()
+        };
+        assert!((5..15).contains(&tested("--nemesis partition")));
+        assert_eq!(tested("--nemesis kill"), 20);
     }
 
     #[test]

@@ -132,13 +132,14 @@ fn shrunk_run_has_one_lost_addition_and_replays() {
     fs::write(eddy.path("faults.jsonl"), faults).unwrap();
     let options = "--simulate --rate 3 --schedule faults.jsonl --seed 1 --shrink";
     let shrunk = eddy.run(&format!("{G_SET} {options} -- once"));
-    shrunk.expect(1, &["SHRUNK in", "and 1 fault on 2 nodes", "--shrunk 0,"]);
+    shrunk.expect(1, &["SHRUNK in", "and 1 fault on 2 nodes", "--shrunk "]);
     let history = stored(&eddy, "history.edn");
     let is_addition = |line: &&str| line.contains(":invoke") && line.contains(":add");
     assert_eq!(history.lines().filter(is_addition).count(), 1, "{history}");
 
-    eddy.run(&format!("test {}", replay_arguments(&shrunk.text)))
-        .expect(1, &[]);
+    let arguments = shlex::split(replay_arguments(&shrunk.text)).unwrap();
+    let replay = eddy.command("test").args(arguments).output().unwrap();
+    assert_eq!(replay.status.code(), Some(1), "{replay:?}");
     assert_eq!(stored(&eddy, "history.edn"), history);
 }
 
@@ -178,6 +179,13 @@ fn message_storm_ends_all_seeds_and_names_the_node() {
     let Some(eddy) = eddy() else { return };
     eddy.run("test -w echo --bin ./node --node-count 1 --seeds 1000 -- storm")
         .expect(255, &["seed 1: Node n0 cannot be simulated", "real time"]);
+}
+
+#[test]
+fn node_that_leaves_its_input_unread_ends_the_run() {
+    let Some(eddy) = eddy() else { return };
+    eddy.run("test --simulate -w echo --bin ./node --node-count 1 --seed 1 -- deaf")
+        .expect(255, &["does n0 read its stdin?"]);
 }
 
 #[test]

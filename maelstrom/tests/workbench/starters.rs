@@ -5,6 +5,8 @@ use std::fs;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
+use eddy_bench::host::SupervisedHost;
+
 /// A starter.
 struct Language {
     /// The name for `eddy new`.
@@ -115,6 +117,41 @@ fn assert_passes(language: &Language, directory: &Path, workload: &str) {
     assert!(text.contains("Everything looks good!"), "{name}: {text}");
 }
 
+/// Simulates the same seed twice, with requests that overlap inside the node.
+fn assert_replays(language: &Language, directory: &Path) {
+    if SupervisedHost::check_available().is_err() {
+        return eddy_bench::skip::skipped("ptrace on x86-64 Linux");
+    }
+    let messages = || {
+        assert_runs(
+            Command::new(env!("CARGO_BIN_EXE_eddy"))
+                .args([
+                    "test",
+                    "--simulate",
+                    "--seed",
+                    "1",
+                    "-w",
+                    "lin-kv",
+                    "--node-count",
+                    "1",
+                ])
+                .args([
+                    "--rate",
+                    "200",
+                    "--time-limit",
+                    "1",
+                    "--latency",
+                    "5",
+                    "--bin",
+                ])
+                .arg(format!("./{}", language.program))
+                .current_dir(directory),
+        );
+        fs::read(directory.join("store/latest/messages.jsonl")).unwrap()
+    };
+    assert!(messages() == messages(), "{}", language.name);
+}
+
 #[test]
 fn starter_of_each_installed_language_answers_and_sends_requests_on() {
     let place = tempfile::tempdir().unwrap();
@@ -140,5 +177,6 @@ fn starter_of_each_installed_language_answers_and_sends_requests_on() {
         let states = fs::read_to_string(directory.join("store/latest/states.jsonl")).unwrap();
         assert!(states.contains("{\"last\":"), "{name}: {states}");
         assert_passes(language, &directory, "lin-kv");
+        assert_replays(language, &directory);
     }
 }

@@ -11,6 +11,7 @@
 mod combine;
 mod each_node;
 mod keys;
+mod pinned;
 mod retimed;
 mod threads;
 
@@ -22,6 +23,9 @@ use rand::RngExt;
 pub use combine::{Filter, For, Limit, Mix, Then};
 pub use each_node::EachNode;
 pub use keys::{Access, KeyPool};
+pub(crate) use pinned::Pinned;
+#[doc(hidden)]
+pub use pinned::PinnedOperation;
 pub(crate) use retimed::Retimed;
 pub use threads::Threads;
 

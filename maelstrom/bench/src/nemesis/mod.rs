@@ -6,6 +6,7 @@
 
 mod by_hand;
 mod catalog;
+mod forecast;
 mod network;
 mod partition;
 mod process;
@@ -32,6 +33,9 @@ use crate::net;
 use crate::seed::ChaCha8Rng;
 use crate::steering::Command;
 
+/// The name of the random stream from which a seed's faults are sampled.
+pub(crate) const STREAM: &str = "nemesis";
+
 /// The parts of a run that a fault can affect.
 #[non_exhaustive]
 pub struct FaultContext<'a> {
@@ -45,6 +49,19 @@ pub struct FaultContext<'a> {
     pub actions: Vec<Action>,
     /// Warnings for the user, such as that a fault cannot have any effect.
     pub warnings: Vec<String>,
+}
+
+impl<'a> FaultContext<'a> {
+    /// Creates a context that belongs to no run.
+    fn detached(nodes: &'a [String], rng: &'a mut ChaCha8Rng) -> FaultContext<'a> {
+        FaultContext {
+            nodes,
+            faults: Rc::default(),
+            rng,
+            actions: Vec::new(),
+            warnings: Vec::new(),
+        }
+    }
 }
 
 /// An action on a node.
@@ -194,6 +211,17 @@ impl Schedule {
             is_left_out: false,
         }
     }
+
+    /// Starts or stops a fault that is left out, on a network that no message uses. That consumes the same random
+    /// numbers as the real fault, so all later faults keep their times and targets.
+    fn rehearse(&mut self, cx: &mut FaultContext<'_>) {
+        let mut unused = FaultContext::detached(cx.nodes, cx.rng);
+        if self.active {
+            self.fault.start(&mut unused);
+        } else {
+            self.fault.stop(&mut unused);
+        }
+    }
 }
 
 impl fmt::Display for Schedule {
@@ -280,6 +308,7 @@ impl Nemesis {
             self.start_count += 1;
         }
         if schedule.is_left_out {
+            schedule.rehearse(cx);
             return None;
         }
         Some(match schedule.active {

@@ -158,6 +158,14 @@ impl Faults {
         is_dropped
     }
 
+    /// Returns whether some receiver does not hear some sender.
+    pub(crate) fn cuts_a_link(&self) -> bool {
+        self.cuts
+            .values()
+            .flat_map(BTreeMap::values)
+            .any(|senders| !senders.is_empty())
+    }
+
     /// Whether any fault of links is in force.
     pub(super) fn has_link_faults(&self) -> bool {
         !self.links.is_empty()

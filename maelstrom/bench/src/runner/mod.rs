@@ -38,7 +38,7 @@ use anyhow::Result;
 use crate::check::silence;
 use crate::decisions::DecisionCounts;
 use crate::edn::Value;
-use crate::generator::{Generator, Threads};
+use crate::generator::{Generator, Pinned, Threads};
 use crate::history::{History, Kind, Operation, Process};
 use crate::host::{Event, Host, Interrupted};
 use crate::limits::Quota;
@@ -169,7 +169,7 @@ impl<'a> Run<'a> {
             net,
             services,
             service_rng: plan.seed.stream("services"),
-            nemesis_rng: plan.seed.stream("nemesis"),
+            nemesis_rng: plan.seed.stream(crate::nemesis::STREAM),
             generator_rng: plan.seed.stream("generator"),
             threads: Threads::new(concurrency),
             workers: (0..concurrency)
@@ -225,6 +225,9 @@ impl<'a> Run<'a> {
             Some(main) => Phases { main, last: None },
             None => self.phases(),
         };
+        if !self.plan.pinned_operations.is_empty() {
+            main = Box::new(Pinned::new(self.plan.pinned_operations.clone(), main));
+        }
         let mut begin = self.now();
         if has_past {
             self.skip_past(&mut *main);

@@ -136,6 +136,9 @@ impl Run<'_> {
             } => {
                 if self.keeps_operation() {
                     self.begin(thread, at, invocation)?;
+                } else {
+                    // Threads take turns. Using up this turn keeps later operations on their nodes.
+                    self.threads.dispatch(None);
                 }
                 Ok(Asked::Invoked(at))
             }

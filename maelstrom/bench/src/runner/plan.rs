@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use super::Past;
 use crate::decisions::Kept;
-use crate::generator::{Generator, Invocation};
+use crate::generator::{Generator, Invocation, PinnedOperation};
 use crate::history::Operation;
 use crate::nemesis::Nemesis;
 use crate::net::{Faults, InFlight, Latency, MessageLog, Recording};
@@ -28,6 +28,8 @@ pub struct Plan {
     /// An operation that every thread performs once in the final phase, in place of the workload's
     /// own final phase.
     pub final_operation: Option<Invocation>,
+    /// Operations that replace those of the main phase, if there are any. The final phase stays.
+    pub pinned_operations: Vec<PinnedOperation>,
     /// The operations that are performed, by their number; time passes as if the others were performed
     /// too.
     pub kept_operations: Kept,
@@ -71,6 +73,7 @@ impl Plan {
             settings,
             generator: None,
             final_operation: None,
+            pinned_operations: Vec::new(),
             kept_operations: Kept::All,
             fault_free_tail: Duration::ZERO,
             latency: Latency::constant(Duration::ZERO),

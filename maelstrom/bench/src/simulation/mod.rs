@@ -41,6 +41,7 @@ mod quiet;
 mod reduction;
 mod run;
 mod scenario;
+mod scene;
 mod script;
 mod seeds;
 mod shard;
@@ -342,7 +343,11 @@ impl Simulation {
     /// Creates the host of the nodes.
     fn host(&mut self) -> SimulatedHost {
         let factory = self.factory.take().expect("a simulation needs nodes");
-        let host = SimulatedHost::new(factory, &self.names(), self.seed);
+        let host = SimulatedHost::new(
+            factory,
+            &self.names(),
+            self.reduction.seed_of_nodes(self.seed),
+        );
         host.expect("a runtime without I/O can be built")
             .verbose(self.verbose)
             .watch_states(self.watches_states)

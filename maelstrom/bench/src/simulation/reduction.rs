@@ -11,8 +11,10 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use crate::decisions::Kept;
+use crate::generator::PinnedOperation;
 use crate::net::Intervention;
 use crate::runner::Plan;
+use crate::seed::Seed;
 use crate::steering::{Schedule, ScheduledCommand, Steering};
 use crate::workload::Settings;
 
@@ -30,6 +32,8 @@ pub struct Reduction {
     pub clients: Option<usize>,
     /// The longest main phase.
     pub time_limit: Option<Duration>,
+    /// Operations that replace those of the workload, if there are any.
+    pub pinned: Vec<PinnedOperation>,
     /// The operations.
     pub operations: Kept,
     /// The starts of faults.
@@ -38,6 +42,8 @@ pub struct Reduction {
     pub messages: Kept,
     /// The commands of the run's schedule.
     pub commands: Kept,
+    /// Selects other random numbers for the nodes; 0 keeps those of the seed. Operations and faults stay the same.
+    pub variation: u64,
     /// The change by which an experiment tests a cause. It is not part of the token.
     pub intervention: Option<Intervention>,
 }
@@ -59,8 +65,17 @@ impl Reduction {
         }
     }
 
+    /// Returns the seed of the nodes in the run of `seed`.
+    pub fn seed_of_nodes(&self, seed: Seed) -> Seed {
+        match self.variation {
+            0 => seed,
+            variation => seed.derive(&format!("variation {variation}")),
+        }
+    }
+
     /// Makes a plan skip the operations, faults and message faults that this reduction leaves out.
     pub fn filter(&self, plan: &mut Plan) {
+        plan.pinned_operations.clone_from(&self.pinned);
         plan.kept_operations = self.operations.clone();
         plan.nemesis = std::mem::take(&mut plan.nemesis).keep(self.faults.clone());
         plan.faults.borrow_mut().keep(self.messages.clone());
@@ -86,7 +101,8 @@ impl Reduction {
 
 impl fmt::Display for Reduction {
     /// `0,n3,c2,t1500,o3.7-9,f,m12`: run 0 with 3 nodes, 2 clients, 1.5 s, operations 3 and 7 to 9, no
-    /// fault, and one affected message.
+    /// fault, and one affected message. `s` lists commands, and `v` names a variation. Each pinned
+    /// operation follows after a semicolon.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}", self.run)?;
         let time_limit_ms = self.time_limit.map(|limit| limit.as_millis() as usize);
@@ -105,7 +121,12 @@ impl fmt::Display for Reduction {
                 write!(f, ",{name}{}", ranges(indices))?;
             }
         }
-        Ok(())
+        if self.variation != 0 {
+            write!(f, ",v{}", self.variation)?;
+        }
+        self.pinned
+            .iter()
+            .try_for_each(|operation| write!(f, ";{operation}"))
     }
 }
 
@@ -114,10 +135,12 @@ impl FromStr for Reduction {
 
     fn from_str(text: &str) -> Result<Reduction, String> {
         let wrong = || format!("expected a token such as 0,n3,c2,t1500,o3.7-9,f,m12, not {text:?}");
-        let mut parts = text.split(',');
+        let mut sections = text.split(';');
+        let mut parts = sections.next().unwrap_or_default().split(',');
         let run = parts.next().unwrap_or_default();
         let mut reduction = Reduction {
             run: run.parse().map_err(|_| wrong())?,
+            pinned: sections.map(str::parse).collect::<Result<_, _>>()?,
             ..Reduction::default()
         };
         for part in parts {
@@ -133,6 +156,7 @@ impl FromStr for Reduction {
                 "f" => reduction.faults = kept()?,
                 "m" => reduction.messages = kept()?,
                 "s" => reduction.commands = kept()?,
+                "v" => reduction.variation = bound()?,
                 _ => return Err(wrong()),
             }
         }
@@ -173,7 +197,13 @@ mod tests {
 
     #[test]
     fn token_is_read_as_it_was_written() {
-        for token in ["0", "1,n3,t1500,o3.7-9,f", "2,c4,m0-2", "0,s1.3"] {
+        for token in [
+            "0",
+            "1,n3,t1500,o3.7-9,f",
+            "2,c4,m0-2",
+            "0,s1.3,v7",
+            "0,f4;20 1 write [0 1];35 0 read [0 nil]",
+        ] {
             let reduction: Reduction = token.parse().unwrap();
             assert_eq!(reduction.to_string(), token);
         }

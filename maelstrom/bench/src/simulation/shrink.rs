@@ -1,6 +1,7 @@
 //! The smallest run that fails in the same way.
 //!
-//! A failing run is repeated with parts of it left out: faults, time, nodes, clients, operations,
+//! First, only the operations and faults that show the failure are tried. Then the failing run is replayed with parts
+//! of it left out: faults, time, nodes, clients, operations,
 //! affected messages. What still fails is kept and reduced further, lists by delta debugging (Zeller
 //! and Hildebrandt, "Simplifying and isolating failure-inducing input", 2002). Everything is
 //! deterministic; the search ends when nothing smaller fails, or its budget is used up.
@@ -18,6 +19,7 @@ use anyhow::Result;
 
 use super::Run;
 use super::reduction::Reduction;
+use super::scene::Scene;
 use super::trial::{self, Observed, probe, with_reduction};
 use crate::decisions::{DecisionCounts, Kept};
 use crate::host::Interrupted;
@@ -62,7 +64,7 @@ pub(super) fn smallest(
     scenario: &dyn Fn(),
 ) -> Option<Smallest> {
     let Shrunk { reduction, trials } = search_scenario(run, budget, scenario)?;
-    let command = format!("EDDY_SHRUNK={reduction} {replay}");
+    let command = format!("EDDY_SHRUNK='{reduction}' {replay}");
     let smallest = trial::explained(&reduction, scenario)?;
     let story = super::story::tell(&smallest);
     Some(Smallest {
@@ -181,6 +183,7 @@ fn search(start: Reduction, budget: u64, probe: Probe<'_>) -> Option<Shrunk> {
         faults: observed.faults.clone(),
         left: observed.cost.saturating_mul(budget),
         trials: 0,
+        tried_scene: None,
         best: start,
         observed,
     };
@@ -207,6 +210,7 @@ struct Search<'a> {
     /// The cost that may still be spent.
     left: u64,
     trials: u64,
+    tried_scene: Option<Scene>,
     best: Reduction,
     /// What was observed of the best run.
     observed: Observed,
@@ -214,12 +218,16 @@ struct Search<'a> {
 
 impl Search<'_> {
     fn round(&mut self) {
+        while self.reduce_to_scene() {}
         self.reduce_list(|reduction| &mut reduction.faults, |it| it.faults);
         self.reduce_list(|reduction| &mut reduction.commands, |_| 0);
         self.reduce_time();
         self.reduce_nodes();
         self.reduce_clients();
+        // The run may fail in another place by now.
+        while self.reduce_to_scene() {}
         self.reduce_list(|reduction| &mut reduction.operations, |it| it.operations);
+        self.unpin_skipped();
         self.reduce_list(|reduction| &mut reduction.messages, |it| it.messages);
     }
 
@@ -250,6 +258,58 @@ impl Search<'_> {
             (self.best, self.observed) = (candidate, observed);
         }
         is_same
+    }
+
+    /// Tries the [excerpts](super::scene) of the run until one of them fails, unless they have been tried.
+    /// Returns whether one failed.
+    fn reduce_to_scene(&mut self) -> bool {
+        if self
+            .tried_scene
+            .replace(self.observed.scene.clone())
+            .as_ref()
+            == Some(&self.observed.scene)
+        {
+            return false;
+        }
+        let performed = |kept: &Kept, count: u64| -> Vec<u64> {
+            (0..count).filter(|index| kept.contains(*index)).collect()
+        };
+        let decisions = self.observed.decisions;
+        let operations = performed(&self.best.operations, decisions.operations);
+        let faults = performed(&self.best.faults, decisions.faults);
+        for excerpt in self.observed.scene.excerpts(operations.len()) {
+            let kept_faults = excerpt.faults.iter().filter_map(|at| faults.get(*at));
+            let candidate = Reduction {
+                pinned: excerpt.operations,
+                operations: Kept::All,
+                faults: Kept::Only(kept_faults.copied().collect()),
+                variation: if excerpt.is_retry {
+                    self.trials
+                } else {
+                    self.best.variation
+                },
+                ..self.best.clone()
+            };
+            if self.try_out(candidate) {
+                return true;
+            }
+        }
+        false
+    }
+
+    /// Shortens the token by the pinned operations that are left out.
+    fn unpin_skipped(&mut self) {
+        let mut candidate = self.best.clone();
+        let mut indices = 0..;
+        candidate.pinned.retain(|_| {
+            indices
+                .next()
+                .is_some_and(|index| self.best.operations.contains(index))
+        });
+        if !candidate.pinned.is_empty() {
+            candidate.operations = Kept::All;
+            self.try_out(candidate);
+        }
     }
 
     fn reduce_time(&mut self) {

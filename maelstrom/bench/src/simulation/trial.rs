@@ -13,6 +13,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use super::reduction::Reduction;
+use super::scene::Scene;
 use super::{Run, story};
 use crate::check::log::ErrorType;
 use crate::check::{Analysis, Availability, Verdict};
@@ -26,6 +27,8 @@ pub(super) struct Observed {
     pub(super) failures: BTreeSet<String>,
     /// The kinds of fault that belong to the story of the failure, such as `partition`.
     pub(super) faults: BTreeSet<String>,
+    /// Where that story took place.
+    pub(super) scene: Scene,
     pub(super) decisions: DecisionCounts,
     pub(super) nodes: usize,
     pub(super) clients: usize,
@@ -160,13 +163,16 @@ impl Observed {
     pub(super) fn of(run: &Run, has_scripts: bool) -> Observed {
         let settings = run.settings();
         let failures = failures(run);
-        let faults = match failures.is_empty() {
-            true => BTreeSet::new(),
-            false => story::tell(run).faults(run.history()),
-        };
+        let (mut faults, mut scene) = Default::default();
+        if !failures.is_empty() {
+            let story = story::tell(run);
+            faults = story.faults(run.history());
+            scene = Scene::of(run.history(), &story.operations(), settings.concurrency);
+        }
         Observed {
             failures,
             faults,
+            scene,
             decisions: run.decisions(),
             nodes: settings.nodes.len(),
             clients: settings.concurrency,

@@ -1,4 +1,4 @@
-"""A node for the tests of --simulate. Its argument selects a behaviour: retry, crash or storm."""
+"""A node for the tests of --simulate. Its argument selects a behaviour: retry, crash, storm or deaf."""
 import json
 import os
 import sys
@@ -22,6 +22,9 @@ def echo(body):
     if MODE == "storm":
         while True:
             sys.stdout.write("{}\n" * 10_000)
+    while MODE == "deaf":
+        send(me, {"type": "note", "text": "x" * 1_000_000})
+        time.sleep(0.001)
     # A file outside the data directory makes each run differ from the one before.
     with open("runs", "a") as runs:
         runs.write("x" if body["msg_id"] == 1 else "")

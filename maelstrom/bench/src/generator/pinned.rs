@@ -1,0 +1,129 @@
+//! Operations at fixed times on fixed threads, in place of a generator's own.
+//!
+//! A generator chooses among the threads that are free, so leaving out one operation can change all later ones. Pinned
+//! operations stay the same whatever else is left out.
+
+use std::collections::VecDeque;
+use std::fmt;
+use std::ops::RangeInclusive;
+use std::str::FromStr;
+use std::time::Duration;
+
+use super::{Generator, Invocation, Next, Turn};
+use crate::edn;
+use crate::history::{Operation, Process};
+
+/// An operation with its time and its client thread. As text it is `MILLISECONDS THREAD FUNCTION VALUE`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PinnedOperation {
+    at_ms: u64,
+    thread: usize,
+    f: String,
+    value: edn::Value,
+}
+
+impl PinnedOperation {
+    /// Pins an invocation of a run with this many threads. Returns `None` if its text could not describe it fully, or
+    /// has a character that ends it in a token or in a shell's quotes.
+    pub(crate) fn of(invocation: &Operation, threads: usize) -> Option<PinnedOperation> {
+        let Process::Client(process) = invocation.process else {
+            return None;
+        };
+        let pinned = PinnedOperation {
+            at_ms: invocation.time.as_millis() as u64,
+            thread: (process % threads as u64) as usize,
+            f: invocation.f.to_string(),
+            value: invocation.value.clone(),
+        };
+        let text = pinned.to_string();
+        let is_complete = invocation.extra.is_empty() && text.parse().as_ref() == Ok(&pinned);
+        (is_complete && !text.contains([';', '\''])).then_some(pinned)
+    }
+
+    /// Returns the same operation, moved `margin` further away from an interval if it is outside it.
+    pub(crate) fn away_from(
+        &self,
+        interval: &RangeInclusive<Duration>,
+        margin: Duration,
+    ) -> PinnedOperation {
+        let mut at = Duration::from_millis(self.at_ms);
+        if at < *interval.start() {
+            at = at.saturating_sub(margin);
+        } else if at > *interval.end() {
+            at += margin;
+        }
+        PinnedOperation {
+            at_ms: at.as_millis() as u64,
+            ..self.clone()
+        }
+    }
+}
+
+impl fmt::Display for PinnedOperation {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(
+            f,
+            "{} {} {} {}",
+            self.at_ms, self.thread, self.f, self.value
+        )
+    }
+}
+
+impl FromStr for PinnedOperation {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<PinnedOperation, String> {
+        let parse = || {
+            let mut words = text.splitn(4, ' ');
+            Some(PinnedOperation {
+                at_ms: words.next()?.parse().ok()?,
+                thread: words.next()?.parse().ok()?,
+                f: words.next()?.to_owned(),
+                value: edn::parse(words.next()?).ok()?,
+            })
+        };
+        parse().ok_or_else(|| {
+            format!("expected an operation such as `1500 3 write [0 1]`, not {text:?}")
+        })
+    }
+}
+
+/// Performs pinned operations in their order. An operation whose thread is busy delays the later ones.
+pub(crate) struct Pinned {
+    operations: VecDeque<PinnedOperation>,
+    /// The workload's generator. It still sees what happens, because the final phase may depend on that.
+    replaced: Box<dyn Generator>,
+}
+
+impl Pinned {
+    pub(crate) fn new(operations: Vec<PinnedOperation>, replaced: Box<dyn Generator>) -> Pinned {
+        Pinned {
+            operations: operations.into(),
+            replaced,
+        }
+    }
+}
+
+impl Generator for Pinned {
+    fn next(&mut self, turn: &mut Turn<'_>) -> Next {
+        let Some(next) = self.operations.front() else {
+            return Next::Done;
+        };
+        let due = Duration::from_millis(next.at_ms);
+        // The run may have been reduced to fewer threads.
+        let thread = next.thread % turn.threads.len();
+        if turn.now < due {
+            return Next::Wait(Some(due));
+        }
+        if !turn.threads.is_free(thread) {
+            return Next::Wait(None);
+        }
+        let invocation = Invocation::new(next.f.clone(), next.value.clone());
+        self.operations.pop_front();
+        Next::invoke(thread, turn.now, invocation)
+    }
+
+    fn observe(&mut self, operation: &Operation) {
+        self.replaced.observe(operation);
+    }
+}

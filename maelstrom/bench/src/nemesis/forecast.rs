@@ -1,0 +1,69 @@
+//! What the faults of a seed will do, computed without running any node.
+
+use std::time::Duration;
+
+use super::{FaultContext, Nemesis, STREAM};
+use crate::seed::Seed;
+
+impl Nemesis {
+    /// Returns how long a partition cuts at least one link in the first `time_limit` of a run with this seed.
+    ///
+    /// That can be zero although partitions start: like Maelstrom's, they may isolate a third of two nodes.
+    pub fn time_partitioned(
+        mut self,
+        nodes: &[String],
+        seed: Seed,
+        time_limit: Duration,
+    ) -> Duration {
+        let mut rng = seed.stream(STREAM);
+        let mut cx = FaultContext::detached(nodes, &mut rng);
+        let mut total = Duration::ZERO;
+        while let Some(at) = self.next_at().filter(|at| *at < time_limit) {
+            self.act(at, &mut cx);
+            if cx.faults.borrow().cuts_a_link() {
+                total += self.next_at().unwrap_or(time_limit).min(time_limit) - at;
+            }
+        }
+        total
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::decisions::Kept;
+    use crate::nemesis::{Fault, FaultRecord, Partition, PartitionKind};
+
+    fn nodes(count: usize) -> Vec<String> {
+        (0..count).map(|node| format!("n{node}")).collect()
+    }
+
+    #[test]
+    fn only_partitions_that_cut_a_link_count_and_only_until_the_time_limit() {
+        let seconds = Duration::from_secs;
+        let time = |count: usize| {
+            let fault = Partition::of([PartitionKind::MinorityThird]);
+            let nemesis = Nemesis::new(vec![fault.between(seconds(3), seconds(30))]);
+            nemesis.time_partitioned(&nodes(count), Seed(1), seconds(10))
+        };
+        assert_eq!([time(2), time(4)], [Duration::ZERO, seconds(7)]);
+    }
+
+    #[test]
+    fn leaving_out_a_fault_does_not_change_the_later_ones() {
+        let records = |kept: Kept| {
+            let schedule = Partition::any().every(Duration::from_secs(1));
+            let mut nemesis = Nemesis::new(vec![schedule]).keep(kept);
+            let (nodes, mut rng) = (nodes(5), Seed(1).stream(STREAM));
+            let mut cx = FaultContext::detached(&nodes, &mut rng);
+            let act = |_| {
+                let at = nemesis.next_at()?;
+                Some((at, nemesis.act(at, &mut cx)?))
+            };
+            (0..6)
+                .filter_map(act)
+                .collect::<Vec<(Duration, FaultRecord)>>()
+        };
+        assert_eq!(records(Kept::Only([2].into())), records(Kept::All)[4..]);
+    }
+}

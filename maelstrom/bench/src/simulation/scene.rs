@@ -1,0 +1,170 @@
+//! Tiny excerpts of a failing run, built around its witnesses: the operations that its explanation shows.
+//!
+//! Delta debugging assumes that a run still fails without an irrelevant operation. That is false for a node with random
+//! timeouts, where every change leads to other elections and a trial fails only by luck. So that one lucky trial is
+//! enough, an excerpt leaves out nearly everything at once, and is tried several times with other random numbers.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
+use std::time::Duration;
+
+use crate::generator::PinnedOperation;
+use crate::history::{History, Kind, Operation};
+use crate::trace::fault_intervals;
+
+/// The numbers of successful writes before each witness that an excerpt includes. They set the stage, such as the
+/// value that a compare-and-set expects.
+const CONTEXTS: [usize; 3] = [0, 2, 4];
+
+/// The number of further trials with other random numbers, among which the excerpts take turns. If no excerpt can fail,
+/// delta debugging lacks the budget that they used.
+const RETRIES: usize = 24;
+
+/// How much further from the last fault a retry moves the operations before and after it. A write then replicates
+/// before the fault begins, and a typical election is over before the next read. Much more would let nodes catch up.
+const MARGIN: Duration = Duration::from_millis(500);
+
+/// The part of a run in which it failed. Operations and faults are named by their position among those that the run
+/// performed.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct Scene {
+    /// For each of the [`CONTEXTS`], the witnesses and the writes before them. `None` cannot be pinned.
+    stages: Vec<BTreeMap<usize, Option<PinnedOperation>>>,
+    /// The faults that were in force between the first witness and the last, with their times.
+    faults: BTreeMap<usize, RangeInclusive<Duration>>,
+}
+
+/// What a trial keeps of a run.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Excerpt {
+    pub operations: Vec<PinnedOperation>,
+    pub faults: BTreeSet<usize>,
+    /// Whether the nodes get other random numbers.
+    pub is_retry: bool,
+}
+
+impl Scene {
+    /// Finds the scene of the operations that have these entries in the history of a run with this many threads.
+    pub fn of(history: &History, entries: &[usize], threads: usize) -> Scene {
+        let mut scene = Scene {
+            stages: vec![BTreeMap::new(); CONTEXTS.len()],
+            faults: BTreeMap::new(),
+        };
+        let (mut times, mut writes) = (BTreeSet::new(), Vec::new());
+        for (position, (invocation, completion)) in history.pairs().enumerate() {
+            let is_listed = |entry: &Operation| entries.contains(&entry.index);
+            if is_listed(invocation) || completion.is_some_and(is_listed) {
+                times.extend([invocation.time, completion.unwrap_or(invocation).time]);
+                for (stage, context) in scene.stages.iter_mut().zip(CONTEXTS) {
+                    let before = writes.iter().rev().take(context).copied();
+                    for (position, invocation) in before.chain([(position, invocation)]) {
+                        stage.insert(position, PinnedOperation::of(invocation, threads));
+                    }
+                }
+            }
+            if completion.is_some_and(|done| done.kind == Kind::Ok && done.f != "read") {
+                writes.push((position, invocation));
+            }
+        }
+        if let Some((&from, &to)) = times.first().zip(times.last()) {
+            let faults = fault_intervals(history);
+            // A fault on several nodes has several intervals.
+            let starts: BTreeSet<usize> = faults.iter().map(|fault| fault.index).collect();
+            let during = faults.iter().filter(|fault| fault.is_between(from, to));
+            scene.faults = during
+                .map(|fault| (starts.range(..fault.index).count(), fault.from..=fault.to))
+                .collect();
+        }
+        scene
+    }
+
+    /// Returns the excerpts in the order in which to try them. `count` is the number of operations of the main phase.
+    /// Those of the final phase follow them, and are always performed.
+    pub fn excerpts(&self, count: usize) -> Vec<Excerpt> {
+        let mut stages: Vec<Vec<PinnedOperation>> = self
+            .stages
+            .iter()
+            .filter_map(|stage| {
+                stage
+                    .range(..count)
+                    .map(|(_, operation)| operation.clone())
+                    .collect()
+            })
+            .collect();
+        stages.retain(|operations| !operations.is_empty() && 2 * operations.len() <= count);
+        stages.dedup();
+        let last = self.faults.last_key_value();
+        let mut faults: Vec<BTreeSet<usize>> = vec![
+            last.iter().map(|(position, _)| **position).collect(),
+            self.faults.keys().copied().collect(),
+        ];
+        faults.dedup();
+
+        let exact = stages.iter().flat_map(|operations| {
+            faults.iter().map(|faults| Excerpt {
+                operations: operations.clone(),
+                faults: faults.clone(),
+                is_retry: false,
+            })
+        });
+        let moved = |operation: &PinnedOperation| match last {
+            Some((_, interval)) => operation.away_from(interval, MARGIN),
+            None => operation.clone(),
+        };
+        let retries = exact.clone().cycle().take(RETRIES).map(|excerpt| Excerpt {
+            operations: excerpt.operations.iter().map(moved).collect(),
+            is_retry: true,
+            ..excerpt
+        });
+        exact.chain(retries).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use eddy_judge::notation;
+
+    use super::*;
+
+    #[test]
+    fn first_excerpt_has_only_the_witnesses_and_the_last_fault_between_them() {
+        let partition = "nemesis info start-partition :one
+            nemesis info start-partition [:isolated {\"n2\" #{\"n0\"}}]
+            nemesis info stop-partition nil
+            nemesis info stop-partition :network-healed";
+        let history = notation::history(&format!(
+            "{partition}
+            0 invoke write 1\n0 ok write 1
+            0 invoke write 2\n0 fail write 2
+            0 invoke write 3\n0 ok write 3
+            {partition}
+            {partition}
+            0 invoke read nil\n0 ok read 1"
+        ));
+        let excerpts = Scene::of(&history, &[9, 19], 1).excerpts(100);
+        let shown = |excerpt: &Excerpt| {
+            let operations = excerpt
+                .operations
+                .iter()
+                .map(|operation| format!("{operation}; "));
+            format!("{}{:?}", String::from_iter(operations), excerpt.faults)
+        };
+        assert_eq!(
+            Vec::from_iter(excerpts.iter().filter(|it| !it.is_retry).map(shown)),
+            [
+                "80 0 write 3; 180 0 read nil; {2}",
+                "80 0 write 3; 180 0 read nil; {1, 2}",
+                "40 0 write 1; 80 0 write 3; 180 0 read nil; {2}",
+                "40 0 write 1; 80 0 write 3; 180 0 read nil; {1, 2}",
+            ]
+        );
+        assert_eq!(shown(&excerpts[4]), "0 0 write 3; 680 0 read nil; {2}");
+    }
+
+    #[test]
+    fn run_that_is_small_already_has_no_excerpts() {
+        let history =
+            notation::history("0 invoke write 1\n0 ok write 1\n0 invoke read nil\n0 ok read 2");
+        assert_eq!(Scene::of(&history, &[1, 3], 1).excerpts(2), []);
+    }
+}
