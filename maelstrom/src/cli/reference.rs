@@ -3,27 +3,34 @@
 
 use glomers::{Context, IntoNode};
 
-use super::harness::Task;
+use super::harness::{Seeding, Task};
 use super::options::TestPlan;
 use crate::Workbench;
 use crate::simulation::{Load, Simulation};
 use crate::suite::{Metrics, ReferenceRun, Suite, Trial, default_seeds};
 
-fn plan(challenge: &str) -> TestPlan {
+/// Returns the official test of a challenge as the scorecard and the ranking run it.
+fn official(challenge: &str) -> (Task, TestPlan) {
     let suite = Suite::named(challenge)
         .expect("the challenge exists")
         .remove(0);
-    let plan = Task::new(suite, "node".into()).plan(&Workbench::new());
-    plan.expect("the official options fit together")
+    let mut task = Task::new(suite, "node".into());
+    task.seeding = Seeding::Demanding;
+    let plan = task
+        .plan(&Workbench::new())
+        .expect("the official options fit together");
+    task.runs = default_seeds(&plan.settings);
+    (task, plan)
 }
 
-/// Returns the number of seeds that the reference results have for a challenge, such as `3d`.
+/// Returns the seeds that the reference results have for a challenge, such as `3d`.
 ///
 /// # Panics
 ///
 /// If there is no such challenge.
-pub fn reference_seeds(challenge: &str) -> u64 {
-    default_seeds(&plan(challenge).settings)
+pub fn reference_seeds(challenge: &str) -> Vec<u64> {
+    let (task, plan) = official(challenge);
+    task.seeds(&plan).map(|seed| seed.0).collect()
 }
 
 /// Simulates the official test of a challenge on Rust nodes, inside this process. Unlike a simulation of the compiled
@@ -37,7 +44,7 @@ pub fn reference_run<M: IntoNode + 'static>(
     seed: u64,
     make: impl Fn(&Context) -> M + Clone + 'static,
 ) -> ReferenceRun {
-    let plan = plan(challenge);
+    let (_, plan) = official(challenge);
     let settings = &plan.settings;
     let mut load = Load::of_any(plan.workload.clone())
         .rate(settings.rate)
@@ -59,6 +66,7 @@ pub fn reference_run<M: IntoNode + 'static>(
     let run = simulation.run_once(load);
     assert!(run.failure().is_none(), "{:?}", run.failure());
     ReferenceRun::of(&Trial {
+        seed: Some(seed),
         warnings: run.warnings().to_vec(),
         ..Trial::of(Ok(Metrics::read(&run.results().to_edn(), run.history())))
     })

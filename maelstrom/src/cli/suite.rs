@@ -9,7 +9,7 @@ use eddy_bench::host::Command;
 use jiff::Zoned;
 
 use super::console::print;
-use super::harness::{Harness, Task, directory_of_eddy, run_tasks};
+use super::harness::{Harness, Seeding, Task, directory_of_eddy, run_tasks};
 use super::junit::{self, Case, CaseOutcome};
 use super::{EXIT_CRASH, usage};
 use crate::Workbench;
@@ -204,7 +204,11 @@ fn tasks(options: &SuiteOptions) -> Result<Vec<Task>> {
             program: program.unwrap_or_else(|| directory.join(&suite.bin)),
             suite,
             runs: options.repeat,
-            first_seed: (options.bench == Benches::Simulated).then_some(1),
+            seeding: if options.bench == Benches::Simulated {
+                Seeding::Consecutive
+            } else {
+                Seeding::Random
+            },
         }
     };
     Ok(suites.into_iter().map(task).collect())

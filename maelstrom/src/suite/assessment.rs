@@ -38,7 +38,7 @@ impl Assessment {
             return Assessment::NotSolved(missed.join("; "));
         }
         if row.runs.iter().all(is_untested) {
-            let reason = "No partition dropped a message, so other seeds are needed";
+            let reason = "No partition dropped a message, so more seeds are needed";
             return Assessment::Inconclusive(reason.to_owned());
         }
         Assessment::Solved

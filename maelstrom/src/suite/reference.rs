@@ -22,7 +22,7 @@ pub struct Reference {
     pub name: String,
     /// The arguments that select the step. The final solution has no `--strategy`.
     pub args: Vec<String>,
-    /// One run for each seed, beginning with seed 1.
+    /// One run for each seed that the scorecard uses.
     pub runs: Vec<ReferenceRun>,
 }
 
@@ -30,6 +30,7 @@ pub struct Reference {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct ReferenceRun {
+    seed: Option<u64>,
     /// Whether the verdict is valid and no warning shows that the program is wrong.
     correct: bool,
     ok_fraction: Option<f64>,
@@ -59,8 +60,8 @@ impl Reference {
 
     /// Returns the runs of the first `seeds` seeds as a row of `suite`.
     pub fn to_row(&self, suite: &Suite, seeds: u64) -> Row {
-        let runs = (1..=seeds).zip(&self.runs).map(|(seed, run)| Trial {
-            seed: Some(seed),
+        let runs = self.runs.iter().take(seeds as usize).map(|run| Trial {
+            seed: run.seed,
             ..Trial::of(Ok(run.to_metrics()))
         });
         Row {
@@ -81,6 +82,7 @@ impl ReferenceRun {
             Some((value * 1e5).round() / 1e5)
         };
         ReferenceRun {
+            seed: run.seed,
             correct: flaw(run).is_none(),
             ok_fraction: value(Figure::Ok),
             msgs_per_op: value(Figure::MsgsPerOp),
@@ -116,8 +118,8 @@ impl ReferenceRun {
 
 /// Returns the number of seeds with which an official test is simulated by default.
 ///
-/// Small tests are cheap and depend most on luck: in 3c, about one seed in three never partitions the nodes. The tests
-/// with 20,000 operations take seconds each, and get few seeds so that a scorecard stays within a minute.
+/// Small tests are cheap and depend most on luck. The tests with 20,000 operations take seconds each, and get few seeds
+/// so that a scorecard stays within a minute.
 pub fn default_seeds(settings: &Settings) -> u64 {
     match settings.rate * settings.time_limit.as_secs_f64() {
         ..=500.0 => 10,

@@ -108,16 +108,14 @@ fn first_seed_gives_the_reference_result() {
     let programs = programs();
     assert_eq!(shipped.len(), programs.len(), "run `make reference`");
     for (program, mut shipped) in programs.iter().zip(shipped) {
-        assert_eq!(
-            shipped.runs.len() as u64,
-            reference_seeds(program.challenges[0])
-        );
+        let seeds = reference_seeds(program.challenges[0]);
+        assert_eq!(shipped.runs.len(), seeds.len());
         shipped.runs.truncate(1);
         if LARGE.contains(&program.challenges[0]) && !shipped.is_solution() {
             assert_eq!(program.with_runs(shipped.runs.clone()), shipped);
             continue;
         }
-        let measured = program.with_runs(vec![(program.simulate)(1)]);
+        let measured = program.with_runs(vec![(program.simulate)(seeds[0])]);
         assert_eq!(measured, shipped, "run `make reference`");
     }
 }
@@ -126,7 +124,7 @@ fn first_seed_gives_the_reference_result() {
 #[ignore = "simulates every seed; `make reference` runs it"]
 fn every_seed_of_every_program_gives_its_reference_result() {
     let line = |program: &Program| {
-        let seeds = 1..=reference_seeds(program.challenges[0]);
+        let seeds = reference_seeds(program.challenges[0]).into_iter();
         serde_json::to_string(&program.with_runs(seeds.map(&*program.simulate).collect())).unwrap()
     };
     let lines: Vec<String> = programs().iter().map(line).collect();

@@ -28,8 +28,19 @@ pub(super) struct Task {
     pub program: PathBuf,
     /// The number of runs.
     pub runs: u64,
-    /// The seed of the first run, unless the options have `--seed`. Without either, every seed is random.
-    pub first_seed: Option<u64>,
+    /// How the runs get their seeds.
+    pub seeding: Seeding,
+}
+
+/// How the runs of a task get their seeds. With `--seed` among the suite's options, they count from there.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Seeding {
+    /// Every seed is random.
+    Random,
+    /// The seeds count from 1.
+    Consecutive,
+    /// The seeds count from 1, but skip those whose partitions cut no link, or do so only briefly.
+    Demanding,
 }
 
 impl Task {
@@ -39,7 +50,7 @@ impl Task {
             suite,
             program,
             runs: 1,
-            first_seed: None,
+            seeding: Seeding::Random,
         }
     }
 
@@ -52,11 +63,20 @@ impl Task {
         self.plan_on(Bench::Eddy, workbench)
     }
 
+    /// Returns the seed of each run of `plan`, which is this task's test.
+    pub fn seeds(&self, plan: &TestPlan) -> impl Iterator<Item = Seed> {
+        (0..)
+            .map(|round| plan.options.seed_of(round))
+            .filter(|seed| self.seeding != Seeding::Demanding || plan.is_tested_by(*seed))
+            .zip(0..self.runs)
+            .map(|(seed, _)| seed)
+    }
+
     fn has_same_runs(&self, other: &Task) -> bool {
         self.program == other.program
             && self.suite.args == other.suite.args
             && self.suite.options == other.suite.options
-            && (self.runs, self.first_seed) == (other.runs, other.first_seed)
+            && (self.runs, self.seeding) == (other.runs, other.seeding)
     }
 
     fn plan_on(&self, bench: Bench, workbench: &Workbench) -> Result<TestPlan> {
@@ -64,8 +84,10 @@ impl Task {
         if bench == Bench::Simulated {
             words.push("--simulate".into());
         }
-        // A later --seed replaces this one.
-        words.extend(self.first_seed.map(|seed| format!("--seed={seed}").into()));
+        if self.seeding != Seeding::Random {
+            // A later --seed replaces this one.
+            words.push("--seed=1".into());
+        }
         words.extend(self.suite.options.iter().map(Into::into));
         words.push("--".into());
         words.extend(self.suite.args.iter().map(Into::into));
@@ -152,6 +174,7 @@ impl<'a> Harness<'a> {
     fn run_in_real_time(&self, task: &Task, title: &str, report: &mut Report<'_>) -> Result<()> {
         let (mut row, plan) = self.prepare(task);
         let runs = if row.skipped.is_some() { 0 } else { task.runs };
+        let mut seeds = plan.iter().flat_map(|plan| task.seeds(plan));
         for round in 0..runs {
             let title = match runs {
                 1 => title.to_owned(),
@@ -168,7 +191,7 @@ impl<'a> Harness<'a> {
                     .map(Trial::stored),
                 (None, Ok(plan)) => {
                     let progress = Verbosity::Progress(format!("{title}  "));
-                    stored_run(plan, plan.options.seed_of(round), progress)
+                    stored_run(plan, seeds.next().expect("every run has a seed"), progress)
                 }
                 (None, Err(problem)) => Err(anyhow!("{problem:#}")),
             };

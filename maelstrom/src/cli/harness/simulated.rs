@@ -45,12 +45,18 @@ pub(super) fn run_tasks(
             .fold(0, |sum, task| task.runs.saturating_add(sum)),
         "",
     );
-    let runs = tasks.iter().enumerate();
-    let runs = runs.flat_map(|(index, task)| (0..task.runs).map(move |round| (index, round)));
-    on_all_cores(runs, |(index, round)| {
+    let runs = tasks
+        .iter()
+        .zip(&plans)
+        .enumerate()
+        .flat_map(|(index, (task, plan))| {
+            let mut seeds = plan.iter().flat_map(|plan| task.seeds(plan));
+            (0..task.runs).map(move |round| (index, round, seeds.next()))
+        });
+    on_all_cores(runs, |(index, round, seed)| {
         bar.set_message(tasks[index].suite.name.clone());
         let trial = match &plans[index] {
-            Ok(plan) => perform(plan, plan.options.seed_of(round)),
+            Ok(plan) => perform(plan, seed.expect("every run of a plan has a seed")),
             Err(problem) => Err(anyhow!("{problem:#}")),
         };
         let Ok(trial) = or_aborted(trial) else {

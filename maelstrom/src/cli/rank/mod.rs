@@ -12,7 +12,7 @@ use eddy_bench::host::Command;
 use eddy_bench::trace::counted;
 
 use super::console::print;
-use super::harness::{Harness, Task, directory_of_eddy};
+use super::harness::{Harness, Seeding, Task, directory_of_eddy};
 use super::options::TestPlan;
 use super::usage;
 use crate::Workbench;
@@ -48,7 +48,7 @@ pub(super) struct RankOptions {
     #[arg(long, value_name = "DIR", requires = "measure")]
     bin_dir: Option<PathBuf>,
 
-    /// Run each program with seeds 1 to N [default: the seeds of the shipped results]
+    /// Run each program with N seeds [default: the seeds of the shipped results]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     seeds: Option<u64>,
 
@@ -163,7 +163,7 @@ fn tasks(
             },
             program: program.to_owned(),
             runs: seeds,
-            first_seed: Some(1),
+            seeding: Seeding::Demanding,
         })
     };
     let mut tasks = options

@@ -9,7 +9,7 @@ use anyhow::{Result, bail};
 use clap::Args;
 
 use super::console::print;
-use super::harness::{Harness, Task};
+use super::harness::{Harness, Seeding, Task};
 use super::usage;
 use crate::Workbench;
 use crate::check::Verdict;
@@ -50,7 +50,7 @@ pub(super) struct ScorecardOptions {
     #[arg(long, value_enum, default_value_t = Bench::Simulated)]
     bench: Bench,
 
-    /// Run each test with seeds 1 to N [default: 1 in real time; in simulation 2 to 10, depending on its size]
+    /// Run each test with N seeds [default: 1 in real time; in simulation 2 to 10, depending on its size]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     seeds: Option<u64>,
 
@@ -71,7 +71,7 @@ pub(super) fn run(options: &ScorecardOptions, workbench: &Workbench) -> Result<u
         let Some(program) = program else { continue };
         let mut task = Task::new(suite.clone(), program.path.clone());
         task.suite.args.clone_from(&program.args);
-        task.first_seed = Some(1);
+        task.seeding = Seeding::Demanding;
         task.runs = match (options.seeds, options.bench) {
             (Some(seeds), _) => seeds,
             (None, Bench::Simulated) => default_seeds(&task.plan(workbench)?.settings),
