@@ -43,7 +43,8 @@ pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
     let sources = Path::new(env!("CARGO_MANIFEST_DIR")).join("nodes");
     let build = tempfile::tempdir().context("a temporary directory")?;
     let go = build_go(&sources.join("broadcast.go"), build.path())?;
-    let python = sources.join("broadcast.py");
+    let python = find_python()?;
+    let script = sources.join("broadcast.py");
     let go_3c = Test {
         node: &go,
         options: CHALLENGE_3C,
@@ -56,6 +57,7 @@ pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
     };
     let python_3c = Test {
         node: &python,
+        arguments: &[&script.to_string_lossy()],
         ..go_3c
     };
 
@@ -89,6 +91,21 @@ fn build_go(source: &Path, directory: &Path) -> Result<PathBuf> {
         .context("starting go, which the benchmark `simulate` needs")?;
     ensure!(status.success(), "go build ended with {status}");
     Ok(node)
+}
+
+/// Returns the interpreter itself. The `python3` on the `PATH` may be a wrapper script that takes longer to start than
+/// the test takes to simulate.
+fn find_python() -> Result<PathBuf> {
+    let output = Command::new("python3")
+        .args(["-c", "import sys; print(sys.executable, end='')"])
+        .output()
+        .context("starting python3, which the benchmark `simulate` needs")?;
+    ensure!(
+        output.status.success(),
+        "python3 ended with {}",
+        output.status
+    );
+    Ok(String::from_utf8(output.stdout)?.into())
 }
 
 /// Adds the speed-up over real time. Returns the real-time run and a simulated one.
