@@ -2,6 +2,7 @@
 //!
 //! Stored runs and in-memory runs both start from [`RunPlan::for_runner`], so they are the same run.
 
+use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use anyhow::{Error, Result};
@@ -19,9 +20,9 @@ use eddy_bench::host::{CannotSimulate, Command, Interrupted, SupervisedHost};
 use eddy_bench::runner::Plan;
 use eddy_bench::trace::counted;
 
-/// The share of a run that must be partitioned for the run to count as a test of partitions. In challenge 3c that is
-/// two seconds, or ten broadcasts. A much larger share would exclude the short partitions that Maelstrom also makes.
-const PARTITIONED_SHARE_MIN: f64 = 0.1;
+/// The shares of a run that may be partitioned if the run is to test both a partition and the recovery from it. In a
+/// test of 20 s, the lower bound is ten broadcasts of 3c. The upper bound leaves five seconds in which writes replicate.
+const PARTITIONED_SHARES: RangeInclusive<f64> = 0.1..=0.75;
 
 /// One run of a test.
 pub(super) struct RunPlan<'a> {
@@ -54,7 +55,7 @@ impl TestPlan {
         run.simulate(run.for_runner())
     }
 
-    /// Returns whether the run of a seed tests partitions, if the test asks for them.
+    /// Returns whether the run of a seed tests partitions and the recovery from them, if the test asks for them.
     pub fn is_tested_by(&self, seed: Seed) -> bool {
         let Settings {
             nodes, time_limit, ..
@@ -66,7 +67,7 @@ impl TestPlan {
         RunPlan::new(self, seed).ok().is_none_or(|run| {
             let partitioned =
                 Nemesis::new(run.schedules()).time_partitioned(nodes, seed, *time_limit);
-            partitioned >= time_limit.mul_f64(PARTITIONED_SHARE_MIN)
+            PARTITIONED_SHARES.contains(&partitioned.div_duration_f64(*time_limit))
         })
     }
 
@@ -329,7 +330,7 @@ mod tests {
                 .filter(|seed| test.is_tested_by(Seed(*seed)))
                 .count()
         };
-        assert!((5..15).contains(&tested("--nemesis partition")));
+        assert!((1..15).contains(&tested("--nemesis partition")));
         assert_eq!(tested("--nemesis kill"), 20);
     }
 

@@ -13,6 +13,9 @@ use crate::workload::Settings;
 
 const REFERENCE: &str = include_str!("../../reference.json");
 
+/// The number of seeds of a test at 1,000 operations per second: the fewest that give a range.
+const LARGE_TEST_SEEDS: u64 = 2;
+
 /// The results of one of our programs in one official test.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Reference {
@@ -22,7 +25,7 @@ pub struct Reference {
     pub name: String,
     /// The arguments that select the step. The final solution has no `--strategy`.
     pub args: Vec<String>,
-    /// One run for each seed that the scorecard uses.
+    /// One run for each seed that the ranking uses.
     pub runs: Vec<ReferenceRun>,
 }
 
@@ -116,14 +119,22 @@ impl ReferenceRun {
     }
 }
 
-/// Returns the number of seeds with which an official test is simulated by default.
+/// Returns the number of seeds that the reference results have for an official test. The ranking uses them all.
 ///
-/// Small tests are cheap and depend most on luck. The tests with 20,000 operations take seconds each, and get few seeds
-/// so that a scorecard stays within a minute.
-pub fn default_seeds(settings: &Settings) -> u64 {
+/// Small tests are cheap and depend most on luck. A test with 20,000 operations takes a Go node up to half a minute.
+pub fn ranked_seeds(settings: &Settings) -> u64 {
     match settings.rate * settings.time_limit.as_secs_f64() {
         ..=500.0 => 10,
         ..=5000.0 => 3,
-        _ => 2,
+        _ => LARGE_TEST_SEEDS,
+    }
+}
+
+/// Returns the number of seeds with which the scorecard simulates an official test. A large test runs once, which
+/// halves the time of the whole scorecard.
+pub fn scorecard_seeds(settings: &Settings) -> u64 {
+    match ranked_seeds(settings) {
+        LARGE_TEST_SEEDS => 1,
+        seeds => seeds,
     }
 }

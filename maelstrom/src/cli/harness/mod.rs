@@ -39,7 +39,7 @@ pub(super) enum Seeding {
     Random,
     /// The seeds count from 1.
     Consecutive,
-    /// The seeds count from 1, but skip those whose partitions cut no link, or do so only briefly.
+    /// The seeds count from 1, but skip those whose partitions cut links hardly ever, or nearly all the time.
     Demanding,
 }
 
