@@ -3,6 +3,7 @@
 //! Stored runs and in-memory runs both start from [`RunPlan::for_runner`], so they are the same run.
 
 use std::ops::RangeInclusive;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
 
 use anyhow::{Error, Result};
@@ -16,6 +17,7 @@ use crate::simulation::{Configuration, FaultKind, Reduction, Run, Swarm};
 use crate::steering;
 use crate::suite::Suite;
 use crate::workload::Settings;
+use eddy_bench::generator::PinnedOperation;
 use eddy_bench::host::{CannotSimulate, Command, Interrupted, SupervisedHost};
 use eddy_bench::runner::Plan;
 use eddy_bench::trace::counted;
@@ -156,7 +158,24 @@ impl RunPlan<'_> {
                 .try_for_each(|kept| kept.command.validate(&self.settings.nodes))?;
             self.commands = Some(steering::Schedule::exact(kept));
         }
-        self.test.workload.validate(&self.settings)
+        self.test.workload.validate(&self.settings)?;
+        reduction
+            .pinned
+            .iter()
+            .try_for_each(|operation| self.validate(operation))
+    }
+
+    /// Checks that the workload has a pinned operation. A client panics on a value that its generator never makes.
+    fn validate(&self, operation: &PinnedOperation) -> Result<(), String> {
+        let (workload, invocation) = (&self.test.workload, operation.invocation());
+        let invoke = AssertUnwindSafe(|| workload.client(&self.settings).invoke(&invocation));
+        if workload.functions().contains(&&*invocation.f) && catch_unwind(invoke).is_ok() {
+            return Ok(());
+        }
+        Err(format!(
+            "`{operation}` is not an operation of {}: expected the token of a replay command, unchanged",
+            workload.name()
+        ))
     }
 
     /// Returns what the runner is to do. It keeps no messages.
@@ -339,6 +358,21 @@ mod tests {
         for kind in FaultKind::ALL {
             let test = plan(&format!("-w echo --swarm --nemesis {}", kind.option_name()));
             assert_eq!(test.unwrap().swarm_kinds(), [kind]);
+        }
+    }
+
+    #[test]
+    fn pinned_operation_of_another_workload_is_refused() {
+        let test = plan("-w lin-kv --seed 1").unwrap();
+        let problem =
+            |token: &str| RunPlan::new(&test.reduced(&token.parse().unwrap()), Seed(1)).err();
+        assert_eq!(problem("0;10 0 write [0 5]"), None);
+        for token in ["0;10 0 add [0 5]", "0;10 0 write 5"] {
+            assert!(
+                problem(token)
+                    .unwrap()
+                    .contains("is not an operation of lin-kv")
+            );
         }
     }
 

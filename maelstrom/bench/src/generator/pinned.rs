@@ -40,6 +40,11 @@ impl PinnedOperation {
         (is_complete && !text.contains([';', '\''])).then_some(pinned)
     }
 
+    /// Returns the operation as a workload's client takes it.
+    pub fn invocation(&self) -> Invocation {
+        Invocation::new(self.f.clone(), self.value.clone())
+    }
+
     /// Returns the same operation, moved `margin` further away from an interval if it is outside it.
     pub(crate) fn away_from(
         &self,
@@ -118,7 +123,7 @@ impl Generator for Pinned {
         if !turn.threads.is_free(thread) {
             return Next::Wait(None);
         }
-        let invocation = Invocation::new(next.f.clone(), next.value.clone());
+        let invocation = next.invocation();
         self.operations.pop_front();
         Next::invoke(thread, turn.now, invocation)
     }
