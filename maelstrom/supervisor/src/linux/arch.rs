@@ -3,7 +3,8 @@
 use seccompiler::TargetArch;
 use syscalls::Sysno;
 
-use super::{clock, shortcuts};
+use super::clock;
+use super::go::shortcuts;
 
 pub const SECCOMP_ARCH: TargetArch = TargetArch::x86_64;
 
@@ -188,6 +189,10 @@ impl Registers {
 
     pub fn stack_pointer(&self) -> u64 {
         self.0.rsp
+    }
+
+    pub fn frame_pointer(&self) -> u64 {
+        self.0.rbp
     }
 
     /// Returns registers that perform this system call. Missing arguments keep their values.

@@ -65,6 +65,15 @@ impl Descriptor {
         Ok(!rustix::fs::fcntl_getfl(self)?.contains(OFlags::NONBLOCK))
     }
 
+    pub fn set_blocking(&self, is_blocking: bool) -> io::Result<()> {
+        Ok(rustix::io::ioctl_fionbio(self, !is_blocking)?)
+    }
+
+    /// Returns whether this refers to the file with the status `other`, or to the other end of its pipe.
+    pub fn is_same_file(&self, other: &Stat) -> bool {
+        (self.stat.st_dev, self.stat.st_ino) == (other.st_dev, other.st_ino)
+    }
+
     /// Returns which of `events` have occurred, plus errors and hang-ups.
     pub fn poll(&self, events: PollFlags) -> io::Result<PollFlags> {
         let mut files = [PollFd::new(self, events)];

@@ -11,12 +11,12 @@ use rand::Rng;
 use syscalls::Sysno;
 
 use super::arch::{self, Registers, SHARED_ADDRESS};
-use super::clock::SCRATCH;
+use super::filter::Filter;
 use super::guest::Guest;
 use super::kernel::memory;
 use super::kernel::tracee::{Stop, Tracee};
 use super::thread::{Abort, Handled, Id, Outcome};
-use super::{denied, failed, filter, unsupported};
+use super::{denied, failed, unsupported};
 
 /// `std::random_device::_M_getval` of libstdc++. It uses `rdseed`, which cannot be trapped.
 const RANDOM_DEVICE: &str = "_ZNSt13random_device9_M_getvalEv";
@@ -65,12 +65,7 @@ impl Guest {
     }
 
     /// Makes system calls and `rdtsc` stop the first process. Its descendants inherit both.
-    pub(super) fn install_traps(&mut self, tracee: Tracee) -> Result<(), Abort> {
-        let header = SHARED_ADDRESS + SCRATCH as u64;
-        let length = filter::PROGRAM.len() / size_of::<libc::sock_filter>();
-        tracee.write_words(header, [length as u64, header + 16])?;
-        tracee.write(header + 16, &filter::PROGRAM)?;
-
+    pub(super) fn install_traps(&mut self, tracee: Tracee, filter: Filter) -> Result<(), Abort> {
         let mut injector = Injector::new(tracee)?;
         let trap_counter = [libc::PR_SET_TSC as u64, libc::PR_TSC_SIGSEGV as u64];
         injector
@@ -82,13 +77,8 @@ impl Guest {
                 &[libc::PR_SET_NO_NEW_PRIVS as u64, 1, 0, 0, 0],
             )?
             .map_err(denied("seccomp"))?;
-        // The filter is not a sandbox, so it does not need the slow mitigations of one.
-        let flags = libc::SECCOMP_FILTER_FLAG_SPEC_ALLOW;
         injector
-            .call(
-                Sysno::seccomp,
-                &[libc::SECCOMP_SET_MODE_FILTER.into(), flags, header],
-            )?
+            .call(Sysno::seccomp, &filter.load(tracee)?)?
             .map_err(denied("seccomp"))?;
         Ok(injector.finish()?)
     }

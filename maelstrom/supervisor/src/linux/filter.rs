@@ -4,6 +4,7 @@
 //! so a call that nobody has thought about is reported instead of being performed.
 
 use std::collections::BTreeMap;
+use std::io;
 use std::sync::LazyLock;
 
 use seccompiler::SeccompCmpOp::{Eq, Le, MaskedEq, Ne};
@@ -13,7 +14,9 @@ use seccompiler::{
 };
 use syscalls::Sysno::{self, *};
 
-use super::arch::SECCOMP_ARCH;
+use super::arch::{SECCOMP_ARCH, SHARED_ADDRESS};
+use super::clock::SCRATCH;
+use super::kernel::tracee::Tracee;
 
 #[rustfmt::skip]
 const UNTRACED: &[Sysno] = &[
@@ -42,34 +45,59 @@ const UNTRACED: &[Sysno] = &[
     setresgid, setgroups, sched_get_priority_min, sched_get_priority_max, clock_getres, exit_group,
 ];
 
-/// The filter as an array of `struct sock_filter`.
-pub static PROGRAM: LazyLock<Vec<u8>> = LazyLock::new(|| {
+/// The filters of a guest. If a process has both, a call stops if either says so.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Filter {
+    Standard,
+    /// Standard input is non-blocking, so reading it needs no stop, but changing its flags does.
+    PolledStdin,
+}
+
+impl Filter {
+    /// Copies the filter into a guest. Returns the arguments of the `seccomp` call that installs it
+    /// in all threads of the process.
+    pub fn load(self, tracee: Tracee) -> io::Result<[u64; 3]> {
+        static STANDARD: LazyLock<Vec<u8>> = LazyLock::new(|| encode(Filter::Standard));
+        static POLLED_STDIN: LazyLock<Vec<u8>> = LazyLock::new(|| encode(Filter::PolledStdin));
+        let program: &[u8] = match self {
+            Filter::Standard => &STANDARD,
+            Filter::PolledStdin => &POLLED_STDIN,
+        };
+        let header = SHARED_ADDRESS + SCRATCH as u64;
+        let length = program.len() / size_of::<libc::sock_filter>();
+        tracee.write_words(header, [length as u64, header + 16])?;
+        tracee.write(header + 16, program)?;
+        // The filter is not a sandbox, so it does not need the slow mitigations of one.
+        let flags = libc::SECCOMP_FILTER_FLAG_SPEC_ALLOW | libc::SECCOMP_FILTER_FLAG_TSYNC;
+        Ok([libc::SECCOMP_SET_MODE_FILTER.into(), flags, header])
+    }
+}
+
+/// Returns a filter as an array of `struct sock_filter`.
+fn encode(filter: Filter) -> Vec<u8> {
     let mut bytes = Vec::new();
-    for instruction in compile().expect("the rules are valid") {
+    for instruction in compile(filter).expect("the rules are valid") {
         bytes.extend(instruction.code.to_ne_bytes());
         bytes.extend([instruction.jt, instruction.jf]);
         bytes.extend(instruction.k.to_ne_bytes());
     }
     bytes
-});
+}
 
-fn compile() -> Result<BpfProgram, BackendError> {
+fn compile(filter: Filter) -> Result<BpfProgram, BackendError> {
     let argument = |index, comparison, value: i32| {
         SeccompCondition::new(index, SeccompCmpArgLen::Dword, comparison, value as u64)
     };
-    let conditional = [
+    let mut harmless_fcntl = vec![
+        argument(1, Ne, libc::F_SETLKW)?,
+        argument(1, Ne, libc::F_OFD_SETLKW)?,
+    ];
+    let mut conditional = vec![
         // A short write to a standard stream is atomic, so the watchdog can interrupt it without a
         // trace if the pipe is full. Tracing these writes would add several stops per message.
         (
             write,
             vec![argument(0, Le, 2)?, argument(2, Le, libc::PIPE_BUF as i32)?],
-        ),
-        (
-            fcntl,
-            vec![
-                argument(1, Ne, libc::F_SETLKW)?,
-                argument(1, Ne, libc::F_OFD_SETLKW)?,
-            ],
         ),
         (
             mmap,
@@ -78,6 +106,13 @@ fn compile() -> Result<BpfProgram, BackendError> {
         (prctl, vec![argument(0, Ne, libc::PR_SET_DUMPABLE)?]),
         (prlimit64, vec![argument(0, Eq, 0)?]),
     ];
+    if filter == Filter::PolledStdin {
+        harmless_fcntl.push(argument(0, Ne, 0)?);
+        conditional.push((read, vec![argument(0, Eq, 0)?]));
+        // Go's runtime polls once without a timeout before each wait.
+        conditional.push((epoll_pwait, vec![argument(3, Eq, 0)?]));
+    }
+    conditional.push((fcntl, harmless_fcntl));
 
     let mut rules: BTreeMap<i64, Vec<SeccompRule>> = UNTRACED
         .iter()

@@ -12,6 +12,8 @@ use rand::{RngExt, SeedableRng};
 use super::calls::timers::Timers;
 use super::clock::Clock;
 use super::descriptor::Descriptor;
+use super::filter::Filter;
+use super::go::poller::Poller;
 use super::kernel::spawn::spawn_traced;
 use super::kernel::tracee::Tracee;
 use super::streams::Streams;
@@ -33,6 +35,8 @@ pub struct Guest {
     pub(super) threads: BTreeMap<Id, Thread>,
     pub(super) processes: BTreeMap<Id, Process>,
     pub(super) timers: Timers,
+    /// Set while the guest is a Go program that waits for its input in the network poller.
+    pub(super) poller: Option<Poller>,
     pub(super) first_process: Id,
     pub(super) last_id: Id,
     seed: u64,
@@ -68,6 +72,7 @@ impl Guest {
             threads: BTreeMap::new(),
             processes: BTreeMap::new(),
             timers: Timers::default(),
+            poller: None,
             first_process: id,
             last_id: id,
             seed,
@@ -99,7 +104,12 @@ impl Guest {
         self.descriptor(id, 0)
             .map_err(denied("pidfd_getfd (Linux 5.6 or later)"))?;
         self.prepare_program(tracee)?;
-        self.install_traps(tracee)
+        self.poller = Poller::new(tracee);
+        let filter = match self.poller {
+            Some(_) => Filter::PolledStdin,
+            None => Filter::Standard,
+        };
+        self.install_traps(tracee, filter)
     }
 
     pub fn write_stdin(&mut self, bytes: &[u8]) {
@@ -164,8 +174,8 @@ impl Guest {
     fn update_next_timeout(&mut self) {
         let timeouts = self
             .threads
-            .values()
-            .filter_map(|thread| thread.wait()?.deadline)
+            .iter()
+            .filter_map(|(id, thread)| self.deadline_of(*id, thread))
             .chain(self.timers.deadlines())
             .map(|deadline| self.clock.expiry(deadline));
         // A suspended guest may have timeouts that have expired. They wait with it.

@@ -9,12 +9,12 @@ mod clock;
 mod descriptor;
 mod exec;
 mod filter;
+mod go;
 mod guest;
 #[allow(unsafe_code)]
 mod kernel;
 mod lifecycle;
 mod scheduler;
-mod shortcuts;
 mod streams;
 mod thread;
 mod watchdog;

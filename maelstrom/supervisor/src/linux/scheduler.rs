@@ -10,9 +10,10 @@ use syscalls::Sysno;
 use super::clock::RESOLUTION;
 use super::descriptor::poll_now;
 use super::failed;
+use super::go::poller::Poller;
 use super::guest::Guest;
 use super::kernel::tracee::{Stop, Tracee};
-use super::thread::{Abort, Event, Handled, Id, Outcome, Pending, Resume, State, Wait};
+use super::thread::{Abort, Event, Handled, Id, Outcome, Pending, Resume, State, Thread, Wait};
 use super::watchdog::Alarm;
 use crate::Error;
 
@@ -72,16 +73,18 @@ impl Guest {
     fn runnable(&mut self) -> io::Result<Vec<(Id, Resume)>> {
         self.streams.feed();
         let with_ready_files = self.poll_files()?;
+        let has_expired = |(id, thread): (&Id, &Thread)| {
+            let deadline = self.deadline_of(*id, thread)?;
+            self.clock.has_expired(deadline).then_some(*id)
+        };
+        let expired: Vec<Id> = self.threads.iter().filter_map(has_expired).collect();
         let mut runnable = Vec::new();
         for (id, thread) in &mut self.threads {
             let resume = match &thread.state {
                 State::Ready(resume) => Some(*resume),
                 State::Waiting(wait) if with_ready_files.contains(id) => Some(wait.on_event),
-                State::Waiting(wait) => {
-                    let has_expired = wait.deadline.is_some_and(|at| self.clock.has_expired(at));
-                    let on_timeout = has_expired.then_some(wait.on_timeout);
-                    on_timeout.or_else(|| thread.interruption())
-                }
+                State::Waiting(wait) if expired.contains(id) => Some(wait.on_timeout),
+                State::Waiting(_) => thread.interruption(),
             };
             runnable.extend(resume.map(|resume| (*id, resume)));
         }
@@ -162,7 +165,7 @@ impl Guest {
         }
         let mut signal = 0;
         loop {
-            if preempts {
+            if preempts || self.poller.as_ref().is_some_and(Poller::needs_every_call) {
                 tracee.resume_to_call(signal)?;
             } else {
                 tracee.resume(signal)?;
@@ -172,12 +175,22 @@ impl Guest {
             self.apply_recorded_wakes(id);
             match stop {
                 Stop::Seccomp => {
-                    self.thread(id).registers = tracee.registers()?;
+                    let registers = tracee.registers()?;
+                    if self.guard_stdin(id, registers)? {
+                        return Ok(Outcome::Continue(Resume::Restart));
+                    }
+                    self.thread(id).registers = registers;
                     return self.handle_call(id);
                 }
                 Stop::Call => {
                     let registers = tracee.registers()?;
-                    if registers.is_entering_call()
+                    if !registers.is_entering_call() {
+                        continue;
+                    }
+                    if self.guard_stdin(id, registers)? {
+                        return Ok(Outcome::Continue(Resume::Restart));
+                    }
+                    if preempts
                         && registers.call() == Some(Sysno::write)
                         && matches!(registers.arguments()[0], 1 | 2)
                     {
@@ -216,6 +229,7 @@ impl Guest {
             }
             Some(Alarm::FullPipe) if registers.call() == Some(Sysno::write) => {
                 // The kernel restarts the write when the thread continues.
+                self.thread(id).registers = registers;
                 let pipe = self.descriptor(id, registers.arguments()[0])?;
                 let event = Event::Files(vec![(pipe, PollFlags::OUT)]);
                 Ok(Outcome::Wait(Wait::new(event, Resume::Proceed)))
@@ -232,6 +246,21 @@ impl Guest {
         tracee.set_registers(thread.registers.calling(call, arguments))?;
         self.finish_call(tracee)?;
         Ok(tracee.registers()?.result())
+    }
+
+    /// Has the kernel perform a further call after [`perform`](Guest::perform).
+    pub(super) fn perform_another(
+        &mut self,
+        id: Id,
+        call: Sysno,
+        arguments: &[u64],
+    ) -> Result<i64, Abort> {
+        let thread = self.thread(id);
+        let tracee = thread.tracee;
+        tracee.set_registers(thread.registers.restarting())?;
+        // The next stop is at the entry of the thread's own call.
+        self.finish_call(tracee)?;
+        self.perform(id, call, arguments)
     }
 
     /// Runs a thread that is inside a system call to the exit of that call.

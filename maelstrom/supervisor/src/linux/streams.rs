@@ -62,9 +62,14 @@ impl Streams {
 
     /// Returns the output whose pipe `file` writes to.
     pub fn output_of(&mut self, file: &Descriptor) -> Option<&mut Output> {
-        self.outputs.iter_mut().find(|output| {
-            (output.stat.st_dev, output.stat.st_ino) == (file.stat.st_dev, file.stat.st_ino)
-        })
+        self.outputs
+            .iter_mut()
+            .find(|output| file.is_same_file(&output.stat))
+    }
+
+    /// Returns whether `file` reads from the pipe of standard input.
+    pub fn is_stdin(&self, file: &Descriptor) -> bool {
+        rustix::fs::fstat(&self.stdin).is_ok_and(|stat| file.is_same_file(&stat))
     }
 
     /// Returns the number of output bytes that the caller has not taken.

@@ -4,6 +4,7 @@
 
 mod calls;
 mod control;
+mod go;
 mod runtimes;
 
 use std::path::{Path, PathBuf};
@@ -12,6 +13,14 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use eddy_supervisor::{Error, Guest, Supervisor};
+
+fn is_installed(tool: &str) -> bool {
+    let is_installed = Command::new(tool).arg("--help").output().is_ok();
+    if !is_installed {
+        eddy_bench::skip::skipped(&format!("{tool} is not installed"));
+    }
+    is_installed
+}
 
 fn source(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))

@@ -2,15 +2,7 @@
 
 use std::process::Command;
 
-use crate::{compile, output, source};
-
-fn is_installed(tool: &str) -> bool {
-    let is_installed = Command::new(tool).arg("--help").output().is_ok();
-    if !is_installed {
-        eddy_bench::skip::skipped(&format!("{tool} is not installed"));
-    }
-    is_installed
-}
+use crate::{compile, is_installed, output, source};
 
 fn assert_seed_decides(command: impl Fn() -> Command) {
     let [first, replay, other] = [1, 1, 2].map(|seed| output(command(), seed));

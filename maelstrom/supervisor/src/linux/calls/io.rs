@@ -141,6 +141,11 @@ impl Guest {
     }
 }
 
+/// Returns whether a command of `fcntl` waits for a lock.
+pub(super) fn awaits_lock(command: u64) -> bool {
+    matches!(command as i32, libc::F_SETLKW | libc::F_OFD_SETLKW)
+}
+
 fn may_block(file: &Descriptor, call: Sysno, arguments: [u64; 6]) -> Result<bool, Abort> {
     let flags = match call {
         Sysno::recvmsg | Sysno::sendmsg => arguments[2],

@@ -38,6 +38,7 @@ impl Guest {
                 self.has_listened = true;
                 Ok(Outcome::PROCEED)
             }
+            fcntl if !io::awaits_lock(registers.arguments()[1]) => Ok(Outcome::PROCEED),
             flock | fcntl => self.lock_file(id, call),
             // Killing a guest does not lose the page cache, so flushing it would only cost time.
             fsync | fdatasync | sync | syncfs | sync_file_range => Ok(Outcome::returning(0)),

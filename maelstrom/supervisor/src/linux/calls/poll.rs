@@ -29,6 +29,7 @@ impl Guest {
         let (tracee, [number, _, _, timeout, mask, _]) = self.call_of(id);
         let timeout = match call {
             Sysno::epoll_pwait2 => read_timespec(tracee, timeout)?,
+            Sysno::epoll_pwait => milliseconds(timeout).map(|length| self.poller_timeout(length)),
             _ => milliseconds(timeout),
         };
         let mask = read_mask(tracee, if call == Sysno::epoll_wait { 0 } else { mask })?;

@@ -42,6 +42,7 @@ impl Guest {
             (c, d)
         };
         let time = read_timespec(tracee, request)?.ok_or(Abort::Errno(libc::EFAULT))?;
+        self.note_sleep(id, time);
         let is_absolute = call == Sysno::clock_nanosleep && b as i32 & libc::TIMER_ABSTIME != 0;
         let deadline = if is_absolute {
             Deadline::on_clock(a as i32, time)

@@ -6,10 +6,10 @@
 
 use std::io;
 
-use super::arch;
-use super::clock::READS_LEFT;
-use super::guest::Guest;
-use super::thread::Id;
+use crate::platform::arch;
+use crate::platform::clock::READS_LEFT;
+use crate::platform::guest::Guest;
+use crate::platform::thread::Id;
 
 // Offsets in the shared memory, after the clocks.
 /// The number of short sleeps that the running thread may still skip by advancing its clocks.
@@ -29,7 +29,7 @@ const FREE_SLEEPS: i64 = 2;
 
 impl Guest {
     /// Redirects the thread's current system call instruction, if it is one of Go's two.
-    pub(super) fn install_shortcut(&mut self, id: Id) -> io::Result<()> {
+    pub(in crate::platform) fn install_shortcut(&mut self, id: Id) -> io::Result<()> {
         let thread = &self.threads[&id];
         let end = thread.registers.instruction_pointer();
         let process = self.processes.get_mut(&thread.process);
@@ -48,15 +48,17 @@ impl Guest {
         Ok(())
     }
 
-    /// Begins a thread's turn. It may skip sleeps only if no other thread could run during them.
-    pub(super) fn allow_shortcuts(&self, is_alone: bool) {
-        let sleeps = if is_alone { FREE_SLEEPS } else { 0 };
+    /// Begins a thread's turn. It may skip sleeps only if no other thread could run during them,
+    /// and not with the poller, where the monitor has to stay in its sleep.
+    pub(in crate::platform) fn allow_shortcuts(&self, is_alone: bool) {
+        let may_skip = is_alone && self.poller.is_none();
+        let sleeps = if may_skip { FREE_SLEEPS } else { 0 };
         self.clock.memory.store(SLEEPS_LEFT, sleeps);
         self.clock.memory.store(WAKE_COUNT, 0);
     }
 
     /// Performs the wake-ups that a thread has recorded since its last stop.
-    pub(super) fn apply_recorded_wakes(&mut self, id: Id) {
+    pub(in crate::platform) fn apply_recorded_wakes(&mut self, id: Id) {
         let count = (self.clock.memory.load(WAKE_COUNT) as usize).min(MAX_WAKES);
         if count == 0 {
             return;

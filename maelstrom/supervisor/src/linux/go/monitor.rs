@@ -1,0 +1,56 @@
+//! Leaves the monitor thread of Go's runtime asleep while the program is idle.
+//!
+//! The monitor preempts goroutines, and takes over from threads that block in a system call. When
+//! it finds nothing to watch, it waits on a futex until the next system call of the program. To
+//! spare that round trip for each message, its sleep lasts until it has something to watch.
+
+use std::time::Duration;
+
+use syscalls::Sysno;
+
+use super::shortcuts::SHORT_SLEEP;
+use crate::platform::clock::Deadline;
+use crate::platform::guest::Guest;
+use crate::platform::thread::{Id, Thread};
+
+/// The most by which a sleep is extended. The monitor also starts a garbage collection every two
+/// minutes, which is late by at most this much. Each expiry costs three stops.
+const MAX_EXTENSION: Duration = Duration::from_secs(1);
+
+/// The monitor thread, once it is known.
+#[derive(Default)]
+pub struct Monitor(Option<Id>);
+
+impl Guest {
+    /// Notes a `nanosleep`. The monitor is the first thread that sleeps for its shortest time.
+    pub(in crate::platform) fn note_sleep(&mut self, id: Id, length: Duration) {
+        if let Some(poller) = &mut self.poller
+            && length == Duration::from_nanos(SHORT_SLEEP.into())
+        {
+            poller.monitor.0.get_or_insert(id);
+        }
+    }
+
+    /// Returns when the wait of a thread times out.
+    pub(in crate::platform) fn deadline_of(&self, id: Id, thread: &Thread) -> Option<Deadline> {
+        let deadline = thread.wait()?.deadline?;
+        let monitor = self.poller.as_ref().and_then(|poller| poller.monitor.0);
+        let is_extended = monitor == Some(id)
+            && thread.registers.call() == Some(Sysno::nanosleep)
+            && (self.threads.iter()).all(|(other, thread)| *other == id || is_parked(thread));
+        if is_extended {
+            return Some(Deadline::At(self.clock.time_of(deadline) + MAX_EXTENSION));
+        }
+        Some(deadline)
+    }
+}
+
+/// Returns whether a thread's last call is one of the two in which the runtime waits for work.
+fn is_parked(thread: &Thread) -> bool {
+    let operation = thread.registers.arguments()[1] as i32;
+    match thread.registers.call() {
+        Some(Sysno::epoll_pwait) => true,
+        Some(Sysno::futex) => operation == libc::FUTEX_WAIT | libc::FUTEX_PRIVATE_FLAG,
+        _ => false,
+    }
+}

@@ -1,0 +1,83 @@
+//! Go programs take few stops, and cannot tell how.
+
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::sync::LazyLock;
+use std::time::Duration;
+
+use eddy_supervisor::Guest;
+
+use crate::{compile, is_installed, shell, start};
+
+const STEP: Duration = Duration::from_millis(250);
+
+/// The time in which a line has to come back. It is far less than an extended sleep of the monitor.
+const PROMPTLY: Duration = Duration::from_millis(150);
+
+fn program() -> Option<&'static Path> {
+    static PROGRAM: LazyLock<PathBuf> = LazyLock::new(|| compile(&["go", "build"], "input.go"));
+    is_installed("go").then(|| PROGRAM.as_path())
+}
+
+fn output_until(guest: &mut Guest, end: Duration) -> String {
+    while let Some(now) = guest.next_wake().filter(|now| *now <= end) {
+        guest.run(now).unwrap();
+    }
+    assert_eq!(String::from_utf8(guest.take_stderr()).unwrap(), "");
+    String::from_utf8(guest.take_stdout()).unwrap()
+}
+
+/// Asserts that a command copies its input line by line, and returns the stops for each line.
+fn stops_per_line(command: Command) -> f64 {
+    const LINES: u32 = 40;
+    let name = format!("{command:?}");
+    let mut guest = start(command, 1);
+    assert_eq!(output_until(&mut guest, PROMPTLY), "tick\n", "{name}");
+    let stops_at_start = guest.stops();
+    for number in 1..=LINES {
+        let (now, line) = (STEP * number, format!("line {number}\n"));
+        assert_eq!(output_until(&mut guest, now), "", "{name}");
+        guest.write_stdin(line.as_bytes());
+        guest.run(now).unwrap();
+        assert_eq!(output_until(&mut guest, now + PROMPTLY), line, "{name}");
+    }
+    (guest.stops() - stops_at_start) as f64 / f64::from(LINES)
+}
+
+fn case(program: &Path, name: &str) -> Command {
+    let mut command = Command::new(program);
+    command.arg(name);
+    command
+}
+
+#[test]
+fn reading_os_stdin_takes_less_than_half_the_stops_of_a_blocking_read() {
+    let Some(program) = program() else { return };
+    let polled = stops_per_line(case(program, "stdin"));
+    let wrapped = stops_per_line(shell(&format!("exec {program:?} stdin")));
+    assert!(polled < 2.0, "{polled}");
+    assert!(wrapped > 2.0 * polled, "{wrapped}, {polled}");
+}
+
+#[test]
+fn other_uses_of_standard_input_see_a_blocking_descriptor() {
+    let Some(program) = program() else { return };
+    for name in [
+        "raw",
+        "polling",
+        "new-file",
+        "new-non-blocking-file",
+        "blocking-later",
+        "child",
+        "child-while-reading",
+        "exec",
+    ] {
+        stops_per_line(case(program, name));
+    }
+}
+
+#[test]
+fn monitor_takes_over_from_a_blocked_thread_without_delay() {
+    let Some(program) = program() else { return };
+    stops_per_line(case(program, "blocked-thread"));
+}
