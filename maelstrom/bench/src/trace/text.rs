@@ -19,10 +19,22 @@ pub fn shortened(text: &str, chars_max: usize) -> String {
 
 /// Returns the beginning of a line, and an ellipsis after a space if there is more.
 pub fn cut_off(line: &str, chars_max: usize) -> String {
-    match line.char_indices().nth(chars_max) {
-        Some((end, _)) => format!("{} …", &line[..end]),
-        None => line.to_owned(),
+    let start = first_chars(line, chars_max);
+    if start.len() < line.len() {
+        format!("{start} …")
+    } else {
+        line.to_owned()
     }
+}
+
+/// Returns at most the first `chars_max` characters of a text.
+pub(crate) fn first_chars(text: &str, chars_max: usize) -> &str {
+    // Most lines are short, and counting characters is slow.
+    if text.len() <= chars_max {
+        return text;
+    }
+    let end = text.char_indices().nth(chars_max);
+    end.map_or(text, |(end, _)| &text[..end])
 }
 
 /// Returns a number with at most this many decimals, without trailing zeros.

@@ -1,5 +1,7 @@
 //! Splits the output of a program into lines.
 
+use memchr::memchr2;
+
 /// The capacity that the buffer keeps after a long line, in bytes.
 const KEPT_CAPACITY: usize = 1 << 17;
 
@@ -21,10 +23,6 @@ impl Lines {
     /// Adds bytes, and returns the lines that they complete.
     pub(super) fn push(&mut self, bytes: &[u8]) -> Vec<String> {
         self.buffer.extend_from_slice(bytes);
-        // `contains` compares a word at a time, which matters for the pieces of a long line.
-        if !bytes.contains(&b'\n') && !bytes.contains(&b'\r') {
-            self.searched = self.buffer.len();
-        }
         self.split()
     }
 
@@ -44,10 +42,7 @@ impl Lines {
     fn split(&mut self) -> Vec<String> {
         let mut lines = Vec::new();
         let mut start = 0;
-        while let Some(length) = self.buffer[self.searched..]
-            .iter()
-            .position(|byte| matches!(byte, b'\n' | b'\r'))
-        {
+        while let Some(length) = memchr2(b'\n', b'\r', &self.buffer[self.searched..]) {
             let end = self.searched + length;
             let is_feed = self.buffer[end] == b'\n';
             // The second half of a line end that began with a carriage return.
@@ -71,7 +66,9 @@ impl Lines {
 }
 
 fn text(bytes: &[u8]) -> String {
-    String::from_utf8_lossy(bytes).into_owned()
+    // The strict check is several times faster than the lossy conversion.
+    String::from_utf8(bytes.to_vec())
+        .unwrap_or_else(|_| String::from_utf8_lossy(bytes).into_owned())
 }
 
 #[cfg(test)]

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::fs::File;
 use std::io::Write;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 
@@ -19,8 +19,8 @@ const LAST_LINES: usize = 32;
 
 /// The log of one node, over all its incarnations.
 pub(super) struct NodeLog {
-    pub(super) path: PathBuf,
-    file: File,
+    /// `None` if only the last lines are kept.
+    file: Option<(PathBuf, File)>,
     logged: u64,
     /// The number of bytes that did not fit.
     pub(super) dropped: u64,
@@ -31,21 +31,28 @@ pub(super) struct NodeLog {
 }
 
 impl NodeLog {
-    /// Creates an empty log.
+    /// Creates an empty log, which is written to `path` if there is one.
     ///
     /// # Errors
     ///
     /// The file cannot be created.
-    pub(super) fn create(path: PathBuf) -> Result<NodeLog> {
-        let file = File::create(&path).with_context(|| format!("{}", path.display()))?;
+    pub(super) fn create(path: Option<PathBuf>) -> Result<NodeLog> {
+        let create = |path: PathBuf| {
+            let file = File::create(&path).with_context(|| path.display().to_string());
+            file.map(|file| (path, file))
+        };
         Ok(NodeLog {
-            path,
-            file,
+            file: path.map(create).transpose()?,
             logged: 0,
             dropped: 0,
             last: VecDeque::new(),
             traces: Traces::default(),
         })
+    }
+
+    /// Returns the path of the file, if there is one.
+    pub(super) fn path(&self) -> Option<&Path> {
+        self.file.as_ref().map(|(path, _)| path.as_path())
     }
 
     /// Forgets the last lines of the node's previous process.
@@ -58,32 +65,37 @@ impl NodeLog {
     pub(super) fn append(&mut self, lines: &[String]) {
         remember(&mut self.last, lines);
         lines.iter().for_each(|line| self.traces.note(line));
-        let mut text = String::new();
+        let mut fitting = 0;
         for line in lines {
             let length = line.len() as u64 + 1;
             if self.dropped == 0 && self.logged + length <= NODE_LOG_BYTES.get() {
                 self.logged += length;
-                text += line;
-                text.push('\n');
+                fitting += 1;
             } else {
                 self.dropped += length;
             }
         }
-        // A full disk must not end the run, which does not need the log.
-        let _ = self.file.write_all(text.as_bytes());
+        if let Some((_, file)) = &mut self.file
+            && fitting > 0
+        {
+            // A full disk must not end the run, which does not need the log.
+            let _ = file.write_all((lines[..fitting].join("\n") + "\n").as_bytes());
+        }
     }
 }
 
 impl Drop for NodeLog {
     fn drop(&mut self) {
-        if self.dropped > 0 {
+        if let Some((_, file)) = &mut self.file
+            && self.dropped > 0
+        {
             let note = format!(
                 "[eddy: {} bytes left out here; the last lines were:]",
                 self.dropped
             );
-            let _ = writeln!(self.file, "{note}");
+            let _ = writeln!(file, "{note}");
             for line in &self.last {
-                let _ = writeln!(self.file, "{line}");
+                let _ = writeln!(file, "{line}");
             }
         }
     }

@@ -57,20 +57,23 @@ impl Output {
 }
 
 impl Outputs {
-    /// Creates an empty log `<log_dir>/<node>.log` for each node; see [`file_names`].
+    /// Creates an empty log `<log_dir>/<node>.log` for each node; see [`file_names`]. Without `log_dir`, only
+    /// the last lines of each log are kept.
     ///
     /// # Errors
     ///
     /// The directory or a log cannot be created.
-    pub(super) fn create(names: &[String], log_dir: &Path) -> Result<Outputs> {
-        std::fs::create_dir_all(log_dir).with_context(|| log_dir.display().to_string())?;
+    pub(super) fn create(names: &[String], log_dir: Option<&Path>) -> Result<Outputs> {
+        if let Some(log_dir) = log_dir {
+            std::fs::create_dir_all(log_dir).with_context(|| log_dir.display().to_string())?;
+        }
         let output = |(name, file_name): (&String, String)| {
             Ok(Output {
                 name: name.clone(),
                 stdout: Lines::default(),
                 stderr: Lines::default(),
                 last_stdout: VecDeque::new(),
-                log: NodeLog::create(log_dir.join(file_name + ".log"))?,
+                log: NodeLog::create(log_dir.map(|dir| dir.join(file_name + ".log")))?,
             })
         };
         let nodes = names.iter().zip(file_names(names)).map(output);

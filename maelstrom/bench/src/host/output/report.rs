@@ -25,7 +25,10 @@ pub(super) fn exit_report(output: &Output, status: ExitStatus, hint: Option<&str
             report.extend(lines.iter().map(|line| format!("\n  {line}")));
         }
     }
-    report + &format!("\nIts log is {}.", log.path.display())
+    if let Some(path) = log.path() {
+        report += &format!("\nIts log is {}.", path.display());
+    }
+    report
 }
 
 fn how(status: ExitStatus) -> String {

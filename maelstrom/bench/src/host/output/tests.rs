@@ -11,7 +11,7 @@ const MIB: usize = 1 << 20;
 fn outputs(nodes: usize) -> (TempDir, Outputs) {
     let directory = tempfile::tempdir().unwrap();
     let names: Vec<String> = (0..nodes).map(|node| format!("n{node}")).collect();
-    let outputs = Outputs::create(&names, directory.path()).unwrap();
+    let outputs = Outputs::create(&names, Some(directory.path())).unwrap();
     (directory, outputs)
 }
 

@@ -1,5 +1,7 @@
 //! Stack traces on standard error: a node may go on after an exception that nobody handled, or that it only logged.
 
+use crate::trace::first_chars;
+
 /// The longest line that is kept, in characters.
 const CHARS_MAX: usize = 200;
 
@@ -90,7 +92,7 @@ impl Traces {
 }
 
 fn shortened(line: &str) -> String {
-    line.trim_end().chars().take(CHARS_MAX).collect()
+    first_chars(line.trim_end(), CHARS_MAX).to_owned()
 }
 
 #[cfg(test)]

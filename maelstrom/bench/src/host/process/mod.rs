@@ -99,7 +99,7 @@ impl ProcessHost {
     pub fn new(command: Command, names: &[String], log_dir: &Path) -> Result<ProcessHost> {
         let shown = |path: &Path| path.display().to_string();
         raise_file_limit(names.len());
-        let outputs = Outputs::create(names, log_dir)?;
+        let outputs = Outputs::create(names, Some(log_dir))?;
         let data_dir = std::path::absolute(log_dir.with_file_name("node-data"))?;
         let node = |(name, file_name): (&String, String)| -> Result<Node> {
             let data = data_dir.join(&file_name);

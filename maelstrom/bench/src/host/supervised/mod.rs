@@ -68,7 +68,8 @@ impl SupervisedHost {
     }
 
     /// Creates a host for the nodes called `names`. Logs and data directories are where
-    /// [`ProcessHost::new`](super::ProcessHost::new) puts them; without `log_dir` they are temporary.
+    /// [`ProcessHost::new`](super::ProcessHost::new) puts them; without `log_dir` there are no log files, and
+    /// the data directories are temporary.
     ///
     /// # Errors
     ///
@@ -80,8 +81,10 @@ impl SupervisedHost {
         seed: Seed,
     ) -> Result<SupervisedHost> {
         let scratch = Scratch::create()?;
-        let log_dir = log_dir.map_or_else(|| scratch.path().join("node-logs"), Path::to_owned);
-        let data_dir = std::path::absolute(log_dir.with_file_name("node-data"))?;
+        let data_dir = match log_dir {
+            Some(log_dir) => std::path::absolute(log_dir.with_file_name("node-data"))?,
+            None => std::path::absolute(scratch.path().join("node-data"))?,
+        };
         // The size of the environment moves a program's addresses, and some hash tables order by address. So nodes
         // reach their data through a link whose path has the same length in every run.
         let data_link = scratch.path().join("data");
@@ -114,7 +117,7 @@ impl SupervisedHost {
                 .collect::<Result<_>>()?,
             events: VecDeque::new(),
             overloaded: None,
-            outputs: Outputs::create(names, &log_dir)?,
+            outputs: Outputs::create(names, log_dir)?,
             interrupts: Interrupts::watch()?,
             supervisor: Supervisor::new().map_err(|error| CannotSimulate::here(&error))?,
             _scratch: scratch,
