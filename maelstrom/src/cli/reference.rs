@@ -7,9 +7,9 @@ use super::harness::{Seeding, Task};
 use super::options::TestPlan;
 use crate::Workbench;
 use crate::simulation::{Load, Simulation};
-use crate::suite::{Metrics, ReferenceRun, Suite, Trial, ranked_seeds};
+use crate::suite::{Metrics, ReferenceRun, Suite, Trial, default_seeds};
 
-/// Returns the official test of a challenge as the ranking runs it.
+/// Returns the official test of a challenge as the scorecard and the ranking run it.
 fn official(challenge: &str) -> (Task, TestPlan) {
     let suite = Suite::named(challenge)
         .expect("the challenge exists")
@@ -19,7 +19,7 @@ fn official(challenge: &str) -> (Task, TestPlan) {
     let plan = task
         .plan(&Workbench::new())
         .expect("the official options fit together");
-    task.runs = ranked_seeds(&plan.settings);
+    task.runs = default_seeds(&plan.settings);
     (task, plan)
 }
 

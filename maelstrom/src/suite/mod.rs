@@ -34,7 +34,7 @@ pub use bench::Bench;
 pub use eddy_bench::metrics::{Figure, Metrics};
 pub use load::Load;
 pub use official::{Conditions, OfficialTest, applicable_options};
-pub use reference::{Reference, ReferenceRun, ranked_seeds, scorecard_seeds};
+pub use reference::{Reference, ReferenceRun, default_seeds};
 pub use row::{Row, Trial, beside_official_targets};
 pub use summary::summary;
 pub use table::Table;

@@ -25,7 +25,7 @@ pub struct Reference {
     pub name: String,
     /// The arguments that select the step. The final solution has no `--strategy`.
     pub args: Vec<String>,
-    /// One run for each seed that the ranking uses.
+    /// One run for each seed that the scorecard and the ranking use.
     pub runs: Vec<ReferenceRun>,
 }
 
@@ -119,22 +119,13 @@ impl ReferenceRun {
     }
 }
 
-/// Returns the number of seeds that the reference results have for an official test. The ranking uses them all.
+/// Returns the number of seeds with which the scorecard and the ranking simulate an official test.
 ///
-/// Small tests are cheap and depend most on luck. A test with 20,000 operations takes a Go node up to half a minute.
-pub fn ranked_seeds(settings: &Settings) -> u64 {
+/// Small tests are cheap and depend most on luck. A test with 20,000 operations takes a Go node several seconds.
+pub fn default_seeds(settings: &Settings) -> u64 {
     match settings.rate * settings.time_limit.as_secs_f64() {
         ..=500.0 => 10,
         ..=5000.0 => 3,
         _ => LARGE_TEST_SEEDS,
-    }
-}
-
-/// Returns the number of seeds with which the scorecard simulates an official test. A large test runs once, which
-/// halves the time of the whole scorecard.
-pub fn scorecard_seeds(settings: &Settings) -> u64 {
-    match ranked_seeds(settings) {
-        LARGE_TEST_SEEDS => 1,
-        seeds => seeds,
     }
 }

@@ -13,7 +13,7 @@ use super::harness::{Harness, Seeding, Task};
 use super::usage;
 use crate::Workbench;
 use crate::check::Verdict;
-use crate::suite::{Bench, Suite, scorecard_seeds};
+use crate::suite::{Bench, Suite, default_seeds};
 use card::{Attempt, Card, Line};
 use programs::{Program, Programs, fly_name};
 
@@ -74,7 +74,7 @@ pub(super) fn run(options: &ScorecardOptions, workbench: &Workbench) -> Result<u
         task.seeding = Seeding::Demanding;
         task.runs = match (options.seeds, options.bench) {
             (Some(seeds), _) => seeds,
-            (None, Bench::Simulated) => scorecard_seeds(&task.plan(workbench)?.settings),
+            (None, Bench::Simulated) => default_seeds(&task.plan(workbench)?.settings),
             (None, Bench::Eddy | Bench::Maelstrom) => 1,
         };
         tasks.push(task);

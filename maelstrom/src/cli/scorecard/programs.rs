@@ -182,7 +182,7 @@ fn resolve(command: &str, directory: &Path) -> Result<Program> {
     let Some((program, args)) = words.split_first() else {
         bail!("expected a program and its arguments, quoted as in a shell");
     };
-    let local = directory.join(program);
+    let local = directory.join(program.trim_start_matches("./"));
     let is_on_path = !local.is_file() && !program.contains('/');
     let installed = is_on_path.then(|| on_path(Path::new(program))).flatten();
     let path = installed.unwrap_or(local);
