@@ -21,6 +21,11 @@ pub enum Error {
         /// The CPU time that the thread used before it was stopped.
         cpu_time: Duration,
     },
+    /// The guest computes so much that virtual time hardly advances.
+    Busy {
+        /// The CPU time that it used in one virtual second.
+        cpu_time: Duration,
+    },
     /// A thread waits in the kernel for something outside the simulation.
     Blocked {
         /// The name of the system call.
@@ -61,6 +66,11 @@ impl fmt::Display for Error {
             Error::Spin { cpu_time } => write!(
                 f,
                 "a thread spins: it computed for {} s without waiting",
+                cpu_time.as_secs()
+            ),
+            Error::Busy { cpu_time } => write!(
+                f,
+                "it computed for {} s in one virtual second. It may be in an endless loop",
                 cpu_time.as_secs()
             ),
             Error::Blocked { call } => write!(

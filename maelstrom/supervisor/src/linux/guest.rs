@@ -9,6 +9,7 @@ use std::time::Duration;
 use rand::rngs::Xoshiro256PlusPlus;
 use rand::{RngExt, SeedableRng};
 
+use super::budget::Budget;
 use super::calls::timers::Timers;
 use super::clock::Clock;
 use super::descriptor::Descriptor;
@@ -31,6 +32,7 @@ pub const FIRST_IDS: std::ops::Range<Id> = 5_000_000..9_000_000;
 pub struct Guest {
     pub(super) shared: Rc<Shared>,
     pub(super) clock: Clock,
+    pub(super) budget: Budget,
     pub(super) streams: Streams,
     pub(super) threads: BTreeMap<Id, Thread>,
     pub(super) processes: BTreeMap<Id, Process>,
@@ -68,6 +70,7 @@ impl Guest {
         let mut guest = Guest {
             shared,
             clock: Clock::new(now).map_err(failed("create shared memory"))?,
+            budget: Budget::at_start(now),
             streams: Streams::connect(&mut command).map_err(failed("create pipes"))?,
             threads: BTreeMap::new(),
             processes: BTreeMap::new(),
@@ -138,7 +141,7 @@ impl Guest {
         self.clock.advance(now);
         self.shared.watchdog.begin_instant();
         self.due = None;
-        let result = self.run_until_idle();
+        let result = self.run_until_idle().and_then(|()| self.check_budget());
         if result.is_err() || self.exit_status.is_some() {
             self.kill();
         }

@@ -4,6 +4,7 @@
 
 #[allow(unsafe_code)]
 mod arch;
+mod budget;
 mod calls;
 mod clock;
 mod descriptor;

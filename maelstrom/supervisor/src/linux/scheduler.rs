@@ -38,6 +38,13 @@ const FREE_POLLS: u32 = 64;
 /// The longest wait of a busy loop. A longer wait would delay the loop's timers noticeably.
 const MAX_BUSY_WAIT: Duration = Duration::from_millis(1);
 
+impl Thread {
+    /// Returns whether the thread has polled or yielded too often without waiting.
+    pub(super) fn is_in_busy_loop(&self) -> bool {
+        self.idle_polls >= FREE_POLLS
+    }
+}
+
 impl Guest {
     pub(super) fn run_until_idle(&mut self) -> Result<(), Error> {
         self.fire_timers()?;

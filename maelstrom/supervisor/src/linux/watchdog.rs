@@ -182,6 +182,11 @@ impl Sampler {
     }
 }
 
+/// Returns the CPU time of the process with this directory in `/proc`.
+pub fn cpu_time(process: &Path) -> Option<Duration> {
+    Usage::of(process).map(|usage| usage.cpu_time)
+}
+
 struct Usage {
     cpu_time: Duration,
     /// Whether the thread sleeps interruptibly. Waiting for a disk or for a core does not count.

@@ -64,6 +64,15 @@ fn spinning_thread_is_an_error() {
 }
 
 #[test]
+fn loop_that_lets_time_crawl_is_an_error() {
+    let result = finish(&mut start(case("crawl"), 0));
+    assert!(
+        matches!(result, Err(Error::Busy { cpu_time }) if cpu_time.as_secs() < 60),
+        "{result:?}"
+    );
+}
+
+#[test]
 fn unsupported_call_is_named() {
     let error = finish(&mut start(case("unsupported"), 0)).unwrap_err();
     assert_eq!(

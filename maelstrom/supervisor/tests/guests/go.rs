@@ -81,3 +81,18 @@ fn monitor_takes_over_from_a_blocked_thread_without_delay() {
     let Some(program) = program() else { return };
     stops_per_line(case(program, "blocked-thread"));
 }
+
+#[test]
+fn busy_goroutine_does_not_delay_input() {
+    let Some(program) = program() else { return };
+    let mut guest = start(case(program, "busy"), 1);
+    for number in 1..=10 {
+        let now = Duration::from_millis(101) * number;
+        output_until(&mut guest, now);
+        guest.write_stdin(b"line\n");
+        guest.run(now).unwrap();
+        let output = output_until(&mut guest, now + Duration::from_millis(3));
+        // The first line finds its reader still in the poller.
+        assert!(number == 1 || output == "line\n", "{number}: {output:?}");
+    }
+}

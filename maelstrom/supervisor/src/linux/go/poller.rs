@@ -71,7 +71,8 @@ impl Guest {
         let (Some(poller), Some(call)) = (&mut self.poller, registers.call()) else {
             return Ok(false);
         };
-        let tracee = self.threads[&id].tracee;
+        let thread = &self.threads[&id];
+        let (tracee, is_busy) = (thread.tracee, thread.is_in_busy_loop());
         let [first, second, third, ..] = registers.arguments();
         let concerns_flags = matches!(second as i32, libc::F_GETFL | libc::F_SETFL);
         let could_see_flag = match (call, poller.stage) {
@@ -102,11 +103,13 @@ impl Guest {
             (Sysno::fork | Sysno::vfork | Sysno::execve | Sysno::execveat, _) => true,
             _ => false,
         };
-        if could_see_flag {
+        // A runtime that is never idle asks its poller only every 10 ms, which would delay input.
+        let has_to_leave = could_see_flag || is_busy;
+        if has_to_leave {
             self.thread(id).registers = registers;
             self.leave_poller(id)?;
         }
-        Ok(could_see_flag)
+        Ok(has_to_leave)
     }
 
     /// Returns the time that an `epoll_pwait` with this timeout waits.

@@ -186,6 +186,7 @@ int main(int count, char **arguments) {
     CASE("crash") spawn(execute_later, NULL), abort();
     CASE("flood") for (;;) puts("a line of output that is printed over and over");
     CASE("spin") for (;;) {}
+    CASE("crawl") for (puts("started"), fflush(stdout);; usleep(1)) for (volatile int i = 0; i < 10000000; i++) {}
     CASE("unsupported") syscall(SYS_msgget, 0, 0);
     CASE("refused") return syscall(SYS_io_uring_setup, 0, 0) == -1 && errno == ENOSYS ? 3 : 0;
     return 0;

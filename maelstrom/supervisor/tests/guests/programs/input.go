@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"runtime"
 	"syscall"
 	"time"
 )
@@ -56,6 +57,13 @@ func sleepInKernel() {
 	check(syscall.Nanosleep(&syscall.Timespec{Sec: 3600}, nil))
 }
 
+func yieldForever() {
+	for {
+		runtime.Gosched()
+		time.Now()
+	}
+}
+
 func main() {
 	time.AfterFunc(time.Millisecond, func() { fmt.Println("tick") })
 	var input io.Reader = os.Stdin
@@ -86,6 +94,8 @@ func main() {
 	case "blocked-thread":
 		copyOnce(input)
 		go sleepInKernel()
+	case "busy":
+		go yieldForever()
 	default:
 		panic("unknown case")
 	}
