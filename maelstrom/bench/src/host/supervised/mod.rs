@@ -18,9 +18,9 @@ use super::process::{SHELL_HINT, node_command, raise_file_limit};
 use super::{
     Command, Event, Host, Interrupted, Interrupts, RecentOutput, SaidState, Scratch, file_names,
 };
-use crate::limits::BACKLOG_BYTES;
+use crate::limits::{BACKLOG_BYTES, Limit};
 use crate::seed::Seed;
-use process::Process;
+use process::{Process, start_time};
 
 pub use refusal::CannotSimulate;
 
@@ -37,6 +37,9 @@ pub struct SupervisedHost {
     events: VecDeque<Event>,
     /// The node whose input took the unread messages beyond [`BACKLOG_BYTES`]. The next wait ends the run.
     overloaded: Option<usize>,
+    /// The number of lines that all nodes have written to stdout, and the number at which the run aborts.
+    messages: u64,
+    message_limit: Option<u64>,
     outputs: Outputs,
     interrupts: Interrupts,
     supervisor: Supervisor,
@@ -117,6 +120,8 @@ impl SupervisedHost {
                 .collect::<Result<_>>()?,
             events: VecDeque::new(),
             overloaded: None,
+            messages: 0,
+            message_limit: None,
             outputs: Outputs::create(names, log_dir)?,
             interrupts: Interrupts::watch()?,
             supervisor: Supervisor::new().map_err(|error| CannotSimulate::here(&error))?,
@@ -127,6 +132,12 @@ impl SupervisedHost {
     /// Sets whether standard error of the nodes is copied to that of this process.
     pub fn echo_stderr(mut self, echo_stderr: bool) -> SupervisedHost {
         self.outputs.echoes_stderr = echo_stderr;
+        self
+    }
+
+    /// Makes the run abort once the nodes together have sent more than `limit` messages.
+    pub fn limit_messages(mut self, limit: Option<u64>) -> SupervisedHost {
+        self.message_limit = limit;
         self
     }
 
@@ -160,6 +171,14 @@ impl SupervisedHost {
             node.process = None;
         }
         node.count_lines(lines.len(), now)?;
+        self.messages += lines.len() as u64;
+        if let Some(limit) = self.message_limit.filter(|limit| self.messages > *limit) {
+            bail!(
+                "The nodes sent more than {} messages in the first {:.1} s, far more than the challenge allows.",
+                Limit::Count(limit),
+                now.as_secs_f64()
+            );
+        }
         let event = |line| Event::Line { node: number, line };
         self.events.extend(lines.into_iter().map(event).chain(exit));
         Ok(())
@@ -223,14 +242,15 @@ impl Host for SupervisedHost {
         // Reporting state takes no virtual time, so nodes are always asked to.
         let mut command = node_command(&self.command.program, &node.data, true);
         command.args(&self.command.arguments);
-        let started = self.supervisor.start(command, seed.0, self.now);
+        let start_time = start_time(seed, self.now);
+        let started = self.supervisor.start(command, seed.0, start_time);
         let mut guest = started.map_err(|error| match error {
             Error::Spawn(error) => self.command.explain(error),
             Error::Unavailable(_) => CannotSimulate::here(&error).into(),
             error => CannotSimulate::node(&node.name, error).into(),
         })?;
         guest.set_clock_offset(node.clock_offset_ms);
-        node.process = Some(Process::new(guest, seed));
+        node.process = Some(Process::new(guest, seed, start_time));
         Ok(())
     }
 

@@ -15,22 +15,35 @@ use crate::seed::Seed;
 /// stable latencies.
 const WAKE_DELAY_MAX_US: u64 = 400;
 
+/// The longest time that a node takes to start, in nanoseconds. Real processes start milliseconds apart.
+///
+/// Many programs seed their random numbers with the clock. Without this delay, all nodes would generate the same ids and
+/// election timeouts. A much larger delay would lengthen the outage of a restart.
+const START_DELAY_MAX_NS: u64 = 10_000_000;
+
+/// Returns the time at which a process begins to run if it is started `now`.
+pub(super) fn start_time(seed: Seed, now: Duration) -> Duration {
+    now + Duration::from_nanos(seed.derive("start").0 % START_DELAY_MAX_NS)
+}
+
 /// A running node. It is killed when this is dropped.
 pub(super) struct Process {
     pub(super) guest: Guest,
     pub(super) is_paused: bool,
     seed: Seed,
+    start_time: Duration,
     /// The lines that have arrived, and that the node sees together at `input_due`.
     input: Vec<u8>,
     input_due: Option<Duration>,
 }
 
 impl Process {
-    pub(super) fn new(guest: Guest, seed: Seed) -> Process {
+    pub(super) fn new(guest: Guest, seed: Seed, start_time: Duration) -> Process {
         Process {
             guest,
             is_paused: false,
             seed,
+            start_time,
             input: Vec::new(),
             input_due: None,
         }
@@ -58,11 +71,8 @@ impl Process {
         if self.is_paused {
             return None;
         }
-        self.guest
-            .next_wake()
-            .into_iter()
-            .chain(self.input_due)
-            .min()
+        let wakes = self.guest.next_wake().into_iter().chain(self.input_due);
+        wakes.min().map(|wake| wake.max(self.start_time))
     }
 
     /// Runs the process until all its threads wait.
