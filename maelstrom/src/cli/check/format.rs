@@ -152,11 +152,10 @@ impl FormatOptions {
                 EntryOrder::Time => Order::Time,
             });
         }
-        match file == Path::new("-") {
-            true => {
-                Transcript::read_in(&dialect, std::io::stdin().lock()).context("standard input")
-            }
-            false => Transcript::read_file_in(&dialect, file),
+        if file == Path::new("-") {
+            Transcript::read_in(&dialect, std::io::stdin().lock()).context("standard input")
+        } else {
+            Transcript::read_file_in(&dialect, file)
         }
     }
 

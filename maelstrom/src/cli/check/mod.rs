@@ -29,10 +29,10 @@ pub(super) fn run(options: &CheckOptions) -> Result<u8> {
         console::print(&format!("{:#}", output::to_json(options.model, &outcomes)));
     }
     let verdicts = outcomes.iter().map(|(_, judged)| judged.verdict);
-    Ok(match verdicts.clone().any(|verdict| verdict.is_none()) {
-        true => EXIT_USAGE,
-        false => verdicts.flatten().max().unwrap_or_default().exit_code(),
-    })
+    if verdicts.clone().any(|verdict| verdict.is_none()) {
+        return Ok(EXIT_USAGE);
+    }
+    Ok(verdicts.flatten().max().unwrap_or_default().exit_code())
 }
 
 fn print_dialects(options: &CheckOptions) -> Result<u8> {

@@ -77,9 +77,10 @@ impl CheckOptions {
             explanation,
             remarks: analysis.remarks(),
             findings: findings::to_edn(&analysis.findings()).to_plain_json(),
-            results: match self.json {
-                true => analysis.to_edn().to_plain_json(),
-                false => Json::Null,
+            results: if self.json {
+                analysis.to_edn().to_plain_json()
+            } else {
+                Json::Null
             },
         }
     }

@@ -226,13 +226,15 @@ impl<'t> Column<'t> {
     fn may_answer(&self) -> bool {
         let cells = &self.transcript.cells;
         let length = |cell| cells.as_seq(cell).map(<[Cell]>::len);
-        let says_nothing = |(begun, ended): (&Entry, &Entry)| match ended.is_whole {
-            // The steps of a transaction, beside their results.
-            true if length(ended.value).is_some() => length(ended.value) == length(self.of(ended)),
-            true => ended.value.is_nothing(),
-            false => {
+        let says_nothing = |(begun, ended): (&Entry, &Entry)| {
+            if !ended.is_whole {
                 !self.has(begun)
                     && (ended.value.is_nothing() || cells.are_equal(ended.value, begun.value))
+            } else if length(ended.value).is_some() {
+                // The steps of a transaction, beside their results.
+                length(ended.value) == length(self.of(ended))
+            } else {
+                ended.value.is_nothing()
             }
         };
         let answered = || self.returned().filter(|(_, ended)| self.has(ended));
