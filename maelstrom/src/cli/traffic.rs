@@ -13,7 +13,8 @@ use serde_json::json;
 use super::console::print;
 use super::targets::official_tests;
 use super::usage;
-use crate::report::{MESSAGES_FILE, MessageTable, RunDirectory, RunRecord, read_table};
+use crate::check::Verdict;
+use crate::report::{MESSAGES_FILE, MessageTable, RunDirectory, RunEntry, RunRecord, read_table};
 use crate::suite::{Conditions, Figure, aligned, wrapped};
 
 /// The most types that get a line of their own.
@@ -21,6 +22,9 @@ const TYPES_MAX: usize = 12;
 
 /// The greatest length of a type's name, in characters.
 const TYPE_CHARS_MAX: usize = 40;
+
+const INVALID: &str = "This run is invalid, so its traffic may differ from that of a correct program. Fix that first; \
+                       the run's page explains the failure.";
 
 const EXAMPLES: &str = "\
 Example:
@@ -54,7 +58,8 @@ pub(super) fn run(options: &TrafficOptions) -> Result<u8> {
     print(&if options.json {
         format!("{:#}", json!({ "traffic": traffic, "advice": advice }))
     } else {
-        report(&record, &traffic, advice.as_ref())
+        let is_invalid = RunEntry::read(&directory).verdict == Some(Verdict::Invalid);
+        report(&record, &traffic, advice.as_ref(), is_invalid)
     });
     Ok(0)
 }
@@ -84,7 +89,12 @@ fn latency_limit_ms(record: &RunRecord) -> Option<f64> {
         .reduce(f64::min)
 }
 
-fn report(record: &RunRecord, traffic: &Traffic, advice: Option<&Advice>) -> String {
+fn report(
+    record: &RunRecord,
+    traffic: &Traffic,
+    advice: Option<&Advice>,
+    is_invalid: bool,
+) -> String {
     let mut parts = vec![wrapped(&record.description, "")];
     if traffic.messages == 0 {
         parts.push("The servers sent each other no messages.".to_owned());
@@ -97,6 +107,9 @@ fn report(record: &RunRecord, traffic: &Traffic, advice: Option<&Advice>) -> Str
         .and_then(|spread| spread.slowest.as_ref());
     parts.extend(slowest.map(path));
     parts.extend(caveats(traffic).iter().map(|caveat| wrapped(caveat, "")));
+    if is_invalid {
+        parts.push(wrapped(INVALID, ""));
+    }
     let workload = &record.workload;
     parts.push(advice.map_or(
         "No step of a lesson addresses a large cost of this run.".to_owned(),
@@ -196,6 +209,13 @@ fn value_facts(spread: &Spread) -> Vec<(&'static str, String)> {
     let mut facts = vec![
         ("values per message", per_message),
         ("already known", known),
+        (
+            "links with values",
+            format!(
+                "{}; a spanning tree has {}",
+                spread.links, spread.tree_links
+            ),
+        ),
     ];
     if spread.incomplete > 0 {
         let count = format!(

@@ -109,15 +109,6 @@ fn largest_waste(traffic: &Traffic, spread: &Spread) -> Option<Advice> {
             percent(share(messages))
         )
     };
-    let duplicates = Advice::new(
-        "star",
-        spent_on(
-            costs.duplicates,
-            "values that the receiver already has from another node",
-        ),
-        "Send values along a spanning tree, such as a star, and never back to their sender. Each node then receives \
-         each value once.",
-    );
     let resent = Advice::new(
         "retry",
         spent_on(
@@ -131,22 +122,54 @@ fn largest_waste(traffic: &Traffic, spread: &Spread) -> Option<Advice> {
         spent_on(costs.empty, "exchanges that carry no value"),
         "Send a batch only when a value is waiting for that neighbour.",
     );
-    let mut candidates = vec![
-        (costs.duplicates, duplicates),
-        (costs.resent, resent),
-        (costs.empty, empty),
-    ];
-    if spread.per_message() < BATCHED_VALUES_MIN && spread.per_second >= BATCHABLE_RATE_MIN {
+    let mut candidates = vec![(costs.resent, resent), (costs.empty, empty)];
+    let is_batched = spread.per_message() >= BATCHED_VALUES_MIN;
+    if is_batched {
+        // A batch is sent with or without the values that its receiver knows. Only fewer links save messages.
+        candidates.push((costs.spare_links, many_links(spread)));
+    } else {
+        let finding = spent_on(
+            costs.duplicates,
+            "values that the receiver already has from another node",
+        );
+        candidates.push((costs.duplicates, duplicates(spread, finding)));
+    }
+    if !is_batched && spread.per_second >= BATCHABLE_RATE_MIN {
         candidates.push((costs.useful + costs.acknowledgements, unbatched(spread)));
     } else {
-        let advice = acknowledgements(share(costs.acknowledgements));
-        candidates.extend(advice.map(|advice| (costs.acknowledgements, advice)));
+        let messages = if is_batched {
+            costs.bare_replies
+        } else {
+            costs.acknowledgements
+        };
+        let advice = acknowledgements(share(costs.bare_replies));
+        candidates.extend(advice.map(|advice| (messages, advice)));
     }
     candidates
         .into_iter()
         .filter(|(messages, _)| share(*messages) >= NOTABLE_SHARE)
         .max_by(|(a, _), (b, _)| a.total_cmp(b))
         .map(|(_, advice)| advice)
+}
+
+fn duplicates(spread: &Spread, finding: String) -> Advice {
+    let remedy = if spread.links > spread.tree_links {
+        "Send values along a spanning tree, such as a star, and never back to their sender. Each node then receives \
+         each value once."
+    } else {
+        "There are no more links than a tree has, so check that a value is never sent back to the node that it came \
+         from."
+    };
+    Advice::new("star", finding, remedy)
+}
+
+fn many_links(spread: &Spread) -> Advice {
+    let finding = format!(
+        "Batches travel over {} links between nodes, and a spanning tree has only {}.",
+        spread.links, spread.tree_links
+    );
+    let remedy = "Send the batches along a tree, such as a star. Fewer links need fewer batches.";
+    Advice::new("star", finding, remedy)
 }
 
 fn unbatched(spread: &Spread) -> Advice {
@@ -156,6 +179,15 @@ fn unbatched(spread: &Spread) -> Advice {
         spread.per_second
     );
     let mut remedy = "Collect values for a short time and send them in one batch.".to_owned();
+    // Each value has to reach every other node, which is half the links of a tree.
+    let per_link = spread.per_second * (spread.tree_links / 2) as f64 / spread.links.max(1) as f64;
+    if spread.links > spread.tree_links && per_link < BATCHABLE_RATE_MIN {
+        remedy += &format!(
+            " Each of the {} links carries only {per_link:.1} new values per second, so send them through a hub, \
+             where batches fill up.",
+            spread.links
+        );
+    }
     let hops = spread.slowest.as_ref().map_or(0, |path| path.hops.len());
     if hops > STAR_HOPS {
         remedy += &format!(

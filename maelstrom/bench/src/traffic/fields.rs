@@ -64,6 +64,11 @@ impl Observed {
         }
         Some(Observed { origins, sightings })
     }
+
+    /// Returns whether a read on a node showed a value that a client had given to another node.
+    pub fn was_seen(&self, node: usize, value: i64) -> bool {
+        self.sightings.contains_key(&(node, value))
+    }
 }
 
 /// One place in the bodies of one type of message, such as `gossip.values[]`.
@@ -141,6 +146,8 @@ fn take_explaining(
         unexplained.retain(|sighting, _| !explained.contains(sighting));
         carriers.push(candidates.remove(index));
     }
+    // Go's `omitempty` leaves the value 0 out of a message, and the receiver still gets it.
+    unexplained.retain(|&(_, value), _| value != 0);
     let tolerated = (1.0 - NEARLY_ALL) * observed.sightings.len() as f64;
     if carriers.is_empty() || unexplained.len() as f64 > tolerated {
         return Err(Untraceable::NotInMessages);

@@ -27,7 +27,7 @@ pub struct Spread {
     pub values: usize,
     /// The number of values that clients added per second.
     pub per_second: f64,
-    /// The number of values that no message brought to some node.
+    /// The number of values that some node neither received in a message nor showed in a read.
     pub incomplete: usize,
     /// The number of messages that arrived with at least one value.
     pub carriers: usize,
@@ -37,6 +37,10 @@ pub struct Spread {
     pub duplicates: usize,
     /// How often a value arrived that the same sender had already delivered to the node.
     pub resent: usize,
+    /// The number of links over which values arrived. Each direction between two nodes is a link.
+    pub links: usize,
+    /// The number of links in a spanning tree of the cluster.
+    pub tree_links: usize,
     /// The path of the value that took longest to reach its last node.
     pub slowest: Option<Path>,
     /// What the messages were spent on.
@@ -50,7 +54,9 @@ pub struct Spread {
 pub(super) struct Costs {
     /// Messages with values that were new to the receiver.
     pub useful: f64,
-    /// Replies to useful messages.
+    /// All replies without a value.
+    pub bare_replies: f64,
+    /// Those among them that answer useful messages.
     pub acknowledgements: f64,
     /// Messages with values that had already come from another node.
     pub duplicates: f64,
@@ -58,6 +64,8 @@ pub(super) struct Costs {
     pub resent: f64,
     /// Messages without any value.
     pub empty: f64,
+    /// Messages with any values on the links that a spanning tree would save, which are all but the busiest.
+    pub spare_links: f64,
 }
 
 /// The path of a value from the node that a client gave it to.
@@ -126,11 +134,14 @@ impl Spread {
                 ((origin.node, value), Receipt { at_us, by: None })
             })
             .collect();
-        let mut spread = Spread::deliver(messages, &values, &mut receipts);
-
         let nodes = nodes(table);
-        let is_incomplete =
-            |&&value: &&i64| nodes.iter().any(|&n| !receipts.contains_key(&(n, value)));
+        let tree_links = 2 * nodes.len().saturating_sub(1);
+        let mut spread = Spread::deliver(messages, &values, tree_links, &mut receipts);
+
+        let has = |node: usize, value: i64| {
+            receipts.contains_key(&(node, value)) || observed.was_seen(node, value)
+        };
+        let is_incomplete = |&&value: &&i64| nodes.iter().any(|&node| !has(node, value));
         let times = || origins.values().map(|origin| origin.at_us);
         let span_us = times().max().unwrap_or(0) - times().min().unwrap_or(0);
         spread.values = origins.len();
@@ -149,6 +160,7 @@ impl Spread {
     fn deliver<'a>(
         messages: &[Message<'a>],
         values: &[Vec<i64>],
+        tree_links: usize,
         receipts: &mut Receipts<'a>,
     ) -> Spread {
         let mut arrivals: Vec<(i64, usize)> = messages
@@ -159,6 +171,7 @@ impl Spread {
         arrivals.order();
         let mut spread = Spread::default();
         let mut delivered = HashSet::default();
+        let mut by_link: HashMap<(usize, usize), usize> = HashMap::default();
         let mut bare_replies = 0.0;
         for (at_us, index) in arrivals {
             let Message { row, is_reply, .. } = messages[index];
@@ -172,6 +185,7 @@ impl Spread {
                 continue;
             }
             spread.carriers += 1;
+            *by_link.entry((row.src, row.dest)).or_default() += 1;
             spread.deliveries += values.len();
             let part = 1.0 / values.len() as f64;
             for &value in values {
@@ -188,6 +202,11 @@ impl Spread {
                 }
             }
         }
+        let mut loads: Vec<usize> = by_link.into_values().collect();
+        loads.order();
+        spread.links = loads.len();
+        spread.tree_links = tree_links;
+        spread.costs.spare_links = loads.iter().rev().skip(tree_links).sum::<usize>() as f64;
         spread.costs.add_replies(bare_replies);
         spread
     }
@@ -203,8 +222,14 @@ impl Costs {
     fn add_replies(&mut self, replies: f64) {
         let requests = self.useful + self.duplicates + self.resent + self.empty;
         let per_request = replies / requests.max(1.0);
+        self.bare_replies = replies;
         self.acknowledgements = self.useful * per_request;
-        for wasted in [&mut self.duplicates, &mut self.resent, &mut self.empty] {
+        for wasted in [
+            &mut self.duplicates,
+            &mut self.resent,
+            &mut self.empty,
+            &mut self.spare_links,
+        ] {
             *wasted *= 1.0 + per_request;
         }
     }

@@ -175,6 +175,77 @@ fn batches_are_advised_by_what_they_still_waste() {
     assert_eq!(step(&batches(|_| 0, true), None), Some("retry"));
 }
 
+/// Gives each of five nodes two values per round. `batches_of` takes a node and the round's first value, and returns
+/// each receiver with its batch.
+fn rounds(batches_of: impl Fn(i64, i64) -> Vec<(i64, Vec<i64>)>) -> Traffic {
+    let mut log = Log::default();
+    let name = |node: i64| format!("n{node}");
+    for round in 0..VALUES / 10 {
+        for value in 10 * round..10 * round + 10 {
+            log.add(500 * round, &name(value % 10 / 2), value);
+        }
+        // n0 sends last, so that it can pass on what it has received.
+        for (node, at_ms) in [(1, 10), (2, 10), (3, 10), (4, 10), (0, 200)] {
+            for (dest, values) in batches_of(node, 10 * round) {
+                let body = json!({ "type": "batch", "values": values });
+                log.call(500 * round + at_ms, [&name(node), &name(dest)], body);
+            }
+        }
+    }
+    (0..5).for_each(|node| log.read(9000, &name(node), 0..VALUES));
+    log.traffic("broadcast")
+}
+
+#[test]
+fn batches_to_every_node_are_advised_to_use_a_star() {
+    let traffic = rounds(|node, first| {
+        let own = vec![first + 2 * node, first + 2 * node + 1];
+        let others = (0..5).filter(|dest| *dest != node);
+        others.map(|dest| (dest, own.clone())).collect()
+    });
+    let spread = traffic.values.as_ref().unwrap();
+    assert_eq!(
+        (spread.links, spread.tree_links, spread.duplicates),
+        (20, 8, 0)
+    );
+    assert_eq!(step(&traffic, None), Some("star"));
+}
+
+#[test]
+fn star_whose_batches_repeat_known_values_is_not_advised_to_use_a_star() {
+    let traffic = rounds(|node, first| match node {
+        0 => (1..5)
+            .map(|dest| (dest, (first..first + 10).collect()))
+            .collect(),
+        // A leaf returns the hub's last batch with its own values.
+        _ => {
+            let known = (first - 10).max(0)..first;
+            let known = known.filter(|value| value % 10 / 2 != node);
+            vec![(
+                0,
+                known
+                    .chain([first + 2 * node, first + 2 * node + 1])
+                    .collect(),
+            )]
+        }
+    });
+    let spread = traffic.values.as_ref().unwrap();
+    assert!(2 * spread.duplicates >= spread.deliveries - spread.duplicates);
+    let advice = advise(&traffic, "broadcast", None).unwrap();
+    assert_eq!(advice.step, "rounds");
+    assert!(advice.finding.starts_with("50% of"), "{}", advice.finding);
+}
+
+#[test]
+fn zero_that_go_omits_from_a_message_is_not_lost() {
+    let body = |value| match value {
+        0 => json!({ "type": "gossip" }),
+        _ => gossip(value),
+    };
+    let traffic = flood(&LINE, body).traffic("broadcast");
+    assert_eq!(traffic.values.unwrap().incomplete, 0);
+}
+
 #[test]
 fn value_that_a_partition_loses_outweighs_every_cost() {
     let mut log = flood(&LINE, gossip);
