@@ -210,6 +210,8 @@ pub struct TestPlan {
     pub commands: Option<steering::Schedule>,
     /// The suites with official targets whose test this is.
     pub official: Vec<Suite>,
+    /// The number of messages from all nodes after which a run in memory aborts.
+    pub message_limit: Option<u64>,
 }
 
 impl TestOptions {
@@ -253,6 +255,7 @@ impl TestOptions {
             None => None,
         };
         let plan = TestPlan {
+            message_limit: None,
             workload,
             faults,
             settings,

@@ -205,7 +205,8 @@ impl RunPlan<'_> {
     pub fn simulate(&self, mut plan: Plan) -> Result<Run> {
         let options = &self.test.options;
         let command = Command::new(options.program(), options.node_args.clone())?;
-        let host = SupervisedHost::new(command, &self.settings.nodes, None, self.seed_of_nodes())?;
+        let host = SupervisedHost::new(command, &self.settings.nodes, None, self.seed_of_nodes())?
+            .limit_messages(self.test.message_limit);
         plan.keeps_states = true;
         Run::perform(plan, host, self.summary()).unless_failure(ends_all_runs)
     }

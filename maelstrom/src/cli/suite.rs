@@ -209,6 +209,7 @@ fn tasks(options: &SuiteOptions) -> Result<Vec<Task>> {
             } else {
                 Seeding::Random
             },
+            gives_up: false,
         }
     };
     Ok(suites.into_iter().map(task).collect())

@@ -31,7 +31,11 @@ impl Assessment {
             });
         }
         if let Some(problem) = row.runs.iter().find_map(|run| run.result.as_ref().err()) {
-            return Assessment::Inconclusive(format!("{problem} (--bench eddy runs in real time)"));
+            // The other lines are advice for `eddy test`.
+            let cause = problem.lines().next().unwrap_or_default();
+            return Assessment::Inconclusive(format!(
+                "{cause} With --bench eddy, the test runs in real time."
+            ));
         }
         let missed = row.missed_limits();
         if !missed.is_empty() {
@@ -76,17 +80,28 @@ pub fn flaw(run: &Trial) -> Option<String> {
         }
         Ok(_) => ("Invalid", run.explanation.as_deref().unwrap_or_default()),
     };
-    let line = why
-        .lines()
-        .map(str::trim)
-        .find(|line| !line.is_empty() && !line.starts_with("workload: valid"));
-    Some(match line {
-        Some(line) => {
-            let line = line.trim_start_matches("workload: ");
-            format!("{what}: {}", cut_off(line, QUOTE_CHARS_MAX))
-        }
+    Some(match first_statement(why) {
+        Some(statement) => format!("{what}: {}", cut_off(&statement, QUOTE_CHARS_MAX)),
         None => what.to_owned(),
     })
+}
+
+/// Returns the first line of an explanation that names a problem, with the indented lines that continue it.
+fn first_statement(explanation: &str) -> Option<String> {
+    let mut lines = explanation
+        .lines()
+        .skip_while(|line| line.trim().is_empty() || line.starts_with("workload: valid"));
+    let first = lines.next()?.trim().trim_start_matches("workload: ");
+    let rest = lines
+        .take_while(|line| line.starts_with(' '))
+        .map(str::trim);
+    Some(
+        [first]
+            .into_iter()
+            .chain(rest)
+            .collect::<Vec<_>>()
+            .join(" "),
+    )
 }
 
 /// A protocol violation after which Maelstrom ignores the node counts too, because the run would fail there.
@@ -127,6 +142,13 @@ mod tests {
             warned([None, Some(WarningKind::LateReply)]),
             Assessment::Solved
         );
+    }
+
+    #[test]
+    fn reason_includes_the_lines_that_continue_it() {
+        let text = "workload: a read may show 5, but\n  4 was read\navailability: too low";
+        let expected = "a read may show 5, but 4 was read";
+        assert_eq!(first_statement(text).as_deref(), Some(expected));
     }
 
     #[test]

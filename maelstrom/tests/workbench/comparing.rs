@@ -27,6 +27,34 @@ for line in sys.stdin:
         send(message["src"], {"type": body["type"] + "_ok", "in_reply_to": body["msg_id"], **extra})
 "#;
 
+/// A node whose ids are unique if the nodes start at different times.
+const IDS_FROM_START_TIME: &str = r#"#!/usr/bin/env python3
+import json, sys, time
+start = time.time_ns()
+for count, line in enumerate(sys.stdin):
+    message = json.loads(line)
+    body = {"type": message["body"]["type"] + "_ok", "in_reply_to": message["body"]["msg_id"]}
+    if count > 0:
+        body["id"] = f"{start}-{count}"
+    print(json.dumps({"src": message["dest"], "dest": message["src"], "body": body}), flush=True)
+"#;
+
+/// A node that sends 2,000 messages to n0 for each request.
+const WASTEFUL: &str = r#"#!/usr/bin/env python3
+import json, sys
+for line in sys.stdin:
+    if "msg_id" not in line:
+        continue
+    message = json.loads(line)
+    body, me = message["body"], message["dest"]
+    text = lambda dest, body: json.dumps({"src": me, "dest": dest, "body": body}) + "\n"
+    reply = {"type": body["type"] + "_ok", "in_reply_to": body["msg_id"], "messages": []}
+    print(text(message["src"], reply) + text("n0", {"type": "gossip"}) * 2000, end="", flush=True)
+"#;
+
+/// A node that makes a system call which is not simulated.
+const UNSUPPORTED: &str = "#!/usr/bin/env python3\nimport os\nos.chroot('missing')\n";
+
 /// A program in place of Maelstrom, whose runs of 3d are valid and need 24 messages per operation.
 const STAND_IN: &str = r#"#!/bin/sh
 run=store/broadcast/run$$
@@ -42,9 +70,13 @@ fn workplace() -> TempDir {
     let directory = tempfile::tempdir().unwrap();
     for (name, text) in [
         ("maelstrom-broadcast", WITHOUT_RETRIES),
+        ("ids", IDS_FROM_START_TIME),
+        ("wasteful/maelstrom-broadcast", WASTEFUL),
+        ("maelstrom-kafka", UNSUPPORTED),
         ("maelstrom", STAND_IN),
     ] {
         let path = directory.path().join(name);
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
         fs::write(&path, text).unwrap();
         fs::set_permissions(path, fs::Permissions::from_mode(0o755)).unwrap();
     }
@@ -90,6 +122,49 @@ fn node_without_retries_solves_3b_but_not_3c() {
     );
     assert!(rows[1]["metrics"]["msgs/op"]["ours"].as_f64().unwrap() > 0.0);
     assert!(!place.path().join("store").exists());
+}
+
+#[test]
+fn nodes_that_use_their_start_time_as_a_seed_differ() {
+    if !can_simulate() {
+        return;
+    }
+    let test = "test --simulate -w unique-ids --bin ./ids --node-count 3 --time-limit 2 --rate 20 --seed 1";
+    let output = eddy(&workplace(), test, 0);
+    assert!(output.contains("VALID"), "{output}");
+}
+
+#[test]
+fn program_that_cannot_be_simulated_is_inconclusive_after_one_run() {
+    if !can_simulate() {
+        return;
+    }
+    let card = eddy(&workplace(), "scorecard --only 5a --seeds 1000 --json", 1);
+    let row = &serde_json::from_str::<Json>(&card).unwrap()["challenges"][0];
+    assert_eq!(row["status"], "inconclusive", "{card}");
+    assert_eq!(row["runs"].as_array().unwrap().len(), 1);
+    let reason = row["reason"].as_str().unwrap();
+    assert!(
+        reason.contains("chroot") && reason.contains("--bench eddy"),
+        "{reason}"
+    );
+    assert!(!reason.contains("--simulate"), "{reason}");
+}
+
+#[test]
+fn scorecard_gives_up_far_above_the_limit_on_messages() {
+    if !can_simulate() {
+        return;
+    }
+    let card = eddy(
+        &workplace(),
+        "scorecard wasteful --only 3d --seeds 1 --json",
+        1,
+    );
+    let row = &serde_json::from_str::<Json>(&card).unwrap()["challenges"][0];
+    assert_eq!(row["status"], "not solved", "{card}");
+    let reason = row["reason"].as_str().unwrap();
+    assert!(reason.contains("more than 200,000 messages"), "{reason}");
 }
 
 #[test]

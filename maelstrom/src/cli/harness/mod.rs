@@ -17,7 +17,11 @@ use super::usage;
 use super::workload_args::parse_plan;
 use crate::Workbench;
 use crate::seed::Seed;
-use crate::suite::{Bench, Load, Metrics, Row, Suite, Trial, Upstream};
+use crate::suite::{Bench, Figure, Load, Metrics, Row, Suite, Trial, Upstream};
+
+/// The messages per operation at which a task [gives up](Task::gives_up). Fly.io's highest limit is 30. Flooding a grid
+/// with acknowledgements takes 56, and should still get its metrics.
+const HOPELESS_MSGS_PER_OP: f64 = 100.0;
 
 /// A suite with the program that it tests.
 #[derive(Clone, Debug)]
@@ -30,6 +34,9 @@ pub(super) struct Task {
     pub runs: u64,
     /// How the runs get their seeds.
     pub seeding: Seeding,
+    /// Whether a simulation ends once the program has clearly failed, because such programs take the longest. A run
+    /// that aborts is then the last, and a run aborts far above Fly.io's limit on messages.
+    pub gives_up: bool,
 }
 
 /// How the runs of a task get their seeds. With `--seed` among the suite's options, they count from there.
@@ -51,6 +58,7 @@ impl Task {
             program,
             runs: 1,
             seeding: Seeding::Random,
+            gives_up: false,
         }
     }
 
@@ -91,7 +99,12 @@ impl Task {
         words.extend(self.suite.options.iter().map(Into::into));
         words.push("--".into());
         words.extend(self.suite.args.iter().map(Into::into));
-        parse_plan(words, workbench)
+        let mut plan = parse_plan(words, workbench)?;
+        if self.gives_up && self.suite.limits.contains_key(&Figure::MsgsPerOp) {
+            let operations = plan.settings.rate * plan.settings.time_limit.as_secs_f64();
+            plan.message_limit = Some((HOPELESS_MSGS_PER_OP * operations) as u64);
+        }
+        Ok(plan)
     }
 }
 

@@ -22,6 +22,8 @@ struct Pending<'a, 'b> {
     rows: VecDeque<(usize, Row)>,
     /// The finished runs of each task, by their number.
     trials: Vec<BTreeMap<u64, Trial>>,
+    /// The number of runs of each task, which shrinks if the task gives up.
+    run_counts: Vec<u64>,
     report: &'a mut Report<'b>,
 }
 
@@ -37,6 +39,7 @@ pub(super) fn run_tasks(
     let pending = Mutex::new(Pending {
         rows: rows.into_iter().enumerate().collect(),
         trials: vec![BTreeMap::new(); tasks.len()],
+        run_counts: tasks.iter().map(|task| task.runs).collect(),
         report,
     });
     let bar = progress_bar(
@@ -45,13 +48,18 @@ pub(super) fn run_tasks(
             .fold(0, |sum, task| task.runs.saturating_add(sum)),
         "",
     );
+    let is_wanted = |&(index, round, _): &(usize, u64, Option<Seed>)| {
+        round < pending.lock().expect(UNPOISONED).run_counts[index]
+    };
     let runs = tasks
         .iter()
         .zip(&plans)
         .enumerate()
         .flat_map(|(index, (task, plan))| {
             let mut seeds = plan.iter().flat_map(|plan| task.seeds(plan));
-            (0..task.runs).map(move |round| (index, round, seeds.next()))
+            (0..task.runs)
+                .map(move |round| (index, round, seeds.next()))
+                .take_while(is_wanted)
         });
     on_all_cores(runs, |(index, round, seed)| {
         bar.set_message(tasks[index].suite.name.clone());
@@ -64,8 +72,8 @@ pub(super) fn run_tasks(
         };
         bar.inc(1);
         let mut pending = pending.lock().expect(UNPOISONED);
-        pending.trials[index].insert(round, trial);
-        bar.suspend(|| pending.report_complete_rows(tasks));
+        pending.record(&tasks[index], index, round, trial);
+        bar.suspend(|| pending.report_complete_rows());
         ControlFlow::Continue(())
     });
     bar.finish_and_clear();
@@ -76,9 +84,19 @@ pub(super) fn run_tasks(
 }
 
 impl Pending<'_, '_> {
-    fn report_complete_rows(&mut self, tasks: &[Task]) {
+    fn record(&mut self, task: &Task, index: usize, round: u64, trial: Trial) {
+        let count = &mut self.run_counts[index];
+        if task.gives_up && trial.result.is_err() {
+            *count = (*count).min(round + 1);
+        }
+        self.trials[index].insert(round, trial);
+        // Later runs may have started already. Dropping them makes the row independent of the number of cores.
+        self.trials[index].split_off(count);
+    }
+
+    fn report_complete_rows(&mut self) {
         while let Some(&(index, _)) = self.rows.front()
-            && self.trials[index].len() as u64 == tasks[index].runs
+            && self.trials[index].len() as u64 == self.run_counts[index]
             && let Some((_, mut row)) = self.rows.pop_front()
         {
             row.runs
@@ -90,7 +108,7 @@ impl Pending<'_, '_> {
 
 /// Simulates a run without writing it to the store.
 pub(super) fn in_memory(plan: &TestPlan, seed: Seed) -> Result<Trial> {
-    let result = SeedResult::of(plan, seed)?;
+    let result = SeedResult::of_run(plan, seed, &plan.simulate(seed)?);
     Ok(Trial {
         seed: Some(seed.0),
         explanation: result.explanation.clone(),

@@ -164,6 +164,7 @@ fn tasks(
             program: program.to_owned(),
             runs: seeds,
             seeding: Seeding::Demanding,
+            gives_up: false,
         })
     };
     let mut tasks = options

@@ -72,6 +72,7 @@ pub(super) fn run(options: &ScorecardOptions, workbench: &Workbench) -> Result<u
         let mut task = Task::new(suite.clone(), program.path.clone());
         task.suite.args.clone_from(&program.args);
         task.seeding = Seeding::Demanding;
+        task.gives_up = true;
         task.runs = match (options.seeds, options.bench) {
             (Some(seeds), _) => seeds,
             (None, Bench::Simulated) => default_seeds(&task.plan(workbench)?.settings),

@@ -45,21 +45,26 @@ impl SeedResult {
     /// Those of [`TestPlan::simulate`].
     pub fn of(plan: &TestPlan, seed: Seed) -> Result<SeedResult> {
         let run = plan.simulate(seed)?;
-        let mut anomalies = anomalies(&run);
+        let mut result = SeedResult::of_run(plan, seed, &run);
+        if let Some(messages) = run.message_log().filter(|_| result.has_failed()) {
+            result.difference = check_replay(plan, seed, &messages)?;
+        }
+        Ok(result)
+    }
+
+    /// Returns the result of a run without replaying it.
+    pub fn of_run(plan: &TestPlan, seed: Seed, run: &Run) -> SeedResult {
+        let mut anomalies = anomalies(run);
         let warnings = [by_kind(run.warnings()), run.results().remarks()].concat();
         let is_denied = plan.options.deny_warnings && anomalies.is_empty() && !warnings.is_empty();
         if is_denied {
             anomalies.insert("warnings".to_owned());
         }
-        let difference = match run.message_log() {
-            Some(messages) if !anomalies.is_empty() => check_replay(plan, seed, &messages)?,
-            _ => None,
-        };
         let mut metrics = Metrics::read(&run.results().to_edn(), run.history());
         if run.failure().is_some() {
             metrics.verdict = Verdict::Unknown;
         }
-        Ok(SeedResult {
+        SeedResult {
             seed,
             metrics,
             is_aborted: run.failure().is_some(),
@@ -71,9 +76,9 @@ impl SeedResult {
             },
             warnings: run.warnings().to_vec(),
             replay: command_line(plan, seed),
-            difference,
+            difference: None,
             virtual_time: run.virtual_time(),
-        })
+        }
     }
 
     pub fn has_failed(&self) -> bool {
