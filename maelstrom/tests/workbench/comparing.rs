@@ -48,7 +48,9 @@ for line in sys.stdin:
     message = json.loads(line)
     body, me = message["body"], message["dest"]
     text = lambda dest, body: json.dumps({"src": me, "dest": dest, "body": body}) + "\n"
-    reply = {"type": body["type"] + "_ok", "in_reply_to": body["msg_id"], "messages": []}
+    reply = {"type": body["type"] + "_ok", "in_reply_to": body["msg_id"]}
+    if body["type"] == "read":
+        reply["messages"] = []
     print(text(message["src"], reply) + text("n0", {"type": "gossip"}) * 2000, end="", flush=True)
 "#;
 

@@ -14,5 +14,6 @@ pub use faults::{COLOURS, FaultInterval, Faults, fault_intervals};
 pub use latencies::{Timing, latencies, sort, timings};
 pub use messages::{EndpointRole, MessageRow, MessageTable, role};
 pub use states::NodeState;
+#[cfg(unix)]
 pub(crate) use text::first_chars;
 pub use text::{counted, cut_off, floor_char_boundary, rounded, shortened};

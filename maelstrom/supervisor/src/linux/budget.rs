@@ -43,7 +43,7 @@ impl Budget {
         Budget {
             end: now + Duration::from_secs(1),
             limit,
-            next_reading: Instant::now() + UNCOUNTED,
+            next_reading: real_now() + UNCOUNTED,
             baseline: None,
         }
     }
@@ -57,7 +57,7 @@ impl Guest {
         if has_started || self.clock.now() >= self.budget.end {
             self.budget = Budget::new(self.clock.now(), MAX_PER_SECOND);
         }
-        if Instant::now() < self.budget.next_reading {
+        if real_now() < self.budget.next_reading {
             return Ok(());
         }
         let total = self.cpu_time();
@@ -66,7 +66,7 @@ impl Guest {
             return Err(Error::Busy { cpu_time });
         };
         // A guest runs on one core, so it cannot use up the rest any sooner.
-        self.budget.next_reading = Instant::now() + left;
+        self.budget.next_reading = real_now() + left;
         Ok(())
     }
 
@@ -78,4 +78,12 @@ impl Guest {
             .filter_map(|process| cpu_time(&Path::new("/proc").join(process.leader.0.to_string())))
             .sum()
     }
+}
+
+#[expect(
+    clippy::disallowed_methods,
+    reason = "it decides only when the limit is checked"
+)]
+fn real_now() -> Instant {
+    Instant::now()
 }

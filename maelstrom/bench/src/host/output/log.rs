@@ -117,7 +117,7 @@ mod tests {
     fn log_is_capped_and_states_how_much_was_left_out() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("n0.log");
-        let mut log = NodeLog::create(path.clone()).unwrap();
+        let mut log = NodeLog::create(Some(path.clone())).unwrap();
         let line = "x".repeat((1 << 20) - 1);
         for _ in 0..33 {
             log.append(std::slice::from_ref(&line));
