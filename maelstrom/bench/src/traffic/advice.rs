@@ -138,7 +138,7 @@ fn largest_waste(traffic: &Traffic, spread: &Spread) -> Option<Advice> {
         candidates.push((costs.useful + costs.acknowledgements, unbatched(spread)));
     } else {
         let messages = if is_batched {
-            costs.bare_replies
+            costs.acknowledgements + costs.replies_to_duplicates
         } else {
             costs.acknowledgements
         };

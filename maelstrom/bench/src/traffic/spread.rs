@@ -58,6 +58,8 @@ pub(super) struct Costs {
     pub bare_replies: f64,
     /// Those among them that answer useful messages.
     pub acknowledgements: f64,
+    /// Those that answer duplicates, and that `duplicates` includes.
+    pub replies_to_duplicates: f64,
     /// Messages with values that had already come from another node.
     pub duplicates: f64,
     /// Messages with values that had already come from the same node.
@@ -224,6 +226,7 @@ impl Costs {
         let per_request = replies / requests.max(1.0);
         self.bare_replies = replies;
         self.acknowledgements = self.useful * per_request;
+        self.replies_to_duplicates = self.duplicates * per_request;
         for wasted in [
             &mut self.duplicates,
             &mut self.resent,
