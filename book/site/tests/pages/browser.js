@@ -37,17 +37,23 @@ async function launch() {
 }
 
 /**
- * Opens a page with empty storage and passes it to `use`. Fails if the page throws or logs an error.
+ * Opens a page and passes it to `use`. Fails if the page throws or logs an error.
  * @param {string} path  relative to the site's root
  * @param {(page: Page) => Promise<void>} use
  * @param {object} [options]
  * @param {number} [options.width]
  * @param {number} [options.height]
  * @param {boolean} [options.hasMotion]  whether the cluster plays by itself, which takes much processor time
+ * @param {Record<string, string>} [options.storage]  the content of the local storage, which is empty by default
  * @param {(page: Page) => Promise<unknown>} [options.before]  runs before the page loads
  */
-export async function withPage(path, use, { width = 1400, height = 900, hasMotion = false, before } = {}) {
+export async function withPage(path, use, options = {}) {
+  const { width = 1400, height = 900, hasMotion = false, storage = {}, before } = options;
   const context = await (window ??= launch());
+  // All pages from file:// share their storage. The new page must not fill it from an init script, because Chromium
+  // sometimes loses the later writes of a page that uses its storage that early.
+  const [keeper] = context.pages();
+  await keeper.evaluate(replaceStorage, storage);
   const page = await context.newPage();
   try {
     /** @type {string[]} */
@@ -56,7 +62,6 @@ export async function withPage(path, use, { width = 1400, height = 900, hasMotio
     page.on('console', (message) => message.type() === 'error' && errors.push(message.text()));
     await page.setViewportSize({ width, height });
     await page.emulateMedia({ reducedMotion: hasMotion ? 'no-preference' : 'reduce' });
-    await page.addInitScript(clearStorageOnce);
     await before?.(page);
     await page.goto(new URL(path, SITE).href);
     await use(page);
@@ -66,9 +71,11 @@ export async function withPage(path, use, { width = 1400, height = 900, hasMotio
   }
 }
 
-/** Runs in the page. Session storage belongs to one tab, so later pages of the same test keep what was stored. */
-function clearStorageOnce() {
-  if (location.protocol !== 'file:' || sessionStorage.getItem('is-cleared')) return;
+/**
+ * Runs in a page.
+ * @param {Record<string, string>} entries
+ */
+function replaceStorage(entries) {
   localStorage.clear();
-  sessionStorage.setItem('is-cleared', 'yes');
+  for (const [key, value] of Object.entries(entries)) localStorage.setItem(key, value);
 }

@@ -72,8 +72,7 @@ async function run(page, code) {
 }
 
 test('code saved by the first release loads, does not run by itself, and solves its challenge', () => {
-  const before = (/** @type {Page} */ page) =>
-    page.addInitScript((code) => localStorage.setItem('glomers.echo', code), solution('echo'));
+  const storage = { 'glomers.echo': solution('echo') };
   return withPage(
     ECHO,
     async (page) => {
@@ -90,7 +89,7 @@ test('code saved by the first release loads, does not run by itself, and solves 
       await press(page, 'Undo');
       assert.equal(await codeOf(page), solution('echo'));
     },
-    { before },
+    { storage },
   );
 });
 
