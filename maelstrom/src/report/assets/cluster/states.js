@@ -1,6 +1,6 @@
 // What nodes say of themselves: the last state of each at any moment.
 //
-// A state is an object. A few names have a form of their own, and everything else is a line of text; see docs/states.md.
+// A state is an object. A few names have a form of their own, and everything else is a line of text; see docs/live.md.
 
 import { byName, firstIndex } from './order.js';
 
