@@ -1,4 +1,4 @@
-//! The limits on what Eddy accepts from nodes, options and files. A test keeps `docs/limits.md` equal to them.
+//! The limits on what Eddy accepts from nodes, options and files. A test keeps `docs/eddy.md` equal to them.
 //!
 //! Each limit is far above what the official challenges need, and low enough that Eddy reaches it within an address
 //! space of 2 GB.

@@ -62,9 +62,12 @@ fn manual_states_the_limits_of_the_code() {
         ("Suite file", Limit::Bytes(history::MAX_TEXT_BYTES as u64)),
         ("`test.json`", STORED_FILE_BYTES),
     ];
-    let manual = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/limits.md");
+    let manual = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/eddy.md");
     let manual = fs::read_to_string(manual).unwrap();
-    let table = manual.lines().filter(|line| line.starts_with('|'));
+    let table = manual
+        .lines()
+        .skip_while(|line| !line.starts_with("| input | limit |"))
+        .take_while(|line| line.starts_with('|'));
     let rows: Vec<&str> = table.skip(2).collect();
     assert_eq!(rows.len(), limits.len());
     for (row, (input, limit)) in rows.iter().zip(limits) {

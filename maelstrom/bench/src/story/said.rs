@@ -9,7 +9,7 @@ use super::{Picture, Shape, Story, Timeline};
 use crate::sort::Sort;
 use crate::trace::NodeState;
 
-/// The roles that decide; see `docs/states.md`.
+/// The roles that decide; see `docs/live.md`.
 pub(crate) const LEADING: [&str; 3] = ["leader", "primary", "coordinator"];
 
 impl Story {

@@ -1,4 +1,4 @@
-//! How many runs it takes to find each bug with schedules that are drawn: the figures in `docs/exploration.md`.
+//! How many runs it takes to find each bug with schedules that are drawn: the figures in `docs/simulation.md`.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::{AtomicU64, Ordering};
