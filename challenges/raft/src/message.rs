@@ -97,7 +97,7 @@ pub enum Rpc<C> {
     AppendEntriesReply {
         /// Whether the follower's log contained the preceding entry.
         outcome: Appended,
-        /// The round of the request.
+        /// The round of the request, or 0, which confirms no read, if the request was of an earlier term.
         round: u64,
     },
     /// Invoked by the leader to send chunks of a snapshot to a follower that is too far behind

@@ -82,6 +82,9 @@ impl<C: Command> Raft<C> {
     /// Refuses a message of an earlier term. The reply carries the current term, from which the
     /// sender learns that its term is over. Forwarded commands are accepted from any term, because
     /// they do not depend on one.
+    ///
+    /// The sender may since have been elected again, and then takes the refusal for a reply of its
+    /// new term. A refusal must therefore confirm nothing.
     fn refuse_old_term(&mut self, from: &NodeId, rpc: Rpc<C>) {
         match rpc {
             Rpc::PreVote { .. } => {
@@ -92,17 +95,14 @@ impl<C: Command> Raft<C> {
                 let vote_granted = false;
                 self.send(from, Rpc::RequestVoteReply { vote_granted });
             }
-            Rpc::AppendEntries {
-                prev_log_index,
-                round,
-                ..
-            } => {
+            Rpc::AppendEntries { prev_log_index, .. } => {
                 let outcome = Appended::Conflict {
                     prev_log_index,
                     term: None,
                     index: prev_log_index,
                 };
-                self.send(from, Rpc::AppendEntriesReply { outcome, round });
+                // Rounds restart in each term, so the request's round could confirm later reads.
+                self.send(from, Rpc::AppendEntriesReply { outcome, round: 0 });
             }
             Rpc::InstallSnapshot {
                 last_included_index,
