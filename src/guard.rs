@@ -1,4 +1,4 @@
-//! Isolation of panics in a node's own code: a panic ends one handler or task, not the node.
+//! Isolation of panics in a node's own code: the caller decides what a panic ends.
 
 use std::any::Any;
 use std::fmt;

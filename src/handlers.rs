@@ -22,7 +22,7 @@ use crate::backlog::Backlog;
 use crate::context::NodeId;
 use crate::guard::Guarded;
 use crate::wire::{self, Message};
-use crate::{Context, Node, Result};
+use crate::{Context, Error, Node, Result};
 
 /// A node of any type.
 pub(crate) trait RawNode {
@@ -70,7 +70,15 @@ impl<N: Node> RawNode for N {
 
     fn start_background(self: Rc<Self>, cx: &Context) {
         let node_cx = cx.clone();
-        cx.spawn(async move { self.background(&node_cx).await });
+        let background = Guarded::new(async move { self.background(&node_cx).await });
+        // Without its main loop, a node would still accept requests but never complete their work.
+        cx.spawn_with(async |cx| {
+            if let Err(panic) = background.await {
+                cx.fail(Error::crash(format!(
+                    "the background task panicked: {panic}"
+                )));
+            }
+        });
     }
 }
 

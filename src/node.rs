@@ -48,7 +48,8 @@ pub trait Node: 'static {
     async fn handle(&self, request: Self::Request, cx: &Context) -> Result<Self::Reply>;
 
     /// Runs concurrently with the handlers from `init_ok` on, for gossip, elections and timers. It is
-    /// cancelled when the node stops. Report an unrecoverable error with [`Context::fail`].
+    /// cancelled when the node stops. Report an unrecoverable error with [`Context::fail`]. A panic
+    /// stops the node in the same way.
     async fn background(&self, _cx: &Context) {}
 
     /// Hides the type of this node.

@@ -81,6 +81,35 @@ fn panicking_task_is_logged_and_keeps_its_messages() {
 }
 
 #[test]
+fn panic_in_background_stops_the_node() {
+    struct Doomed;
+
+    impl Node for Doomed {
+        type Request = Value;
+        type Reply = ();
+
+        async fn handle(&self, _: Value, _: &Context) -> Result<()> {
+            Ok(())
+        }
+
+        async fn background(&self, _: &Context) {
+            sleep(ms(100)).await;
+            panic!("broken invariant");
+        }
+    }
+
+    in_virtual_time(async || {
+        let mut rig = Rig::started(|_| Doomed).await;
+        rig.output_after(ms(200)).await;
+        let error = rig.outcome().await.unwrap_err().to_string();
+        assert!(
+            error.contains("the background task panicked: broken invariant"),
+            "{error}"
+        );
+    });
+}
+
+#[test]
 fn accepted_requests_finish_after_end_of_input() {
     in_virtual_time(async || {
         let mut rig = Rig::started(|_| ScriptedNode).await;
