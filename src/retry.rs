@@ -87,8 +87,11 @@ impl Context {
     ///
     /// # Errors
     ///
-    /// The first error that is not transient, or the last transient one if the time limit of the
-    /// backoff has passed.
+    /// The first error that is not transient. It describes the last attempt only: a compare-and-set
+    /// that timed out but took effect fails its precondition when it is retried.
+    ///
+    /// If the time limit of the backoff passes, the error is [definite](Error::is_definite) only if
+    /// every attempt definitely failed.
     ///
     /// ```no_run
     /// # use glomers::prelude::*;
@@ -102,26 +105,34 @@ impl Context {
         mut attempt: impl AsyncFnMut() -> Result<T>,
     ) -> Result<T> {
         let deadline = backoff.within.map(|limit| Instant::now() + limit);
-        let mut last = None;
+        let mut last: Option<Error> = None;
+        let mut is_attempting = false;
         let attempts = async {
             let mut failures = 0;
             loop {
-                match attempt().await {
-                    Err(error) if error.is_transient() => last = Some(error),
+                is_attempting = true;
+                let error = match attempt().await {
+                    Err(error) if error.is_transient() => error,
                     outcome => return outcome,
+                };
+                is_attempting = false;
+                // A definite failure says nothing about an earlier attempt whose outcome is unknown.
+                if !error.is_definite() || last.as_ref().is_none_or(Error::is_definite) {
+                    last = Some(error);
                 }
                 failures += 1;
                 sleep(backoff.pause(failures, self)).await;
             }
         };
-        match deadline {
-            None => attempts.await,
-            Some(deadline) => match timeout_at(deadline, attempts).await {
-                Ok(outcome) => outcome,
-                Err(_) => {
-                    Err(last.unwrap_or_else(|| Error::timeout("no attempt finished in time")))
-                }
-            },
+        let Some(deadline) = deadline else {
+            return attempts.await;
+        };
+        if let Ok(outcome) = timeout_at(deadline, attempts).await {
+            return outcome;
+        }
+        match last {
+            Some(error) if !(is_attempting && error.is_definite()) => Err(error),
+            _ => Err(Error::timeout("no attempt finished in time")),
         }
     }
 }

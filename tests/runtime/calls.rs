@@ -367,6 +367,31 @@ fn retry_returns_the_last_error_at_its_time_limit() {
     });
 }
 
+#[test]
+fn retry_at_its_time_limit_is_definite_only_if_every_attempt_failed() {
+    // The second attempt starts 25 to 50 ms after the first fails, and the third 50 to 100 ms after
+    // the second fails, which is past the limit.
+    for (codes, expected) in [(&[11, 11][..], 11), (&[13, 11], 13), (&[11], 0)] {
+        in_virtual_time(async || {
+            let mut rig = Rig::started(|_| ScriptedNode).await;
+            rig.send("c1", insist(90));
+            assert_eq!(rig.output().await, [QUESTION]);
+            let mut output = Vec::new();
+            for (id, code) in (1..).zip(codes) {
+                let error = json!({"type": "error", "code": code, "text": "", "in_reply_to": id});
+                rig.send("n2", error);
+                output.extend(rig.output_after(ms(55)).await);
+            }
+            output.extend(rig.output_after(ms(100)).await);
+            let reply = format!(r#"c1 {{"type":"error","code":{expected},"#);
+            assert!(
+                output.len() == 2 && output[1].starts_with(&reply),
+                "{codes:?}: {output:?}"
+            );
+        });
+    }
+}
+
 /// The same messages as requests and as replies, for an enum with and without a serde tag.
 #[test]
 fn calls_and_requests_accept_the_same_enums() {
