@@ -168,7 +168,7 @@ mod tests {
 
     use proptest::collection::vec;
     use proptest::prelude::*;
-    use proptest::test_runner::Config;
+    use proptest::test_runner::{Config, RngSeed};
 
     use super::*;
 
@@ -192,7 +192,7 @@ mod tests {
     }
 
     proptest! {
-        #![proptest_config(Config { failure_persistence: None, ..Config::default() })]
+        #![proptest_config(Config { failure_persistence: None, rng_seed: RngSeed::Fixed(1), ..Config::default() })]
 
         #[test]
         fn lines_in_arbitrary_pieces_arrive_complete_and_unchanged(

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use glomers::{Link, Seams};
 use proptest::prelude::*;
+use proptest::test_runner::RngSeed;
 use serde_json::{Value, json};
 use tokio::runtime::Builder;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender};
@@ -159,7 +160,7 @@ fn schedules() -> impl Strategy<Value = Vec<(usize, Step)>> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(64))]
+    #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::with_cases(64) })]
 
     /// All clocks are within fifty milliseconds, so timestamps are reused by several nodes and by
     /// several incarnations of one.
