@@ -30,12 +30,10 @@ const MAX_LOG_BYTES: u64 = 64 * 1024;
 
 /// A node that votes for leaders with leases.
 pub struct Lease {
-    id: NodeId,
     elector: RefCell<Elector>,
     wal: Cell<Option<Wal>>,
     /// The term on disk. A crash may lose a later one, so no reply contains it.
     durable_term: Cell<Term>,
-    failed: Cell<bool>,
     changed: Notify,
     clock: Clock,
 }
@@ -75,13 +73,11 @@ impl Lease {
         let term = persistent.current_term;
         let vote = (term, persistent.voted_for.map(NodeId::from));
         let seed = cx.rng().random();
-        let elector = Elector::new(id.clone(), cx.nodes(), timing, seed, vote, clock.now());
+        let elector = Elector::new(id, cx.nodes(), timing, seed, vote, clock.now());
         Ok(Self {
-            id,
             elector: RefCell::new(elector),
             wal: Cell::new(Some(wal)),
             durable_term: Cell::new(term),
-            failed: Cell::new(false),
             changed: Notify::new(),
             clock,
         })
@@ -91,7 +87,7 @@ impl Lease {
     /// waiting.
     pub(crate) fn leader(&self) -> Option<(NodeId, Term)> {
         let known = self.elector.borrow().leader(self.clock.now());
-        known.filter(|(_, term)| *term <= self.durable_term.get() && !self.failed.get())
+        known.filter(|(_, term)| *term <= self.durable_term.get())
     }
 
     /// Handles a message from another node.
@@ -105,9 +101,8 @@ impl Lease {
     pub(crate) async fn run(&self, cx: &Context) {
         let wal = self.wal.take().expect("a node is run once");
         if let Err(e) = self.turns(cx, wal).await {
-            // The content of the disk is now unknown, so the node no longer votes or leads.
-            self.failed.set(true);
-            cx.log(&format!("{} has stopped, its disk failed: {e}", self.id));
+            // The content of the disk is now unknown, so the node must not vote or lead again.
+            cx.fail(Error::crash(format!("the disk failed: {e}")));
         }
     }
 
