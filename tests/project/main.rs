@@ -3,5 +3,6 @@
 mod build;
 mod links;
 mod new_challenge;
+mod one_file;
 mod results;
 mod suites;

@@ -53,24 +53,25 @@ pub fn all() -> Vec<Challenge> {
         challenge(
             "broadcast",
             workload::Broadcast,
-            steps(CALM, |step: broadcast::Strategy, cx| Ok(step.node(cx))),
+            steps(CALM, |step: broadcast::Variant, cx| Ok(step.node(cx))),
         ),
         challenge(
             "g-counter",
             workload::GCounter,
-            steps(THREE, |step: g_counter::Strategy, cx| Ok(step.node(cx))),
+            steps(THREE, |step: g_counter::Variant, cx| Ok(step.node(cx))),
         ),
         challenge(
             "kafka",
             workload::Kafka,
-            steps(THREE, |step: kafka::Strategy, cx| Ok(step.node(cx))),
+            steps(THREE, |step: kafka::Variant, cx| Ok(step.node(cx))),
         ),
         challenge(
             "txn-rw-register",
             workload::TxnRwRegister,
-            steps(THREE, |step: txn_rw_register::Strategy, cx| {
-                Ok(step.node(cx))
-            }),
+            steps(
+                THREE,
+                |step: txn_rw_register::Variant, cx| Ok(step.node(cx)),
+            ),
         )
         .with_options(&[("consistency-models", "monotonic-atomic-view")]),
         challenge(

@@ -1,22 +1,24 @@
 //! Challenges 3a to 3e: every value sent to one node must reach all nodes.
 //!
-//! The solution is built in steps, each of which answers a failure of the one before. The README tells
-//! why; read the code in the same order:
+//! To read one complete solution, open `simple.rs`. The README explains the code in this order:
 //!
-//! 1. [`node`], which keeps the values and answers clients;
-//! 2. [`steps`], which pass the values on: `flood`, `retry`, `star` (and `tree`), `batches`, `timed`;
-//! 3. [`Broadcast`], the solution, whose hard part is the crate [`dissemination`].
+//! 1. [`node`], which stores the values and replies to clients;
+//! 2. [`steps`], which forward the values: `flood`, `retry`, `gossip`, `star` (and `tree`), `batches`;
+//! 3. `simple`, the one-file solution;
+//! 4. `steps::timed` and [`Broadcast`], the hardened solution, which builds on [`dissemination`].
 
 pub mod node;
 pub mod steps;
 
-mod former;
-mod strategy;
+mod compat;
+mod simple;
 mod values;
+mod variant;
 
+pub use compat::Strategy;
 #[doc(hidden)]
-pub use former::{batches, flood};
+pub use compat::{batches, flood};
 pub use steps::rounds::{Broadcast, Reply, Request, Windows};
-pub use strategy::Strategy;
+pub use variant::Variant;
 
 glomers::compile_once!(Broadcast);

@@ -1,17 +1,17 @@
-//! The `broadcast` binary: the solution and the strategies that lead to it.
+//! The `broadcast` binary: the steps of the lesson, and both solutions.
 
 use std::process::ExitCode;
 
-use broadcast::{Broadcast, Strategy, Windows};
+use broadcast::{Broadcast, Variant, Windows};
 use clap::{Parser, ValueEnum};
 use glomers::run;
 
 /// Challenges 3a to 3e: a node that broadcasts every value to all other nodes.
 #[derive(Parser)]
 struct Arguments {
-    /// The step of the lesson to run. The default is the final solution.
+    /// The step of the lesson or the solution to run. The default is the hardened solution.
     #[arg(long, visible_alias = "policy", value_enum, default_value = "rounds")]
-    strategy: Strategy,
+    strategy: Variant,
     /// The trade-off between message count and latency. Used by --strategy rounds.
     #[arg(long, value_enum, default_value = "balanced")]
     profile: Profile,
@@ -35,7 +35,7 @@ fn main() -> ExitCode {
         Profile::Swift => Windows::swift(),
     };
     match strategy {
-        Strategy::Rounds => run(move |cx| Broadcast::new(cx, windows)),
+        Variant::Rounds => run(move |cx| Broadcast::new(cx, windows)),
         step => run(move |cx| step.node(cx)),
     }
 }

@@ -1,4 +1,4 @@
-//! The node of all steps but the last: it keeps the values and answers clients.
+//! The node that most steps share. It stores the values and replies to clients.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -9,22 +9,22 @@ use serde_json::value::RawValue;
 
 use crate::values::Values;
 
-/// What a step decides: which nodes get a new value from this one, and how.
+/// The part of a node that differs between steps: where new values are forwarded, and how.
 #[allow(
     async_fn_in_trait,
     reason = "nodes are single-threaded, so no bound is missing"
 )]
 pub trait Step: 'static {
-    /// Returns the nodes to which this one passes values on. `grid` lists its neighbours in the grid that
-    /// Maelstrom proposes.
+    /// Returns the nodes to which this one forwards values. `grid` lists its neighbours in the grid that
+    /// Maelstrom suggests.
     fn neighbours(&self, grid: &[NodeId], _cx: &Context) -> Vec<NodeId> {
         grid.to_vec()
     }
 
-    /// Passes a value on to a neighbour, now or later.
+    /// Forwards a value to a neighbour, now or later.
     fn pass_on(&self, value: i64, neighbour: &NodeId, cx: &Context);
 
-    /// Notes that values from another node have arrived.
+    /// Is called when values arrive from another node.
     fn received(&self, _cx: &Context) {}
 
     /// Runs concurrently with the handlers.
@@ -67,7 +67,7 @@ pub enum Reply {
     ForwardOk,
 }
 
-/// A node that passes values on as a step decides.
+/// A node that forwards values according to a [`Step`].
 pub struct StepNode<S> {
     step: S,
     grid: RefCell<Vec<NodeId>>,
@@ -84,7 +84,7 @@ impl<S: Step> StepNode<S> {
         }
     }
 
-    /// Keeps a value, and passes it on if it is new.
+    /// Stores a value, and forwards it if it is new.
     fn learn(&self, value: i64, cx: &Context) {
         if !self.values.borrow_mut().insert(value) {
             return;

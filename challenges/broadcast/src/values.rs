@@ -9,8 +9,8 @@ use serde_json::value::{RawValue, to_raw_value};
 
 /// A set of values in the order of their arrival.
 ///
-/// A read lists all values. There are more reads than changes, since values arrive in batches, so
-/// the list is serialized once per change and shared by the replies.
+/// A read lists all values. Values arrive in batches, so reads outnumber changes. The list is
+/// serialized once per change, and the replies share it.
 #[derive(Default)]
 pub(crate) struct Values {
     known: BTreeSet<i64>,
@@ -29,6 +29,11 @@ impl Values {
         new
     }
 
+    /// Returns all values.
+    pub(crate) fn to_vec(&self) -> Vec<i64> {
+        self.in_order.clone()
+    }
+
     /// Returns all values as a JSON array.
     pub(crate) fn as_json(&mut self) -> Rc<RawValue> {
         let json = self.json.get_or_insert_with(|| {
@@ -38,7 +43,7 @@ impl Values {
         Rc::clone(json)
     }
 
-    /// Says which values this node has, where someone watches.
+    /// Reports this node's values to Eddy's live view and player.
     pub(crate) fn show(&mut self, cx: &Context) {
         cx.show(|| State {
             has: self.as_json(),

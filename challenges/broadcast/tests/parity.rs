@@ -1,6 +1,6 @@
 //! Simulation and real processes give the same verdict and the same cost for the same options.
 
-use broadcast::Strategy;
+use broadcast::Variant;
 use eddy::Test;
 use eddy::check::Verdict;
 use eddy::net::Latency;
@@ -8,7 +8,7 @@ use eddy::simulation::{Run, ms, secs};
 use eddy::workload;
 use glomers::{Context, IntoNode};
 
-/// The greatest relative difference between the two figures that counts as equal.
+/// The greatest relative difference between the two metrics that counts as equal.
 const TOLERANCE: f64 = 0.10;
 
 /// Runs the same load in simulation and on real processes. The load is small enough for a busy
@@ -62,14 +62,14 @@ fn assert_equal((simulated, real): (Run, Run)) {
 /// time.
 #[test]
 fn tree_costs_the_same_on_real_processes() {
-    let tree = |cx: &Context| Strategy::Tree.node(cx);
+    let tree = |cx: &Context| Variant::Tree.node(cx);
     assert_equal(both(tree, &["--strategy", "tree"]));
 }
 
 /// The cost of rounds depends on the clock.
 #[test]
 fn rounds_cost_the_same_on_real_processes() {
-    let rounds = |cx: &Context| Strategy::Rounds.node(cx);
+    let rounds = |cx: &Context| Variant::Rounds.node(cx);
     assert_equal(both(
         rounds,
         &["--strategy", "rounds", "--profile", "balanced"],

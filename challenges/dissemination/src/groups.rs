@@ -9,7 +9,7 @@ use std::ops::Range;
 use crate::Windows;
 
 /// The greatest number of nodes that one hub serves. At 385 ms between rounds, such a hub sends and
-/// receives 330 messages a second.
+/// receives 330 messages per second.
 const MAX_STAR: usize = 64;
 
 /// The division of the nodes, which are named by their places in the cluster's list.
@@ -25,9 +25,10 @@ impl Groups {
     /// since their rounds only repair.
     pub(crate) fn new(count: usize, windows: Windows) -> Self {
         let is_star = count <= MAX_STAR || windows.direct.is_some();
-        let size = match is_star {
-            true => count.max(1),
-            false => (count - 1).isqrt() + 1,
+        let size = if is_star {
+            count.max(1)
+        } else {
+            (count - 1).isqrt() + 1
         };
         Self { count, size }
     }
@@ -80,9 +81,10 @@ impl Groups {
 
     /// Returns the hub of a node while no node fails.
     pub(crate) fn default_hub(&self, node: usize) -> usize {
-        match self.is_first(node) {
-            true => 0,
-            false => self.first(self.group(node)),
+        if self.is_first(node) {
+            0
+        } else {
+            self.first(self.group(node))
         }
     }
 

@@ -186,7 +186,7 @@ impl<T: Item> Dissemination<T> {
     }
 
     /// Takes a message from another node. Returns the items that are new here, each once and in the
-    /// order of its origin, and never one that this node published in its present incarnation.
+    /// order of its origin, and never one that this node published in its current incarnation.
     ///
     /// A message whose sender is not a node is ignored.
     pub fn handle(&self, sender: &str, gossip: Gossip<T>) -> Vec<(Origin, T)> {
@@ -216,7 +216,7 @@ impl<T: Item> Dissemination<T> {
         }
     }
 
-    /// Returns the origin of this node's items in its present incarnation.
+    /// Returns the origin of this node's items in its current incarnation.
     pub fn origin(&self) -> Origin {
         self.star.borrow().origin
     }

@@ -64,7 +64,7 @@ impl<T: Item> Logs<T> {
         self.find(origin).map(|place| &self.logs[place])
     }
 
-    /// Returns the present version; 0 if nothing is held.
+    /// Returns the current version; 0 if nothing is held.
     pub(crate) fn version(&self) -> u64 {
         self.version
     }

@@ -84,9 +84,10 @@ impl<T: Item> Star<T> {
         }
         // In a large cluster a node publishes rarely, and would notice a dead hub late. But its hub sends
         // it the items of all others in every round, so a round that does not arrive is a reason to ask.
-        let wants = match self.groups.are_many() && peer == self.hub() {
-            true => Wants::Answer,
-            false => Wants::Nothing,
+        let wants = if self.groups.are_many() && peer == self.hub() {
+            Wants::Answer
+        } else {
+            Wants::Nothing
         };
         self.send_news(peer, wants, now);
     }

@@ -107,13 +107,15 @@ impl<T: Item> Star<T> {
             ..
         } = content;
         let (hub, now_ms) = (self.hub(), self.ms(now));
-        let wants = match news.is_empty() {
-            true => wants,
-            false => wants.max(Wants::Confirmation),
+        let wants = if news.is_empty() {
+            wants
+        } else {
+            wants.max(Wants::Confirmation)
         };
-        let waited = match peer == hub && !news.is_empty() {
-            true => self.up.waiting_since.take(),
-            false => None,
+        let waited = if peer == hub && !news.is_empty() {
+            self.up.waiting_since.take()
+        } else {
+            None
         };
         let timetable = self.up.timetable.filter(|_| peer == hub);
         let round_at = timetable.map(|timetable| timetable.confirmed_at(now));

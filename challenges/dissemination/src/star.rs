@@ -146,9 +146,10 @@ impl<T: Item> Star<T> {
             .has
             .get(origin)
             .max(outgoing.on_the_way.get(origin));
-        let direct = match !outgoing.doubts_direct && self.goes_straight(origin, peer) {
-            true => self.logs.direct(origin),
-            false => 0,
+        let direct = if !outgoing.doubts_direct && self.goes_straight(origin, peer) {
+            self.logs.direct(origin)
+        } else {
+            0
         };
         sent.max(beyond).max(direct)
     }
@@ -184,9 +185,10 @@ impl<T: Item> Star<T> {
 
     /// Returns the level of the rounds that would go to a peer.
     pub(crate) fn level_of(&self, peer: usize) -> Level {
-        match self.groups.are_together(peer, self.me) {
-            true => Level::Group,
-            false => Level::Hubs,
+        if self.groups.are_together(peer, self.me) {
+            Level::Group
+        } else {
+            Level::Hubs
         }
     }
 

@@ -7,7 +7,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 /// The source of items: one incarnation of one node.
 ///
 /// A node that is killed loses its log, so after a restart it cannot continue the numbering. It
-/// begins a new log under another `incarnation`, drawn at random.
+/// begins a new log under another `incarnation`, chosen at random.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(from = "(usize, u32)", into = "(usize, u32)")]
 pub struct Origin {

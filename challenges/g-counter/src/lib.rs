@@ -1,20 +1,23 @@
-//! Challenge 4: a grow-only counter over seq-kv, a store that may answer reads from an old state.
+//! Challenge 4: a grow-only counter on seq-kv, a store whose reads may be stale.
 //!
-//! The solution is built in steps, each of which answers a failure of the one before. The README tells
-//! why; read the code in the same order:
+//! To read one complete solution, open `simple.rs`. The README explains the code in this order:
 //!
-//! 1. [`node`], which answers clients;
-//! 2. [`steps`], which say where the sum is: `one_key`, `compare_and_set`, `change_first`, `own_key`, `memory`;
-//! 3. [`share`], the key of a node that survives restarts, and [`GCounter`], the solution.
+//! 1. [`node`], which replies to clients;
+//! 2. [`steps`], which store the sum: `one_key`, `compare_and_set`, `change_first`, `own_key`, `memory`;
+//! 3. `simple`, the one-file solution;
+//! 4. [`share`] and [`GCounter`], the hardened solution.
 
 pub mod node;
 pub mod share;
 pub mod steps;
 
-mod strategy;
+mod compat;
+mod simple;
+mod variant;
 
+pub use compat::Strategy;
 pub use node::{Reply, Request};
 pub use steps::versions::{Ack, GCounter};
-pub use strategy::Strategy;
+pub use variant::Variant;
 
 glomers::compile_once!(GCounter);

@@ -1,17 +1,17 @@
-//! The `g-counter` binary: the solution and the strategies that lead to it.
+//! The `g-counter` binary: the steps of the lesson, and both solutions.
 
 use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::{Parser, ValueEnum};
-use g_counter::{Ack, GCounter, Strategy};
+use g_counter::{Ack, GCounter, Variant};
 
 /// Challenge 4: a grow-only counter on top of seq-kv.
 #[derive(Parser)]
 struct Args {
-    /// The step of the lesson to run. The default is the final solution.
+    /// The step of the lesson or the solution to run. The default is the hardened solution.
     #[arg(long, visible_alias = "policy", value_enum, default_value = "versions")]
-    strategy: Strategy,
+    strategy: Variant,
     /// When to acknowledge an add. Used by --strategy versions.
     #[arg(long, value_enum, default_value_t = AckArg::SeqKv)]
     ack: AckArg,
@@ -37,7 +37,7 @@ fn main() -> ExitCode {
     };
     let period = args.period.map_or(ack.period(), Duration::from_millis);
     match args.strategy {
-        Strategy::Versions => glomers::run(move |_| GCounter::new(ack, period)),
+        Variant::Versions => glomers::run(move |_| GCounter::new(ack, period)),
         step => glomers::run(move |cx| step.node(cx)),
     }
 }

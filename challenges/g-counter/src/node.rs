@@ -1,4 +1,4 @@
-//! The requests of clients, and the node of all steps but the last.
+//! The requests of clients, and the node that steps 1 to 5 share.
 
 use glomers::prelude::*;
 
@@ -21,14 +21,14 @@ pub enum Request {
 pub enum Reply {
     /// Acknowledges an `add`.
     AddOk {},
-    /// Answers a `read`.
+    /// Replies to a `read`.
     ReadOk {
         /// The sum of all adds.
         value: u128,
     },
 }
 
-/// What a step decides: where the sum is, and how a node changes and reads it.
+/// The part of a node that differs between steps: how it updates and reads the sum.
 #[allow(
     async_fn_in_trait,
     reason = "nodes are single-threaded, so no bound is missing"
@@ -44,7 +44,7 @@ pub trait Step: 'static {
     async fn background(&self, _cx: &Context) {}
 }
 
-/// A node that counts as a step decides.
+/// A node that counts according to a [`Step`].
 pub struct StepNode<S>(pub S);
 
 impl<S: Step> Node for StepNode<S> {

@@ -1,14 +1,14 @@
 //! A node's share of the counter: one key of seq-kv, which only that node writes.
 //!
-//! A plain write is not enough. A node may be killed while its last write is in flight and restart
-//! before it arrives; the write of the dead process would then undo what its successor has stored.
-//! So a share carries a version and is replaced by compare-and-set, which costs the same two
-//! messages and is never executed on an old state. A request of a dead process finds another version
-//! and fails.
+//! A plain write is not enough. A node may crash while a write is in flight, and restart before the
+//! write arrives. That write would overwrite whatever the new process has stored. A share therefore
+//! has a version and is replaced by compare-and-set, which costs the same two messages. A request
+//! from the crashed process finds a newer version and fails.
 
 use glomers::prelude::*;
+use serde_json::value::{RawValue, to_raw_value};
 
-/// The stored share of a node. Of two shares of one node the later one is greater.
+/// The stored share of a node. Shares compare by version, so the newer one is greater.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Share {
     /// Number of times that this share was replaced.
@@ -26,24 +26,23 @@ impl Share {
     }
 }
 
-/// Returns the share of this node's earlier incarnations, and keeps them from changing it any more.
+/// Returns the share that this node stored before a restart, and fences its earlier incarnations.
 ///
-/// The read may return an old state. Then the change fails and is repeated.
+/// If the read is stale, the compare-and-set fails and both are retried. If the key holds something
+/// other than a share, the node [stops](Context::fail).
 ///
 /// # Panics
 ///
-/// If seq-kv holds something else under this node's key.
+/// If seq-kv rejects the request.
 pub async fn take_over(cx: &Context) -> Share {
-    retried(cx, async || {
-        cx.seq_kv()
-            .update(cx.id(), |share: Option<Share>| {
-                let share = share.unwrap_or_default();
-                share.followed_by(share.total)
-            })
-            .await
-    })
-    .await
-    .unwrap_or_else(|error| panic!("the share cannot be taken over: {error}"))
+    let increment = |stored: Option<Box<RawValue>>| {
+        let share = parse(cx.id(), stored.as_deref(), cx);
+        to_raw_value(&share.followed_by(share.total)).expect("a share can be written as JSON")
+    };
+    let stored = retried(cx, async || cx.seq_kv().update(cx.id(), increment).await)
+        .await
+        .unwrap_or_else(|error| panic!("the share cannot be taken over: {error}"));
+    parse(cx.id(), Some(&stored), cx)
 }
 
 /// Replaces this node's share. This node's later reads return no state older than this change.
@@ -64,19 +63,37 @@ pub async fn replace(old: Share, new: Share, cx: &Context) {
     }
 }
 
-/// Returns a node's share, no older than this node's last change, or zero if it stored nothing.
+/// Returns a node's share as of this node's last write or later, or zero if it has stored nothing.
+///
+/// If the key holds something other than a share, this node [stops](Context::fail).
 ///
 /// # Panics
 ///
-/// If seq-kv holds something else under the node's key.
+/// If seq-kv rejects the request.
 pub async fn of(node: &str, cx: &Context) -> Share {
-    retried(cx, async || cx.seq_kv().read(node).await)
+    let stored: Option<Box<RawValue>> = retried(cx, async || cx.seq_kv().read(node).await)
         .await
-        .unwrap_or_else(|error| panic!("the share of {node} cannot be read: {error}"))
-        .unwrap_or_default()
+        .unwrap_or_else(|error| panic!("the share of {node} cannot be read: {error}"));
+    parse(node, stored.as_deref(), cx)
 }
 
-/// Repeats an attempt after transient errors. All operations on shares may take effect twice.
+/// Parses the value of a node's key, and stops this node if it is not a share.
+///
+/// The client of seq-kv would report such a value as a transient error, and it would be retried
+/// forever. A stopped node sends no more messages, so the zero returned in that case has no effect.
+fn parse(node: &str, stored: Option<&RawValue>, cx: &Context) -> Share {
+    let Some(json) = stored else {
+        return Share::default();
+    };
+    serde_json::from_str(json.get()).unwrap_or_else(|_| {
+        cx.fail(Error::crash(format!(
+            r#"key "{node}" of seq-kv holds {json}; expected {{"version": N, "total": N}}"#
+        )));
+        Share::default()
+    })
+}
+
+/// Retries after transient errors. Every operation on a share is safe to retry.
 async fn retried<T>(cx: &Context, attempt: impl AsyncFnMut() -> Result<T>) -> Result<T> {
     cx.retry(Backoff::default(), attempt).await
 }

@@ -1,4 +1,4 @@
-//! Prints the simulated figures of DESIGN.md: the cost of budgets and of replicas.
+//! Prints the simulated metrics of DESIGN.md: the cost of budgets and of replicas.
 #![allow(clippy::print_stdout, reason = "an example prints its results")]
 
 use std::time::Duration;

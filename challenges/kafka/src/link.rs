@@ -46,7 +46,7 @@ pub struct Link {
     unacked: VecDeque<(u64, Instant)>,
     /// When the last acknowledgement arrived, or the link began.
     acked_at: Instant,
-    /// When the other side's present incarnation was first heard from, or the link began.
+    /// When the other side's current incarnation was first heard from, or the link began.
     began_at: Instant,
     round_trip: Duration,
     /// When the next message leaves at the latest.
@@ -218,7 +218,7 @@ impl Link {
         self.round_trip
     }
 
-    /// Returns when the other side's present incarnation was first heard from.
+    /// Returns when the other side's current incarnation was first heard from.
     pub fn began_at(&self) -> Instant {
         self.began_at
     }

@@ -50,9 +50,9 @@ impl Logs {
         log.skip(from as usize).cloned().collect()
     }
 
-    /// Copies consecutive messages of another node's log, of which the first has the offset `from`. Those that are
-    /// there already are skipped, and nothing is copied if earlier ones are missing.
-    pub(crate) fn copy(&self, key: &Key, from: u64, msgs: Vec<Value>) {
+    /// Adds consecutive messages of another node's log to this replica, starting at offset `from`.
+    /// Messages that it already has are skipped, and nothing is added if that would leave a gap.
+    pub(crate) fn replicate(&self, key: &Key, from: u64, msgs: Vec<Value>) {
         let mut logs = self.0.borrow_mut();
         let log = logs.entry(key.clone()).or_default();
         if let Some(known) = log.len().checked_sub(from as usize) {
@@ -65,7 +65,7 @@ impl Logs {
         self.0.borrow().clone()
     }
 
-    /// Says which messages this node has, where someone watches.
+    /// Reports this node's logs to Eddy's live view and player.
     pub(crate) fn show(&self, cx: &Context) {
         cx.show(|| State { logs: self.all() });
     }
@@ -87,16 +87,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn copies_are_complete_up_to_their_length() {
+    fn replica_never_has_a_gap() {
         let (logs, key) = (Logs::default(), Key::from("a"));
-        let copy = |from, msgs: &[i64]| {
-            logs.copy(&key, from, msgs.iter().map(|msg| (*msg).into()).collect());
+        let replicate = |from, msgs: &[i64]| {
+            logs.replicate(&key, from, msgs.iter().map(|msg| (*msg).into()).collect());
             logs.length(&key)
         };
-        assert_eq!(copy(0, &[10, 11]), 2);
-        assert_eq!(copy(3, &[13]), 2);
-        assert_eq!(copy(1, &[11, 12]), 3);
-        assert_eq!(copy(0, &[10]), 3);
+        assert_eq!(replicate(0, &[10, 11]), 2);
+        assert_eq!(replicate(3, &[13]), 2);
+        assert_eq!(replicate(1, &[11, 12]), 3);
+        assert_eq!(replicate(0, &[10]), 3);
         assert_eq!(logs.tail(&key, 1), [11, 12]);
     }
 }

@@ -1,18 +1,18 @@
-//! The `kafka` binary: the solution and the strategies that lead to it.
+//! The `kafka` binary: the steps of the lesson, and both solutions.
 
 use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::{Parser, value_parser};
 use glomers::run;
-use kafka::{Kafka, Settings, Strategy};
+use kafka::{Kafka, Settings, Variant};
 
 /// Challenges 5a to 5c: a Kafka-style replicated log. Start all nodes with the same options.
 #[derive(Parser)]
 struct Options {
-    /// The step of the lesson to run. The default is the final solution.
+    /// The step of the lesson or the solution to run. The default is the hardened solution.
     #[arg(long, visible_alias = "policy", value_enum, default_value = "in-sync")]
-    strategy: Strategy,
+    strategy: Variant,
     /// Number of nodes that store a message before it is acknowledged. Used by --strategy in-sync.
     #[arg(long, allow_negative_numbers = true, value_name = "COUNT", default_value_t = 3, value_parser = value_parser!(u32).range(1..))]
     replicas: u32,
@@ -28,7 +28,7 @@ fn main() -> ExitCode {
         budget: Duration::from_millis(options.budget_ms),
     };
     match options.strategy {
-        Strategy::InSync => run(move |cx| Kafka::new(cx, settings)),
+        Variant::InSync => run(move |cx| Kafka::new(cx, settings)),
         step => run(move |cx| step.node(cx)),
     }
 }

@@ -1,4 +1,4 @@
-//! The node of all steps but the last: it answers clients.
+//! The node that the steps share. It replies to clients, and keeps their committed offsets.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -7,20 +7,20 @@ use glomers::prelude::*;
 
 use crate::logs::{Found, Key, Logs, Offsets};
 
-/// What a step decides: where a log is, and how messages get there.
+/// The part of a node that differs between steps: where the logs are stored.
 #[allow(
     async_fn_in_trait,
     reason = "nodes are single-threaded, so no bound is missing"
 )]
 pub trait Step: 'static {
-    /// Appends a message to a log, and returns its offset. `logs` are those in the memory of this node.
+    /// Appends a message to a log, and returns its offset. `logs` is this node's memory.
     async fn send(&self, key: Key, msg: Value, logs: &Logs, cx: &Context) -> Result<u64>;
 
     /// Returns the messages from these offsets on.
     async fn poll(&self, offsets: Offsets, logs: &Logs, cx: &Context) -> Result<Found>;
 }
 
-/// The requests of clients. The last two are those of nodes.
+/// The requests of clients. `Copy` and `Logs` come from other nodes.
 #[derive(Deserialize, Serialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 #[allow(missing_docs, reason = "the fields are those of the workload")]
@@ -38,7 +38,7 @@ pub enum Request {
     ListCommittedOffsets {
         keys: Vec<Key>,
     },
-    /// Copies messages of a log, of which the first has the offset `from`.
+    /// Replicates consecutive messages of a log, starting at offset `from`.
     Copy {
         key: Key,
         from: u64,
@@ -48,7 +48,7 @@ pub enum Request {
     Logs,
 }
 
-/// The replies to clients. The last two are those to nodes.
+/// The replies to clients. `CopyOk` and `LogsOk` go to other nodes.
 #[derive(Deserialize, Serialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 #[allow(missing_docs, reason = "the fields are those of the workload")]
@@ -63,7 +63,7 @@ pub enum Reply {
     ListCommittedOffsetsOk {
         offsets: Offsets,
     },
-    /// Says how many messages the log has now.
+    /// Reports the length of the replica.
     CopyOk {
         length: u64,
     },
@@ -72,12 +72,12 @@ pub enum Reply {
     },
 }
 
-/// A node whose logs are where a step decides.
+/// A node that stores logs according to a [`Step`].
 pub struct StepNode<S> {
     step: S,
     logs: Logs,
-    /// How far consumers have read, as they told this node. One that goes on at another node begins anew; only the
-    /// last step shares these offsets.
+    /// The offsets that were committed at this node. The steps do not replicate them, so a consumer
+    /// that moves to another node starts over.
     committed: RefCell<Offsets>,
 }
 
@@ -101,8 +101,8 @@ impl<S: Step> StepNode<S> {
 
     fn committed(&self, keys: Vec<Key>) -> Offsets {
         let committed = self.committed.borrow();
-        let keys = keys.into_iter();
-        keys.filter_map(|key| committed.get(&key).map(|offset| (key, *offset)))
+        keys.into_iter()
+            .filter_map(|key| committed.get(&key).map(|offset| (key, *offset)))
             .collect()
     }
 }
@@ -128,7 +128,7 @@ impl<S: Step> Node for StepNode<S> {
                 offsets: self.committed(keys),
             },
             Request::Copy { key, from, msgs } => {
-                logs.copy(&key, from, msgs);
+                logs.replicate(&key, from, msgs);
                 Reply::CopyOk {
                     length: logs.length(&key),
                 }

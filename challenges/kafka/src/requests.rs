@@ -2,7 +2,7 @@
 //!
 //! A request is *held* until the shard's leader can be reached, and *in flight* from the moment
 //! when it has a number and may be in a journal. A held request can be withdrawn, and then
-//! certainly has no effect. One that is in flight is repeated until it is committed.
+//! certainly has no effect. One that is in flight is retried until it is committed.
 
 use std::collections::VecDeque;
 use std::rc::Rc;
@@ -33,7 +33,7 @@ pub struct Requests {
     /// Requests with consecutive numbers, of which the last is `latest`.
     in_flight: VecDeque<Request>,
     latest: u64,
-    /// Number of requests in flight that were sent to the present leader.
+    /// Number of requests in flight that were sent to the current leader.
     sent: usize,
     /// Retries of requests that the leader has not answered.
     pub retry: RetryTimer,
@@ -81,7 +81,7 @@ impl Requests {
         (self.first()..).zip(&self.in_flight)
     }
 
-    /// Returns the requests that were not sent to the present leader yet, if there are any, and
+    /// Returns the requests that were not sent to the current leader yet, if there are any, and
     /// marks them as sent.
     pub fn take_unsent(&mut self) -> Option<Forwarded> {
         let unsent = self.in_flight.range(self.sent..);

@@ -1,6 +1,6 @@
 //! The message between brokers: one type of message, which carries everything that is owed.
 //!
-//! A message may be lost, repeated or reordered. Entries and requests are numbered,
+//! A message may be lost, duplicated or reordered. Entries and requests are numbered,
 //! acknowledgements are cumulative, and committed offsets are merged by maximum. Every part is a
 //! statement about the moment when it was sent, and the receiver concludes nothing more from it.
 
@@ -48,7 +48,7 @@ pub struct Batch {
     /// Consumers' committed offsets, by key.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub offsets: BTreeMap<Rc<str>, u64>,
-    /// What the message is about, for people who watch the brokers.
+    /// A label for the message in Eddy's live view and player.
     #[serde(skip_deserializing, skip_serializing_if = "Option::is_none")]
     pub word: Option<String>,
 }

@@ -1,18 +1,18 @@
-//! The `txn-rw-register` binary: the solution and the strategies that lead to it.
+//! The `txn-rw-register` binary: the steps of the lesson, and both solutions.
 
 use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::Parser;
 use glomers::run;
-use txn_rw_register::{ROUND_INTERVAL, Registers, Strategy};
+use txn_rw_register::{ROUND_INTERVAL, Registers, Variant};
 
 /// Challenges 6a to 6c: totally available transactions over registers.
 #[derive(Parser)]
 struct Options {
-    /// The step of the lesson to run. The default is the final solution.
+    /// The step of the lesson or the solution to run. The default is the hardened solution.
     #[arg(long, visible_alias = "policy", value_enum, default_value = "rounds")]
-    strategy: Strategy,
+    strategy: Variant,
     /// Milliseconds between gossip rounds. A longer interval means fewer messages and higher latency. Used by --strategy
     /// rounds.
     #[arg(long, visible_alias = "round", value_name = "MS", default_value_t = ROUND_INTERVAL.as_millis() as u64, value_parser = clap::value_parser!(u64).range(1..))]
@@ -22,7 +22,7 @@ struct Options {
 fn main() -> ExitCode {
     let Options { strategy, round_ms } = Options::parse();
     match strategy {
-        Strategy::Rounds => {
+        Variant::Rounds => {
             let interval = Duration::from_millis(round_ms);
             run(move |cx| Registers::new(cx, interval))
         }

@@ -1,11 +1,11 @@
-//! The steps of a transaction, as messages contain them.
+//! The operations of a transaction, and their execution.
 
 use serde::{Deserialize, Serialize};
 
 use crate::store::Store;
 use crate::{Integer, Key, Write};
 
-/// A step of a transaction; as JSON `["r", key, value]` or `["w", key, value]`.
+/// One operation of a transaction. In JSON it is `["r", key, value]` or `["w", key, value]`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(try_from = "Triple", into = "Triple")]
 pub enum MicroOp {
@@ -58,7 +58,7 @@ impl From<MicroOp> for Triple {
 }
 
 /// Fills in the reads of a transaction, which see its own earlier writes, and returns its writes in order.
-pub(crate) fn perform(txn: &mut [MicroOp], store: &Store) -> Vec<Write> {
+pub(crate) fn execute(txn: &mut [MicroOp], store: &Store) -> Vec<Write> {
     let mut writes: Vec<Write> = Vec::new();
     for micro_op in txn {
         match micro_op {

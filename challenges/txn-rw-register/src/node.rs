@@ -1,20 +1,20 @@
-//! The node of all steps but the last: it executes transactions on its own registers.
+//! The node that steps 1 to 5 share. It executes transactions on its own registers.
 
 use std::cell::RefCell;
 
 use glomers::prelude::*;
 
-use crate::micro_op::perform;
+use crate::micro_op::execute;
 use crate::store::Store;
 use crate::{MicroOp, Write};
 
-/// What a step decides: how the writes of a transaction reach the other nodes, and which of two writes wins.
+/// The part of a node that differs between steps: how writes are replicated, and which write wins.
 pub trait Step: 'static {
-    /// Commits the writes of a transaction that this node has executed. They are in order, and a register may be among
-    /// them several times.
+    /// Commits the writes of a transaction that this node has executed. They are in order, and may
+    /// include several writes to one register.
     fn commit(&self, writes: Vec<Write>, store: &mut Store, cx: &Context);
 
-    /// Installs what another node has sent.
+    /// Applies the writes that another node has sent.
     fn install(&self, sent: &Install, store: &mut Store, _cx: &Context) {
         store.overwrite(&sent.writes);
     }
@@ -24,7 +24,7 @@ pub trait Step: 'static {
 #[derive(Deserialize, Serialize)]
 #[serde(tag = "type", rename = "install")]
 pub struct Install {
-    /// The number or the time of the transaction, in the steps that have one.
+    /// The time of the transaction's timestamp, from step 4 on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub at: Option<u64>,
     /// The writes.
@@ -49,7 +49,7 @@ pub enum Reply {
     InstallOk,
 }
 
-/// A node whose writes travel as a step decides.
+/// A node that replicates writes according to a [`Step`].
 pub struct StepNode<S> {
     step: S,
     store: RefCell<Store>,
@@ -74,7 +74,7 @@ impl<S: Step> Node for StepNode<S> {
         let mut store = self.store.borrow_mut();
         let reply = match request {
             Request::Txn { mut txn } => {
-                let writes = perform(&mut txn, &store);
+                let writes = execute(&mut txn, &store);
                 self.step.commit(writes, &mut store, cx);
                 Reply::TxnOk { txn }
             }

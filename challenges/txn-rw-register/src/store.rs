@@ -5,15 +5,15 @@ use std::collections::BTreeMap;
 use glomers::Context;
 use serde::Serialize;
 
-use crate::stamp::Stamp;
+use crate::timestamp::Timestamp;
 use crate::{Integer, Key, Write};
 
-/// Number of the registers that people who watch a node see.
+/// The number of registers that a node reports to Eddy's live view and player.
 const SHOWN_MAX: usize = 12;
 
-/// The value with the latest stamp of every register.
+/// The value with the latest timestamp of every register.
 #[derive(Debug, Default, PartialEq)]
-pub struct Store(BTreeMap<Key, (Stamp, Integer)>);
+pub struct Store(BTreeMap<Key, (Timestamp, Integer)>);
 
 impl Store {
     /// Returns the value of a register, or `None` if it was never written.
@@ -21,36 +21,36 @@ impl Store {
         self.0.get(&key).map(|(_, value)| *value)
     }
 
-    /// Returns the registers that were written last, for people who watch the node.
+    /// Returns the registers that were written last.
     fn latest(&self, count: usize) -> BTreeMap<String, Integer> {
         let mut all: Vec<_> = self.0.iter().collect();
-        all.sort_unstable_by_key(|(_, (stamp, _))| std::cmp::Reverse(*stamp));
-        let latest = all.into_iter().take(count);
-        let latest = latest.map(|(key, (_, value))| (i128::from(*key).to_string(), *value));
-        latest.collect()
+        all.sort_unstable_by_key(|(_, (timestamp, _))| std::cmp::Reverse(*timestamp));
+        all.into_iter()
+            .take(count)
+            .map(|(key, (_, value))| (i128::from(*key).to_string(), *value))
+            .collect()
     }
 
-    /// Installs the writes of one transaction: each value, unless its register has one with a later
-    /// stamp.
+    /// Applies the writes of one transaction, except to registers that already hold a later one.
     ///
-    /// This is commutative, associative and idempotent, since stamps are unique and the latest wins.
-    pub(crate) fn install(&mut self, stamp: Stamp, writes: &[Write]) {
+    /// This is commutative, associative and idempotent, since timestamps are unique and the latest wins.
+    pub(crate) fn apply(&mut self, timestamp: Timestamp, writes: &[Write]) {
         for &(key, value) in writes {
-            let held = self.0.entry(key).or_insert((stamp, value));
-            if held.0 < stamp {
-                *held = (stamp, value);
+            let stored = self.0.entry(key).or_insert((timestamp, value));
+            if stored.0 < timestamp {
+                *stored = (timestamp, value);
             }
         }
     }
 
-    /// Replaces the values of registers, whatever they are. So the last write to arrive wins.
+    /// Overwrites registers unconditionally, so the last write to arrive wins.
     pub(crate) fn overwrite(&mut self, writes: &[Write]) {
         let writes = writes.iter();
         self.0
-            .extend(writes.map(|&(key, value)| (key, (Stamp::default(), value))));
+            .extend(writes.map(|&(key, value)| (key, (Timestamp::default(), value))));
     }
 
-    /// Says what the registers hold that were written last, where someone watches.
+    /// Reports the registers that were written last.
     pub(crate) fn show(&self, cx: &Context) {
         cx.show(|| State {
             registers: self.latest(SHOWN_MAX),
@@ -69,15 +69,15 @@ mod tests {
 
     use super::*;
 
-    fn install(store: &mut Store, stamp: Stamp, writes: &[(i64, i64)]) {
+    fn apply(store: &mut Store, timestamp: Timestamp, writes: &[(i64, i64)]) {
         let writes = writes
             .iter()
             .map(|&(key, value)| (key.into(), value.into()));
-        store.install(stamp, &writes.collect::<Vec<_>>());
+        store.apply(timestamp, &writes.collect::<Vec<_>>());
     }
 
-    fn stamp(at: u64, node: usize, incarnation: u32) -> Stamp {
-        Stamp {
+    fn timestamp(at: u64, node: usize, incarnation: u32) -> Timestamp {
+        Timestamp {
             at,
             origin: Origin { node, incarnation },
         }
@@ -93,17 +93,17 @@ mod tests {
     #[test]
     fn write_sets_yield_one_state_in_any_order_and_number() {
         let write_sets = [
-            (stamp(1, 0, 7), vec![(1, 10), (2, 10)]),
-            (stamp(2, 0, 7), vec![(1, 20), (3, 20)]),
-            (stamp(2, 1, 3), vec![(1, 30), (2, 30)]),
-            (stamp(2, 1, 4), vec![(2, 40)]),
+            (timestamp(1, 0, 7), vec![(1, 10), (2, 10)]),
+            (timestamp(2, 0, 7), vec![(1, 20), (3, 20)]),
+            (timestamp(2, 1, 3), vec![(1, 30), (2, 30)]),
+            (timestamp(2, 1, 4), vec![(2, 40)]),
         ];
         let orders = [[0, 1, 2, 3], [3, 2, 1, 0], [2, 0, 3, 1], [1, 3, 0, 2]];
         let states = orders.map(|order| {
             let mut store = Store::default();
             for index in order.into_iter().chain(order) {
-                let (stamp, writes) = &write_sets[index];
-                install(&mut store, *stamp, writes);
+                let (timestamp, writes) = &write_sets[index];
+                apply(&mut store, *timestamp, writes);
             }
             store
         });

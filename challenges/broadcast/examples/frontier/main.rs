@@ -5,7 +5,7 @@
 use std::io::{self, Write, stdout};
 use std::path::Path;
 
-use broadcast::{Broadcast, Strategy, Windows};
+use broadcast::{Broadcast, Variant, Windows};
 use eddy::check::Verdict;
 use eddy::check::set_full::SetAnalysis;
 use eddy::drawing::frontier::{Frontier, Kind, Limit, Point, Span};
@@ -16,7 +16,7 @@ use eddy::simulation::{Load, Run, Simulation, ms, secs};
 use eddy::workload;
 use glomers::{Context, IntoNode};
 
-/// The number of seeds of each measurement. The tables show the worst figure of all seeds.
+/// The number of seeds of each measurement. The tables show the worst metric of all seeds.
 const SEEDS: u64 = 5;
 
 /// Published solutions of challenges 3d and 3e: messages per operation and greatest latency in ms.
@@ -52,12 +52,12 @@ fn main() -> io::Result<()> {
         )
     };
     let steps = [
-        ("flood", Strategy::Flood),
-        ("retry", Strategy::Retry),
-        ("star", Strategy::Star),
-        ("tree", Strategy::Tree),
-        ("batches", Strategy::Batches),
-        ("timed", Strategy::Timed),
+        ("flood", Variant::Flood),
+        ("retry", Variant::Retry),
+        ("star", Variant::Star),
+        ("tree", Variant::Tree),
+        ("batches", Variant::Batches),
+        ("timed", Variant::Timed),
     ];
     for (name, strategy) in steps {
         let (fault_free, partitioned) = both(move |cx: &Context| strategy.node(cx));
@@ -121,7 +121,7 @@ fn chart(points: Vec<Point>) -> Frontier {
     }
 }
 
-/// The worst figures of several runs.
+/// The worst metrics of several runs.
 #[derive(Default)]
 struct Figures {
     messages: f64,

@@ -48,9 +48,10 @@ fn main() -> Result<(), Box<dyn Error>> {
         .partition(|argument| argument.starts_with("--"));
     let sizes = sizes.iter().map(|size| size.parse());
     let sizes: Vec<usize> = sizes.collect::<Result<_, _>>()?;
-    match options.iter().any(|option| option == "--plain") {
-        true => plain_table(&sizes),
-        false => fault_table(&sizes),
+    if options.iter().any(|option| option == "--plain") {
+        plain_table(&sizes)
+    } else {
+        fault_table(&sizes)
     }
 }
 

@@ -1,4 +1,6 @@
-//! Step 4: let values wait, so that they share messages. They wait twice: at their own node, and at the hub.
+//! Step 5: batching. Collect values, and send many in one message.
+//!
+//! Each value waits twice, at its leaf and at the hub, and half of the messages are acknowledgements.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -51,7 +53,7 @@ impl Waiting {
         batches.entry(neighbour.clone()).or_default().push(value);
     }
 
-    /// Sends each neighbour its values, until they are acknowledged.
+    /// Sends each neighbour its batch, and retries until the batch is acknowledged.
     pub(super) fn deliver(&self, cx: &Context) {
         for (neighbour, values) in self.0.take() {
             cx.deliver(&neighbour, Forward { values });

@@ -1,10 +1,12 @@
-//! Step 1: send every new value to all neighbours, once. **Wrong**: a lost message is a lost value.
+//! Step 1: flooding. Send every new value to all neighbours, once.
+//!
+//! **Wrong**: a partition drops messages, and their values never arrive.
 
 use glomers::prelude::*;
 
 use crate::node::{Forward, Step};
 
-/// Sends each value by itself and does not look back.
+/// Sends each value in its own message, at most once.
 pub struct Flood;
 
 impl Step for Flood {

@@ -1,8 +1,8 @@
-//! The steps of the lesson, one file each. All but the last decide how a [`StepNode`](crate::node::StepNode)
-//! passes values on.
+//! The steps of the lesson, one file each. Most implement [`Step`](crate::node::Step).
 
 pub mod batches;
 pub mod flood;
+pub(crate) mod gossip;
 pub mod retry;
 pub mod rounds;
 pub mod star;

@@ -1,10 +1,12 @@
-//! Step 2: repeat every message until it is acknowledged. Nothing is lost, but every message becomes two.
+//! Step 2: retry every message until it is acknowledged.
+//!
+//! No value is lost, but the acknowledgements double the number of messages.
 
 use glomers::prelude::*;
 
 use crate::node::{Forward, Step};
 
-/// Sends each value by itself, until it is acknowledged.
+/// Sends each value in its own message, at least once.
 pub struct Retry;
 
 impl Step for Retry {

@@ -1,7 +1,7 @@
-//! Step 6, the solution: the hub's rounds confirm what arrived, and any node can be the hub.
+//! The hardened solution: timed rounds, piggybacked acknowledgements, and failover of the hub.
 //!
-//! The hard part, delivering every value with few messages and despite faults, is shared with other
-//! challenges and lives in the crate [`dissemination`]. This module keeps the values and answers clients.
+//! Other challenges need the same protocol, so it is in the crate [`dissemination`]. This module
+//! stores the values and replies to clients.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -38,15 +38,15 @@ pub enum Reply {
 /// A node that delivers every value to all nodes.
 pub struct Broadcast {
     values: RefCell<Values>,
-    spread: Dissemination<i64>,
+    dissemination: Dissemination<i64>,
 }
 
 impl Broadcast {
-    /// Creates a node whose values wait to share messages as long as `windows` allows.
+    /// Creates a node that batches values for as long as `windows` allows.
     pub fn new(cx: &Context, windows: Windows) -> Self {
         Self {
             values: RefCell::default(),
-            spread: Dissemination::new(cx, windows),
+            dissemination: Dissemination::new(cx, windows),
         }
     }
 }
@@ -61,7 +61,7 @@ impl Node for Broadcast {
             Request::Broadcast { message } => {
                 // A value that this node knows has been published before.
                 if self.values.borrow_mut().insert(message) {
-                    self.spread.publish(message);
+                    self.dissemination.publish(message);
                 }
                 Some(Reply::BroadcastOk)
             }
@@ -70,7 +70,7 @@ impl Node for Broadcast {
             }),
             Request::Gossip(gossip) => {
                 let mut values = self.values.borrow_mut();
-                for (_, value) in self.spread.handle(cx.sender(), gossip) {
+                for (_, value) in self.dissemination.handle(cx.sender(), gossip) {
                     values.insert(value);
                 }
                 None
@@ -81,6 +81,6 @@ impl Node for Broadcast {
     }
 
     async fn background(&self, cx: &Context) {
-        self.spread.run(cx).await;
+        self.dissemination.run(cx).await;
     }
 }

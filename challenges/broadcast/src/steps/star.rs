@@ -1,5 +1,6 @@
-//! Step 3: send values over a star, where each node receives them once. Still, every value has messages of
-//! its own.
+//! Step 4: forward values over a star, so that each node receives each value once.
+//!
+//! Every message still carries only one value.
 
 use glomers::prelude::*;
 
@@ -19,8 +20,7 @@ impl Step for Star {
     }
 }
 
-/// Returns the neighbours of this node in the star: all others for the hub, which is the first node, and the
-/// hub for them.
+/// Returns all leaves for the hub, and the hub for a leaf. The hub is the first node.
 pub(super) fn star(cx: &Context) -> Vec<NodeId> {
     if is_hub(cx.id(), cx) {
         cx.peers().to_vec()

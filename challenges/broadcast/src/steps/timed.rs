@@ -1,7 +1,7 @@
-//! Step 5: arrive at the hub just before its next batch leaves, so that values wait only once. But half of the messages
-//! are acknowledgements, and without the hub no value travels.
+//! Beyond the challenge: a leaf times its batch to reach the hub just before the hub's next round.
 //!
-//! The hub sends at fixed intervals, in *rounds*. A node that receives a round knows when the next one leaves.
+//! Both directions are then batched, yet a value waits only once. Half of the messages are still
+//! acknowledgements, and the hub is a single point of failure.
 
 use std::cell::Cell;
 

@@ -1,5 +1,7 @@
-//! A variant of step 3: a tree with four children per node. It costs the same as the star. No node has more than five
-//! neighbours, but a value takes more hops.
+//! A variant of step 4: a tree with four children per node.
+//!
+//! It sends as many messages as the star. No node has more than five neighbours, but a value takes
+//! more hops.
 
 use glomers::prelude::*;
 
@@ -19,9 +21,10 @@ impl Step for Tree {
         let me = me.expect("a node is in the list of nodes");
         let parent = me.checked_sub(1).map(|before| before / CHILDREN);
         let children = me * CHILDREN + 1..=(me + 1) * CHILDREN;
-        let places = parent.into_iter().chain(children);
-        places
-            .filter_map(|place| nodes.get(place).cloned())
+        parent
+            .into_iter()
+            .chain(children)
+            .filter_map(|index| nodes.get(index).cloned())
             .collect()
     }
 

@@ -2,10 +2,11 @@
 
 mod adaptivity;
 mod challenges;
+mod compat;
 mod delivery;
 mod every_order;
 mod faults;
-mod former;
 mod rig;
+mod simple;
 mod steps;
 mod swarm;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use broadcast::Strategy;
+use broadcast::Variant;
 use eddy::check::set_full::SetAnalysis;
 use eddy::nemesis::{Fault, Partition, Pause, Target};
 use eddy::net::Latency;
@@ -13,14 +13,14 @@ use glomers::Context;
 
 use crate::rig::{acknowledged, load, reads};
 
-fn cluster(seed: Seed, count: usize, strategy: Strategy) -> Simulation {
+fn cluster(seed: Seed, count: usize, strategy: Variant) -> Simulation {
     Simulation::new(seed)
         .nodes(count, move |cx: &Context| strategy.node(cx))
         .latency(Latency::constant(ms(100)))
 }
 
 /// Challenge 3c.
-fn partitioned(seed: Seed, strategy: Strategy) -> Run {
+fn partitioned(seed: Seed, strategy: Variant) -> Run {
     let load = Load::of(workload::Broadcast)
         .rate(10.0)
         .time_limit(secs(20));
@@ -39,19 +39,20 @@ fn lost(run: &Run) -> usize {
 #[test]
 fn flood_loses_values_in_a_partition() {
     for_seeds(3, |seed| {
-        assert!(lost(&partitioned(seed, Strategy::Flood)) > 0);
+        assert!(lost(&partitioned(seed, Variant::Flood)) > 0);
     });
 }
 
 #[test]
 fn every_later_step_loses_no_value_in_a_partition() {
     let steps = [
-        Strategy::Retry,
-        Strategy::Star,
-        Strategy::Tree,
-        Strategy::Batches,
-        Strategy::Timed,
-        Strategy::Rounds,
+        Variant::Retry,
+        Variant::Gossip,
+        Variant::Star,
+        Variant::Tree,
+        Variant::Batches,
+        Variant::Timed,
+        Variant::Rounds,
     ];
     for_seeds(3, |seed| {
         for step in steps {
@@ -61,7 +62,7 @@ fn every_later_step_loses_no_value_in_a_partition() {
 }
 
 /// Challenge 3d, for a shorter time.
-fn without_faults(strategy: Strategy) -> Run {
+fn without_faults(strategy: Variant) -> Run {
     let run = cluster(Seed(1), 25, strategy).run(load().time_limit(secs(5)));
     run.assert_valid();
     run
@@ -70,17 +71,24 @@ fn without_faults(strategy: Strategy) -> Run {
 #[test]
 fn retry_doubles_the_messages_of_flood() {
     let [flood, retry] =
-        [Strategy::Flood, Strategy::Retry].map(|step| without_faults(step).messages_per_op());
+        [Variant::Flood, Variant::Retry].map(|step| without_faults(step).messages_per_op());
     assert_eq!(retry, 2.0 * flood);
+}
+
+#[test]
+fn gossip_meets_the_latency_limits_of_3e_but_not_of_3d() {
+    let run = without_faults(Variant::Gossip);
+    assert!((ms(400)..secs(1)).contains(&run.stable_latency(0.5)));
+    assert!((ms(600)..secs(2)).contains(&run.stable_latency(1.0)));
 }
 
 #[test]
 fn each_step_from_star_on_saves_messages_within_600_ms() {
     let steps = [
-        (Strategy::Star, 25.0),
-        (Strategy::Batches, 3.6),
-        (Strategy::Timed, 2.2),
-        (Strategy::Rounds, 1.1),
+        (Variant::Star, 25.0),
+        (Variant::Batches, 3.6),
+        (Variant::Timed, 2.2),
+        (Variant::Rounds, 1.1),
     ];
     for (step, messages_max) in steps {
         let run = without_faults(step);
@@ -91,7 +99,7 @@ fn each_step_from_star_on_saves_messages_within_600_ms() {
 
 /// Returns the longest time from the acknowledgement of a value to a read at another node that still misses it, while the
 /// hub is paused.
-fn longest_miss(strategy: Strategy) -> Duration {
+fn longest_miss(strategy: Variant) -> Duration {
     let run = cluster(Seed(1), 25, strategy)
         .nemesis(Pause::of(Target::Node(0)).between(secs(4), secs(12)))
         .run(load());
@@ -113,10 +121,7 @@ fn longest_miss(strategy: Strategy) -> Duration {
 
 #[test]
 fn timed_waits_for_a_paused_hub_and_rounds_choose_another() {
-    let (timed, rounds) = (
-        longest_miss(Strategy::Timed),
-        longest_miss(Strategy::Rounds),
-    );
+    let (timed, rounds) = (longest_miss(Variant::Timed), longest_miss(Variant::Rounds));
     assert!(timed > secs(7), "{timed:?}");
     assert!(rounds < secs(3), "{rounds:?}");
 }

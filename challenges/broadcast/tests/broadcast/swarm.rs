@@ -1,11 +1,11 @@
-//! Clusters, networks and faults drawn from a seed.
+//! Clusters, networks and faults generated from a seed.
 
 use broadcast::{Broadcast, Windows};
 use eddy::simulation::{Configuration, FaultKind, Run, Swarm, ms, secs};
 use eddy::workload;
 use glomers::prelude::*;
 
-/// Draws all faults but crashes, which lose the values that only the crashed node held.
+/// Generates all faults but crashes, which lose the values that only the crashed node held.
 fn swarm() -> Swarm {
     Swarm::of(workload::Broadcast)
         .nodes(2..=12)

@@ -1,12 +1,14 @@
-//! Step 3: change something before each read, since no node sees a state from before its own last change. Every read is
-//! up to date. But every operation takes four messages or more, and adds of different nodes get in each other's way.
+//! Step 3: write before each read, because seq-kv never shows a node a state from before its last write.
+//!
+//! No read is stale. But every operation takes at least four messages, and all nodes contend for one
+//! key.
 
 use glomers::prelude::*;
 
 use crate::node::Step;
 use crate::steps::compare_and_set::CompareAndSet;
 
-/// Changes the store before it reads the sum.
+/// Writes to a dummy key before it reads the sum.
 pub struct ChangeFirst;
 
 impl Step for ChangeFirst {
@@ -20,9 +22,9 @@ impl Step for ChangeFirst {
     }
 }
 
-/// Changes the store, so that this node's next reads show everything that is stored now.
+/// Writes to a dummy key, so that this node's next reads include everything that is stored now.
 ///
-/// The number is random because a write of the same value is no change, and may act on an old state.
+/// The value is random, because seq-kv may apply a write that changes nothing to an old state.
 pub(super) async fn catch_up(cx: &Context) -> Result<()> {
     let key = format!("{} reads", cx.id());
     let number: u32 = cx.rng().random();

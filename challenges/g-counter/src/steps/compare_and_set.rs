@@ -1,5 +1,6 @@
-//! Step 2: change the sum only if it is still the one that was read. No add is lost. **Wrong**: a read may return an old
-//! sum.
+//! Step 2: update the sum with compare-and-set, so that no update is lost.
+//!
+//! **Wrong**: a read may be stale, however long ago the last add was.
 
 use glomers::prelude::*;
 

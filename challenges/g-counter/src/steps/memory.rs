@@ -1,15 +1,16 @@
-//! Step 5: answer reads from memory, and look at the other nodes' keys only now and then. **Wrong** if a node restarts:
-//! it counts from zero.
+//! Step 5: serve reads from a cache of the other nodes' totals, and refresh it periodically.
+//!
+//! **Wrong** if a node restarts, because it counts from zero again.
 
 use glomers::prelude::*;
 
 use crate::node::Step;
 use crate::steps::own_key::{OwnKey, sum_of_others};
 
-/// The time between two looks at the other keys. A read misses what other nodes stored since the last one.
+/// The time between refreshes. A read misses what other nodes have stored since the last refresh.
 const PERIOD: Duration = Duration::from_millis(1500);
 
-/// Remembers what the other nodes have stored.
+/// Caches what the other nodes have stored.
 #[derive(Default)]
 pub struct Memory {
     own: OwnKey,
@@ -26,11 +27,11 @@ impl Step for Memory {
     }
 
     async fn background(&self, cx: &Context) {
-        // After an error the old sum stays for another period.
         loop {
             cx.sleep(PERIOD).await;
-            if let Ok(others) = sum_of_others(cx).await {
-                self.others.set(others);
+            match sum_of_others(cx).await {
+                Ok(others) => self.others.set(others),
+                Err(error) => cx.log(&format!("cannot refresh the cache: {error}")),
             }
         }
     }

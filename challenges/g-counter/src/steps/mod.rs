@@ -1,4 +1,4 @@
-//! The steps of the lesson, one file each. All but the last decide how a [`StepNode`](crate::node::StepNode) counts.
+//! The steps of the lesson, one file each. All but `versions` implement [`Step`](crate::node::Step).
 
 pub mod change_first;
 pub mod compare_and_set;

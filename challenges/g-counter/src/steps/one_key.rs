@@ -1,5 +1,6 @@
-//! Step 1: keep the sum in one key of the store. **Wrong**: of two nodes that add at the same time, one overwrites the
-//! other's sum.
+//! Step 1: keep the sum under one key, and add with a read and a write.
+//!
+//! **Wrong**: if two nodes add concurrently, one overwrites the other's sum. This is a lost update.
 
 use glomers::prelude::*;
 

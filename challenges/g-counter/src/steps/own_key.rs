@@ -1,7 +1,7 @@
-//! Step 4: give each node a key that only it writes, so that adds do not get in each other's way. But a read takes
-//! six messages. **Wrong** if a node restarts: it counts from zero.
+//! Step 4: give each key a single writer, so that adds do not contend. A read now takes six messages.
 //!
-//! If a node has several clients, a late write may also undo a newer one.
+//! **Wrong** if a node restarts, because it counts from zero again. If a node has several clients, a
+//! delayed write may also overwrite a newer one.
 
 use glomers::prelude::*;
 

@@ -1,16 +1,15 @@
-//! Step 6, the solution: a share of the sum for each node, with a version, so that restarts and late writes do no harm.
+//! The hardened solution: one versioned key per node, group commit, and refreshes on demand.
 //!
-//! Each node stores the sum of its own clients' adds under a key of its own, its [`share`], and the
-//! counter is the sum of all shares. Three techniques keep the messages few and the reads current:
+//! Each node stores the total of its own clients' adds under its own key. This is its [`share`], and
+//! the counter is the sum of all shares. Three techniques keep messages few and reads fresh:
 //!
-//! - **Group commit.** One request to the store is in flight at a time, and stores all waiting adds.
-//! - **Reads from memory.** A node refreshes the other shares once per period, together with a
-//!   request that it makes anyway, and only if clients read.
-//! - **A change before each refresh.** seq-kv may answer a read from an old state, but never from one
-//!   before the reader's own last change. So a node changes its own key, and then reads the others.
+//! - **Group commit.** One request to seq-kv is in flight at a time, and it stores all waiting adds.
+//! - **Cached reads.** A node refreshes the other shares once per period, together with a request that
+//!   it makes anyway, and only while clients are reading.
+//! - **A write before each refresh.** seq-kv never shows a node a state from before its last write. A
+//!   node therefore updates its own key first, and then reads the others.
 //!
-//! Read `share` first, then this file: clients' requests (`add`, `read`), then the background loop that
-//! serves them (`round`).
+//! Read `share` first. In this file, `add` and `read` handle clients, and `round` talks to seq-kv.
 
 use std::collections::BTreeMap;
 
@@ -65,11 +64,11 @@ pub struct GCounter {
     demand: Notify,
     progress: Cell<Progress>,
     /// Notifies waiting clients of progress. `Notify` wakes them in the order in which they came, as
-    /// repeatable runs require; a `watch` would wake them in random order.
+    /// deterministic simulation requires; a `watch` would wake them in random order.
     progressed: Notify,
 }
 
-/// What people who watch a node see.
+/// The state that a node reports to Eddy's live view and player.
 #[derive(Serialize)]
 struct ShownState {
     value: u128,
@@ -78,7 +77,7 @@ struct ShownState {
     shares: BTreeMap<NodeId, u128>,
 }
 
-/// The demand of readers for refreshes.
+/// What determines whether a refresh is needed.
 #[derive(Default)]
 struct Reads {
     /// Whether a client has read since the last refresh began.
@@ -152,7 +151,7 @@ impl GCounter {
         self.sum()
     }
 
-    /// Returns the age of what a refresh has read.
+    /// Returns the time since a refresh began.
     fn age(&self, refresh: Refresh) -> Duration {
         refresh.begun_at.map_or(Duration::MAX, |at| at.elapsed())
     }
@@ -167,7 +166,7 @@ impl GCounter {
         own + others.values().map(|share| share.total).sum::<u128>()
     }
 
-    /// Says to people who watch this node what it counts, and the shares of all nodes that it knows.
+    /// Reports the value of the counter and all known shares.
     fn show(&self, cx: &Context) {
         cx.show(|| {
             let mut shares = BTreeMap::from([(cx.id().into(), self.own.get().total)]);
@@ -232,7 +231,7 @@ impl GCounter {
             self.reads.waiting.set(false);
         }
         let added = self.added.get();
-        // Without adds this is still a change, of the version, after which no old state is read.
+        // Even without adds the version changes, so the reads that follow are not stale.
         let own = self.own.get().followed_by(self.inherited.get() + added);
         share::replace(self.own.get(), own, cx).await;
         self.own.set(own);

@@ -1,7 +1,9 @@
 //! The specification of the grow-only counter, in simulation.
 
 mod every_order;
+mod foreign_value;
 mod reads;
+mod simple;
 mod steps;
 mod swarm;
 
@@ -177,7 +179,7 @@ fn concurrent_clients_share_messages() {
     });
 }
 
-/// The store replies after the request timeout, so requests are repeated.
+/// The store replies after the request timeout, so requests are retried.
 #[test]
 fn repeated_write_counts_once() {
     for_each_seed(|seed| {

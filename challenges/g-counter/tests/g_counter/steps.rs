@@ -7,12 +7,12 @@ use eddy::seed::Seed;
 use eddy::simulation::{Load, Run, Simulation, for_seeds, ms, secs};
 use eddy::steering::Schedule;
 use eddy::workload;
-use g_counter::Strategy;
+use g_counter::Variant;
 use glomers::Context;
 
 use crate::load;
 
-fn cluster(seed: Seed, strategy: Strategy) -> Simulation {
+fn cluster(seed: Seed, strategy: Variant) -> Simulation {
     Simulation::new(seed)
         .nodes(3, move |cx: &Context| strategy.node(cx))
         .latency(Latency::constant(ms(10)))
@@ -23,7 +23,7 @@ fn schedule(commands: &str) -> Schedule {
     Schedule::parse(commands, &names).expect("the schedule is valid")
 }
 
-fn run(seed: Seed, strategy: Strategy) -> Run {
+fn run(seed: Seed, strategy: Variant) -> Run {
     cluster(seed, strategy).run(load().time_limit(secs(10)))
 }
 
@@ -47,7 +47,7 @@ fn one_key_loses_one_of_two_adds_at_the_same_time() {
     "#;
     for_seeds(5, |seed| {
         let load = Load::of(workload::GCounter).rate(0.0).time_limit(secs(2));
-        let run = cluster(seed, Strategy::OneKey)
+        let run = cluster(seed, Variant::OneKey)
             .commands(schedule(commands))
             .run(load);
         let (greatest, sum) = greatest_and_sum(&run);
@@ -60,7 +60,7 @@ fn one_key_loses_one_of_two_adds_at_the_same_time() {
 #[test]
 fn compare_and_set_loses_no_add_but_reads_are_old() {
     let is_old = |seed| {
-        let run = run(Seed(seed), Strategy::CompareAndSet);
+        let run = run(Seed(seed), Variant::CompareAndSet);
         let (greatest, sum) = greatest_and_sum(&run);
         assert_eq!(greatest, sum);
         run.verdict() == Verdict::Invalid
@@ -72,10 +72,10 @@ fn compare_and_set_loses_no_add_but_reads_are_old() {
 #[test]
 fn every_later_step_is_right_without_restarts() {
     let steps = [
-        Strategy::ChangeFirst,
-        Strategy::OwnKey,
-        Strategy::Memory,
-        Strategy::Versions,
+        Variant::ChangeFirst,
+        Variant::OwnKey,
+        Variant::Memory,
+        Variant::Versions,
     ];
     for_seeds(3, |seed| {
         for step in steps {
@@ -89,7 +89,7 @@ fn every_later_step_is_right_without_restarts() {
 #[test]
 fn own_key_makes_adds_wait_for_one_round_trip_only() {
     let slowest = |strategy| run(Seed(1), strategy).latency_of("add", 1.0);
-    let (shared, own) = (slowest(Strategy::ChangeFirst), slowest(Strategy::OwnKey));
+    let (shared, own) = (slowest(Variant::ChangeFirst), slowest(Variant::OwnKey));
     assert!(shared > ms(60), "{shared:?}");
     assert!(own < ms(25), "{own:?}");
 }
@@ -97,10 +97,10 @@ fn own_key_makes_adds_wait_for_one_round_trip_only() {
 #[test]
 fn memory_saves_most_messages_and_versions_some_more() {
     let steps = [
-        (Strategy::ChangeFirst, 4.0..5.0),
-        (Strategy::OwnKey, 4.0..5.0),
-        (Strategy::Memory, 0.7..1.0),
-        (Strategy::Versions, 0.5..0.7),
+        (Variant::ChangeFirst, 4.0..5.0),
+        (Variant::OwnKey, 4.0..5.0),
+        (Variant::Memory, 0.7..1.0),
+        (Variant::Versions, 0.5..0.7),
     ];
     for (step, expected) in steps {
         let messages = run(Seed(1), step).messages_per_op();
@@ -120,7 +120,7 @@ fn memory_counts_from_zero_after_a_restart_and_versions_does_not() {
             .run(load().time_limit(secs(10)))
     };
     for_seeds(3, |seed| {
-        assert_eq!(run(seed, Strategy::Memory).verdict(), Verdict::Invalid);
-        run(seed, Strategy::Versions).assert_valid();
+        assert_eq!(run(seed, Variant::Memory).verdict(), Verdict::Invalid);
+        run(seed, Variant::Versions).assert_valid();
     });
 }

@@ -1,11 +1,11 @@
-//! The grow-only counter with clusters, loads and faults drawn at random from a seed.
+//! The grow-only counter with clusters, loads and faults generated from a seed.
 
 use eddy::simulation::{Configuration, FaultKind, Run, Swarm};
 use eddy::workload;
 use g_counter::{Ack, GCounter};
 use glomers::Context;
 
-/// Draws no faults of links, since the nodes do not communicate.
+/// Generates no faults of links, since the nodes do not communicate.
 fn swarm() -> Swarm {
     Swarm::of(workload::GCounter).without(&FaultKind::OF_LINKS)
 }

@@ -22,7 +22,7 @@ impl Broker {
             self.on_new_incarnation(node, batch.incarnation, now);
         }
         if batch.to_incarnation != 0 && batch.to_incarnation != self.me.incarnation {
-            // The reply shows the sender the present incarnation.
+            // The reply shows the sender the current incarnation.
             self.links[node].send_by(now);
             return;
         }
@@ -69,7 +69,7 @@ impl Broker {
         }
     }
 
-    /// Follower: copies entries of the leader.
+    /// Follower: replicates the leader's entries, unless that leader is fenced.
     fn on_appended(&mut self, node: usize, number: usize, appended: Appended, now: Instant) {
         let sender = self.member(node);
         let shard = &mut self.shards[number];
@@ -85,11 +85,12 @@ impl Broker {
         if !is_leader || shard.is_taking_over(self.me) {
             return;
         }
-        let committed = shard.copy(appended, self.me);
+        let committed = shard.replicate(appended, self.me);
         if let Role::Follower(follower) = &shard.role {
-            let delay = match follower.needs_resend {
-                true => Duration::ZERO,
-                false => BACKGROUND_SEND_DELAY,
+            let delay = if follower.needs_resend {
+                Duration::ZERO
+            } else {
+                BACKGROUND_SEND_DELAY
             };
             self.links[node].send_by(now + delay);
         }

@@ -16,7 +16,7 @@ const TAKEOVER_STAGGER: Duration = Duration::from_millis(200);
 /// Interval at which a node asks lin-kv for the record in force while the leader seems dead.
 const INQUIRY_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Delay before a proposal is repeated that lin-kv answered with an error.
+/// Delay before a proposal is retried after an error from lin-kv.
 const PROPOSAL_RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// Reactions to a changed record, and to the outcome of a proposal.
@@ -67,7 +67,7 @@ impl Broker {
     }
 
     /// Handles an error of lin-kv. The change may have been made despite the error, so the proposal
-    /// stays pending and is repeated until its outcome is known.
+    /// stays pending and is retried until its outcome is known.
     pub fn on_proposal_failed(&mut self, proposal: &Proposal, now: Instant) {
         let pending = self.shards[proposal.shard].pending.as_mut();
         if let Some(pending) = pending.filter(|pending| pending.proposal == *proposal) {
@@ -91,9 +91,10 @@ impl Broker {
             }
             return;
         }
-        let to = match shard.is_led_here() {
-            true => self.update_in_sync(number, &from, now),
-            false => self.take_over(number, &from, now),
+        let to = if shard.is_led_here() {
+            self.update_in_sync(number, &from, now)
+        } else {
+            self.take_over(number, &from, now)
         };
         if let Some(to) = to {
             let proposal = Proposal {
@@ -168,9 +169,10 @@ impl Broker {
             return None;
         }
         let is_restarted = self.links[leader.node].incarnation > leader.incarnation;
-        let gone_since = match is_restarted {
-            true => self.links[leader.node].began_at(),
-            false => self.links[leader.node].dead_since(now)?,
+        let gone_since = if is_restarted {
+            self.links[leader.node].began_at()
+        } else {
+            self.links[leader.node].dead_since(now)?
         };
         if !known.includes(self.me) {
             return self.inquire(number, known, gone_since, now);
@@ -185,7 +187,7 @@ impl Broker {
         let mut in_sync: Vec<_> = alive.collect();
         if in_sync.len() < self.settings.quorum() {
             // Nothing can be committed until other nodes have joined. Until then silent members
-            // miss nothing, and they have the only other copies, so they stay in sync.
+            // miss nothing, and they have the only other replicas, so they stay in sync.
             let silent = known.in_sync.iter().filter(|m| self.is_silent(m));
             let silent: Vec<_> = silent.filter(|m| !in_sync.contains(m)).copied().collect();
             in_sync.extend(silent);

@@ -7,7 +7,7 @@
 //! - [`clients`]: the requests of clients;
 //! - [`incoming`] and [`outgoing`]: messages from and to other brokers;
 //! - [`membership`]: which node leads a shard, and which are in sync with it;
-//! - [`state`]: what people who watch the broker see.
+//! - [`state`]: the state that the broker reports.
 
 mod clients;
 mod incoming;
@@ -35,7 +35,7 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(50);
 /// The state of a broker.
 #[derive(Debug)]
 pub struct Broker {
-    /// This node in its present incarnation, which is 0 until it has been counted.
+    /// This node in its current incarnation, which is 0 until lin-kv has registered it.
     me: Member,
     settings: Settings,
     shards: Vec<Shard>,

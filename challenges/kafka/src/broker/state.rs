@@ -1,4 +1,4 @@
-//! What people who watch a broker see; see [`Context::show`].
+//! The state that a broker reports to Eddy's live view and player; see [`Context::show`].
 
 use std::collections::BTreeMap;
 use std::rc::Rc;

@@ -1,4 +1,4 @@
-//! The follower's part: copying the leader's journal, and acknowledging it.
+//! The follower's part: replicating the leader's journal, and acknowledging it.
 
 use super::{Role, Shard, is_pair};
 use crate::journal::{Committed, Journal};
@@ -21,9 +21,10 @@ impl Follower {
         std::mem::take(&mut self.owes_ack).then(|| Ack {
             version: leadership.version,
             epoch: leadership.epoch,
-            position: match self.is_prefix {
-                true => journal.len(),
-                false => journal.committed(),
+            position: if self.is_prefix {
+                journal.len()
+            } else {
+                journal.committed()
             },
             committed: journal.committed(),
             resend: std::mem::take(&mut self.needs_resend),
@@ -32,9 +33,9 @@ impl Follower {
 }
 
 impl Shard {
-    /// Follower: copies entries of its leader, and returns those that this commits. The caller has
-    /// checked that the message is from the leader of the present epoch.
-    pub fn copy(&mut self, appended: Appended, me: Member) -> Vec<Committed> {
+    /// Follower: appends its leader's entries, and returns those that are now committed. The caller
+    /// has checked that the message is from the leader of the current epoch.
+    pub fn replicate(&mut self, appended: Appended, me: Member) -> Vec<Committed> {
         let (Role::Follower(follower), Some(leadership)) = (&mut self.role, &self.leadership)
         else {
             return Vec::new();
@@ -43,9 +44,9 @@ impl Shard {
         let until = appended.until();
         follower.owes_ack = true;
         if !follower.is_prefix {
-            // Uncommitted entries may be of an epoch whose end they did not survive. They may also
-            // be needed if this member is in sync and the new leader dies at once. So this member
-            // gives them up only when it receives all entries with which the leader began.
+            // The new leader may lack our uncommitted entries, in which case they must go. But if
+            // we are in sync and the new leader crashes at once, they may be needed. We therefore
+            // truncate only when we receive all entries with which the leader began its epoch.
             let is_whole = until >= appended.base || !leadership.includes(me);
             if appended.from > journal.committed() || !is_whole {
                 follower.needs_resend = true;
@@ -65,12 +66,13 @@ impl Shard {
         let only_we_were_required = appended.version == leadership.version
             && !appended.joining
             && is_pair(leadership.in_sync.iter().copied(), leadership.leader, me);
-        journal.commit(match only_we_were_required {
+        journal.commit(if only_we_were_required {
             // Both members have the entries of this batch, and no other was required when it was
-            // sent; one that joins later must copy them first. The batch proves nothing about later
+            // sent; one that joins later must replicate them first. The batch proves nothing about later
             // entries, which the journal may already hold.
-            true => until.max(appended.committed),
-            false => appended.committed,
+            until.max(appended.committed)
+        } else {
+            appended.committed
         })
     }
 }
@@ -126,25 +128,25 @@ mod tests {
     #[test]
     fn follower_of_a_pair_commits_what_it_receives() {
         let mut shard = follower_of_a_pair();
-        assert_eq!(shard.copy(appended(0, 2, false), FOLLOWER).len(), 2);
+        assert_eq!(shard.replicate(appended(0, 2, false), FOLLOWER).len(), 2);
     }
 
     /// While a third node joins, the leader commits nothing without it. A message from before says
     /// nothing about entries that came after.
     #[test]
-    fn repeated_batch_from_before_a_join_commits_no_later_entry() {
+    fn retried_batch_from_before_a_join_commits_no_later_entry() {
         let mut shard = follower_of_a_pair();
-        assert_eq!(shard.copy(appended(0, 1, false), FOLLOWER).len(), 1);
-        assert_eq!(shard.copy(appended(1, 2, true), FOLLOWER), []);
-        assert_eq!(shard.copy(appended(0, 1, false), FOLLOWER), []);
+        assert_eq!(shard.replicate(appended(0, 1, false), FOLLOWER).len(), 1);
+        assert_eq!(shard.replicate(appended(1, 2, true), FOLLOWER), []);
+        assert_eq!(shard.replicate(appended(0, 1, false), FOLLOWER), []);
         assert_eq!((shard.journal.len(), shard.journal.committed()), (2, 1));
     }
 
     #[test]
     fn late_batch_from_before_a_join_commits_only_its_own_entries() {
         let mut shard = follower_of_a_pair();
-        assert_eq!(shard.copy(appended(0, 2, true), FOLLOWER), []);
-        assert_eq!(shard.copy(appended(0, 1, false), FOLLOWER).len(), 1);
+        assert_eq!(shard.replicate(appended(0, 2, true), FOLLOWER), []);
+        assert_eq!(shard.replicate(appended(0, 1, false), FOLLOWER).len(), 1);
         assert_eq!((shard.journal.len(), shard.journal.committed()), (2, 1));
     }
 }

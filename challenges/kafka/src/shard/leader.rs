@@ -100,9 +100,10 @@ impl Leader {
             batch.leaderships.push((number, leadership.clone()));
         }
         let is_in_sync = leadership.in_sync.iter().any(|m| m.node == node);
-        let limit = match is_in_sync {
-            true => usize::MAX,
-            false => MAX_CATCH_UP_ENTRIES,
+        let limit = if is_in_sync {
+            usize::MAX
+        } else {
+            MAX_CATCH_UP_ENTRIES
         };
         let (from, until) = (progress.sent, len.min(progress.sent.saturating_add(limit)));
         let appended = Appended {
@@ -153,7 +154,7 @@ impl Shard {
     }
 
     /// Leader: commits the entries that all required members have, and returns them.
-    /// `incarnation` gives the present incarnation of each node.
+    /// `incarnation` gives the current incarnation of each node.
     pub fn commit_replicated(
         &mut self,
         me: Member,
@@ -172,8 +173,8 @@ impl Shard {
             // A killed member has lost its entries.
             _ => 0,
         };
-        let everywhere = self.required().map(entries_of).min().unwrap_or(0);
-        self.journal.commit(everywhere)
+        let high_water_mark = self.required().map(entries_of).min().unwrap_or(0);
+        self.journal.commit(high_water_mark)
     }
 
     /// Leader: records an acknowledgement, and returns whether it contains anything new.
@@ -193,9 +194,10 @@ impl Shard {
         progress.acked = progress.acked.max(ack.position);
         progress.committed_acked = progress.committed_acked.max(ack.committed);
         progress.acked_version = progress.acked_version.max(Some(ack.version));
-        progress.sent = match ack.resend {
-            true => progress.acked,
-            false => progress.sent.max(progress.acked),
+        progress.sent = if ack.resend {
+            progress.acked
+        } else {
+            progress.sent.max(progress.acked)
         };
         is_news
     }

@@ -1,6 +1,6 @@
 //! One shard on one node: its journal, its clients' requests, and the node's role in it.
 //!
-//! The leader appends ([`leader`]) and the others copy ([`follower`]). An entry is committed when
+//! The leader appends ([`leader`]) and the others replicate ([`follower`]). An entry is committed when
 //! every member that is in sync has it. Each of them therefore has all committed entries and can
 //! take over without fetching entries from others. There are no elections and no comparison of
 //! logs.
@@ -65,9 +65,10 @@ impl Shard {
         let begins = epoch != Some(newer.epoch);
         if begins {
             self.requests.rewind();
-            self.role = match newer.leader == me {
-                true => Role::Leader(Leader::new(&self.journal, nodes)),
-                false => Role::Follower(Follower::default()),
+            self.role = if newer.leader == me {
+                Role::Leader(Leader::new(&self.journal, nodes))
+            } else {
+                Role::Follower(Follower::default())
             };
         } else if let Role::Leader(leader) = &mut self.role {
             leader.joining.retain(|joiner, _| !newer.includes(*joiner));
@@ -91,7 +92,7 @@ impl Shard {
     }
 
     /// Returns whether this follower may already be the leader without knowing it. Then its journal
-    /// is that of the new epoch, and it must neither copy nor acknowledge anything else.
+    /// is that of the new epoch, and it must neither replicate nor acknowledge anything else.
     pub fn is_taking_over(&self, me: Member) -> bool {
         let pending = self.pending.as_ref();
         !self.is_led_here() && pending.is_some_and(|pending| pending.proposal.to.leader == me)

@@ -1,5 +1,6 @@
-//! Step 3: write a log only if it is still as it was read. Every message has an offset of its own, but each send costs at
-//! least four messages, and each poll two for every log.
+//! Step 3: append with compare-and-set, so that every message gets its own offset.
+//!
+//! A send costs at least four messages, and a poll two for each log.
 
 use glomers::prelude::*;
 
@@ -7,7 +8,7 @@ use crate::logs::{Found, Key, Logs, Offsets};
 use crate::node::Step;
 use crate::steps::read_write::ReadWrite;
 
-/// Changes the logs in lin-kv with its compare-and-set.
+/// Appends to the logs in lin-kv with compare-and-set.
 pub struct CompareAndSet;
 
 impl Step for CompareAndSet {

@@ -1,8 +1,9 @@
-//! Step 5: copy each message to all nodes before it is acknowledged, so that a leader that was killed gets its logs back. But
-//! while one node is down, no message can be sent.
+//! Beyond the challenge: replicate each message to all nodes before it is acknowledged.
 //!
-//! This is safe as long as one node at a time is killed, and what a leader sent before that does not arrive after it is
-//! back: the last step tells the two lives of a node apart.
+//! A restarted leader recovers its logs from the replicas, but no send succeeds while a node is down.
+//!
+//! This is safe if only one node crashes at a time, and if no message from a crashed process arrives
+//! after its node has restarted. The hardened solution numbers incarnations to detect such messages.
 
 use std::collections::BTreeMap;
 
@@ -13,12 +14,12 @@ use crate::logs::{Found, Key, Logs, Offsets};
 use crate::node::{Request, Step};
 use crate::steps::leader::{Leader, leader};
 
-/// Asks the leader of each key, which copies its logs.
+/// Forwards requests to the leader of each key, which replicates synchronously.
 #[derive(Default)]
 pub struct Copies {
-    /// Held while a message is copied, so that all copies have the same order.
-    turn: Mutex<()>,
-    /// Set when this node has what the others kept for it.
+    /// Held while a message is replicated, so that all replicas have the same order.
+    append_lock: Mutex<()>,
+    /// Set once this node has recovered its logs from the other replicas.
     recovered: OnceCell<()>,
 }
 
@@ -28,9 +29,9 @@ impl Step for Copies {
         if **leader(&key, cx) != *cx.id() {
             return Leader.send(key, msg, logs, cx).await;
         }
-        let _turn = self.turn.lock().await;
+        let _guard = self.append_lock.lock().await;
         for node in cx.peers() {
-            copy(node, &key, &msg, logs, cx).await?;
+            replicate(node, &key, &msg, logs, cx).await?;
         }
         Ok(logs.append(&key, msg))
     }
@@ -46,10 +47,10 @@ impl Copies {
     async fn recover(&self, logs: &Logs, cx: &Context) {
         let recover = async || {
             for node in cx.peers() {
-                let ask = async || cx.call::<Kept>(node, &Request::Logs).await;
-                if let Ok(kept) = cx.retry(Backoff::default(), ask).await {
-                    for (key, log) in kept.logs {
-                        logs.copy(&key, 0, log);
+                let ask = async || cx.call::<LogsOk>(node, &Request::Logs).await;
+                if let Ok(reply) = cx.retry(Backoff::default(), ask).await {
+                    for (key, log) in reply.logs {
+                        logs.replicate(&key, 0, log);
                     }
                 }
             }
@@ -58,8 +59,8 @@ impl Copies {
     }
 }
 
-/// Repeats a message until a node has it, and all messages before it.
-async fn copy(node: &NodeId, key: &Key, msg: &Value, logs: &Logs, cx: &Context) -> Result<()> {
+/// Retries until a replica has a message and all messages before it.
+async fn replicate(node: &NodeId, key: &Key, msg: &Value, logs: &Logs, cx: &Context) -> Result<()> {
     let offset = logs.length(key);
     let mut from = offset;
     while from <= offset {
@@ -67,20 +68,20 @@ async fn copy(node: &NodeId, key: &Key, msg: &Value, logs: &Logs, cx: &Context) 
         msgs.push(msg.clone());
         let key = key.clone();
         let request = Request::Copy { key, from, msgs };
-        let attempt = async || cx.call::<Copied>(node, &request).await;
+        let attempt = async || cx.call::<CopyOk>(node, &request).await;
         from = cx.retry(Backoff::default(), attempt).await?.length;
     }
     Ok(())
 }
 
-/// How many messages of a log a node has.
+/// A replica's reply to `Copy`.
 #[derive(Deserialize)]
-struct Copied {
+struct CopyOk {
     length: u64,
 }
 
-/// All logs of a node.
+/// A replica's reply to `Logs`.
 #[derive(Deserialize)]
-struct Kept {
+struct LogsOk {
     logs: BTreeMap<Key, Vec<Value>>,
 }

@@ -1,6 +1,6 @@
-//! Step 6, the solution: lin-kv says which node leads, and which nodes have to copy a message. So any node can be replaced.
+//! The hardened solution: in-sync replicas, with each shard's leader and replicas recorded in lin-kv.
 //!
-//! The broker decides what happens; this file gives it its timers, its network and lin-kv.
+//! The broker is a state machine without I/O. This file connects it to timers, the network and lin-kv.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -14,18 +14,18 @@ use crate::broker::Broker;
 use crate::wire::Batch;
 use crate::{Settings, leadership};
 
-/// Time after which a send is refused whose leader cannot be reached. It had no effect.
+/// Time after which a send fails definitely, if its leader cannot be reached.
 const REFUSE_AFTER: Duration = Duration::from_millis(900);
 
 /// Time after which the outcome of a send is reported as unknown. Clients wait a little longer.
 const SEND_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// Time after the start during which a node sends nothing unless it has received a message: the
-/// other nodes may not run yet, and upstream Maelstrom ends a run on a message to a node that does
+/// other nodes may not run yet, and Maelstrom ends a run on a message to a node that does
 /// not.
 const STARTUP_DELAY: Duration = Duration::from_millis(100);
 
-/// Delay before an incarnation is counted again after an error of lin-kv.
+/// Delay before the node retries to register its incarnation after an error from lin-kv.
 const START_RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// The requests of clients and other brokers.
@@ -76,7 +76,7 @@ enum Message<'a> {
 /// A node of the cluster: a broker with timers, a network and lin-kv.
 pub struct Kafka {
     broker: RefCell<Broker>,
-    /// Whether this incarnation has been counted. Before that the node sends no messages to others.
+    /// Whether lin-kv has registered this incarnation. Before that the node sends no messages to others.
     is_started: Cell<bool>,
     started: Notify,
     /// Notified when a message arrives before the start.
@@ -131,8 +131,8 @@ impl Kafka {
         }
     }
 
-    /// Sends the broker's messages that are due, and makes sure that its timers and its proposals
-    /// are served.
+    /// Sends the broker's messages that are due, and wakes the tasks that run its timers and its
+    /// proposals.
     fn send_output(&self, cx: &Context) {
         let mut broker = self.broker.borrow_mut();
         for (node, mut batch) in broker.take_due(Instant::now()) {
@@ -152,14 +152,14 @@ impl Kafka {
         }
     }
 
-    /// Counts this incarnation and starts the broker, once other nodes can be expected to run.
+    /// Registers this incarnation and starts the broker, once other nodes can be expected to run.
     async fn start(&self, cx: &Context) {
         // Whether a message arrived or the time has passed makes no difference.
         let _ = timeout(STARTUP_DELAY, self.contacted.notified()).await;
         let incarnation = loop {
             match leadership::begin_incarnation(cx).await {
                 Ok(incarnation) => break incarnation,
-                Err(e) => cx.log(&format!("lin-kv cannot count this incarnation: {e}")),
+                Err(e) => cx.log(&format!("lin-kv cannot register this incarnation: {e}")),
             }
             sleep(START_RETRY_DELAY).await;
         };
@@ -169,7 +169,7 @@ impl Kafka {
         self.send_output(cx);
     }
 
-    /// Serves the broker's timers.
+    /// Fires the broker's timers.
     async fn run_timers(&self, cx: &Context) {
         loop {
             let wake_at = self.broker.borrow().wake_at();
@@ -226,7 +226,7 @@ impl Kafka {
 
 impl Node for Kafka {
     type Request = Request;
-    /// Brokers do not reply to each other: the next batch carries what is owed.
+    /// Brokers do not reply to each other: acknowledgements are piggybacked on the next batch.
     type Reply = Option<Reply>;
 
     async fn handle(&self, request: Request, cx: &Context) -> Result<Option<Reply>> {

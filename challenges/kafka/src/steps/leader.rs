@@ -1,5 +1,6 @@
-//! Step 4: keep each log in the memory of one node, its leader, to which the others forward their requests. **Wrong**: a
-//! leader that is killed loses its logs.
+//! Step 4: keep each log in the memory of one node, its leader. Other nodes forward requests to it.
+//!
+//! **Wrong** if a leader restarts, because it has lost its logs.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +10,7 @@ use crate::logs::{Found, Key, Logs, Offsets};
 use crate::node::{Request, Step};
 use crate::placement::shard_of;
 
-/// Asks the leader of each key.
+/// Forwards sends and polls to the leader of each key.
 pub struct Leader;
 
 impl Step for Leader {
@@ -41,7 +42,7 @@ impl Step for Leader {
     }
 }
 
-/// Returns the leader of a key: the same node everywhere, since it depends on a hash of the key.
+/// Returns the leader of a key. It depends only on a hash of the key, so all nodes agree on it.
 pub(super) fn leader<'a>(key: &str, cx: &'a Context) -> &'a NodeId {
     let nodes = cx.nodes();
     &nodes[shard_of(key, nodes.len())]

@@ -1,4 +1,6 @@
-//! Step 1: keep the logs in memory. **Wrong** with several nodes: each has logs of its own.
+//! Step 1: keep the logs in memory.
+//!
+//! **Wrong** with several nodes: each has its own logs, and they assign the same offsets.
 
 use glomers::prelude::*;
 

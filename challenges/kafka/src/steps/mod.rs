@@ -1,5 +1,4 @@
-//! The steps of the lesson, one file each. All but the last decide where a [`StepNode`](crate::node::StepNode) has its
-//! logs.
+//! The steps of the lesson, one file each. All but `in_sync` implement [`Step`](crate::node::Step).
 
 pub mod compare_and_set;
 pub mod copies;

@@ -1,12 +1,14 @@
-//! Step 2: keep the logs in lin-kv, where all nodes find them. **Wrong**: of two nodes that write at once, one
-//! overwrites the other's message.
+//! Step 2: keep the logs in lin-kv, which all nodes share.
+//!
+//! **Wrong**: if two nodes append concurrently, one overwrites the other's message. This is a lost
+//! update.
 
 use glomers::prelude::*;
 
 use crate::logs::{Found, Key, Logs, Offsets, after};
 use crate::node::Step;
 
-/// Reads a log from lin-kv, and writes it back with one message more.
+/// Reads a log from lin-kv, and writes it back with one more message.
 pub struct ReadWrite;
 
 impl Step for ReadWrite {

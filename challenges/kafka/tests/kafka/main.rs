@@ -5,6 +5,7 @@ mod every_order;
 mod faults;
 mod official;
 mod options;
+mod simple;
 mod steps;
 mod swarm;
 

@@ -10,19 +10,19 @@ use eddy::net::Latency;
 use eddy::seed::Seed;
 use eddy::simulation::{Run, Simulation, for_seeds, ms, secs};
 use glomers::Context;
-use kafka::Strategy;
+use kafka::Variant;
 
 use super::{analysis, load, requests};
 
 /// Messages take 1 ms. In a simulation without latency, nothing happens between a request and its reply.
-fn cluster(seed: Seed, nodes: usize, strategy: Strategy) -> Simulation {
+fn cluster(seed: Seed, nodes: usize, strategy: Variant) -> Simulation {
     Simulation::new(seed)
         .nodes(nodes, move |cx: &Context| strategy.node(cx))
         .latency(Latency::constant(ms(1)))
 }
 
 /// Challenges 5a to 5c, for a shorter time.
-fn without_faults(seed: Seed, nodes: usize, strategy: Strategy) -> Run {
+fn without_faults(seed: Seed, nodes: usize, strategy: Variant) -> Run {
     let load = load(nodes, 1000.0).time_limit(secs(2));
     cluster(seed, nodes, strategy).run(load)
 }
@@ -33,7 +33,7 @@ fn errors(run: &Run) -> BTreeSet<ErrorType> {
 
 #[test]
 fn memory_serves_one_node() {
-    let run = without_faults(Seed(1), 1, Strategy::Memory);
+    let run = without_faults(Seed(1), 1, Variant::Memory);
     run.assert_valid();
     assert_eq!(run.messages_per_op(), 0.0);
 }
@@ -41,7 +41,7 @@ fn memory_serves_one_node() {
 #[test]
 fn memory_of_two_nodes_and_read_write_repeat_offsets() {
     for_seeds(1, |seed| {
-        for step in [Strategy::Memory, Strategy::ReadWrite] {
+        for step in [Variant::Memory, Variant::ReadWrite] {
             let errors = errors(&without_faults(seed, 2, step));
             assert!(
                 errors.contains(&ErrorType::InconsistentOffsets),
@@ -54,10 +54,10 @@ fn memory_of_two_nodes_and_read_write_repeat_offsets() {
 #[test]
 fn each_step_from_compare_and_set_on_serves_two_nodes() {
     let steps = [
-        (Strategy::CompareAndSet, 20.0),
-        (Strategy::Leader, 2.0),
-        (Strategy::Copies, 3.0),
-        (Strategy::InSync, 0.5),
+        (Variant::CompareAndSet, 20.0),
+        (Variant::Leader, 2.0),
+        (Variant::Copies, 3.0),
+        (Variant::InSync, 0.5),
     ];
     for (step, messages_max) in steps {
         let run = without_faults(Seed(1), 2, step);
@@ -68,7 +68,7 @@ fn each_step_from_compare_and_set_on_serves_two_nodes() {
 }
 
 /// Kills the first of three nodes for a time.
-fn with_a_kill(seed: Seed, strategy: Strategy, downtime: Duration) -> Run {
+fn with_a_kill(seed: Seed, strategy: Variant, downtime: Duration) -> Run {
     let kill = Kill::of(Target::Node(0)).between(secs(2), secs(2) + downtime);
     let run = cluster(seed, 3, strategy)
         .nemesis(kill)
@@ -89,7 +89,7 @@ fn sent_while_one_is_down(run: &Run) -> usize {
 #[test]
 fn leader_loses_the_logs_of_a_killed_node() {
     for_seeds(1, |seed| {
-        let errors = errors(&with_a_kill(seed, Strategy::Leader, ms(100)));
+        let errors = errors(&with_a_kill(seed, Variant::Leader, ms(100)));
         // Acknowledged messages are gone, or others have their offsets.
         let is_loss = [ErrorType::Unseen, ErrorType::InconsistentOffsets];
         assert!(
@@ -102,8 +102,8 @@ fn leader_loses_the_logs_of_a_killed_node() {
 #[test]
 fn copies_keep_the_logs_of_a_killed_node_but_accept_nothing_meanwhile() {
     for_seeds(1, |seed| {
-        with_a_kill(seed, Strategy::Copies, ms(100)).assert_valid();
-        let run = with_a_kill(seed, Strategy::Copies, secs(4));
+        with_a_kill(seed, Variant::Copies, ms(100)).assert_valid();
+        let run = with_a_kill(seed, Variant::Copies, secs(4));
         run.assert_valid();
         assert_eq!(sent_while_one_is_down(&run), 0);
     });
@@ -112,7 +112,7 @@ fn copies_keep_the_logs_of_a_killed_node_but_accept_nothing_meanwhile() {
 #[test]
 fn in_sync_replaces_a_killed_node() {
     for_seeds(1, |seed| {
-        let run = with_a_kill(seed, Strategy::InSync, secs(4));
+        let run = with_a_kill(seed, Variant::InSync, secs(4));
         run.assert_valid();
         assert!(sent_while_one_is_down(&run) > 80);
     });

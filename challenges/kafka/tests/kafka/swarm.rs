@@ -1,4 +1,4 @@
-//! Clusters, loads and faults drawn at random from a seed.
+//! Clusters, loads and faults generated from a seed.
 
 use eddy::nemesis::{Fault, Kill};
 use eddy::simulation::{Configuration, FaultKind, Run, Swarm, ms, secs};
@@ -6,7 +6,7 @@ use eddy::workload;
 use glomers::prelude::*;
 use kafka::{Kafka, Settings};
 
-/// Draws no kills: [`run`] adds one, since two replicas promise to survive one at a time.
+/// Generates no kills: [`run`] adds one, since two replicas promise to survive one at a time.
 fn swarm() -> Swarm {
     Swarm::of(workload::Kafka)
         .nodes(2..=5)

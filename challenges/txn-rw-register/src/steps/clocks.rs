@@ -1,15 +1,16 @@
-//! Step 5: count on from the wall clock, so that the later of two writes wins. But each transaction costs two messages for
-//! every other node.
+//! Step 5: order transactions with a hybrid logical clock, so that the later of two writes wins.
+//!
+//! Each transaction that writes still costs two messages for every other node.
 
 use glomers::prelude::*;
 
 use crate::Write;
 use crate::node::{Install, Step};
-use crate::stamp::Clock;
-use crate::steps::counters::{commit_at, install_at};
+use crate::steps::counters::{apply_remote, commit_at};
 use crate::store::Store;
+use crate::timestamp::Clock;
 
-/// Sends write sets with their times.
+/// Replicates write sets with timestamps from a hybrid logical clock.
 #[derive(Default)]
 pub struct Clocks {
     clock: Clock,
@@ -21,6 +22,6 @@ impl Step for Clocks {
     }
 
     fn install(&self, sent: &Install, store: &mut Store, cx: &Context) {
-        install_at(&self.clock, sent, store, cx);
+        apply_remote(&self.clock, sent, store, cx);
     }
 }

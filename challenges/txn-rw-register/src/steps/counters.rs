@@ -1,19 +1,21 @@
-//! Step 4: number the transactions, so that the one with the highest number wins on all nodes. But a node that executes many
-//! counts faster: during a partition, its early writes win over later ones of the other side.
+//! Step 4: order transactions with a Lamport clock, and let the greatest timestamp win.
+//!
+//! Replicas converge. But during a partition the busier side counts faster, so its early writes win
+//! over later writes of the other side.
 
 use glomers::prelude::*;
 
 use crate::Write;
 use crate::node::{Install, Step};
-use crate::stamp::{Clock, Stamp};
 use crate::steps::write_sets::write_set;
 use crate::steps::writes::deliver_to_all;
 use crate::store::Store;
+use crate::timestamp::{Clock, Timestamp};
 
-/// Sends write sets with their numbers.
+/// Replicates write sets with Lamport timestamps.
 #[derive(Default)]
 pub struct Counters {
-    /// Without the time, this clock only counts: each number is one more than the highest that it has seen.
+    /// With a wall clock of zero, a hybrid logical clock is a Lamport clock.
     clock: Clock,
 }
 
@@ -23,11 +25,11 @@ impl Step for Counters {
     }
 
     fn install(&self, sent: &Install, store: &mut Store, cx: &Context) {
-        install_at(&self.clock, sent, store, cx);
+        apply_remote(&self.clock, sent, store, cx);
     }
 }
 
-/// Commits a write set with the number or the time that `next` returns.
+/// Commits a write set with the time that `next` returns.
 pub(super) fn commit_at(
     next: impl FnOnce() -> u64,
     writes: Vec<Write>,
@@ -37,14 +39,14 @@ pub(super) fn commit_at(
     let write_set = write_set(writes);
     if !write_set.is_empty() {
         let at = next();
-        store.install(Stamp::of_node(at, cx.id(), cx), &write_set);
+        store.apply(Timestamp::of_node(at, cx.id(), cx), &write_set);
         deliver_to_all(Some(at), &write_set, cx);
     }
 }
 
-/// Installs another node's write set. A transaction that can read it comes later.
-pub(super) fn install_at(clock: &Clock, sent: &Install, store: &mut Store, cx: &Context) {
+/// Applies another node's write set. Any transaction that reads from it gets a later timestamp.
+pub(super) fn apply_remote(clock: &Clock, sent: &Install, store: &mut Store, cx: &Context) {
     let at = sent.at.unwrap_or_default();
     clock.observe(at);
-    store.install(Stamp::of_node(at, cx.sender(), cx), &sent.writes);
+    store.apply(Timestamp::of_node(at, cx.sender(), cx), &sent.writes);
 }

@@ -1,4 +1,6 @@
-//! Step 1: execute transactions on the registers of the node. **Wrong** with several nodes: none sees what the others write.
+//! Step 1: execute transactions on the node's own registers, and replicate nothing.
+//!
+//! **Wrong** with several nodes: no node sees the others' writes.
 
 use glomers::prelude::*;
 
@@ -6,7 +8,7 @@ use crate::Write;
 use crate::node::Step;
 use crate::store::Store;
 
-/// Keeps all writes to itself.
+/// Does not replicate.
 pub struct Local;
 
 impl Step for Local {

@@ -1,5 +1,4 @@
-//! The steps of the lesson, one file each. All but the last decide how the writes of a [`StepNode`](crate::node::StepNode)
-//! travel.
+//! The steps of the lesson, one file each. All but `rounds` implement [`Step`](crate::node::Step).
 
 pub mod clocks;
 pub mod counters;

@@ -1,12 +1,12 @@
-//! Step 6, the solution: write sets wait for each other, and travel in rounds.
+//! The hardened solution: write sets are replicated in rounds, and a restarted node gets them again.
 //!
 //! The state of a node is a function of the *set* of write sets that it has received: for each register, the value with the
-//! latest stamp. Three properties follow.
+//! latest timestamp. Three properties follow.
 //!
 //! * Nodes with the same write sets have the same values, in whatever order they received them.
 //! * A transaction reads from a state that contains each write set as a whole or not at all. If it
 //!   reads one value of a transaction, it reads nothing older than that transaction's other values.
-//! * A stamp is later than those of all values that its transaction may have read, so transactions
+//! * A timestamp is later than those of all values that its transaction may have read, so transactions
 //!   do not read from each other in a cycle.
 //!
 //! This is *read atomic* isolation, one level above monotonic atomic view. DESIGN.md explains which anomalies it permits,
@@ -17,14 +17,14 @@ use std::cell::RefCell;
 use dissemination::{Dissemination, Gossip, Item, Windows};
 use glomers::prelude::*;
 
-use crate::micro_op::perform;
-use crate::stamp::{Clock, Stamp};
+use crate::micro_op::execute;
 use crate::steps::write_sets::write_set;
 use crate::store::Store;
+use crate::timestamp::{Clock, Timestamp};
 use crate::{Key, MicroOp, Write};
 
 /// Interval of the rounds in which write sets travel, by default. Two nodes then exchange about 40
-/// messages a second, however many transactions there are.
+/// messages per second, however many transactions there are.
 pub const ROUND_INTERVAL: Duration = Duration::from_millis(50);
 
 /// A request of a client or of another node.
@@ -44,7 +44,7 @@ pub enum Request {
 #[derive(Serialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum Reply {
-    /// Answers a committed transaction.
+    /// Replies to a committed transaction.
     TxnOk {
         /// The same reads and writes, with the values of the reads.
         txn: Vec<MicroOp>,
@@ -54,7 +54,7 @@ pub enum Reply {
 /// The writes of a transaction: the unit that nodes exchange.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct WriteSet {
-    /// The time of the transaction's stamp.
+    /// The time of the transaction's timestamp.
     at: u64,
     /// The last value written to each register.
     writes: Vec<Write>,
@@ -63,7 +63,7 @@ pub struct WriteSet {
 impl Item for WriteSet {
     type Key = Key;
 
-    /// Returns the registers. Once later write sets of the same origin, whose stamps are later too,
+    /// Returns the registers. Once later write sets of the same origin, whose timestamps are later too,
     /// have overwritten all of them, the write set is no longer sent. A node that misses it has the
     /// values after it, and still has only whole write sets.
     fn keys(&self) -> Vec<Key> {
@@ -92,7 +92,7 @@ impl Registers {
     /// other transaction runs in between.
     fn execute(&self, txn: &mut [MicroOp], wall_clock: Duration) {
         let mut store = self.store.borrow_mut();
-        let writes = write_set(perform(txn, &store));
+        let writes = write_set(execute(txn, &store));
         if writes.is_empty() {
             return;
         }
@@ -100,21 +100,21 @@ impl Registers {
             at: self.clock.tick(wall_clock),
             writes,
         };
-        let stamp = Stamp {
+        let timestamp = Timestamp {
             at: write_set.at,
             origin: self.dissemination.origin(),
         };
-        store.install(stamp, &write_set.writes);
+        store.apply(timestamp, &write_set.writes);
         self.dissemination.publish(write_set);
     }
 
-    /// Installs the write sets of other nodes.
-    fn install(&self, sender: &str, gossip: Gossip<WriteSet>) {
+    /// Applies the write sets of other nodes.
+    fn apply(&self, sender: &str, gossip: Gossip<WriteSet>) {
         let mut store = self.store.borrow_mut();
         for (origin, WriteSet { at, writes }) in self.dissemination.handle(sender, gossip) {
-            // A transaction that can read this gets a later stamp.
+            // A transaction that can read this gets a later timestamp.
             self.clock.observe(at);
-            store.install(Stamp { at, origin }, &writes);
+            store.apply(Timestamp { at, origin }, &writes);
         }
     }
 }
@@ -130,7 +130,7 @@ impl Node for Registers {
                 Some(Reply::TxnOk { txn })
             }
             Request::Gossip(gossip) => {
-                self.install(cx.sender(), gossip);
+                self.apply(cx.sender(), gossip);
                 None
             }
         };

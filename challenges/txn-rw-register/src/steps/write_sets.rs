@@ -1,5 +1,6 @@
-//! Step 3: send all writes of a transaction in one message, its write set. **Wrong**: nodes that receive two write sets in
-//! different orders keep different values.
+//! Step 3: replicate all writes of a transaction together, as its write set.
+//!
+//! **Wrong**: replicas diverge if they receive two write sets in different orders.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +11,7 @@ use crate::steps::writes::deliver_to_all;
 use crate::store::Store;
 use crate::{Integer, Key, Write};
 
-/// Sends the write set of a transaction, until it is acknowledged.
+/// Replicates the write set of each transaction.
 pub struct WriteSets;
 
 impl Step for WriteSets {
@@ -23,7 +24,7 @@ impl Step for WriteSets {
     }
 }
 
-/// Returns the last write to each register: no other may become visible.
+/// Returns the last write to each register. Replicating any other would allow intermediate reads.
 pub(super) fn write_set(writes: Vec<Write>) -> Vec<Write> {
     let last: BTreeMap<Key, Integer> = writes.into_iter().collect();
     last.into_iter().collect()

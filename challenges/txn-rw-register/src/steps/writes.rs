@@ -1,4 +1,6 @@
-//! Step 2: send each write to all other nodes. **Wrong**: they see transactions that are half done.
+//! Step 2: replicate each write in its own message.
+//!
+//! **Wrong**: other nodes see part of a transaction, and values that it went on to overwrite.
 
 use glomers::prelude::*;
 
@@ -6,7 +8,7 @@ use crate::Write;
 use crate::node::{Install, Step};
 use crate::store::Store;
 
-/// Sends each write by itself, until it is acknowledged.
+/// Replicates each write separately.
 pub struct Writes;
 
 impl Step for Writes {
@@ -18,7 +20,7 @@ impl Step for Writes {
     }
 }
 
-/// Sends writes to all other nodes in one message each.
+/// Sends each other node one message with these writes, and retries until it is acknowledged.
 pub(super) fn deliver_to_all(at: Option<u64>, writes: &[Write], cx: &Context) {
     for node in cx.peers() {
         let writes = writes.to_vec();

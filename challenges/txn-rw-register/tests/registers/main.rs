@@ -9,6 +9,7 @@ mod load;
 mod mutants;
 mod official;
 mod options;
+mod simple;
 mod steps;
 mod swarm;
 mod transaction;

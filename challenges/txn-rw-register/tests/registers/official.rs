@@ -7,7 +7,7 @@ use eddy::simulation::{Run, Simulation, for_seeds, secs};
 use crate::checks::overtaken;
 use crate::load::{TOLERANCE, analysis, assert_model, assert_read_atomic, node, transactions};
 
-/// Runs the official load: two clients per node, and a thousand transactions a second.
+/// Runs the official load: two clients per node, and a thousand transactions per second.
 fn official(seed: Seed, nodes: usize, partition: bool, model: &str) -> Run {
     let mut simulation = Simulation::new(seed).nodes(nodes, node);
     if partition {

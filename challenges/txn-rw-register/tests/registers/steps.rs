@@ -4,14 +4,14 @@ use eddy::net::Latency;
 use eddy::seed::Seed;
 use eddy::simulation::{Run, Simulation, for_seeds, ms, secs};
 use glomers::Context;
-use txn_rw_register::Strategy;
+use txn_rw_register::Variant;
 
 use crate::checks::{final_state, fractured_reads, overtaken};
 use crate::load::{TOLERANCE, analysis, assert_model, assert_read_atomic, transactions};
 use crate::transaction::Transactions;
 
 /// Messages overtake each other, and long transactions have many writes.
-fn run(seed: Seed, nodes: usize, strategy: Strategy) -> Run {
+fn run(seed: Seed, nodes: usize, strategy: Variant) -> Run {
     let load = transactions("read-uncommitted").max_txn_length(8);
     let run = Simulation::new(seed)
         .nodes(nodes, move |cx: &Context| strategy.node(cx))
@@ -29,15 +29,15 @@ fn converges(run: &Run) -> bool {
 
 #[test]
 fn local_serves_one_node_and_separates_two() {
-    let alone = run(Seed(1), 1, Strategy::Local);
+    let alone = run(Seed(1), 1, Variant::Local);
     assert_model(&alone, "strict-serializable");
-    assert!(!converges(&run(Seed(1), 2, Strategy::Local)));
+    assert!(!converges(&run(Seed(1), 2, Variant::Local)));
 }
 
 #[test]
 fn writes_show_transactions_that_are_half_done() {
     for_seeds(1, |seed| {
-        let run = run(seed, 3, Strategy::Writes);
+        let run = run(seed, 3, Variant::Writes);
         let types = analysis(&run, "read-committed").anomaly_types();
         assert!(types.contains(&"G1b"), "{types:?}");
         assert_ne!(fractured_reads(&Transactions::of(run.history())), [""; 0]);
@@ -47,7 +47,7 @@ fn writes_show_transactions_that_are_half_done() {
 #[test]
 fn write_sets_are_seen_whole_but_nodes_end_with_different_values() {
     for_seeds(1, |seed| {
-        let run = run(seed, 3, Strategy::WriteSets);
+        let run = run(seed, 3, Variant::WriteSets);
         assert_model(&run, "read-committed");
         assert!(!converges(&run));
     });
@@ -56,7 +56,7 @@ fn write_sets_are_seen_whole_but_nodes_end_with_different_values() {
 #[test]
 fn counters_let_earlier_writes_win_and_clocks_the_later_ones() {
     for_seeds(1, |seed| {
-        for (step, is_fair) in [(Strategy::Counters, false), (Strategy::Clocks, true)] {
+        for (step, is_fair) in [(Variant::Counters, false), (Variant::Clocks, true)] {
             let (transactions, state) = assert_read_atomic(&run(seed, 3, step));
             let overtaken = overtaken(&transactions, &state, TOLERANCE);
             assert_eq!(overtaken.is_empty(), is_fair, "{step:?}: {overtaken:?}");
@@ -66,7 +66,7 @@ fn counters_let_earlier_writes_win_and_clocks_the_later_ones() {
 
 #[test]
 fn rounds_save_most_messages_of_clocks() {
-    let [clocks, rounds] = [Strategy::Clocks, Strategy::Rounds].map(|step| {
+    let [clocks, rounds] = [Variant::Clocks, Variant::Rounds].map(|step| {
         let run = run(Seed(1), 2, step);
         assert_read_atomic(&run);
         run.messages_per_op()

@@ -1,4 +1,4 @@
-//! Clusters, loads and faults drawn at random from a seed.
+//! Clusters, loads and faults generated from a seed.
 
 use eddy::simulation::{Configuration, Run, Swarm, ms};
 use eddy::workload;

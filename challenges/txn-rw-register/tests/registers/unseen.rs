@@ -5,7 +5,7 @@ use eddy::net::Latency;
 use eddy::simulation::{Load, Simulation, for_each_seed, ms, secs};
 use eddy::workload;
 use glomers::Context;
-use txn_rw_register::Strategy;
+use txn_rw_register::Variant;
 
 use crate::checks::{final_state, fractured_reads, write_cycle};
 use crate::load::{assert_model, transactions};
@@ -24,7 +24,7 @@ fn partial_transactions_are_found() {
             .client(0, (1..=50).map(write))
             .client(1, ["txn [[:r 0 nil] [:r 1 nil]]"; 50]);
         let run = Simulation::new(seed)
-            .nodes(2, |cx: &Context| Strategy::Writes.node(cx))
+            .nodes(2, |cx: &Context| Variant::Writes.node(cx))
             .latency(Latency::exponential(ms(50)))
             .run(load);
         run.assert_valid();

@@ -1,4 +1,4 @@
-//! The faults: nodes that are cut off or killed, and messages that are lost, repeated or late.
+//! The faults: nodes that are cut off or killed, and messages that are lost, duplicated or late.
 
 use std::time::Duration;
 
@@ -38,15 +38,16 @@ const MAX_LATENESS_MS: u64 = 2000;
 const MAX_DOWNTIME_MS: u64 = 3000;
 
 impl World {
-    /// Draws the faults of this millisecond.
+    /// Generates the faults of this millisecond.
     pub fn disturb(&mut self) {
         let nodes = self.brokers.len();
         if self.rng.random_bool(self.rates.cuts) {
             let a = self.rng.random_range(0..nodes);
             let b = self.rng.random_range(0..nodes);
-            match self.rng.random_bool(0.5) {
-                true => self.cuts.push((a, b)),
-                false => self.isolate(a),
+            if self.rng.random_bool(0.5) {
+                self.cuts.push((a, b))
+            } else {
+                self.isolate(a)
             }
         }
         if self.rng.random_bool(self.rates.heals) {
@@ -87,9 +88,10 @@ impl World {
         let copies = 1 + usize::from(self.rng.random_bool(self.rates.duplication));
         let mut arrivals = Vec::new();
         for _ in 0..copies {
-            let delay_max_ms = match self.rng.random_bool(self.rates.late) {
-                true => MAX_LATENESS_MS,
-                false => self.rates.delay_max_ms,
+            let delay_max_ms = if self.rng.random_bool(self.rates.late) {
+                MAX_LATENESS_MS
+            } else {
+                self.rates.delay_max_ms
             };
             let delay = Duration::from_millis(self.rng.random_range(0..=delay_max_ms));
             if !self.rng.random_bool(self.rates.loss) {
@@ -114,8 +116,8 @@ impl World {
         }
     }
 
-    /// Returns whether each shard has a running node in sync besides this one. Only then does the
-    /// README promise that a kill loses nothing.
+    /// Returns whether each shard has a running node in sync besides this one. Only then does
+    /// DESIGN.md promise that a kill loses nothing.
     fn may_die(&self, node: usize) -> bool {
         let survives = |leadership: &Leadership| {
             leadership.in_sync.iter().any(|member| {

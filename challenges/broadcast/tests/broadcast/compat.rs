@@ -1,4 +1,4 @@
-//! The constructors of earlier releases.
+//! The public constructors that the lesson does not use.
 
 use broadcast::Strategy;
 use broadcast::batches::Batches;
@@ -26,8 +26,8 @@ fn flood_creates_the_step_that_its_arguments_describe() {
         (Graph::Tree, false, Strategy::Tree),
         (Graph::Star, false, Strategy::Star),
     ] {
-        let former = run(move |cx| Flood::new(cx, graph, retries));
-        former.assert_same(&run(move |cx| strategy.node(cx)));
+        let constructed = run(move |cx| Flood::new(cx, graph, retries));
+        constructed.assert_same(&run(move |cx| strategy.node(cx)));
     }
 }
 

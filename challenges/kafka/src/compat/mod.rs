@@ -1,17 +1,13 @@
-//! The steps of the lesson by name.
+//! Public items that other crates may depend on. Neither the lesson nor the binary uses them.
+//!
+//! Callers may match on [`Strategy`] exhaustively, so new strategies go into [`Variant`].
 
 use clap::ValueEnum;
 use glomers::{AnyNode, Context};
 
-use crate::node::StepNode;
-use crate::steps::compare_and_set::CompareAndSet;
-use crate::steps::copies::Copies;
-use crate::steps::leader::Leader;
-use crate::steps::memory::Memory;
-use crate::steps::read_write::ReadWrite;
-use crate::{Kafka, Settings};
+use crate::Variant;
 
-/// Where the logs are: the steps of the lesson, in its order.
+/// The steps of the lesson and the hardened solution. [`Variant`] has these and the one-file solution.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Strategy {
     /// Keep the logs in memory. Wrong with several nodes: each node has its own logs.
@@ -31,13 +27,14 @@ pub enum Strategy {
 impl Strategy {
     /// Creates a node that follows this strategy.
     pub fn node(self, cx: &Context) -> AnyNode {
-        match self {
-            Self::Memory => AnyNode::new(StepNode::new(Memory)),
-            Self::ReadWrite => AnyNode::new(StepNode::new(ReadWrite)),
-            Self::CompareAndSet => AnyNode::new(StepNode::new(CompareAndSet)),
-            Self::Leader => AnyNode::new(StepNode::new(Leader)),
-            Self::Copies => AnyNode::new(StepNode::new(Copies::default())),
-            Self::InSync => AnyNode::new(Kafka::new(cx, Settings::default())),
-        }
+        let variant = match self {
+            Self::Memory => Variant::Memory,
+            Self::ReadWrite => Variant::ReadWrite,
+            Self::CompareAndSet => Variant::CompareAndSet,
+            Self::Leader => Variant::Leader,
+            Self::Copies => Variant::Copies,
+            Self::InSync => Variant::InSync,
+        };
+        variant.node(cx)
     }
 }

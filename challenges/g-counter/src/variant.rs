@@ -1,4 +1,4 @@
-//! The steps of the lesson by name.
+//! The values of `--strategy`, in the order of the lesson.
 
 use clap::ValueEnum;
 use glomers::{AnyNode, Context};
@@ -9,11 +9,12 @@ use crate::steps::compare_and_set::CompareAndSet;
 use crate::steps::memory::Memory;
 use crate::steps::one_key::OneKey;
 use crate::steps::own_key::OwnKey;
-use crate::{Ack, GCounter};
+use crate::{Ack, GCounter, simple};
 
-/// Where the sum is, and how nodes change and read it: the steps of the lesson, in its order.
+/// A value of `--strategy`: a step of the lesson, or one of the two solutions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub enum Strategy {
+#[non_exhaustive]
+pub enum Variant {
     /// Read the sum, then write the new sum. Wrong: concurrent adds cause lost updates.
     OneKey,
     /// Update the sum with compare-and-set. Wrong: reads can be stale.
@@ -24,12 +25,14 @@ pub enum Strategy {
     OwnKey,
     /// Serve reads from a cache. Wrong: a restarted node counts from zero.
     Memory,
-    /// Version each node's key so that restarts are safe, and batch adds.
+    /// The one-file solution: cache all totals, and update this node's with compare-and-set.
+    Simple,
+    /// The hardened solution: versioned keys, group commit, and refreshes on demand.
     Versions,
 }
 
-impl Strategy {
-    /// Creates a node that follows this strategy.
+impl Variant {
+    /// Creates a node of this variant.
     pub fn node(self, _: &Context) -> AnyNode {
         match self {
             Self::OneKey => AnyNode::new(StepNode(OneKey)),
@@ -37,6 +40,7 @@ impl Strategy {
             Self::ChangeFirst => AnyNode::new(StepNode(ChangeFirst)),
             Self::OwnKey => AnyNode::new(StepNode(OwnKey::default())),
             Self::Memory => AnyNode::new(StepNode(Memory::default())),
+            Self::Simple => AnyNode::new(simple::Counter::default()),
             Self::Versions => AnyNode::new(GCounter::new(Ack::SeqKv, Ack::SeqKv.period())),
         }
     }

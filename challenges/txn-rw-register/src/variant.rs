@@ -1,4 +1,4 @@
-//! The steps of the lesson by name.
+//! The values of `--strategy`, in the order of the lesson.
 
 use clap::ValueEnum;
 use glomers::{AnyNode, Context};
@@ -9,11 +9,12 @@ use crate::steps::counters::Counters;
 use crate::steps::local::Local;
 use crate::steps::write_sets::WriteSets;
 use crate::steps::writes::Writes;
-use crate::{ROUND_INTERVAL, Registers};
+use crate::{ROUND_INTERVAL, Registers, simple};
 
-/// How writes travel between nodes: the steps of the lesson, in its order.
+/// A value of `--strategy`: a step of the lesson, or one of the two solutions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub enum Strategy {
+#[non_exhaustive]
+pub enum Variant {
     /// Do not replicate. Wrong with several nodes: no node sees the others' writes.
     Local,
     /// Replicate each write separately. Wrong: nodes see partial transactions.
@@ -24,12 +25,14 @@ pub enum Strategy {
     Counters,
     /// Take timestamps from the wall clock, so that the last write wins.
     Clocks,
-    /// Batch transactions, and gossip them in rounds.
+    /// The one-file solution: the last write wins, and writes are replicated in batches.
+    Simple,
+    /// The hardened solution: replicate in rounds, and restore a node after a restart.
     Rounds,
 }
 
-impl Strategy {
-    /// Creates a node that follows this strategy.
+impl Variant {
+    /// Creates a node of this variant.
     pub fn node(self, cx: &Context) -> AnyNode {
         match self {
             Self::Local => AnyNode::new(StepNode::new(Local)),
@@ -37,6 +40,7 @@ impl Strategy {
             Self::WriteSets => AnyNode::new(StepNode::new(WriteSets)),
             Self::Counters => AnyNode::new(StepNode::new(Counters::default())),
             Self::Clocks => AnyNode::new(StepNode::new(Clocks::default())),
+            Self::Simple => AnyNode::new(simple::Registers::default()),
             Self::Rounds => AnyNode::new(Registers::new(cx, ROUND_INTERVAL)),
         }
     }

@@ -6,17 +6,17 @@ use std::time::Duration;
 use dissemination::Origin;
 use glomers::Context;
 
-/// The stamp of a transaction. No two transactions have the same one.
+/// The timestamp of a transaction. No two transactions have the same one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Stamp {
+pub(crate) struct Timestamp {
     /// Time of the node's [`Clock`]. An origin uses each time once.
     pub(crate) at: u64,
-    /// The incarnation of a node that executed the transaction; it orders stamps of the same time.
+    /// The incarnation of a node that executed the transaction; it breaks ties.
     pub(crate) origin: Origin,
 }
 
-impl Default for Stamp {
-    /// Returns a stamp that is earlier than all others.
+impl Default for Timestamp {
+    /// Returns a timestamp that is earlier than all others.
     fn default() -> Self {
         Self {
             at: 0,
@@ -28,8 +28,8 @@ impl Default for Stamp {
     }
 }
 
-impl Stamp {
-    /// Returns the stamp of a node's transaction, if nodes are never restarted.
+impl Timestamp {
+    /// Returns the timestamp of a node's transaction, if nodes are never restarted.
     pub(crate) fn of_node(at: u64, node: &str, cx: &Context) -> Self {
         let node = cx.nodes().iter().position(|it| **it == *node);
         let origin = Origin {
@@ -40,10 +40,10 @@ impl Stamp {
     }
 }
 
-/// A hybrid clock: ahead of all times that this node has seen, and never behind its wall clock
+/// A hybrid logical clock: ahead of all times that this node has seen, and never behind its wall clock
 /// (Kulkarni et al., "Logical Physical Clocks", 2014).
 ///
-/// The first property is that of Lamport's clock, and isolation needs no more. The second is for
+/// The first property is that of a Lamport clock, and isolation needs no more. The second is for
 /// users. A purely logical clock counts transactions, so after a partition the busier side would win
 /// over the later one, and the writes of a restarted node, which counts from zero, would lose until
 /// it has heard from others.

@@ -1,0 +1,169 @@
+//! Broadcast in one file: a star, with batches and piggybacked acknowledgements.
+//!
+//! The first node is the *hub*, and the others are *leaves*. A leaf sends each new value to the hub
+//! at once. The hub collects values, and sends every leaf one batch per *round*. A value therefore
+//! takes at most two hops and one round, and the hub's messages do not grow in number with the load.
+//!
+//! There is only one kind of message between nodes. A node appends the values that it must pass on
+//! to a log. Each [`Batch`] carries the part of that log that the receiver has not acknowledged,
+//! and acknowledges the receiver's log in turn. The next batch thus replaces a lost one.
+//!
+//! This survives partitions and lost, duplicated or reordered messages. It does not survive a crash,
+//! because values are only in memory. While the hub is unreachable, values wait at their leaves.
+//!
+//! To run this file as a program, depend on `glomers` and `serde`, and add:
+//! `fn main() -> std::process::ExitCode { run(|_| Broadcast::default()) }`
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use glomers::prelude::*;
+
+/// The time between the hub's batches. A longer round saves messages, but challenge 3d allows only
+/// 600 ms for one round and two hops of 100 ms. This leaves 50 ms for a busy machine.
+const ROUND: Duration = Duration::from_millis(350);
+
+/// The time between a leaf's retries. A shorter interval repairs a loss sooner, but most of these
+/// messages are unnecessary, and at 1 s they would add 0.1 msgs/op to challenge 3d.
+const RETRY_INTERVAL: Duration = Duration::from_secs(2);
+
+#[derive(Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Request {
+    Topology,
+    Broadcast { message: i64 },
+    Read,
+    Batch(Batch),
+}
+
+#[derive(Serialize)]
+#[serde(tag = "type", rename_all = "snake_case")]
+pub enum Reply {
+    TopologyOk,
+    BroadcastOk,
+    ReadOk { messages: BTreeSet<i64> },
+}
+
+/// The message between the hub and a leaf, in both directions. It gets no reply.
+#[derive(Serialize, Deserialize)]
+#[serde(tag = "type", rename = "batch")]
+pub struct Batch {
+    /// The values of the sender's log that the receiver has not acknowledged.
+    values: Vec<i64>,
+    /// The length of the sender's log.
+    end: usize,
+    /// How many values of the receiver's log the sender has.
+    ack: usize,
+}
+
+/// What a node knows about its exchange with one neighbour.
+#[derive(Default)]
+struct Link {
+    /// How many values of our log the neighbour has acknowledged.
+    acked: usize,
+    /// How many values of the neighbour's log we have.
+    received: usize,
+    /// Whether the neighbour has sent values since our last batch.
+    owes_ack: bool,
+}
+
+#[derive(Default)]
+pub struct Broadcast {
+    /// Every value that this node knows.
+    seen: RefCell<BTreeSet<i64>>,
+    /// The values to pass on: all values at the hub, and those of its own clients at a leaf.
+    log: RefCell<Vec<i64>>,
+    links: RefCell<BTreeMap<NodeId, Link>>,
+}
+
+impl Node for Broadcast {
+    type Request = Request;
+    type Reply = Option<Reply>;
+
+    async fn handle(&self, request: Request, cx: &Context) -> Result<Option<Reply>> {
+        Ok(match request {
+            // The star ignores the suggested topology.
+            Request::Topology => Some(Reply::TopologyOk),
+            Request::Broadcast { message } => {
+                self.broadcast(message, cx);
+                Some(Reply::BroadcastOk)
+            }
+            Request::Read => Some(Reply::ReadOk {
+                messages: self.seen.borrow().clone(),
+            }),
+            Request::Batch(batch) => {
+                self.receive(batch, cx);
+                None
+            }
+        })
+    }
+
+    async fn background(&self, cx: &Context) {
+        let interval = if is_hub(cx) { ROUND } else { RETRY_INTERVAL };
+        loop {
+            cx.sleep(interval).await;
+            self.flush(cx);
+        }
+    }
+}
+
+impl Broadcast {
+    /// Accepts a client's value. The hub holds it until the next round, and a leaf sends it now.
+    fn broadcast(&self, value: i64, cx: &Context) {
+        if self.seen.borrow_mut().insert(value) {
+            self.log.borrow_mut().push(value);
+            if !is_hub(cx) {
+                self.flush(cx);
+            }
+        }
+    }
+
+    /// Sends a batch to each neighbour that may be missing values or an acknowledgement.
+    fn flush(&self, cx: &Context) {
+        let log = self.log.borrow();
+        let mut links = self.links.borrow_mut();
+        for neighbour in neighbours(cx) {
+            let link = links.entry(neighbour.clone()).or_default();
+            if link.acked < log.len() || link.owes_ack {
+                let batch = Batch {
+                    values: log.iter().skip(link.acked).copied().collect(),
+                    end: log.len(),
+                    ack: link.received,
+                };
+                cx.send(neighbour, &batch);
+                link.owes_ack = false;
+            }
+        }
+    }
+
+    /// Stores a neighbour's values, and records its acknowledgement.
+    fn receive(&self, batch: Batch, cx: &Context) {
+        let mut links = self.links.borrow_mut();
+        let link = links.entry(cx.sender().into()).or_default();
+        // A batch starts at a position that we have acknowledged, so it never leaves a gap. Taking
+        // the maximum keeps a delayed batch from undoing a newer one.
+        link.received = link.received.max(batch.end);
+        link.acked = link.acked.max(batch.ack);
+        // An empty batch is not acknowledged, so an idle link falls silent.
+        link.owes_ack |= !batch.values.is_empty();
+
+        for value in batch.values {
+            if self.seen.borrow_mut().insert(value) && is_hub(cx) {
+                self.log.borrow_mut().push(value);
+            }
+        }
+    }
+}
+
+/// Every node gets the same list of nodes in `init`, so all agree on the hub without a message.
+fn is_hub(cx: &Context) -> bool {
+    *cx.nodes()[0] == *cx.id()
+}
+
+/// Returns all leaves for the hub, and the hub for a leaf.
+fn neighbours(cx: &Context) -> &[NodeId] {
+    if is_hub(cx) {
+        cx.peers()
+    } else {
+        &cx.nodes()[..1]
+    }
+}

@@ -1,0 +1,70 @@
+//! The one-file solution. `EDDY_SEEDS=200` runs these tests on more seeds.
+
+use broadcast::Variant;
+use eddy::nemesis::{Fault, Partition};
+use eddy::net::Latency;
+use eddy::seed::Seed;
+use eddy::simulation::{FaultKind, Simulation, Swarm, for_seeds, ms, secs};
+use eddy::workload;
+use glomers::{AnyNode, Context};
+
+use crate::rig::{assert_whole_after, load};
+
+fn node(cx: &Context) -> AnyNode {
+    Variant::Simple.node(cx)
+}
+
+fn cluster(seed: Seed, count: usize) -> Simulation {
+    Simulation::new(seed)
+        .nodes(count, node)
+        .latency(Latency::constant(ms(100)))
+}
+
+/// The limits of 3d imply those of 3e.
+#[test]
+fn challenge_3d_takes_at_most_1_4_messages_per_operation() {
+    for_seeds(1, |seed| {
+        let run = cluster(seed, 25).run(load());
+        run.assert_valid();
+        assert!(run.messages_per_op() <= 1.4, "{}", run.messages_per_op());
+        assert!(run.stable_latency(0.5) < ms(400));
+        assert!(run.stable_latency(1.0) < ms(600));
+    });
+}
+
+/// The slowest repair is a leaf's retry, followed by one round and two hops.
+#[test]
+fn every_value_is_everywhere_three_seconds_after_a_partition() {
+    for_seeds(3, |seed| {
+        let run = cluster(seed, 5)
+            .nemesis(Partition::halves().between(secs(2), secs(7)))
+            .run(load().rate(20.0).time_limit(secs(12)));
+        run.assert_valid();
+        assert!(run.net().dropped > 0, "the partition never cut anything");
+        assert_whole_after(&run, 5, secs(7), secs(3));
+    });
+}
+
+#[test]
+fn idle_cluster_falls_silent() {
+    let run = cluster(Seed(1), 5)
+        .record_all_messages()
+        .run(load().time_limit(secs(2)));
+    run.assert_valid();
+    let mut events = run.journal().events().iter();
+    let last_batch = events.rfind(|event| event.message.body.contains("batch"));
+    assert!(last_batch.expect("nodes send batches").time < secs(6));
+    assert!(run.virtual_time() > secs(12));
+}
+
+#[test]
+fn random_faults_other_than_crashes_lose_no_value() {
+    let swarm = Swarm::of(workload::Broadcast)
+        .nodes(1..=12)
+        .latency_up_to(ms(200))
+        .without(&[FaultKind::Kill]);
+    swarm.for_each(5, |drawn| {
+        let simulation = drawn.simulation().nodes(drawn.nodes, node);
+        simulation.run(drawn.load()).assert_valid();
+    });
+}

@@ -1,0 +1,83 @@
+//! What nodes do when another program has written to their keys in seq-kv.
+
+use std::time::Duration;
+
+use g_counter::Variant;
+use glomers::{Context, Link, Seams};
+use serde_json::{Value, json};
+use tokio::runtime::Builder;
+use tokio::time::timeout;
+
+/// Runs n0 against a seq-kv in which `key` holds a string, and sends it one client's request.
+/// Returns the error that stopped the node, or the reply that the client got.
+fn outcome(variant: Variant, key: &str, request: Value) -> Result<Value, String> {
+    let (link, to_node, mut from_node) = Link::in_memory();
+    let send = |src: &str, body: Value| {
+        let message = json!({"src": src, "dest": "n0", "body": body});
+        to_node.send(message.to_string().into()).unwrap();
+    };
+    let init = json!({"type": "init", "msg_id": 1, "node_id": "n0", "node_ids": ["n0", "n1"]});
+    send("c0", init);
+    send("c1", request);
+    let store = async {
+        while let Some(line) = from_node.recv().await {
+            let message: Value = serde_json::from_str(&line).unwrap();
+            let body = &message["body"];
+            if message["dest"] == "c1" {
+                return body.clone();
+            }
+            if message["dest"] == "seq-kv" {
+                let mut reply = match (body["type"].as_str().unwrap(), body["key"] == key) {
+                    ("read", true) => json!({"type": "read_ok", "value": "foreign"}),
+                    ("read", false) => json!({"type": "error", "code": 20}),
+                    ("cas", true) => json!({"type": "error", "code": 22}),
+                    (other, _) => json!({"type": format!("{other}_ok")}),
+                };
+                reply["in_reply_to"] = body["msg_id"].clone();
+                send("seq-kv", reply);
+            }
+        }
+        std::future::pending().await
+    };
+    let node = glomers::serve(link, Seams::simulated(1), move |cx: &Context| {
+        variant.node(cx)
+    });
+    let first = async {
+        tokio::select! {
+            biased;
+            stopped = node => Err(stopped.unwrap_err().to_string()),
+            reply = store => Ok(reply),
+        }
+    };
+    Builder::new_current_thread()
+        .enable_time()
+        .start_paused(true)
+        .build_local(Default::default())
+        .unwrap()
+        .block_on(async { timeout(Duration::from_secs(60), first).await })
+        .expect("the node neither replies nor stops")
+}
+
+#[test]
+fn hardened_node_stops_and_names_the_key_and_its_value() {
+    for key in ["n0", "n1"] {
+        let read = json!({"type": "read", "msg_id": 1});
+        let error = outcome(Variant::Versions, key, read).unwrap_err();
+        let expected = format!(r#"key "{key}" of seq-kv holds "foreign""#);
+        assert!(error.contains(&expected), "{error}");
+    }
+}
+
+#[test]
+fn one_file_solution_fails_the_add() {
+    let add = json!({"type": "add", "msg_id": 1, "delta": 1});
+    let reply = outcome(Variant::Simple, "n0", add).unwrap();
+    assert_eq!(reply["type"], "error");
+    assert!(
+        reply["text"]
+            .as_str()
+            .unwrap()
+            .contains("cannot read key n0"),
+        "{reply}"
+    );
+}

@@ -1,0 +1,219 @@
+//! A Kafka-style log in one file: one leader per key, and asynchronous replication in batches.
+//!
+//! The logs are partitioned by key. A hash of the key names its *leader*, the only node that assigns
+//! offsets in that log. Other nodes forward sends to the leader, so no two nodes ever have to agree
+//! on an offset, and lin-kv is not needed.
+//!
+//! Every node keeps a replica of every log and of the committed offsets, so only sends are ever
+//! forwarded. A node collects its changes, and delivers them to the others as one [`Batch`] per
+//! round. Batches may arrive late, twice or out of order. That is harmless, because each record
+//! carries its offset, a poll stops at the first gap, and committed offsets only grow.
+//!
+//! This survives partitions, although a send times out while its leader is unreachable. Replicas
+//! lag by up to one round and one hop, or until a partition heals. It does not survive a crash: a
+//! restarted leader has lost its logs, and assigns the same offsets again. Nor does it survive a
+//! network that duplicates requests, because the leader would append a forwarded send twice.
+//!
+//! To run this file as a program, depend on `glomers` and `serde`, and add:
+//! `fn main() -> std::process::ExitCode { run(|_| Kafka::default()) }`
+
+use std::collections::BTreeMap;
+
+use glomers::prelude::*;
+use glomers::stable_hash;
+
+/// The time between batches. At 50 ms, replication costs two nodes 80 messages per second, which is
+/// small beside the forwarded sends of challenge 5c. A longer round would only make polls staler.
+const ROUND: Duration = Duration::from_millis(50);
+
+/// The name of a log.
+type Key = String;
+
+/// The position of a message in its log. The first message has offset 0.
+type Offset = u64;
+
+/// An offset in each of several logs.
+type Offsets = BTreeMap<Key, Offset>;
+
+/// Consecutive messages of several logs, with their offsets.
+type Messages = BTreeMap<Key, Vec<(Offset, Value)>>;
+
+#[derive(Serialize, Deserialize)]
+#[serde(tag = "type", rename_all = "snake_case")]
+pub enum Request {
+    Send { key: Key, msg: Value },
+    Poll { offsets: Offsets },
+    CommitOffsets { offsets: Offsets },
+    ListCommittedOffsets { keys: Vec<Key> },
+    Replicate(Batch),
+}
+
+#[derive(Serialize)]
+#[serde(tag = "type", rename_all = "snake_case")]
+pub enum Reply {
+    SendOk { offset: Offset },
+    PollOk { msgs: Messages },
+    CommitOffsetsOk,
+    ListCommittedOffsetsOk { offsets: Offsets },
+    ReplicateOk,
+}
+
+/// The leader's reply to a forwarded send.
+#[derive(Deserialize)]
+struct SendOk {
+    offset: Offset,
+}
+
+/// The changes that one node made during one round.
+#[derive(Clone, Default, Serialize, Deserialize)]
+pub struct Batch {
+    /// The messages that the node appended as a leader.
+    records: Vec<Record>,
+    /// The offsets that the node's clients committed.
+    committed: Offsets,
+}
+
+/// A message, and the place that its leader gave it.
+#[derive(Clone, Serialize, Deserialize)]
+struct Record {
+    key: Key,
+    offset: Offset,
+    msg: Value,
+}
+
+#[derive(Default)]
+pub struct Kafka {
+    /// All logs. A log that another node leads has a gap while one of its batches is missing.
+    logs: RefCell<BTreeMap<Key, BTreeMap<Offset, Value>>>,
+    /// How far consumers have processed each log.
+    committed: RefCell<Offsets>,
+    /// This node's changes since the last round.
+    unsent: RefCell<Batch>,
+}
+
+impl Node for Kafka {
+    type Request = Request;
+    type Reply = Reply;
+
+    async fn handle(&self, request: Request, cx: &Context) -> Result<Reply> {
+        Ok(match request {
+            Request::Send { key, msg } => Reply::SendOk {
+                offset: self.send(key, msg, cx).await?,
+            },
+            Request::Poll { offsets } => Reply::PollOk {
+                msgs: self.poll(offsets),
+            },
+            Request::CommitOffsets { offsets } => {
+                self.commit(&offsets);
+                Reply::CommitOffsetsOk
+            }
+            Request::ListCommittedOffsets { keys } => Reply::ListCommittedOffsetsOk {
+                offsets: self.list_committed(keys),
+            },
+            Request::Replicate(batch) => {
+                self.apply(batch);
+                Reply::ReplicateOk
+            }
+        })
+    }
+
+    async fn background(&self, cx: &Context) {
+        loop {
+            cx.sleep(ROUND).await;
+            self.replicate(cx);
+        }
+    }
+}
+
+impl Kafka {
+    /// Appends a message at the leader of its key, and returns its offset.
+    async fn send(&self, key: Key, msg: Value, cx: &Context) -> Result<Offset> {
+        let leader = leader_of(&key, cx);
+        if leader == cx.id() {
+            return Ok(self.append(key, msg));
+        }
+        // After a timeout the leader may have the message, and a retry could append it twice. The
+        // client gets the timeout instead, which tells it that the outcome is unknown.
+        let reply: SendOk = cx.call(leader, &Request::Send { key, msg }).await?;
+        Ok(reply.offset)
+    }
+
+    /// Appends a message to a log that this node leads. Such a log has no gaps.
+    fn append(&self, key: Key, msg: Value) -> Offset {
+        let mut logs = self.logs.borrow_mut();
+        let log = logs.entry(key.clone()).or_default();
+        let offset = log.len() as Offset;
+        log.insert(offset, msg.clone());
+
+        let record = Record { key, offset, msg };
+        self.unsent.borrow_mut().records.push(record);
+        offset
+    }
+
+    /// Returns the messages of each log from the given offset up to the first gap. A consumer that
+    /// read past a gap would never come back for the missing messages.
+    fn poll(&self, offsets: Offsets) -> Messages {
+        let logs = self.logs.borrow();
+        let mut found = Messages::new();
+        for (key, from) in offsets {
+            let Some(log) = logs.get(&key) else { continue };
+            let messages: Vec<_> = (from..=Offset::MAX)
+                .map_while(|offset| Some((offset, log.get(&offset)?.clone())))
+                .collect();
+            if !messages.is_empty() {
+                found.insert(key, messages);
+            }
+        }
+        found
+    }
+
+    /// Records a consumer's progress. Any node can do that, because merging needs no leader.
+    fn commit(&self, offsets: &Offsets) {
+        merge(&mut self.committed.borrow_mut(), offsets);
+        merge(&mut self.unsent.borrow_mut().committed, offsets);
+    }
+
+    /// Returns the committed offsets of those keys that have one.
+    fn list_committed(&self, keys: Vec<Key>) -> Offsets {
+        let committed = self.committed.borrow();
+        keys.into_iter()
+            .filter_map(|key| committed.get(&key).map(|&offset| (key, offset)))
+            .collect()
+    }
+
+    /// Sends this round's changes to all other nodes. `deliver` retries until it gets a reply.
+    fn replicate(&self, cx: &Context) {
+        let batch = self.unsent.take();
+        if batch.records.is_empty() && batch.committed.is_empty() {
+            return;
+        }
+        for peer in cx.peers() {
+            cx.deliver(peer, Request::Replicate(batch.clone()));
+        }
+    }
+
+    /// Applies another node's changes. Applying a batch a second time changes nothing.
+    fn apply(&self, batch: Batch) {
+        let mut logs = self.logs.borrow_mut();
+        for Record { key, offset, msg } in batch.records {
+            logs.entry(key).or_default().insert(offset, msg);
+        }
+        merge(&mut self.committed.borrow_mut(), &batch.committed);
+    }
+}
+
+/// Returns the leader of a key. All nodes have the same list of nodes and the same hash function, so
+/// they agree on the leader without a message.
+fn leader_of<'a>(key: &str, cx: &'a Context) -> &'a str {
+    let nodes = cx.nodes();
+    let index = stable_hash(key.as_bytes()) % nodes.len() as u64;
+    &nodes[index as usize]
+}
+
+/// Keeps the greater offset of each key, so that a delayed commit cannot move a consumer backward.
+fn merge(known: &mut Offsets, offsets: &Offsets) {
+    for (key, &offset) in offsets {
+        let greatest = known.entry(key.clone()).or_default();
+        *greatest = offset.max(*greatest);
+    }
+}

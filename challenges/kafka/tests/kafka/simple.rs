@@ -1,0 +1,73 @@
+//! The one-file solution. `EDDY_SEEDS=200` runs these tests on more seeds.
+
+use eddy::history::Kind;
+use eddy::net::{EventKind, Latency};
+use eddy::seed::Seed;
+use eddy::simulation::{FaultKind, Simulation, Swarm, for_seeds, ms, secs};
+use eddy::steering::Schedule;
+use eddy::workload;
+use glomers::{AnyNode, Context};
+use kafka::Variant;
+use serde_json::{Value, json};
+
+use super::{analysis, load, requests};
+
+fn node(cx: &Context) -> AnyNode {
+    Variant::Simple.node(cx)
+}
+
+#[test]
+fn challenge_5c_takes_at_most_0_7_messages_per_operation() {
+    for_seeds(1, |seed| {
+        let run = Simulation::new(seed)
+            .nodes(2, node)
+            .run(load(2, 1000.0).time_limit(secs(3)));
+        run.assert_valid();
+        assert!(requests(&run).all(|(_, completion)| completion.kind == Kind::Ok));
+        assert!(run.messages_per_op() <= 0.7, "{}", run.messages_per_op());
+        assert!(analysis(&run).worst_realtime_lag() < ms(500));
+    });
+}
+
+#[test]
+fn offsets_committed_during_a_partition_reach_every_node() {
+    let commands = r#"
+        {"at": 1, "do": "cut", "groups": [["n0"], ["n1"], ["n2"]]}
+        {"at": 2, "do": "request", "node": "n0", "body": {"type": "commit_offsets", "offsets": {"a": 5}}}
+        {"at": 3, "do": "request", "node": "n1", "body": {"type": "commit_offsets", "offsets": {"a": 3, "b": 1}}}
+        {"at": 4, "do": "heal"}
+        {"at": 7, "do": "request", "node": "n0", "body": {"type": "list_committed_offsets", "keys": ["a", "b", "c"]}}
+        {"at": 7, "do": "request", "node": "n1", "body": {"type": "list_committed_offsets", "keys": ["a", "b", "c"]}}
+        {"at": 7, "do": "request", "node": "n2", "body": {"type": "list_committed_offsets", "keys": ["a", "b", "c"]}}
+    "#;
+    let names = ["n0", "n1", "n2"].map(str::to_owned);
+    let run = Simulation::new(Seed(1))
+        .nodes(3, node)
+        .latency(Latency::constant(ms(10)))
+        .commands(Schedule::parse(commands, &names).unwrap())
+        .record_all_messages()
+        .run(load(3, 0.0).time_limit(secs(8)));
+    let events = run.journal().events().iter();
+    let listed: Vec<Value> = events
+        .filter(|event| event.kind == EventKind::Send)
+        .map(|event| serde_json::from_str::<Value>(&event.message.body).unwrap())
+        .filter(|body| body["type"] == "list_committed_offsets_ok")
+        .map(|body| body["offsets"].clone())
+        .collect();
+    assert!(run.net().dropped > 0, "the partition never cut anything");
+    assert_eq!(listed[..3], vec![json!({"a": 5, "b": 1}); 3]);
+}
+
+#[test]
+fn random_faults_other_than_crashes_and_duplicates_lose_no_message() {
+    let swarm = Swarm::of(workload::Kafka)
+        .nodes(2..=5)
+        .rate(50.0..=200.0)
+        .latency_up_to(ms(100))
+        .time_limit(secs(12), secs(4))
+        .without(&[FaultKind::Kill, FaultKind::Duplication]);
+    swarm.for_each(3, |drawn| {
+        let simulation = drawn.simulation().nodes(drawn.nodes, node);
+        simulation.run(drawn.load()).assert_valid();
+    });
+}

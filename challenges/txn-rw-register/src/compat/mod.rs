@@ -1,0 +1,40 @@
+//! Public items that other crates may depend on. Neither the lesson nor the binary uses them.
+//!
+//! Callers may match on [`Strategy`] exhaustively, so new strategies go into [`Variant`].
+
+use clap::ValueEnum;
+use glomers::{AnyNode, Context};
+
+use crate::Variant;
+
+/// The steps of the lesson and the hardened solution. [`Variant`] has these and the one-file solution.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub enum Strategy {
+    /// Do not replicate. Wrong with several nodes: no node sees the others' writes.
+    Local,
+    /// Replicate each write separately. Wrong: nodes see partial transactions.
+    Writes,
+    /// Replicate a transaction's writes together. Wrong: replicas diverge.
+    WriteSets,
+    /// Give each transaction a logical timestamp, and let the highest one win.
+    Counters,
+    /// Take timestamps from the wall clock, so that the last write wins.
+    Clocks,
+    /// Batch transactions, and gossip them in rounds.
+    Rounds,
+}
+
+impl Strategy {
+    /// Creates a node that follows this strategy.
+    pub fn node(self, cx: &Context) -> AnyNode {
+        let variant = match self {
+            Self::Local => Variant::Local,
+            Self::Writes => Variant::Writes,
+            Self::WriteSets => Variant::WriteSets,
+            Self::Counters => Variant::Counters,
+            Self::Clocks => Variant::Clocks,
+            Self::Rounds => Variant::Rounds,
+        };
+        variant.node(cx)
+    }
+}

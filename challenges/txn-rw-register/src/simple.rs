@@ -1,0 +1,165 @@
+//! Totally available transactions in one file: execute locally, and let the last write win.
+//!
+//! Every node has all registers. It executes a transaction in one step and replies at once, so a
+//! partition never delays a client. All writes of a transaction get the same [`Timestamp`], and a
+//! register keeps the value with the greatest one. Replicas therefore converge, in whatever order
+//! the writes reach them.
+//!
+//! Once per round, a node delivers its latest write to each register to the other nodes, which apply
+//! the whole batch in one step. Nobody sees half of a transaction, or a value that its transaction
+//! went on to overwrite. That is *read atomic* isolation, which implies read committed.
+//!
+//! This survives partitions and lost, duplicated or reordered messages. It does not survive a crash:
+//! a restarted node is empty, and nobody sends it the earlier writes again. Like every totally
+//! available store, it allows stale reads and lost updates.
+//!
+//! To run this file as a program, depend on `glomers` and `serde`, and add:
+//! `fn main() -> std::process::ExitCode { run(|_| Registers::default()) }`
+
+use std::collections::BTreeMap;
+
+use glomers::prelude::*;
+
+/// The time between batches. At 100 ms, two nodes exchange 40 messages per second under any load.
+/// A shorter round makes reads fresher, but leaves more batches to retry during a partition.
+const ROUND: Duration = Duration::from_millis(100);
+
+/// The name of a register.
+type Key = i64;
+
+#[derive(Serialize, Deserialize)]
+#[serde(tag = "type", rename_all = "snake_case")]
+pub enum Request {
+    Txn { txn: Vec<MicroOp> },
+    Replicate { writes: Vec<Write> },
+}
+
+#[derive(Serialize)]
+#[serde(tag = "type", rename_all = "snake_case")]
+pub enum Reply {
+    TxnOk { txn: Vec<MicroOp> },
+    ReplicateOk,
+}
+
+/// One operation of a transaction, which is an array in JSON: `["r", 1, null]` or `["w", 1, 5]`.
+#[derive(Serialize, Deserialize)]
+pub struct MicroOp(Function, Key, Option<i64>);
+
+#[derive(Serialize, Deserialize)]
+enum Function {
+    #[serde(rename = "r")]
+    Read,
+    #[serde(rename = "w")]
+    Write,
+}
+
+/// The place of a transaction in the order that all nodes agree on. Timestamps compare by time
+/// first, and the node breaks ties.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+struct Timestamp {
+    time: u64,
+    node: NodeId,
+}
+
+/// The value that a transaction wrote to a register.
+#[derive(Clone, Serialize, Deserialize)]
+pub struct Write {
+    key: Key,
+    value: Option<i64>,
+    timestamp: Timestamp,
+}
+
+#[derive(Default)]
+pub struct Registers {
+    /// The write with the greatest timestamp for each register.
+    latest: RefCell<BTreeMap<Key, Write>>,
+    /// This node's last write to each register since the last round.
+    unsent: RefCell<BTreeMap<Key, Write>>,
+    /// The greatest time that this node has used or seen, in microseconds since the Unix epoch.
+    clock: Cell<u64>,
+}
+
+impl Node for Registers {
+    type Request = Request;
+    type Reply = Reply;
+
+    /// Nothing in here awaits, so transactions and batches never interleave.
+    async fn handle(&self, request: Request, cx: &Context) -> Result<Reply> {
+        Ok(match request {
+            Request::Txn { mut txn } => {
+                self.execute(&mut txn, cx);
+                Reply::TxnOk { txn }
+            }
+            Request::Replicate { writes } => {
+                self.apply(writes);
+                Reply::ReplicateOk
+            }
+        })
+    }
+
+    async fn background(&self, cx: &Context) {
+        loop {
+            cx.sleep(ROUND).await;
+            self.replicate(cx);
+        }
+    }
+}
+
+impl Registers {
+    /// Executes a transaction, and fills in the values of its reads.
+    fn execute(&self, txn: &mut [MicroOp], cx: &Context) {
+        let timestamp = self.next_timestamp(cx);
+        let mut latest = self.latest.borrow_mut();
+        for MicroOp(function, key, value) in txn {
+            match function {
+                Function::Read => *value = latest.get(key).and_then(|write| write.value),
+                // No stored timestamp is greater than ours, so the write always wins here.
+                Function::Write => {
+                    let write = Write {
+                        key: *key,
+                        value: *value,
+                        timestamp: timestamp.clone(),
+                    };
+                    latest.insert(*key, write.clone());
+                    self.unsent.borrow_mut().insert(*key, write);
+                }
+            }
+        }
+    }
+
+    /// Returns a timestamp that is greater than all that this node has seen. That is enough for
+    /// isolation. The wall clock makes the later write win between nodes that cannot communicate.
+    fn next_timestamp(&self, cx: &Context) -> Timestamp {
+        let wall_clock = cx.wall_clock().as_micros() as u64;
+        let time = wall_clock.max(self.clock.get() + 1);
+        self.clock.set(time);
+        Timestamp {
+            time,
+            node: cx.id().into(),
+        }
+    }
+
+    /// Sends this round's writes to all other nodes. `deliver` retries until it gets a reply.
+    fn replicate(&self, cx: &Context) {
+        let writes: Vec<Write> = self.unsent.take().into_values().collect();
+        if writes.is_empty() {
+            return;
+        }
+        for peer in cx.peers() {
+            let writes = writes.clone();
+            cx.deliver(peer, Request::Replicate { writes });
+        }
+    }
+
+    /// Applies another node's writes, except to registers that already hold a later one.
+    fn apply(&self, writes: Vec<Write>) {
+        let mut latest = self.latest.borrow_mut();
+        for write in writes {
+            self.clock.set(self.clock.get().max(write.timestamp.time));
+            let stored = latest.get(&write.key);
+            if stored.is_none_or(|stored| stored.timestamp < write.timestamp) {
+                latest.insert(write.key, write);
+            }
+        }
+    }
+}

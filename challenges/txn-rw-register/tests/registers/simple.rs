@@ -1,0 +1,58 @@
+//! The one-file solution. `EDDY_SEEDS=200` runs these tests on more seeds.
+
+use eddy::nemesis::{Fault, Partition};
+use eddy::simulation::{FaultKind, Simulation, Swarm, for_seeds, ms, secs};
+use eddy::workload;
+use glomers::{AnyNode, Context};
+use txn_rw_register::Variant;
+
+use crate::checks::overtaken;
+use crate::load::{
+    TOLERANCE, assert_model, assert_nothing_partial, assert_read_atomic, transactions,
+};
+
+fn node(cx: &Context) -> AnyNode {
+    Variant::Simple.node(cx)
+}
+
+/// This includes that a transaction reads its own writes.
+#[test]
+fn single_node_is_strictly_serializable() {
+    for_seeds(1, |seed| {
+        let load = transactions("read-uncommitted").rate(200.0).concurrency(2);
+        let run = Simulation::new(seed)
+            .nodes(1, node)
+            .run(load.time_limit(secs(3)));
+        assert_read_atomic(&run);
+        assert_model(&run, "strict-serializable");
+    });
+}
+
+#[test]
+fn replicas_converge_on_the_last_write_after_a_partition() {
+    for_seeds(1, |seed| {
+        let load = transactions("read-committed").rate(1000.0).concurrency(4);
+        let run = Simulation::new(seed)
+            .nodes(2, node)
+            .nemesis(Partition::halves().between(secs(1), secs(3)))
+            .run(load.time_limit(secs(4)));
+        let (transactions, state) = assert_read_atomic(&run);
+        assert_eq!(overtaken(&transactions, &state, TOLERANCE), [""; 0]);
+        assert!(run.net().dropped > 0, "the partition never cut anything");
+        assert_eq!(run.ok_fraction(), 1.0);
+        assert!(run.messages_per_op() <= 0.1, "{}", run.messages_per_op());
+    });
+}
+
+#[test]
+fn random_faults_other_than_crashes_show_no_partial_transaction() {
+    let swarm = Swarm::of(workload::TxnRwRegister)
+        .rate(50.0..=150.0)
+        .latency_up_to(ms(200))
+        .without(&[FaultKind::Kill]);
+    swarm.for_each(3, |drawn| {
+        let load = drawn.load_like(transactions("monotonic-atomic-view"));
+        let simulation = drawn.simulation().nodes(drawn.nodes, node);
+        assert_nothing_partial(&simulation.run(load));
+    });
+}
