@@ -40,6 +40,7 @@ function* wrongVerdicts({ challenge, runs }) {
     const expectations = [
       { step: claim.step, expected: claim.expect },
       { step: claim.fixedBy, expected: 'valid' },
+      ...claim.variants.map(({ step, expect }) => ({ step, expected: expect })),
     ];
     for (const { step, expected } of expectations) {
       if (!step || !expected) continue;

@@ -17,6 +17,7 @@ use serde_json::{Value as Json, json};
 
 use crate::Question;
 use crate::catalog::Setting;
+use crate::network::Network;
 use crate::question::Complete;
 
 /// The mean time from the beginning of a fault to its end, and to the next one: the default of `eddy test`.
@@ -80,7 +81,7 @@ pub struct Figure {
     pub value: f64,
 }
 
-/// Answers a question.
+/// Answers a question. Each message is delivered independently, so that commands can hold, drop and deliver it.
 ///
 /// # Errors
 ///
@@ -89,7 +90,12 @@ pub fn answer(question: &Question) -> Result<Answer, String> {
     if question.own {
         return Err("only a conversation can run nodes of one's own".to_owned());
     }
-    let complete = question.complete()?;
+    answer_on(question, Network::Independent)
+}
+
+/// Answers a question about a run on this network.
+pub(crate) fn answer_on(question: &Question, network: Network) -> Result<Answer, String> {
+    let complete = question.complete(network)?;
     let run = perform(&complete)?;
     Ok(Answer::of(&run, complete))
 }
@@ -107,7 +113,7 @@ impl Answer {
         let (columns, bodies) = recording.unwrap_or_default();
         let failure = run
             .failure()
-            .map(|failure| format!("the run broke off: {failure:#}"));
+            .map(|failure| format!("the run was aborted: {failure:#}"));
         Answer {
             challenge: question.challenge.name.to_owned(),
             step: question.step.name,

@@ -29,6 +29,7 @@
 
 mod answer;
 pub mod catalog;
+mod network;
 mod own;
 pub mod pictures;
 mod question;

@@ -8,6 +8,7 @@ use eddy_bench::steering::Schedule;
 use serde::{Deserialize, Serialize};
 
 use crate::catalog::{self, Challenge, Setting, Step};
+use crate::network::Network;
 
 /// The greatest number of nodes: a run with more takes longer than a reader waits.
 const MAX_NODES: usize = 50;
@@ -96,7 +97,7 @@ impl Question {
         }
     }
 
-    pub(crate) fn complete(&self) -> Result<Complete, String> {
+    pub(crate) fn complete(&self, network: Network) -> Result<Complete, String> {
         let mut challenge = catalog::challenge(&self.challenge)?;
         let step = challenge.take_step(self.step.as_deref())?;
         let usual = step.setting;
@@ -112,8 +113,9 @@ impl Question {
             seconds: within("seconds", self.seconds, usual.seconds, 1..=MAX_SECONDS)?,
         };
         let names: Vec<String> = (0..setting.nodes).map(|node| format!("n{node}")).collect();
-        let commands = Schedule::parse(&self.commands, &names);
-        let commands = commands.and_then(|commands| commands.with_rates_up_to(MAX_RATE));
+        let commands = Schedule::parse(&self.commands, &names)
+            .and_then(|commands| commands.with_rates_up_to(MAX_RATE))
+            .and_then(|commands| network.adapt(commands));
         let known = Faults::default();
         for fault in &self.faults {
             known.find(fault)?;

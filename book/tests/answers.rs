@@ -1,6 +1,10 @@
 //! Questions and their answers, without a browser.
 
-use book::{Answer, Question, answer, catalog};
+use book::{Answer, Conversation, Question, answer, catalog};
+use eddy_bench::net::Latency;
+use eddy_bench::simulation::{Load, Simulation, ms, secs};
+use eddy_bench::workload::Broadcast;
+use serde_json::{Value as Json, json};
 
 /// The middle of the run without a link between the halves.
 const SPLIT: &str = r#"
@@ -51,6 +55,30 @@ fn flooding_loses_values_in_a_partition_and_repeating_does_not() {
     assert_eq!(story.anomaly, "lost");
     assert_eq!(flood.run["findings"][0]["text"], story.headline.as_str());
     assert_eq!(ask("broadcast", "retry", SPLIT).verdict, "valid");
+}
+
+#[test]
+fn run_on_maelstroms_network_has_the_latency_of_a_run_without_a_schedule() {
+    let longest_ms = |network: &str| {
+        let request = json!({
+            "challenge": "broadcast", "step": "flood", "network": network, "brief": true,
+            "nodes": 5, "rate": 20, "latency_ms": 100, "seconds": 2,
+        });
+        let answer = Conversation::default().turn(&request.to_string());
+        let answer: Json = serde_json::from_str(&answer).unwrap();
+        let mut metrics = answer["figures"].as_array().unwrap().iter();
+        let longest = metrics.find(|metric| metric["name"] == "latency-max-ms");
+        longest.unwrap()["value"].as_f64().unwrap()
+    };
+    let official = Simulation::new(1)
+        .latency(Latency::constant(ms(100)))
+        .nodes(5, |cx: &glomers::Context| {
+            broadcast::Strategy::Flood.node(cx)
+        })
+        .run_once(Load::of(Broadcast).rate(20.0).time_limit(secs(2)));
+    let expected = official.history().ok_latencies(None).quantile(1.0).unwrap();
+    assert!((longest_ms("maelstrom") - expected.as_secs_f64() * 1000.0).abs() < 1e-6);
+    assert!(longest_ms("independent") < longest_ms("maelstrom"));
 }
 
 #[test]

@@ -1,8 +1,8 @@
-//! The pictures, figures and code of the lessons are those of the programs.
+//! The pictures, metrics, output and code of the lessons are those of the programs.
 //!
 //! `make pictures` brings them up to date, and `make pictures LESSON=broadcast` those of one lesson.
 
-use std::fs::read_to_string;
+use std::fs::{self, read_to_string};
 use std::path::{Path, PathBuf};
 
 use book::pictures::{Lesson, list_runs, replay};
@@ -22,19 +22,26 @@ fn challenges() -> Vec<PathBuf> {
     folders
 }
 
+/// This also runs every command of every lesson, and checks what `lesson.toml` claims about it.
 #[test]
 fn pictures_and_figures_of_lessons_are_those_of_their_runs() {
+    let mut problems = Vec::new();
     for folder in challenges() {
-        let lesson = Lesson::of(&folder).unwrap_or_else(|problem| panic!("{problem}"));
-        let Some(lesson) = lesson else { continue };
-        for line in lesson.figures {
-            eprintln!("{line}");
-        }
-        expect_file![folder.join("README.md")].assert_eq(&lesson.readme);
-        for (name, picture) in lesson.pictures {
-            expect_file![folder.join(name)].assert_eq(&picture);
+        match Lesson::of(&folder) {
+            Ok(Some(lesson)) => {
+                for line in lesson.figures {
+                    eprintln!("{line}");
+                }
+                expect_file![folder.join("README.md")].assert_eq(&lesson.readme);
+                for (name, picture) in lesson.pictures {
+                    expect_file![folder.join(name)].assert_eq(&picture);
+                }
+            }
+            Ok(None) => {}
+            Err(problem) => problems.push(problem),
         }
     }
+    assert!(problems.is_empty(), "{}", problems.join("\n\n"));
 }
 
 /// Returns the lines of a text without their indentation.
@@ -80,28 +87,57 @@ fn code_in_lessons_is_that_of_the_sources() {
     }
 }
 
+/// Returns the generated README of an echo lesson with this text and these further lines in its only run.
+fn generate(case: &str, readme: &str, claims: &str) -> Result<String, String> {
+    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("lessons/{case}/echo"));
+    let script = format!("[[run]]\nstep = 'runtime'\nseconds = 1\n{claims}");
+    fs::create_dir_all(&folder).unwrap();
+    fs::write(folder.join("README.md"), readme).unwrap();
+    fs::write(folder.join("lesson.toml"), script).unwrap();
+    Lesson::of(&folder).map(|lesson| lesson.expect("the lesson exists").readme)
+}
+
 #[test]
-fn every_run_that_a_lesson_cites_exists() {
-    let mut count = 0;
-    for folder in challenges() {
-        let Ok(runs) = list_runs(&folder) else {
-            assert!(!folder.join("lesson.toml").exists(), "{folder:?}");
-            continue;
-        };
-        let readme = read_to_string(folder.join("README.md")).unwrap();
-        let command = format!("`make lesson-{} ", folder.file_name().unwrap().display());
-        assert_eq!(
-            readme.matches("`make lesson-").count(),
-            readme.matches(&command).count(),
-            "{folder:?} cites another lesson's run"
-        );
-        for rest in readme.split(&command).skip(1) {
-            let run = rest.split([' ', '`']).next().unwrap();
-            assert!(runs.contains(&format!("{run} ")), "{folder:?}: {run}");
-            count += 1;
-        }
+fn typed_output_is_replaced_by_that_of_the_command() {
+    let block = |output| format!("```console\n$ make lesson-echo RUN=runtime\n{output}\n```\n");
+    assert_eq!(
+        generate("output", &block("Verdict: perfect"), "expect = 'valid'"),
+        Ok(block("...\nVerdict: valid"))
+    );
+}
+
+#[test]
+fn false_or_unchecked_claim_is_an_error() {
+    let valid = "expect = 'valid'";
+    let drop = r#"commands = '{"at":0,"do":"drop","message":{"from":"n0","to":"n0","nth":1}}'"#;
+    for (readme, claims, expected) in [
+        ("", "expect = 'invalid'", "expected invalid, but got"),
+        (
+            "",
+            &*format!("{valid}\nprints = ['Verdict', 'Metrics']"),
+            "expected Metrics",
+        ),
+        ("", &format!("{valid}\nnetwork = 'independent'"), "must say"),
+        ("", &format!("{valid}\n{drop}"), "set network to"),
+        (
+            "`make lesson-echo RUN=runtime STEP=x`",
+            valid,
+            "claims no verdict",
+        ),
+        ("`make lesson-echo RUN=other`", valid, "has no run"),
+        ("```json\n{type: 1}\n```", valid, "key must be a string"),
+    ] {
+        let problem = generate("claims", readme, claims).unwrap_err();
+        assert!(problem.contains(expected), "{problem}");
     }
-    assert!(count > 0);
+}
+
+#[test]
+fn runs_are_listed_with_their_scenarios() {
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../challenges/lin-kv");
+    let runs = list_runs(&folder).unwrap();
+    assert!(runs.starts_with("RUN=copies "), "{runs}");
+    assert!(runs.contains("step raft: 5 nodes"), "{runs}");
 }
 
 #[test]
@@ -118,5 +154,5 @@ fn replay_prints_responses_metrics_and_the_verdict() {
     let fixed = replay(&folder, "copies", Some("primary")).unwrap();
     assert!(fixed.contains("Verdict: valid"), "{fixed}");
     let unknown = replay(&folder, "paxos", None).unwrap_err();
-    assert!(unknown.contains("it has copies, successor"), "{unknown}");
+    assert!(unknown.contains("it has copies, "), "{unknown}");
 }

@@ -13,7 +13,8 @@ import { compare } from './verdict.js';
 /**
  * A scenario of `lesson.toml`: what the lesson claims about it, and the request that runs it.
  * @typedef {object} Scenario
- * @property {{ step: string, expect: string | null, fixedBy: string | null }} claim
+ * @property {{ step: string, expect: string | null, fixedBy: string | null,
+ *   variants: { step: string, expect: string }[] }} claim
  * @property {Omit<Question, 'challenge'>} request
  */
 

@@ -43,18 +43,28 @@ impl Sources {
     /// Returns where code begins. Indentation does not matter.
     pub fn find(&self, code: &str) -> Option<Place> {
         let begin = code.split(LEFT_OUT).next()?;
-        let wanted: Vec<&str> = begin.trim().lines().map(str::trim).collect();
-        self.0.iter().find_map(|(file, text)| {
-            let lines: Vec<&str> = text.lines().map(str::trim).collect();
-            let at = lines
-                .windows(wanted.len())
-                .position(|found| found == wanted)?;
-            Some(Place {
-                file: file.clone(),
-                line: at + 1,
-            })
-        })
+        self.0
+            .iter()
+            .find_map(|(file, text)| place_in(file, text, begin))
     }
+
+    /// Returns where the first of several items of a file begins. They need not be adjacent in the file.
+    pub fn find_items(&self, file: &Path, items: &str) -> Option<Place> {
+        let (file, text) = self.0.iter().find(|(path, _)| path.ends_with(file))?;
+        place_in(file, text, items.split("\n\n").next()?)
+    }
+}
+
+fn place_in(file: &Path, text: &str, code: &str) -> Option<Place> {
+    let wanted: Vec<&str> = code.trim().lines().map(str::trim).collect();
+    let lines: Vec<&str> = text.lines().map(str::trim).collect();
+    let at = lines
+        .windows(wanted.len().max(1))
+        .position(|found| found == wanted)?;
+    Some(Place {
+        file: file.to_owned(),
+        line: at + 1,
+    })
 }
 
 #[cfg(test)]
@@ -76,5 +86,7 @@ mod tests {
         assert_eq!(sources.find("b();\n// …\nd();"), at(2));
         assert_eq!(sources.find("b();\nd();"), None);
         assert_eq!(sources.find("c(1);"), None);
+        assert_eq!(sources.find_items(&file, "c();\n\nb();"), at(4));
+        assert_eq!(sources.find_items(Path::new("main.rs"), "c();"), None);
     }
 }

@@ -1,4 +1,4 @@
-//! Colours Rust code with a class for keywords, comments and texts.
+//! Highlights Rust and JSON, with a class for keywords, comments and strings.
 
 use maud::{Markup, PreEscaped, html};
 
@@ -8,8 +8,24 @@ const KEYWORDS: [&str; 32] = [
     "return", "self", "Self", "struct", "trait", "true", "use", "where", "while",
 ];
 
-/// Returns code as HTML.
+/// The class and the length of a token.
+type Token = (Option<&'static str>, usize);
+
+/// Returns Rust code as HTML.
 pub fn rust(code: &str) -> Markup {
+    highlighted(code, token)
+}
+
+/// Returns JSON as HTML. Keys stay plain, so that the values stand out.
+pub fn json(code: &str) -> Markup {
+    highlighted(code, |rest| {
+        let (class, length) = token(rest);
+        let is_key = rest[length..].starts_with(':');
+        (class.filter(|_| !is_key), length)
+    })
+}
+
+fn highlighted(code: &str, token: impl Fn(&str) -> Token) -> Markup {
     let mut out = String::new();
     let mut rest = code;
     while !rest.is_empty() {
@@ -26,7 +42,7 @@ pub fn rust(code: &str) -> Markup {
 }
 
 /// Returns the class and the length of what the code begins with.
-fn token(code: &str) -> (Option<&'static str>, usize) {
+fn token(code: &str) -> Token {
     let word = |text: &str| {
         text.find(|c: char| !(c.is_alphanumeric() || c == '_'))
             .unwrap_or(text.len())

@@ -5,7 +5,7 @@ mod script;
 use std::collections::BTreeMap;
 
 use anyhow::{Context, Result};
-use maud::html;
+use maud::{Markup, html};
 use pulldown_cmark::{
     CodeBlockKind, CowStr, Event, HeadingLevel, Options, Parser, Tag, TagEnd, html::push_html,
 };
@@ -20,8 +20,8 @@ pub trait Surroundings {
     /// Returns the address of what a relative link leads to.
     fn link(&mut self, link: &str) -> String;
 
-    /// Returns the place of code in the sources, and the address of its page.
-    fn place(&mut self, code: &str) -> Option<(Place, String)>;
+    /// Returns the place of code in the sources, and the address of its page. `file` is where its block says it is.
+    fn place(&mut self, file: Option<&str>, code: &str) -> Option<(Place, String)>;
 }
 
 /// A rendered file.
@@ -241,38 +241,64 @@ impl<'a, 't> Writer<'a, 't> {
         let before = self.plain.trim_end();
         let starts_sentence = before.is_empty() || before.ends_with(['.', '?', '!']);
         self.plain.push_str(&code);
+        match self.command(&code, starts_sentence) {
+            Some(markup) => self.html(markup.into_string()),
+            None => self.events.push(Event::Code(code)),
+        }
+    }
+
+    /// Returns the button or link for a command that replays a scenario, and notes an error if the script lacks it.
+    fn command(&mut self, code: &str, starts_sentence: bool) -> Option<Markup> {
         let markup = match self.commands {
             Commands::Text => Ok(None),
             Commands::Buttons(script) => script
-                .command(&code, starts_sentence)
+                .command(code, starts_sentence)
                 .map(|command| command.map(Command::button)),
             Commands::Links(script) => script
-                .command(&code, starts_sentence)
+                .command(code, starts_sentence)
                 .map(|command| command.map(Command::link)),
         };
-        match markup.with_context(|| format!("`{code}`")) {
-            Ok(Some(markup)) => self.html(markup.into_string()),
-            Ok(None) => self.events.push(Event::Code(code)),
-            Err(error) => {
+        markup
+            .with_context(|| format!("`{code}`"))
+            .unwrap_or_else(|error| {
                 self.error.get_or_insert(error);
+                None
+            })
+    }
+
+    /// Renders a fenced block. Its info string is a language, which a source file and its items may follow.
+    fn code_block(&mut self, info: &str, code: &str) -> String {
+        let mut words = info.split_whitespace();
+        let markup = match words.next() {
+            Some("rust") => self.rust_block(words.next(), code),
+            Some("json") => html! { pre { code { (highlight::json(code)) } } },
+            Some("console") => self.output_block(code),
+            _ => html! { pre { code { (code) } } },
+        };
+        markup.into_string()
+    }
+
+    fn rust_block(&mut self, file: Option<&str>, code: &str) -> Markup {
+        html! {
+            figure.code {
+                pre { code { (highlight::rust(code)) } }
+                @if let Some((place, address)) = self.around.place(file, code) {
+                    figcaption { a href={ (address) "#L" (place.line) } { (place.file.display()) ", line " (place.line) } }
+                }
             }
         }
     }
 
-    fn code_block(&mut self, language: &str, code: &str) -> String {
-        if language != "rust" {
-            return html! { pre { code { (code) } } }.into_string();
-        }
-        let place = self.around.place(code);
-        let markup = html! {
+    /// Renders a command with its output. If the command replays a scenario, its button follows.
+    fn output_block(&mut self, code: &str) -> Markup {
+        let prompt = code.lines().next().unwrap_or_default();
+        let command = self.command(prompt.trim_start_matches("$ "), true);
+        html! {
             figure.code {
-                pre { code { (highlight::rust(code)) } }
-                @if let Some((place, address)) = place {
-                    figcaption { a href={ (address) "#L" (place.line) } { (place.file.display()) ", line " (place.line) } }
-                }
+                pre.output { samp { (code) } }
+                @if let Some(command) = command { figcaption { (command) } }
             }
-        };
-        markup.into_string()
+        }
     }
 }
 
@@ -295,7 +321,7 @@ mod tests {
             format!("to/{link}")
         }
 
-        fn place(&mut self, _: &str) -> Option<(Place, String)> {
+        fn place(&mut self, _: Option<&str>, _: &str) -> Option<(Place, String)> {
             None
         }
     }
@@ -325,6 +351,20 @@ mod tests {
             r#"data-step="flood" data-expect="invalid""#,
             r#"data-step="retry" data-expect="valid""#,
             ">Scenario “flood” with step “retry”</button> passes.",
+        ] {
+            assert!(html.contains(part), "{html}");
+        }
+    }
+
+    #[test]
+    fn code_is_highlighted_and_output_has_its_button() {
+        let text = "## 1. Flood\n```rust src/a.rs f\nfn f() {}\n```\n```json\n{\"a\": \"b\"}\n```\n\
+                    ```console\n$ make lesson-broadcast RUN=flood\nVerdict: invalid\n```";
+        let html = lesson(text, SCRIPT).unwrap();
+        for part in [
+            r#"<span class="keyword">fn</span> f"#,
+            r#"{&quot;a&quot;: <span class="text">&quot;b&quot;</span>}"#,
+            "Verdict: invalid\n</samp></pre><figcaption><button",
         ] {
             assert!(html.contains(part), "{html}");
         }

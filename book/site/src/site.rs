@@ -110,8 +110,12 @@ impl Surroundings for Around<'_, '_> {
         self.site.link(self.file, self.page, link)
     }
 
-    fn place(&mut self, code: &str) -> Option<(Place, String)> {
-        let place = self.sources.as_ref()?.find(code)?;
+    fn place(&mut self, file: Option<&str>, code: &str) -> Option<(Place, String)> {
+        let sources = self.sources.as_ref()?;
+        let place = match file {
+            Some(file) => sources.find_items(Path::new(file), code)?,
+            None => sources.find(code)?,
+        };
         let folder = self.site.repository.join(self.file.parent()?);
         let file = place.file.strip_prefix(&folder).ok()?.to_owned();
         let address = self.link(file.to_str()?);

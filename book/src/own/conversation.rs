@@ -7,17 +7,20 @@ use std::task::{Context, Poll, Waker};
 
 use eddy_bench::seed::Seed;
 use serde::Serialize;
-use serde_json::json;
+use serde_json::{Map, Value as Json, json};
 
 use super::elsewhere::{Elsewhere, Exchange};
-use crate::answer::{Answer, answer, prepare, validate};
+use crate::answer::{Answer, answer_on, prepare, validate};
 use crate::catalog;
+use crate::network::Network;
 use crate::question::{Complete, Question};
 
 /// The line that asks for all challenges.
 const CATALOG: &str = r#""catalog""#;
 
 /// Answers questions, one line each. The line `"catalog"` asks for the [challenges](catalog::all).
+///
+/// With `"network":"maelstrom"`, a question's run uses the network of the official tests. The default is `independent`.
 ///
 /// The answer to a question about [own nodes](Question::own) begins with a [`Happening`](super::Happening). The next
 /// line is then what the nodes did, an [`Acted`](super::Acted), and so on, until the [`Answer`] comes, with an
@@ -66,16 +69,17 @@ impl Conversation {
                     return self.go_on(suspended);
                 }
                 // Anything else is another question, or wrong.
-                Err(problem) => parse::<Question>(line).map_err(|_| problem)?,
+                Err(problem) => parse_question(line).map_err(|_| problem)?,
             };
         }
         if line.trim() == CATALOG {
             return written(&catalog::all());
         }
-        let question: Question = parse(line)?;
-        match question.own {
-            true => self.go_on(Suspended::begin(question.complete()?)?),
-            false => written(&answer(&question)?),
+        let (question, network) = parse_question(line)?;
+        if question.own {
+            self.go_on(Suspended::begin(question.complete(network)?)?)
+        } else {
+            written(&answer_on(&question, network)?)
         }
     }
 
@@ -116,6 +120,17 @@ impl Suspended {
             exchange,
         })
     }
+}
+
+/// Parses a question and its optional `network`.
+fn parse_question(line: &str) -> Result<(Question, Network), String> {
+    let mut fields: Map<String, Json> = parse(line)?;
+    let network = match fields.remove("network") {
+        Some(name) => serde_json::from_value(name).map_err(|error| format!("network: {error}"))?,
+        None => Network::Independent,
+    };
+    let question = serde_json::from_value(fields.into()).map_err(|error| error.to_string())?;
+    Ok((question, network))
 }
 
 fn parse<'a, T: serde::Deserialize<'a>>(line: &'a str) -> Result<T, String> {

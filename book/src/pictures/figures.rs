@@ -1,16 +1,15 @@
 //! The figures of a run, and the sentences of a README that quote them.
 
-use std::collections::BTreeMap;
 use std::ops::Range;
 
 use eddy_bench::metrics::Metrics;
 use eddy_bench::simulation::Run;
 
-/// Figures by their names, such as `msgs/op` or `lost-count`.
-type Figures = BTreeMap<String, f64>;
+/// Metrics with their names, such as `msgs/op` or `lost-count`, in the order of Eddy's tables.
+type Figures = [(String, f64)];
 
 /// Returns the figures that a suite could set targets for.
-pub(super) fn of(run: &Run) -> Figures {
+pub(super) fn of(run: &Run) -> Vec<(String, f64)> {
     let metrics = Metrics::read(&run.results().to_edn(), run.history());
     let figures = metrics.figures.into_iter();
     figures
@@ -40,10 +39,10 @@ pub(super) fn fill(text: &str, sentence: &str, figures: &Figures) -> Result<Stri
     let mut filled = String::with_capacity(text.len());
     let mut end = 0;
     for (range, name) in found.into_iter().zip(names) {
-        let figure = figures.get(name);
-        let figure = figure.ok_or_else(|| {
-            let known: Vec<&str> = figures.keys().map(String::as_str).collect();
-            format!("the run has no figure {name}; it has {}", known.join(", "))
+        let found = figures.iter().find(|(known, _)| known == name);
+        let (_, figure) = found.ok_or_else(|| {
+            let known: Vec<&str> = figures.iter().map(|(known, _)| &**known).collect();
+            format!("the run has no metric {name}; it has {}", known.join(", "))
         })?;
         filled.push_str(&text[end..range.start]);
         filled.push_str(&rounded(*figure));
@@ -116,7 +115,7 @@ mod tests {
 
     #[test]
     fn figures_of_a_sentence_are_replaced_across_lines() {
-        let figures = Figures::from([("lost".to_owned(), 12.0), ("msgs/op".to_owned(), 54.258)]);
+        let figures = [("lost".to_owned(), 12.0), ("msgs/op".to_owned(), 54.258)];
         let text = "It loses 7 of\n84 values, and costs 9.99 messages.";
         let sentence = "loses {lost} of 84 values, and costs {msgs/op} messages";
         assert_eq!(

@@ -1,4 +1,4 @@
-//! The pictures and the figures of a lesson, which come from seeded runs.
+//! The pictures, metrics, code and output of a lesson, which come from the programs and their seeded runs.
 //!
 //! A lesson names its runs in `lesson.toml`, beside its README:
 //!
@@ -18,8 +18,18 @@
 //! {"at": 5, "do": "cut", "groups": [["n0", "n1"], ["n2", "n3", "n4"]]}
 //! {"at": 10, "do": "heal"}
 //! '''
-//! # Sentences of the README. The names stand for figures of the run.
+//! # Sentences of the README. The names stand for metrics of the run.
 //! says = ["lose {lost-count} of {attempt-count} values"]
+//! # Texts that the replay must print, in this order, such as the responses that the README quotes.
+//! prints = ["heal"]
+//! # The default is "maelstrom", the network of the official tests. A schedule that drops or holds one message needs
+//! # "independent", and the README must then contain the words "delivered independently".
+//! network = "maelstrom"
+//!
+//! # A claim about another step in the same scenario, which `STEP=tree` selects. It takes `says` and `prints`, too.
+//! [[run.variant]]
+//! step = "tree"
+//! expect = "invalid"
 //!
 //! [run.picture]
 //! file = "flood.svg"
@@ -59,17 +69,31 @@
 //! note = "Watch n2."
 //! ```
 //!
-//! `make pictures` draws the pictures and writes the figures into the README. A test fails if one is out of date.
+//! The README takes code and output from the programs, too. The info string of a fenced block says what it holds:
 //!
-//! [`spec`](self) reads the file, `scene` finds in a run how a value travels, and `draw` draws it; `exchange` does both for
-//! what is said, `logs` for what nodes know, `slots` for what workers do, and `lines` for one request and its reply. `canvas` and
-//! `fault` are what several share, and `figures` fills in sentences.
+//! | info string | content |
+//! |---|---|
+//! | `rust src/node.rs learn Node::handle` | These items of the file, whole and with their doc comments. |
+//! | `console` | A first line such as `$ make lesson-broadcast RUN=flood`, then the verdict and explanation that it prints. |
+//! | `console all` | The same, with the whole output. |
+//! | `rust` | An excerpt, typed by hand, that must occur in the challenge's sources. `// …` marks a gap. |
+//! | `json` | Messages, typed by hand, that must be valid JSON. |
+//!
+//! `make pictures` draws the pictures, and writes the metrics, code and output into the README. A test fails if one of
+//! them is out of date, if a claim is false, or if the README has a `make lesson-NAME` command without a claim.
+//!
+//! `spec` reads the file and `lesson` checks it. `figures`, `blocks` and `items` fill in the README, and `replay` prints a
+//! run. The other modules draw: `scene` and `draw` the path of a value, `exchange` messages, `logs` the state of nodes,
+//! `slots` the work of workers, and `lines` one request and its reply. They share `canvas` and `fault`.
 
+mod blocks;
 mod canvas;
 mod draw;
 mod exchange;
 mod fault;
 mod figures;
+mod items;
+mod lesson;
 mod lines;
 mod logs;
 mod replay;
@@ -77,92 +101,5 @@ mod scene;
 mod slots;
 mod spec;
 
-use std::fs;
-use std::path::Path;
-
-use eddy_bench::simulation::Run;
-
+pub use self::lesson::Lesson;
 pub use self::replay::{list_runs, replay};
-use self::scene::Scene;
-use self::spec::{LessonRun, Spec};
-
-/// What a lesson's files should hold.
-pub struct Lesson {
-    /// The README, with the figures of the runs.
-    pub readme: String,
-    /// The name and the content of each picture.
-    pub pictures: Vec<(String, String)>,
-    /// A line for each run, with its figures.
-    pub figures: Vec<String>,
-}
-
-impl Lesson {
-    /// Performs the runs of the challenge in this folder. Returns `None` if the folder has no `lesson.toml`.
-    ///
-    /// # Errors
-    ///
-    /// A run cannot be performed, or the README lacks a sentence. The text says which.
-    pub fn of(folder: &Path) -> Result<Option<Lesson>, String> {
-        if !folder.join("lesson.toml").exists() {
-            return Ok(None);
-        }
-        let spec = Spec::read(folder)?;
-        let readme = folder.join("README.md");
-        let mut lesson = Lesson {
-            readme: fs::read_to_string(&readme)
-                .map_err(|error| format!("{}: {error}", readme.display()))?,
-            pictures: Vec::new(),
-            figures: Vec::new(),
-        };
-        let challenge = folder.file_name().unwrap_or_default().to_string_lossy();
-        for run in spec.runs {
-            let name = run.name().to_owned();
-            let added = lesson.add(&challenge, run);
-            added.map_err(|error| format!("{challenge}, run {name}: {error}"))?;
-        }
-        Ok(Some(lesson))
-    }
-
-    fn add(&mut self, challenge: &str, run: LessonRun) -> Result<(), String> {
-        let done = run.simulate(challenge, &run.step)?;
-        if let Some(expected) = &run.expect {
-            require_verdict(&run.step, &done, expected)?;
-        }
-        if let Some(step) = &run.fixed_by {
-            require_verdict(step, &run.simulate(challenge, step)?, "valid")?;
-        }
-        let figures = figures::of(&done);
-        self.figures.push(figures::line(run.name(), &figures));
-        for sentence in &run.says {
-            self.readme = figures::fill(&self.readme, sentence, &figures)?;
-        }
-        if let Some(picture) = run.picture {
-            let scene = Scene::of(&done, &picture)?;
-            let drawn = draw::draw(&scene, &picture.title);
-            self.pictures.push((picture.file, drawn));
-        }
-        if let Some(logs) = run.logs {
-            self.pictures.push((logs.file.clone(), logs.draw(&done)?));
-        }
-        if let Some(slots) = run.slots {
-            self.pictures.push((slots.file.clone(), slots.draw(&done)?));
-        }
-        if let Some(lines) = run.lines {
-            self.pictures.push((lines.file.clone(), lines.draw(&done)?));
-        }
-        if let Some(exchange) = run.exchange {
-            let drawn = exchange.draw(&done)?;
-            self.pictures.push((exchange.file, drawn));
-        }
-        Ok(())
-    }
-}
-
-fn require_verdict(step: &str, run: &Run, expected: &str) -> Result<(), String> {
-    let verdict = run.verdict().name();
-    if verdict == expected {
-        Ok(())
-    } else {
-        Err(format!("step {step} is {verdict}, not {expected}"))
-    }
-}

@@ -1,5 +1,6 @@
 //! Replays a run of a lesson, and reports it as text for the terminal.
 
+use std::fmt;
 use std::path::Path;
 
 use eddy_bench::simulation::Run;
@@ -9,6 +10,13 @@ use serde_json::{Map, Value as Json};
 
 use super::figures;
 use super::spec::{LessonRun, Spec};
+use crate::network::Network;
+
+/// The width of an explanation, in characters. Lessons quote it, and rustfmt gives their code the same width.
+const WIDTH: usize = 100;
+
+/// The width of the time in front of each event of an explanation.
+const TIME_WIDTH: usize = 12;
 
 /// Lists the runs of the lesson in `folder`, one per line.
 ///
@@ -32,26 +40,61 @@ pub fn list_runs(folder: &Path) -> Result<String, String> {
 pub fn replay(folder: &Path, name: &str, step: Option<&str>) -> Result<String, String> {
     let spec = Spec::read(folder)?;
     let challenge = folder.file_name().unwrap_or_default().to_string_lossy();
-    let Some(lesson_run) = spec.runs.iter().find(|run| run.name() == name) else {
-        let names: Vec<&str> = spec.runs.iter().map(LessonRun::name).collect();
-        return Err(format!(
-            "{challenge} has no run {name:?}; it has {}",
-            names.join(", ")
-        ));
-    };
+    let lesson_run = spec.run(name)?;
     let step = step.unwrap_or(&lesson_run.step);
     let run = lesson_run.simulate(&challenge, step)?;
-    let table = run.message_table();
+    Ok(Report::of(&challenge, lesson_run, step, &run).to_string())
+}
 
-    let mut lines = vec![format!("{challenge}, {}", scenario(lesson_run, step))];
-    lines.extend(section("Schedule", timeline(lesson_run, &table)));
-    lines.extend(section("Metrics", metrics(&run)));
-    lines.push(format!("\nVerdict: {}", run.verdict().name()));
-    match Story::of(run.results(), run.history(), Some(&table)) {
-        Some(story) => lines.push(story.headline()),
-        None => lines.extend(run.results().explanation()),
+/// What the replay of a run prints.
+pub(super) struct Report {
+    /// The scenario, the schedule with its responses, and the metrics.
+    details: String,
+    /// The verdict and its explanation.
+    pub verdict: String,
+}
+
+impl Report {
+    pub fn of(challenge: &str, lesson_run: &LessonRun, step: &str, run: &Run) -> Report {
+        let table = run.message_table();
+        let mut details = vec![format!("{challenge}, {}", scenario(lesson_run, step))];
+        details.extend(section("Schedule", timeline(lesson_run, &table)));
+        details.extend(section("Metrics", metrics(run)));
+
+        let mut verdict = vec![format!("Verdict: {}", run.verdict().name())];
+        if let Some(story) = Story::of(run.results(), run.history(), Some(&table)) {
+            verdict.push(wrapped(&story.headline(), 0));
+            verdict.extend(story.lines().iter().map(|line| wrapped(line, TIME_WIDTH)));
+        } else if let Some(explanation) = run.results().explanation() {
+            verdict.extend(explanation.lines().map(|line| wrapped(line, 2)));
+        }
+        Report {
+            details: details.join("\n"),
+            verdict: verdict.join("\n"),
+        }
     }
-    Ok(lines.join("\n"))
+}
+
+impl fmt::Display for Report {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}\n\n{}", self.details, self.verdict)
+    }
+}
+
+/// Breaks a line at spaces to fit [`WIDTH`], and indents the continuation lines.
+fn wrapped(line: &str, indentation: usize) -> String {
+    let mut lines = vec![String::new()];
+    for word in line.split_inclusive(' ') {
+        let last = lines.last_mut().expect("there is a first line");
+        let is_full = last.chars().count() + word.trim_end().chars().count() > WIDTH;
+        if is_full && !last.trim().is_empty() {
+            last.truncate(last.trim_end().len());
+            lines.push(format!("{:indentation$}{word}", ""));
+        } else {
+            last.push_str(word);
+        }
+    }
+    lines.join("\n")
 }
 
 fn section(title: &str, rows: Vec<String>) -> Option<String> {
@@ -71,6 +114,8 @@ fn scenario(run: &LessonRun, step: &str) -> String {
         run.latency_ms.map(|ms| format!("{ms} ms latency")),
         run.seconds.map(|seconds| format!("{seconds} s")),
         (!run.faults.is_empty()).then(|| format!("faults: {}", run.faults.join(", "))),
+        (run.network() == Network::Independent)
+            .then(|| "messages delivered independently".to_owned()),
     ];
     let parts: Vec<String> = parts.into_iter().flatten().collect();
     format!("step {step}: {}", parts.join(", "))

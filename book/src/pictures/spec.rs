@@ -14,6 +14,7 @@ use super::logs::Logs;
 use super::slots::Slots;
 use crate::Question;
 use crate::answer::perform;
+use crate::network::Network;
 
 /// The content of a `lesson.toml`.
 #[derive(Deserialize)]
@@ -34,9 +35,9 @@ pub(super) struct LessonRun {
     name: Option<String>,
     pub step: String,
     /// The verdict that the lesson claims: `valid`, `invalid` or `unknown`.
-    pub expect: Option<String>,
+    expect: String,
     /// A later step that the lesson claims is valid in the same scenario.
-    pub fixed_by: Option<String>,
+    fixed_by: Option<String>,
     pub seed: Option<u64>,
     pub nodes: Option<usize>,
     pub rate: Option<f64>,
@@ -55,14 +56,37 @@ pub(super) struct LessonRun {
     pub faults: Vec<String>,
     /// The fraction of operations that must succeed: `total`, or a number from 0 to 1.
     pub availability: Option<String>,
-    /// Sentences of the README, with names of figures in braces.
+    /// By default that of the official tests.
+    network: Option<Network>,
+    /// See [`Claim::says`].
     #[serde(default)]
-    pub says: Vec<String>,
+    says: Vec<String>,
+    /// See [`Claim::prints`].
+    #[serde(default)]
+    prints: Vec<String>,
+    /// Claims about other steps in this scenario.
+    #[serde(default, rename = "variant")]
+    variants: Vec<Claim>,
     pub picture: Option<Picture>,
     pub logs: Option<Logs>,
     pub slots: Option<Slots>,
     pub lines: Option<Lines>,
     pub exchange: Option<Exchange>,
+}
+
+/// What a lesson claims about one step in one scenario.
+#[derive(Clone, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Claim {
+    pub step: String,
+    /// The verdict: `valid`, `invalid` or `unknown`.
+    pub expect: String,
+    /// Sentences of the README, with names of metrics in braces.
+    #[serde(default)]
+    pub says: Vec<String>,
+    /// Texts that the replay prints, in this order.
+    #[serde(default)]
+    pub prints: Vec<String>,
 }
 
 /// A picture of how a value travels.
@@ -99,11 +123,51 @@ impl Spec {
         let text = fs::read_to_string(&path).map_err(|error| in_file(error.to_string()))?;
         toml::from_str(&text).map_err(|error| in_file(error.to_string()))
     }
+
+    /// Returns the run with this name, or an error that lists all runs.
+    pub fn run(&self, name: &str) -> Result<&LessonRun, String> {
+        let found = self.runs.iter().find(|run| run.name() == name);
+        found.ok_or_else(|| {
+            let names: Vec<&str> = self.runs.iter().map(LessonRun::name).collect();
+            format!(
+                "the lesson has no run {name:?}; it has {}",
+                names.join(", ")
+            )
+        })
+    }
 }
 
 impl LessonRun {
     pub fn name(&self) -> &str {
         self.name.as_deref().unwrap_or(&self.step)
+    }
+
+    pub fn network(&self) -> Network {
+        self.network.unwrap_or(Network::Maelstrom)
+    }
+
+    /// Returns one claim for each step that the lesson runs in this scenario, the run's own step first.
+    pub fn claims(&self) -> Vec<Claim> {
+        let mut claims = vec![Claim {
+            step: self.step.clone(),
+            expect: self.expect.clone(),
+            says: self.says.clone(),
+            prints: self.prints.clone(),
+        }];
+        claims.extend(self.variants.iter().cloned());
+        if let Some(step) = &self.fixed_by
+            && !claims
+                .iter()
+                .any(|claim| claim.step == *step && claim.expect == "valid")
+        {
+            claims.push(Claim {
+                step: step.clone(),
+                expect: "valid".to_owned(),
+                says: Vec::new(),
+                prints: Vec::new(),
+            });
+        }
+        claims
     }
 
     /// Simulates this scenario with the nodes of `step`.
@@ -123,6 +187,6 @@ impl LessonRun {
             options: self.options.clone(),
             ..Question::default()
         };
-        perform(&question.complete()?)
+        perform(&question.complete(self.network())?)
     }
 }

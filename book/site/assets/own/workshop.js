@@ -76,7 +76,7 @@ export class Workshop {
 
   /** @returns {Question} */
   official(seed = this.seed) {
-    return { ...this.test.question, challenge: this.about.challenge, own: true, seed };
+    return { ...this.test.question, challenge: this.about.challenge, own: true, network: 'maelstrom', seed };
   }
 
   /**

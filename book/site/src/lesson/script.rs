@@ -44,8 +44,17 @@ struct Run {
     step: String,
     expect: Option<String>,
     fixed_by: Option<String>,
+    /// Claims about other steps in this scenario.
+    #[serde(default, rename(deserialize = "variant"))]
+    variants: Vec<Variant>,
     #[serde(flatten, skip_serializing)]
     request: Request,
+}
+
+#[derive(Deserialize, Serialize)]
+struct Variant {
+    step: String,
+    expect: String,
 }
 
 /// The part of a scenario that the page sends to the simulator.
@@ -66,6 +75,12 @@ struct Request {
     #[serde(default)]
     faults: Vec<String>,
     availability: Option<String>,
+    #[serde(default = "official_network")]
+    network: String,
+}
+
+fn official_network() -> String {
+    "maelstrom".to_owned()
 }
 
 impl Run {
@@ -77,6 +92,8 @@ impl Run {
     fn verdict_of(&self, step: &str) -> Option<&str> {
         if step == self.step {
             self.expect.as_deref()
+        } else if let Some(variant) = self.variants.iter().find(|variant| variant.step == step) {
+            Some(&variant.expect)
         } else {
             (self.fixed_by.as_deref() == Some(step)).then_some("valid")
         }
@@ -146,7 +163,7 @@ impl Script {
                 .with_context(|| format!("step {}", step.name))?;
             ensure!(
                 run.verdict_of(&step.name).is_some(),
-                "run {} expects no verdict for step {}: set `expect` or `fixed-by`",
+                "run {} expects no verdict for step {}: set `expect` or `fixed-by`, or add a variant",
                 step.run,
                 step.name
             );

@@ -146,7 +146,9 @@ impl<'a> Run<'a> {
         let mut net = Net::new(plan.latency, plan.seed, plan.recording);
         net.share_faults(plan.faults.clone());
         let mut in_flight = plan.in_flight.take();
-        if plan.steering.is_some() {
+        if let Some(steering) = &plan.steering
+            && steering.controls_messages()
+        {
             in_flight.get_or_insert_default();
         }
         let handling = plan.steering.as_ref().and(in_flight.clone());

@@ -287,7 +287,7 @@ impl Simulation {
         self.commands = self
             .commands
             .take()
-            .map(|commands| steering::Schedule::exact(reduction.kept_commands(commands)));
+            .map(|commands| commands.with_commands(reduction.kept_commands(commands.clone())));
         self.recording = Recording::All;
         self.watches_states |= trial::is_reported();
         self.reduction = reduction;

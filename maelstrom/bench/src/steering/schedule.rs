@@ -47,7 +47,10 @@ impl ScheduledCommand {
 
 /// Commands that are given at their times.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Schedule(VecDeque<ScheduledCommand>);
+pub struct Schedule {
+    commands: VecDeque<ScheduledCommand>,
+    is_on_maelstrom_network: bool,
+}
 
 impl Schedule {
     /// Creates a schedule of these commands.
@@ -71,7 +74,45 @@ impl Schedule {
     pub fn exact(commands: impl IntoIterator<Item = ScheduledCommand>) -> Schedule {
         let mut commands: Vec<ScheduledCommand> = commands.into_iter().collect();
         commands.order_by_key(|command| command.at);
-        Schedule(commands.into())
+        Schedule {
+            commands: commands.into(),
+            is_on_maelstrom_network: false,
+        }
+    }
+
+    /// Returns a schedule of other commands, for the same network.
+    pub(crate) fn with_commands(&self, commands: Vec<ScheduledCommand>) -> Schedule {
+        Schedule {
+            is_on_maelstrom_network: self.is_on_maelstrom_network,
+            ..Schedule::exact(commands)
+        }
+    }
+
+    /// Makes the run keep Maelstrom's network, so that its metrics are those of a run without a schedule. By default,
+    /// a run with a schedule delivers each message independently, as a live cluster does.
+    ///
+    /// # Errors
+    ///
+    /// A command acts on messages in flight, which Maelstrom's network does not allow. The text quotes the command.
+    pub fn on_maelstrom_network(self) -> Result<Schedule, String> {
+        let acts_on_messages = |scheduled: &&ScheduledCommand| {
+            matches!(
+                scheduled.command,
+                Command::Hold { .. }
+                    | Command::Drop { .. }
+                    | Command::Deliver { .. }
+                    | Command::Pace { .. }
+                    | Command::Step
+            )
+        };
+        if let Some(scheduled) = self.commands.iter().find(acts_on_messages) {
+            let line = scheduled.to_line();
+            return Err(format!("Maelstrom's network cannot follow {line}"));
+        }
+        Ok(Schedule {
+            is_on_maelstrom_network: true,
+            ..self
+        })
     }
 
     /// Reads a schedule for a cluster of these nodes: a command on each line. Empty lines, and those
@@ -99,7 +140,7 @@ impl Schedule {
     ///
     /// Names the rate that is too high.
     pub fn with_rates_up_to(self, max: f64) -> Result<Schedule, String> {
-        let excess = self.0.iter().find_map(|due| match due.command {
+        let excess = self.commands.iter().find_map(|due| match due.command {
             Command::Traffic { rate } if rate > max => Some(rate),
             _ => None,
         });
@@ -110,19 +151,19 @@ impl Schedule {
 
     /// Returns the number of commands that are still to be given.
     pub fn len(&self) -> usize {
-        self.0.len()
+        self.commands.len()
     }
 
     /// Returns whether every command was given.
     pub fn is_empty(&self) -> bool {
-        self.0.is_empty()
+        self.commands.is_empty()
     }
 }
 
 impl Steering for Schedule {
     fn next(&mut self, now: Duration) -> Option<Given> {
-        let is_due = self.0.front().is_some_and(|first| first.at <= now);
-        let due = is_due.then(|| self.0.pop_front()).flatten()?;
+        let is_due = self.commands.front().is_some_and(|first| first.at <= now);
+        let due = is_due.then(|| self.commands.pop_front()).flatten()?;
         Some(Given {
             command: due.command,
             answer_to: None,
@@ -130,7 +171,11 @@ impl Steering for Schedule {
     }
 
     fn next_at(&self) -> Option<Duration> {
-        self.0.front().map(|first| first.at)
+        self.commands.front().map(|first| first.at)
+    }
+
+    fn controls_messages(&self) -> bool {
+        !self.is_on_maelstrom_network
     }
 }
 
@@ -156,7 +201,7 @@ mod tests {
 {"at":7,"do":"traffic","rate":100.0}
 {"at":8,"do":"stop"}"#;
         let schedule = Schedule::parse(text, &nodes()).unwrap();
-        let lines = schedule.0.iter();
+        let lines = schedule.commands.iter();
         let written: String = lines.map(|one| format!("\n{}", one.to_line())).collect();
         assert_eq!(written, text);
     }

@@ -20,6 +20,12 @@ pub trait Steering {
     fn is_interactive(&self) -> bool {
         false
     }
+
+    /// Returns whether each message between servers must be delivered independently, so that commands can hold, drop
+    /// and deliver it. Otherwise the run keeps Maelstrom's network.
+    fn controls_messages(&self) -> bool {
+        true
+    }
 }
 
 /// A command, and who waits for its outcome.

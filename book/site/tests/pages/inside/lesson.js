@@ -72,7 +72,8 @@ function checkRun(about, run, step) {
   if (!run) return;
   checkText('#summary', `Scenario “${run}”: `);
   const { claim } = about.runs[run];
-  const expected = (claim.step === step && claim.expect) || (claim.fixedBy === step && 'valid') || '(valid|invalid)';
+  const claims = [claim, ...claim.variants, { step: claim.fixedBy, expect: 'valid' }];
+  const expected = claims.find((other) => other.step === step)?.expect ?? '(valid|invalid)';
   checkText('#verdict .verdict', new RegExp(`^${expected}$`));
 }
 

@@ -1,0 +1,98 @@
+//! The fenced blocks of a README, and the `make lesson-NAME` commands in its text.
+
+/// The start of every command that replays a run.
+const COMMAND: &str = "make lesson-";
+
+/// A command that replays a run.
+#[derive(Debug, PartialEq)]
+pub(super) struct Command<'a> {
+    pub run: &'a str,
+    /// The step that replaces the run's own.
+    pub step: Option<&'a str>,
+}
+
+impl<'a> Command<'a> {
+    /// Parses `make lesson-CHALLENGE RUN=name`, optionally followed by `STEP=name`.
+    pub fn parse(text: &'a str, challenge: &str) -> Result<Command<'a>, String> {
+        let arguments = text.strip_prefix(COMMAND).unwrap_or_default();
+        let words: Vec<&str> = arguments.split([' ', '=']).collect();
+        match words[..] {
+            [lesson, "RUN", run] if lesson == challenge => Ok(Command { run, step: None }),
+            [lesson, "RUN", run, "STEP", step] if lesson == challenge => Ok(Command {
+                run,
+                step: Some(step),
+            }),
+            _ => Err(format!(
+                "`{text}` should be `{COMMAND}{challenge} RUN=name`, optionally with `STEP=name`, on one line"
+            )),
+        }
+    }
+}
+
+/// Returns the text of every command that replays a run, whether it is inline or in a block.
+pub(super) fn commands(readme: &str) -> impl Iterator<Item = &str> {
+    readme.match_indices(COMMAND).map(|(start, _)| {
+        let rest = &readme[start..];
+        rest[..rest.find(['`', '\n', '#']).unwrap_or(rest.len())].trim_end()
+    })
+}
+
+/// Replaces the content of fenced blocks.
+///
+/// `generate` receives the info string and the content of each block. It returns the new content without a final line
+/// break, or `None` to keep the block.
+pub(super) fn rewrite(
+    readme: &str,
+    mut generate: impl FnMut(&str, &str) -> Result<Option<String>, String>,
+) -> Result<String, String> {
+    let mut rewritten = String::with_capacity(readme.len());
+    let mut lines = readme.split_inclusive('\n');
+    while let Some(line) = lines.next() {
+        rewritten.push_str(line);
+        let Some(info) = line.strip_prefix("```") else {
+            continue;
+        };
+        let mut content = String::new();
+        let fence = loop {
+            match lines.next() {
+                Some(fence) if fence.trim_end() == "```" => break fence,
+                Some(line) => content.push_str(line),
+                None => return Err(format!("the block ```{} is not closed", info.trim())),
+            }
+        };
+        match generate(info.trim(), &content)? {
+            Some(generated) => rewritten.push_str(&format!("{generated}\n")),
+            None => rewritten.push_str(&content),
+        }
+        rewritten.push_str(fence);
+    }
+    Ok(rewritten)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_generated_blocks_change() {
+        let readme = "Text\n```sh\nls\n```\n\n```rust a.rs f\nold\n```\n";
+        let generate = |info: &str, _: &str| Ok((info == "rust a.rs f").then(|| "new".to_owned()));
+        assert_eq!(
+            rewrite(readme, generate).unwrap(),
+            readme.replace("old", "new")
+        );
+        let open = rewrite("```sh\nls\n", generate).unwrap_err();
+        assert!(open.contains("is not closed"), "{open}");
+    }
+
+    #[test]
+    fn commands_are_found_inline_and_in_blocks() {
+        let readme = "Run `make lesson-a RUN=b STEP=c`.\n```console\n$ make lesson-a RUN=d\n```\n";
+        let found: Vec<_> = commands(readme)
+            .map(|text| Command::parse(text, "a").unwrap())
+            .map(|command| (command.run, command.step))
+            .collect();
+        assert_eq!(found, [("b", Some("c")), ("d", None)]);
+        assert!(Command::parse("make lesson-other RUN=b", "a").is_err());
+    }
+}

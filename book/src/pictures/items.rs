@@ -1,0 +1,122 @@
+//! Extracts whole items, such as functions, from Rust source that rustfmt has formatted.
+
+use std::ops::Range;
+
+const KEYWORDS: [&str; 6] = ["fn", "struct", "enum", "trait", "const", "type"];
+
+/// Returns the item called `name`, with its doc comment and attributes, and without its outer indentation.
+///
+/// `Type::name` looks only in the `impl` blocks of that type or trait. Unit tests are ignored.
+pub(super) fn extract(source: &str, name: &str) -> Result<String, String> {
+    let lines: Vec<&str> = source.lines().collect();
+    let tests = lines
+        .windows(2)
+        .position(|pair| pair == ["#[cfg(test)]", "mod tests {"]);
+    let lines = &lines[..tests.unwrap_or(lines.len())];
+    let (owner, item) = match name.split_once("::") {
+        Some((owner, item)) => (Some(owner), item),
+        None => (None, name),
+    };
+    let starts: Vec<usize> = (0..lines.len())
+        .filter(|&at| declares(lines[at], item))
+        .filter(|&at| owner.is_none_or(|owner| is_in_impl(&lines[..=at], owner)))
+        .collect();
+    let [start] = starts[..] else {
+        return Err(format!(
+            "expected one item called {name}, found {}; `Type::name` selects a method",
+            starts.len()
+        ));
+    };
+    let extent = extent(lines, start).ok_or_else(|| format!("{name} has no end"))?;
+    let indentation = indentation(lines[start]);
+    let unindented: Vec<&str> = lines[extent]
+        .iter()
+        .map(|line| line.strip_prefix(indentation).unwrap_or(line))
+        .collect();
+    Ok(unindented.join("\n"))
+}
+
+fn indentation(line: &str) -> &str {
+    &line[..line.len() - line.trim_start().len()]
+}
+
+fn words(line: &str) -> impl Iterator<Item = &str> {
+    line.split(|c: char| !(c.is_alphanumeric() || c == '_'))
+        .filter(|word| !word.is_empty())
+}
+
+fn declares(line: &str, name: &str) -> bool {
+    let code = line.split("//").next().unwrap_or_default();
+    let words: Vec<&str> = words(code).collect();
+    words
+        .windows(2)
+        .any(|pair| KEYWORDS.contains(&pair[0]) && pair[1] == name)
+}
+
+/// Returns whether the last of these lines is inside an `impl` block whose header names `owner`.
+fn is_in_impl(lines: &[&str], owner: &str) -> bool {
+    let header = lines
+        .iter()
+        .rfind(|line| line.starts_with("impl") || **line == "}");
+    header.is_some_and(|header| words(header).any(|word| word == owner))
+}
+
+/// Returns the lines of the item that is declared in line `start`.
+fn extent(lines: &[&str], start: usize) -> Option<Range<usize>> {
+    let outer = indentation(lines[start]);
+    let preamble = lines[..start]
+        .iter()
+        .rev()
+        .map(|line| line.trim_start())
+        .take_while(|line| line.starts_with("///") || line.starts_with("#["))
+        .count();
+    let length = lines[start..]
+        .iter()
+        .position(|line| indentation(line) == outer && line.ends_with(['}', ';']))?;
+    Some(start - preamble..start + length + 1)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const SOURCE: &str = "\
+const LIMIT: u32 = 3;
+
+impl A {
+    /// Calls fn run.
+    pub fn run(&self) {
+        if x {
+            y();
+        }
+    }
+
+    fn stop() {}
+}
+
+impl Node for B {
+    async fn run(
+        self,
+    ) {
+    }
+}
+";
+
+    #[test]
+    fn item_is_extracted_whole_with_its_comment() {
+        let extracted = |name| extract(SOURCE, name).unwrap();
+        assert_eq!(extracted("LIMIT"), "const LIMIT: u32 = 3;");
+        assert_eq!(extracted("stop"), "fn stop() {}");
+        assert_eq!(
+            extracted("A::run"),
+            "/// Calls fn run.\npub fn run(&self) {\n    if x {\n        y();\n    }\n}"
+        );
+        assert_eq!(extracted("B::run"), "async fn run(\n    self,\n) {\n}");
+    }
+
+    #[test]
+    fn missing_or_ambiguous_item_is_an_error() {
+        assert!(extract(SOURCE, "run").unwrap_err().contains("found 2"));
+        assert!(extract(SOURCE, "B::stop").unwrap_err().contains("found 0"));
+    }
+}
