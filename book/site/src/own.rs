@@ -11,23 +11,29 @@ use serde::{Deserialize, Serialize};
 
 /// The challenges with their protocols, in the order of Gossip Glomers.
 pub const TASKS: [(&str, &str); 6] = [
-    ("echo", "maelstrom/bench/src/workload/echo/protocol.md"),
+    (
+        "echo",
+        "maelstrom/bench/src/running/workload/echo/protocol.md",
+    ),
     (
         "unique-ids",
-        "maelstrom/bench/src/workload/unique_ids/protocol.md",
+        "maelstrom/bench/src/running/workload/unique_ids/protocol.md",
     ),
     (
         "broadcast",
-        "maelstrom/bench/src/workload/broadcast/protocol.md",
+        "maelstrom/bench/src/running/workload/broadcast/protocol.md",
     ),
     (
         "g-counter",
-        "maelstrom/bench/src/workload/counter/g_counter.md",
+        "maelstrom/bench/src/running/workload/counter/g_counter.md",
     ),
-    ("kafka", "maelstrom/bench/src/workload/kafka/protocol.md"),
+    (
+        "kafka",
+        "maelstrom/bench/src/running/workload/kafka/protocol.md",
+    ),
     (
         "txn-rw-register",
-        "maelstrom/bench/src/workload/txn/rw_register.md",
+        "maelstrom/bench/src/running/workload/txn/rw_register.md",
     ),
 ];
 

@@ -1,10 +1,10 @@
-//! The bench: it gives a distributed system work, injects faults, and hands what its clients saw to the
-//! [judge](eddy_judge).
+//! The test harness: it gives a distributed system work, injects faults, and hands what its clients saw to the
+//! [checkers](eddy_judge).
 //!
 //! ```text
-//! generator → client → net → host → node          (while a run goes on)
+//! generator → client → net → host → node          (during a run)
 //!      nemesis ↗         ↘ journal, history
-//! history, journal → checkers → verdict           (when it is over)
+//! history, journal → checkers → verdict           (after it)
 //! ```
 //!
 //! Nodes are programs in any language, in real time, or [`glomers::Node`]s in virtual time: see
@@ -13,54 +13,44 @@
 
 #![deny(clippy::print_stderr)]
 
-mod clock;
-mod decisions;
-#[cfg(unix)]
-mod test;
+// The source has four groups, and `support` beneath them. Each imports only from those declared before it, which
+// `tests/bench/layers.rs` checks. Paths leave out the group: `crate::net`, not `crate::cluster::net`.
 
-pub mod check;
+mod support;
+
+mod cluster;
+
+mod running;
+
+mod analysis;
+
+mod search;
+
+pub use support::seed;
+use support::{clock, decisions};
 #[doc(hidden)]
-pub mod drawing;
-pub mod generator;
+pub use support::{limits, names, skip, stderr, svg, terminal, text, time_limit};
+
+pub use cluster::{generator, nemesis, net, service, steering};
 #[doc(hidden)]
-pub mod host;
+pub use cluster::{host, trace};
+
+pub use running::{check, workload};
 #[doc(hidden)]
-pub mod limits;
+pub use running::{metrics, runner, store};
+
 #[doc(hidden)]
-pub mod metrics;
-#[doc(hidden)]
-pub mod names;
-pub mod nemesis;
-pub mod net;
-#[doc(hidden)]
-pub mod recording;
-#[doc(hidden)]
-pub mod runner;
-pub mod seed;
-pub mod service;
-pub mod simulation;
-#[doc(hidden)]
-pub mod skip;
-#[doc(hidden)]
-pub mod stderr;
-pub mod steering;
-#[doc(hidden)]
-pub mod store;
-#[doc(hidden)]
-pub mod story;
-#[doc(hidden)]
-pub mod svg;
-#[doc(hidden)]
-pub mod terminal;
-#[doc(hidden)]
-pub mod time_limit;
-#[doc(hidden)]
-pub mod trace;
-#[doc(hidden)]
-pub mod traffic;
-pub mod workload;
+pub use analysis::{drawing, explanation, recording, traffic};
+
+pub use search::simulation;
+#[cfg(unix)]
+pub use search::test::Test;
 
 use eddy_judge::sort;
 pub use eddy_judge::{chart, edn, history};
-#[cfg(unix)]
-pub use test::Test;
+
+/// The former name of [`explanation`].
+#[doc(hidden)]
+pub mod story {
+    pub use crate::explanation::{Explanation as Story, *};
+}

@@ -22,11 +22,11 @@ pub(super) fn denial(finished: &Finished) -> Option<String> {
 }
 
 /// Returns a line for each kind of warning, with its count over all nodes and the first example. Kinds
-/// that disprove the solution or violate the protocol come first: they may be the cause of what the checkers found.
+/// that prove a bug or violate the protocol come first: they may be the cause of what the checkers found.
 pub(super) fn by_kind(warnings: &[Warning]) -> Vec<String> {
     let mut kinds: BTreeMap<(bool, WarningKind), Vec<&Warning>> = BTreeMap::new();
     for warning in warnings {
-        let is_grave = warning.kind.disproves_solution() || warning.kind.is_violation();
+        let is_grave = warning.kind.proves_bug() || warning.kind.is_violation();
         let key = (!is_grave, warning.kind);
         kinds.entry(key).or_default().push(warning);
     }

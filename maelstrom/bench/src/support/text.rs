@@ -1,4 +1,4 @@
-//! Long texts, cut to a length that a page or a line can hold.
+//! Plurals, rounding, and shortening of long texts.
 
 /// Returns a number of things: `1 node`, `2 nodes`.
 pub fn counted(count: usize, noun: &str) -> String {

@@ -1,6 +1,7 @@
 //! The bench as those who test nodes use it.
 
 mod explore;
+mod layers;
 mod simulation;
 mod steering;
 mod workloads;

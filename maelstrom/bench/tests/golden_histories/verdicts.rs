@@ -265,7 +265,7 @@ fn snapshot_of_explanations() {
             results
                 .story()
                 .into_iter()
-                .flat_map(eddy_bench::story::Story::lines),
+                .flat_map(eddy_bench::explanation::Explanation::lines),
         );
         let name = format!("golden-{}.txt", run.name);
         let file = std::path::Path::new(&directory).join(name);

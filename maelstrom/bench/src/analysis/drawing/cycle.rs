@@ -1,6 +1,6 @@
 //! A cycle of transactions: each arrow says that one comes before another, and the last one leads back.
 
-use crate::story::{Tone, Transaction};
+use crate::explanation::{Tone, Transaction};
 
 use super::Layout;
 use super::pen::{self, Pen, Point, width, wrap};

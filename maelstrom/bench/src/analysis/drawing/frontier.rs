@@ -1,7 +1,7 @@
 //! A chart of messages per operation against latency, on which programs are points and limits are boxes.
 
 use crate::svg::{Svg, px};
-use crate::trace::rounded;
+use crate::text::rounded;
 
 /// The chart has a background of its own, so it is legible even if the page and the browser disagree about the theme.
 const STYLE: &str = "\

@@ -1,6 +1,6 @@
 //! A log, offset by offset: a row for each operation, a column for each offset.
 
-use crate::story::{Grid, Tone};
+use crate::explanation::{Grid, Tone};
 
 use super::Layout;
 use super::pen::{self, Pen, Point, width, wrap};

@@ -1,6 +1,6 @@
 //! The picture of what went wrong, as SVG.
 //!
-//! Its style sheet is `story.css` of the pages: shapes have classes for what they mean, and `data-event` names the event
+//! Its style sheet is `explanation.css` of the pages: shapes have classes for what they mean, and `data-event` names the event
 //! that they belong to.
 
 mod cycle;
@@ -10,7 +10,7 @@ mod pen;
 mod placement;
 mod timeline;
 
-use crate::story::{Picture, Story};
+use crate::explanation::{Explanation, Picture};
 
 /// How a picture lies on the page: time runs to the right on wide screens, and down on narrow ones.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -31,10 +31,10 @@ impl Layout {
     }
 }
 
-/// Draws the picture of a story.
-pub fn draw(story: &Story, layout: Layout) -> String {
-    let headline = story.headline();
-    match &story.picture {
+/// Draws the picture of an explanation.
+pub fn draw(explanation: &Explanation, layout: Layout) -> String {
+    let headline = explanation.headline();
+    match &explanation.picture {
         Picture::Timeline(timeline) => timeline::draw(timeline, &headline, layout),
         Picture::Cycle(transactions) => cycle::draw(transactions, &headline, layout),
         Picture::Grid(grid) => grid::draw(grid, &headline, layout),

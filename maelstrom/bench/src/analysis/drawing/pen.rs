@@ -1,6 +1,6 @@
-//! The shapes of which pictures of stories consist.
+//! The shapes of which pictures of explanations consist.
 
-use crate::story::Tone;
+use crate::explanation::Tone;
 
 use super::Layout;
 use crate::svg::{Svg, px};

@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use crate::story::{Mark, Shape, Timeline};
+use crate::explanation::{Mark, Shape, Timeline};
 
 use super::Layout;
 use super::pen::{Point, width, wrap};

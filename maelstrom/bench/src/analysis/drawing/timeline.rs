@@ -1,6 +1,6 @@
 //! A space-time diagram: a lane for each node, and time along it.
 
-use crate::story::{Mark, Shape, Timeline, Tone};
+use crate::explanation::{Mark, Shape, Timeline, Tone};
 
 use super::Layout;
 use super::pen::{self, Pen, Point, width};

@@ -1,15 +1,15 @@
-//! A story of nodes over time, under construction.
+//! An explanation of nodes over time, under construction.
 
 use std::time::Duration;
 
 use super::case::{Case, time};
 use super::phrases::{self, Subject};
-use super::{EVENTS_MAX, Event, Mark, Picture, Record, Shape, Story, Timeline, Tone};
+use super::{EVENTS_MAX, Event, Explanation, Mark, Picture, Record, Shape, Timeline, Tone};
 use crate::history::Operation;
 use crate::sort::Sort;
 use crate::trace::{FaultInterval, MessageRow};
 
-/// A story of nodes over time. Events may be added in any order.
+/// An explanation of nodes over time. Events may be added in any order.
 #[derive(Clone)]
 pub(super) struct Draft<'a> {
     pub case: &'a Case<'a>,
@@ -135,7 +135,7 @@ impl<'a> Draft<'a> {
         self.tell(self.case.operation(index), tone)
     }
 
-    /// Adds an operation at its node, in the words that all stories have for it, unless it is an event already.
+    /// Adds an operation at its node, in the words that all explanations have for it, unless it is an event already.
     pub fn tell(&mut self, operation: &Operation, tone: Tone) -> usize {
         let (invocation, completion) = self.case.whole(operation);
         let index = completion.unwrap_or(invocation).index;
@@ -221,7 +221,7 @@ impl<'a> Draft<'a> {
         self.timeline.clash = Some((holds, wrong));
     }
 
-    /// Adds the messages between servers up to the last operation, if all those of the run fit into the story: then
+    /// Adds the messages between servers up to the last operation, if all those of the run fit into the explanation: then
     /// their order usually matters.
     fn add_messages(&mut self) {
         let case = self.case;
@@ -250,7 +250,7 @@ impl<'a> Draft<'a> {
     }
 
     /// Puts the events in the order of time; those of a cycle stay in its order.
-    pub fn finish(mut self, anomaly: &str, claim: &str, cause: Option<String>) -> Story {
+    pub fn finish(mut self, anomaly: &str, claim: &str, cause: Option<String>) -> Explanation {
         if self.picture.is_none() {
             self.add_messages();
         }
@@ -283,8 +283,11 @@ impl<'a> Draft<'a> {
             ..self.events[at].clone()
         });
         let events: Vec<Event> = events.collect();
-        debug_assert!(events.len() <= EVENTS_MAX, "a story is short: {events:?}");
-        Story {
+        debug_assert!(
+            events.len() <= EVENTS_MAX,
+            "an explanation is short: {events:?}"
+        );
+        Explanation {
             anomaly: anomaly.to_owned(),
             claim: case.capitalized(claim),
             cause,

@@ -6,6 +6,7 @@
 
 use std::time::Duration;
 
+use super::Evidence;
 use super::anomaly::{Anomaly, Symptom};
 use super::case::Case;
 use super::cause::Cause;
@@ -22,22 +23,6 @@ const NO_FAULTS: Intervention = Intervention::SuspendFaults(Duration::ZERO, Dura
 
 /// Performs a run again with one change, and returns its results and history; `None` if the replay aborted.
 pub type Replay<'a> = &'a dyn Fn(Intervention) -> Option<(Results, History)>;
-
-/// What supports the second half of a headline.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum Evidence {
-    /// The recorded messages and faults show the cause.
-    Records,
-    /// The run passes when it is replayed with this change.
-    ReplayPasses(Intervention),
-    /// The anomaly disappears with this change, and the run passes without any fault.
-    ReplayCures(Intervention),
-    /// No cause is known, and the run passes without faults.
-    NeedsFaults,
-    /// No cause is known, and the run fails without faults too.
-    NeedsNoFaults,
-}
 
 /// The replays of one run.
 pub(super) struct Experiments<'a> {

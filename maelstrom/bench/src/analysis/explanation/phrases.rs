@@ -6,7 +6,7 @@ use super::case::{Case, interval};
 use crate::check::txn::step_in_words;
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
-use crate::trace::shortened;
+use crate::text::shortened;
 
 /// The greatest length of a value in a sentence and in a picture, in characters.
 const VALUE_CHARS_MAX: usize = 60;
@@ -18,7 +18,7 @@ const ELEMENTS_SHOWN: usize = 5;
 /// The number of elements that are shown before and after the one in question.
 const AROUND: usize = 2;
 
-/// What a story is about. Its sentences say of an operation only what it did to the key, or whether it saw the member
+/// What an explanation is about. Its sentences say of an operation only what it did to the key, or whether it saw the member
 /// of a set.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Subject<'a> {

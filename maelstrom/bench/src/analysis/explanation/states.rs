@@ -1,21 +1,18 @@
-//! What nodes said of themselves at the moment of a contradiction, where it explains it.
+//! Adds the states that nodes reported to the picture of an anomaly, where they explain it.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use serde_json::Value as Json;
 
-use super::{Picture, Shape, Story, Timeline};
+use super::{Explanation, Picture, Shape, Timeline};
 use crate::sort::Sort;
-use crate::trace::NodeState;
+use crate::trace::{LEADING, NodeState};
 
-/// The roles that decide; see `docs/live.md`.
-pub(crate) const LEADING: [&str; 3] = ["leader", "primary", "coordinator"];
-
-impl Story {
+impl Explanation {
     /// Adds to the picture what nodes said of themselves: whether a set has the value that is missing, or who led when
     /// operations contradict each other. `states` are in the order of time.
-    pub fn with_states(mut self, states: &[NodeState]) -> Story {
+    pub fn with_states(mut self, states: &[NodeState]) -> Explanation {
         if let Picture::Timeline(timeline) = &mut self.picture {
             match (timeline.value.clone(), timeline.clash) {
                 (Some(value), Some((_, wrong))) => add_membership(timeline, states, wrong, &value),
@@ -91,19 +88,19 @@ fn role(said: &Json) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::story::tests::{LOST, tell};
+    use crate::explanation::tests::{LOST, tell};
     use crate::workload::{Broadcast, LinKv};
 
     /// Returns what the picture says that nodes said, each with its node.
-    fn shown(story: Story, states: &[(i64, &str, &str)]) -> Vec<String> {
+    fn shown(explanation: Explanation, states: &[(i64, &str, &str)]) -> Vec<String> {
         let states = states.iter().map(|&(at_us, node, state)| NodeState {
             at_us,
             node: node.to_owned(),
             state: state.to_owned(),
         });
-        let story = story.with_states(&states.collect::<Vec<_>>());
-        let Picture::Timeline(timeline) = story.picture else {
-            panic!("the nodes of this story have lanes");
+        let explanation = explanation.with_states(&states.collect::<Vec<_>>());
+        let Picture::Timeline(timeline) = explanation.picture else {
+            panic!("the nodes of this explanation have lanes");
         };
         let said = timeline.marks.iter().flat_map(|mark| {
             let states = mark.beside.iter();

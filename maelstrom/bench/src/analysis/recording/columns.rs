@@ -7,10 +7,11 @@ use std::time::Duration;
 use serde::ser::SerializeMap;
 use serde::{Serialize, Serializer};
 
+use crate::explanation::value_in_words;
 use crate::history::{History, Kind, Operation};
 use crate::net::Fate;
-use crate::story::value_in_words;
-use crate::trace::{MessageRow, shortened};
+use crate::text::shortened;
+use crate::trace::MessageRow;
 
 /// The maximum length of an operation's value, in characters.
 const MAX_VALUE_CHARS: usize = 160;

@@ -12,12 +12,11 @@ use std::ops::Range;
 use serde::Serialize;
 use serde_json::{Value as Json, json};
 
+use crate::check::Results;
+use crate::explanation::{Event, Explanation};
 use crate::history::{History, Operation};
-use crate::simulation::Run;
-use crate::story::{Event, Story};
-use crate::trace::{
-    FaultInterval, MessageRow, MessageTable, NodeState, fault_intervals, floor_char_boundary, role,
-};
+use crate::text::floor_char_boundary;
+use crate::trace::{FaultInterval, MessageRow, MessageTable, NodeState, fault_intervals, role};
 
 use columns::{MessageColumns, fates};
 pub use columns::{OperationColumns, operation_columns};
@@ -72,11 +71,15 @@ impl Contradiction {
         }
     }
 
-    /// Returns what a story tells.
-    pub fn of_story(story: &Story) -> Contradiction {
+    /// Returns what an explanation tells.
+    pub fn of_story(explanation: &Explanation) -> Contradiction {
         Contradiction {
-            events: story.events.clone(),
-            ..Contradiction::new(story.anomaly.clone(), story.headline(), story.operations())
+            events: explanation.events.clone(),
+            ..Contradiction::new(
+                explanation.anomaly.clone(),
+                explanation.headline(),
+                explanation.operations(),
+            )
         }
     }
 
@@ -190,22 +193,28 @@ impl<'a> Recording<'a> {
         }
     }
 
-    /// Writes the recording of a simulated run, with what nodes said. It begins with the story of what went wrong, if
-    /// there is one.
-    pub fn of(run: &'a Run, table: &'a MessageTable, story: Option<&Story>) -> Recording<'a> {
-        let told = story.map(Contradiction::of_story);
-        let found = run.results().findings().into_iter();
-        let found = found
+    /// Writes the recording of a checked run that has no files. The explanation, if there is one, is its first
+    /// contradiction.
+    pub(crate) fn of_results(
+        workload: &'a str,
+        results: &Results,
+        history: &'a History,
+        table: &'a MessageTable,
+        explanation: Option<&Explanation>,
+    ) -> Recording<'a> {
+        let explained = explanation.map(Contradiction::of_story);
+        let found = results
+            .findings()
+            .into_iter()
             .map(|finding| Contradiction::new(finding.anomaly, finding.text, finding.operations));
-        let recording = Recording::new(&Material {
-            workload: run.workload(),
-            history: run.history(),
+        Recording::new(&Material {
+            workload,
+            history,
             table,
-            faults: &fault_intervals(run.history()),
-            contradictions: &told.into_iter().chain(found).collect::<Vec<_>>(),
+            faults: &fault_intervals(history),
+            contradictions: &explained.into_iter().chain(found).collect::<Vec<_>>(),
             logs: &[],
-        });
-        recording.with_states(run.states())
+        })
     }
 
     /// Returns the columns and the bodies in the form in which a page holds them.
@@ -254,7 +263,7 @@ pub fn shown_fault(fault: &FaultInterval) -> Json {
     })
 }
 
-/// Returns the fields of an event of a story.
+/// Returns the fields of an event of an explanation.
 fn shown_event(event: &Event) -> Json {
     let (name, number) = event.record.named();
     json!({ "time": event.at.as_micros() as i64, "text": event.text, (name): number })

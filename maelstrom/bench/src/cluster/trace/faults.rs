@@ -6,10 +6,10 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::text::shortened;
 use crate::edn::Value;
 use crate::history::{History, Operation, Process};
 use crate::sort::Sort;
+use crate::text::shortened;
 
 /// The maximum length of the place of a fault, in characters.
 const MAX_PLACE_CHARS: usize = 120;

@@ -16,12 +16,12 @@ use serde_json::value::RawValue;
 use serde_json::{Map, Value as Json};
 
 use super::events::MessageEvent;
-use super::text::floor_char_boundary;
 use crate::history::{History, Process};
 use crate::limits::{Quota, read_record_line};
 use crate::net::{EventKind, Fate, Journal};
 use crate::service;
 use crate::sort::Sort;
+use crate::text::floor_char_boundary;
 
 /// The maximum number of bytes of a body that a table keeps.
 const MAX_BODY_BYTES: usize = 16 * 1024;

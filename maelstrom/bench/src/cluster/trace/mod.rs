@@ -7,13 +7,11 @@ mod faults;
 mod latencies;
 mod messages;
 mod states;
-mod text;
 
+pub use crate::text::{counted, cut_off, floor_char_boundary, rounded, shortened};
 pub use events::MessageEvent;
 pub use faults::{COLOURS, FaultInterval, Faults, fault_intervals};
 pub use latencies::{Timing, latencies, sort, timings};
 pub use messages::{EndpointRole, MessageRow, MessageTable, role};
+pub(crate) use states::LEADING;
 pub use states::NodeState;
-#[cfg(unix)]
-pub(crate) use text::first_chars;
-pub use text::{counted, cut_off, floor_char_boundary, rounded, shortened};

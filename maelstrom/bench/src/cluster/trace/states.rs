@@ -19,6 +19,9 @@ use crate::limits::{Quota, read_record_line};
 /// The version of the format that this file writes.
 const VERSION: u64 = 1;
 
+/// The roles of a node that leads; see `docs/live.md`.
+pub(crate) const LEADING: [&str; 3] = ["leader", "primary", "coordinator"];
+
 /// What a node said of its state: a line `state {…}` on its standard error. It holds until the next one.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeState {

@@ -2,6 +2,7 @@
 //! workload and its settings.
 
 pub mod evidence;
+pub(crate) mod explanation;
 mod guard;
 mod nodes;
 pub mod results;

@@ -11,6 +11,7 @@ use std::time::Duration;
 use super::availability::{self, AvailabilityAnalysis};
 use super::evidence::{self, EvidenceAnalysis};
 use super::exceptions::{self, ExceptionsAnalysis};
+use super::explanation::Explanation;
 use super::guard::guarded;
 use super::nodes::{Clients, name_nodes};
 use super::stats::{self, StatsAnalysis};
@@ -19,8 +20,6 @@ use crate::edn::{InOrder, Value};
 use crate::history::History;
 use crate::sort::Sort;
 use crate::store::anomalies;
-use crate::story::{Replay, Story};
-use crate::trace::{MessageTable, NodeState};
 use crate::workload::{Settings, Workload};
 
 /// The keys of results in the order of upstream. Others come before the workload, and the verdict is last.
@@ -38,9 +37,9 @@ pub struct Results {
     /// What was found out about the causes after the checkers had ended, in sentences.
     further: Vec<String>,
     /// What went wrong, as the records of the run show it.
-    story: Option<Story>,
-    /// Whether replays tested the story, so that the records alone would give a worse one.
-    is_story_tested: bool,
+    pub(crate) explained: Option<Explanation>,
+    /// Whether replays tested the explanation, so that the records alone would give a worse one.
+    pub(crate) is_explanation_tested: bool,
     /// The names of the clients, if messages show them.
     clients: Clients,
     /// The figures beside the targets that others set for this test, in lines.
@@ -74,8 +73,8 @@ pub fn check(
         exceptions: exceptions::check(history),
         evidence: evidence::check(history, workload),
         further: Vec::new(),
-        story: None,
-        is_story_tested: false,
+        explained: None,
+        is_explanation_tested: false,
         clients: Clients::new(),
         targets: Vec::new(),
         settings: settings.clone(),
@@ -120,37 +119,14 @@ impl Results {
         !self.is_interrupted() || analysis.proves_anomaly()
     }
 
-    /// Derives the story of what went wrong from the records of the run. Its sentence then begins the
-    /// explanation. An interrupted run has one only if what was seen proves an anomaly.
-    #[doc(hidden)]
-    pub fn tell_story(&mut self, history: &History, messages: Option<&MessageTable>) {
-        let story = || Story::of(self, history, messages);
-        self.story = self.counts(&*self.workload).then(story).flatten();
-        let clients = messages.map(|messages| messages.ends_of_processes(history));
-        let clients = clients.into_iter().flat_map(|[clients, _]| clients);
-        let clients = clients.map(|(process, name)| (process, name.to_owned()));
-        self.clients = clients.collect();
+    /// Returns whether the findings of the workload's checker count. In an interrupted run they must prove an anomaly.
+    pub(crate) fn workload_counts(&self) -> bool {
+        self.counts(&*self.workload)
     }
 
-    /// Derives the story of a deterministic run, and tests its cause by replays. [`tell_story`](Results::tell_story)
-    /// keeps the outcome.
-    #[doc(hidden)]
-    pub fn test_story(&mut self, history: &History, messages: &MessageTable, replay: Replay<'_>) {
-        if !self.is_interrupted() {
-            self.story = Story::tested(self, history, messages, replay);
-            self.is_story_tested = true;
-        }
-    }
-
-    /// Returns the story if replays have tested it.
-    pub(crate) fn tested_story(&self) -> Option<&Story> {
-        self.story.as_ref().filter(|_| self.is_story_tested)
-    }
-
-    /// Adds to the picture of the story what nodes said of themselves, in the order of time.
-    #[doc(hidden)]
-    pub fn show_states(&mut self, states: &[NodeState]) {
-        self.story = self.story.take().map(|story| story.with_states(states));
+    /// Sets the names that the messages give to the clients' processes.
+    pub(crate) fn name_clients(&mut self, clients: Clients) {
+        self.clients = clients;
     }
 
     /// Notes the figures beside the targets that others set for this test, in lines for people.
@@ -165,10 +141,10 @@ impl Results {
         &self.targets
     }
 
-    /// The story of what went wrong, if it was told.
+    /// The explanation of what went wrong, if one was derived.
     #[doc(hidden)]
-    pub fn story(&self) -> Option<&Story> {
-        self.story.as_ref()
+    pub fn story(&self) -> Option<&Explanation> {
+        self.explained.as_ref()
     }
 
     /// The verdict of the run: the worst of all.
@@ -271,10 +247,10 @@ impl Results {
         self.to_edn().to_plain_json()
     }
 
-    /// Why the verdict is not `valid`: the sentence of the story if it was told, and then what the checkers say;
+    /// Why the verdict is not `valid`: the one-sentence diagnosis if there is one, and then what the checkers report;
     /// `None` if it is.
     pub fn explanation(&self) -> Option<String> {
-        let headline = self.story.as_ref().map(Story::headline);
+        let headline = self.explained.as_ref().map(Explanation::headline);
         let parts: Vec<String> = headline.into_iter().chain(self.reasons()).collect();
         (!parts.is_empty()).then(|| parts.join("\n"))
     }

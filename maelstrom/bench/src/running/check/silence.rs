@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::stats::NEVER_OK;
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation, Process};
-use crate::trace::counted;
+use crate::text::counted;
 use crate::workload::Settings;
 
 /// The fewest requests without an answer by which a node counts as silent, if there is no final phase.

@@ -172,16 +172,25 @@ impl WarningKind {
         }
     }
 
-    /// Returns whether it shows that the nodes do not solve their challenge, even if the verdict is valid.
+    /// Returns whether a warning of this kind proves a bug in the nodes, even if the verdict is valid. A run with such
+    /// a warning does not solve its challenge.
+    pub fn proves_bug(self) -> bool {
+        // Maelstrom stops reading a node after such a violation, so the run would fail there.
+        let fails_on_maelstrom = self.is_violation() && self.is_fatal_upstream();
+        fails_on_maelstrom
+            || matches!(
+                self,
+                WarningKind::TwoLeaders
+                    | WarningKind::CommittedEntryChanged
+                    | WarningKind::CommittedOffsetLost
+                    | WarningKind::UnreadableWrites
+                    | WarningKind::Deadlock
+            )
+    }
+
+    /// Returns the same as [`proves_bug`](WarningKind::proves_bug).
     pub fn disproves_solution(self) -> bool {
-        matches!(
-            self,
-            WarningKind::TwoLeaders
-                | WarningKind::CommittedEntryChanged
-                | WarningKind::CommittedOffsetLost
-                | WarningKind::UnreadableWrites
-                | WarningKind::Deadlock
-        )
+        self.proves_bug()
     }
 
     /// Whether upstream ignores every later line of the node, so that a run that is valid here would

@@ -7,7 +7,7 @@ use serde_json::{Value as Json, json};
 use super::{RunDirectory, RunRecord, RunState};
 use crate::check::Verdict;
 use crate::edn::Value;
-use crate::trace::cut_off;
+use crate::text::cut_off;
 
 /// The longest cause, in characters.
 const CAUSE_CHARS_MAX: usize = 200;

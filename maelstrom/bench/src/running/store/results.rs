@@ -6,12 +6,12 @@ use std::path::Path;
 use serde_json::{Value as Json, json};
 
 use super::RunRecord;
+use crate::check::explanation::Explanation;
 use crate::check::{Finding, Results, Verdict};
 use crate::edn::InOrder;
 use crate::history::History;
 use crate::metrics::Metrics;
 use crate::runner::Warning;
-use crate::story::Story;
 
 /// The quantiles of latencies, with their names.
 const QUANTILES: [(&str, f64); 5] = [
@@ -64,7 +64,10 @@ impl RunResults<'_> {
             ("verdict", self.results.verdict().name().into()),
             ("interrupted", self.results.is_interrupted().into()),
             ("explanation", self.explanation()),
-            ("story", json!(self.results.story().map(Story::to_json))),
+            (
+                "story",
+                json!(self.results.story().map(Explanation::to_json)),
+            ),
             ("seed", json!(record.map(|record| record.seed))),
             ("options", json!(record)),
             (

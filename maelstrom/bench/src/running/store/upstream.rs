@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use super::RunRecord;
 use crate::edn::{self, Value};
-use crate::trace::counted;
+use crate::text::counted;
 
 /// The part of a log that is searched for the options, and the part that is searched for a failure. Operations fill
 /// the rest.

@@ -2,7 +2,8 @@
 
 use anyhow::Result;
 
-use crate::trace::{MessageRow, MessageTable, cut_off, floor_char_boundary};
+use crate::text::{cut_off, floor_char_boundary};
+use crate::trace::{MessageRow, MessageTable};
 
 /// The most characters of a body that are shown.
 const BODY_CHARS_MAX: usize = 100;

@@ -1,9 +1,11 @@
 //! What happened in a small run, as a list of events.
 
 use super::{Reduction, Run, trial};
-use crate::story::Story;
+use crate::explanation::Explanation;
+use crate::recording::Recording;
+use crate::trace::MessageTable;
 
-pub use crate::story::EVENTS_MAX;
+pub use crate::explanation::EVENTS_MAX;
 
 /// What happened in a run: a line for each event that shows what went wrong, in the order of time. A run
 /// without an anomaly is told by its first operations and its faults.
@@ -14,12 +16,12 @@ pub fn story(run: &Run) -> Vec<String> {
 }
 
 /// Explains a failing run, and tests the cause by replays. `perform` must perform the same run whenever it is called.
-pub fn explain(perform: impl Fn() -> Run) -> Option<Story> {
+pub fn explain(perform: impl Fn() -> Run) -> Option<Explanation> {
     let run = trial::explained(&Reduction::default(), &|| drop(perform()))?;
     run.results().story().cloned()
 }
 
-/// Gives a reduced run a story whose cause was tested. `replay` performs the run with another reduction.
+/// Gives a reduced run an explanation whose cause was tested. `replay` performs the run with another reduction.
 pub(super) fn test_cause(
     run: &mut Run,
     reduction: &Reduction,
@@ -37,15 +39,33 @@ pub(super) fn test_cause(
 }
 
 /// Tells a run, whatever its verdict is.
-pub(super) fn tell(run: &Run) -> Story {
+pub(super) fn tell(run: &Run) -> Explanation {
     let table = run.message_table();
     let (results, history) = (run.results(), run.history());
-    let anomaly = Story::of(results, history, Some(&table));
+    let anomaly = Explanation::of(results, history, Some(&table));
     anomaly.unwrap_or_else(|| {
         let claim = match run.failure() {
             Some(failure) => format!("the run broke off: {failure:#}"),
             None => format!("the verdict is {}", run.verdict().name()),
         };
-        Story::of_operations(results, history, Some(&table), claim)
+        Explanation::of_operations(results, history, Some(&table), claim)
     })
+}
+
+impl<'a> Recording<'a> {
+    /// Writes the recording of a simulated run, with the states that its nodes reported.
+    pub fn of(
+        run: &'a Run,
+        table: &'a MessageTable,
+        explanation: Option<&Explanation>,
+    ) -> Recording<'a> {
+        Recording::of_results(
+            run.workload(),
+            run.results(),
+            run.history(),
+            table,
+            explanation,
+        )
+        .with_states(run.states())
+    }
 }

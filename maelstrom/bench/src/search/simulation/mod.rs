@@ -33,6 +33,7 @@
 
 mod control;
 mod difference;
+mod explain;
 pub mod explore;
 mod fault_kind;
 mod load;
@@ -46,7 +47,6 @@ mod script;
 mod seeds;
 mod shard;
 mod shrink;
-mod story;
 mod swarm;
 mod tally;
 mod trial;
@@ -63,14 +63,14 @@ use glomers::{Context, IntoNode};
 
 pub use crate::runner::{Warning, WarningKind};
 pub use control::NetworkControl;
+#[doc(hidden)]
+pub use explain::explain;
+pub use explain::{EVENTS_MAX, story};
 pub use fault_kind::FaultKind;
 pub use load::Load;
 pub use run::Run;
 pub use seeds::{for_each_seed, for_seeds};
 pub use shrink::shrink;
-#[doc(hidden)]
-pub use story::explain;
-pub use story::{EVENTS_MAX, story};
 pub use swarm::{Configuration, Swarm};
 pub use tally::Totals;
 

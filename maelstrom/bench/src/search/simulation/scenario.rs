@@ -167,7 +167,7 @@ impl Scenario {
                 explored.schedules
             );
             let mut lines = vec![headline];
-            let numbered = failure.story.iter().enumerate();
+            let numbered = failure.steps.iter().enumerate();
             lines.extend(numbered.map(|(at, line)| format!("{:>3}  {line}", at + 1)));
             lines.extend(message.lines().map(str::to_owned));
             lines.push(format!("replay: {replay}"));
@@ -256,8 +256,8 @@ fn paragraph(failure: &Failure, replay: &str) -> Vec<String> {
             "the smallest run that was found to fail in the same way ({} runs tried): {}",
             smallest.trials, smallest.description
         ));
-        let story = smallest.story.iter().flat_map(|told| told.lines());
-        lines.extend(story.map(str::to_owned));
+        let explanation = smallest.explanation.iter().flat_map(|told| told.lines());
+        lines.extend(explanation.map(str::to_owned));
         lines.push(format!("replay it: {}", smallest.command));
         lines.extend(smallest.page.iter().map(|page| format!("its page: {page}")));
     }

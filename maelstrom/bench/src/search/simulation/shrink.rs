@@ -37,7 +37,7 @@ pub(super) struct Smallest {
     /// The run in one line.
     pub(super) description: String,
     /// What went wrong in it, and what happened.
-    pub(super) story: Vec<String>,
+    pub(super) explanation: Vec<String>,
     /// The command that repeats it.
     pub(super) command: String,
     /// The path of its page, if one was written.
@@ -66,14 +66,14 @@ pub(super) fn smallest(
     let Shrunk { reduction, trials } = search_scenario(run, budget, scenario)?;
     let command = format!("EDDY_SHRUNK='{reduction}' {replay}");
     let smallest = trial::explained(&reduction, scenario)?;
-    let story = super::story::tell(&smallest);
+    let explanation = super::explain::tell(&smallest);
     Some(Smallest {
         trials,
         description: smallest.description().to_owned(),
-        story: [story.headline()]
+        explanation: [explanation.headline()]
             .into_iter()
-            .chain(story.lines())
-            .chain(story.replay_summary())
+            .chain(explanation.lines())
+            .chain(explanation.replay_summary())
             .collect(),
         page: Some(trial::write_page(&smallest, &command)),
         command,
@@ -122,7 +122,7 @@ pub fn shrink_beside(
     let scenario = || drop(perform());
     let reduction = search_scenario(0, budget, &scenario)?.reduction;
     let mut smallest = with_reduction(reduction.clone(), &perform);
-    super::story::test_cause(&mut smallest, &reduction, |changed| {
+    super::explain::test_cause(&mut smallest, &reduction, |changed| {
         Some(with_reduction(changed, &perform))
     });
     Some([smallest, with_reduction(reduction, other)])
@@ -205,7 +205,7 @@ struct Search<'a> {
     probe: Probe<'a>,
     /// How the original run failed.
     failures: BTreeSet<String>,
-    /// The kinds of fault in the story of that failure; none if the story does not tell.
+    /// The kinds of fault in the explanation of that failure, if it names any.
     faults: BTreeSet<String>,
     /// The cost that may still be spent.
     left: u64,

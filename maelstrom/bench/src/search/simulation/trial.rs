@@ -14,7 +14,7 @@ use std::time::Duration;
 
 use super::reduction::Reduction;
 use super::scene::Scene;
-use super::{Run, story};
+use super::{Run, explain};
 use crate::check::log::ErrorType;
 use crate::check::{Analysis, Availability, Verdict};
 use crate::decisions::DecisionCounts;
@@ -25,9 +25,9 @@ pub(super) struct Observed {
     /// The kinds of failure: the anomalies that the workload's checker found, or that the run broke
     /// off. Empty if the run is valid.
     pub(super) failures: BTreeSet<String>,
-    /// The kinds of fault that belong to the story of the failure, such as `partition`.
+    /// The kinds of fault that belong to the explanation of the failure, such as `partition`.
     pub(super) faults: BTreeSet<String>,
-    /// Where that story took place.
+    /// Where that failure took place.
     pub(super) scene: Scene,
     pub(super) decisions: DecisionCounts,
     pub(super) nodes: usize,
@@ -127,7 +127,7 @@ pub(super) fn probe(reduction: Reduction, scenario: &dyn Fn()) -> Option<Observe
 /// Performs one reduced run of a scenario for people to see. If it fails, replays test the cause.
 pub(super) fn explained(reduction: &Reduction, scenario: &dyn Fn()) -> Option<Run> {
     let (mut run, _) = capture(reduction.clone(), true, scenario)?;
-    story::test_cause(&mut run, reduction, |changed| {
+    explain::test_cause(&mut run, reduction, |changed| {
         Some(capture(changed, true, scenario)?.0)
     });
     Some(run)
@@ -165,9 +165,13 @@ impl Observed {
         let failures = failures(run);
         let (mut faults, mut scene) = Default::default();
         if !failures.is_empty() {
-            let story = story::tell(run);
-            faults = story.faults(run.history());
-            scene = Scene::of(run.history(), &story.operations(), settings.concurrency);
+            let explanation = explain::tell(run);
+            faults = explanation.faults(run.history());
+            scene = Scene::of(
+                run.history(),
+                &explanation.operations(),
+                settings.concurrency,
+            );
         }
         Observed {
             failures,

@@ -1,14 +1,14 @@
-//! A story without a plot of its own: the operations that prove a finding, or all operations of a small
+//! An explanation without a plot of its own: the operations that prove a finding, or all operations of a small
 //! run, in the order of time.
 
 use super::{Anomaly, Symptom};
 use crate::edn::Value;
+use crate::explanation::case::{Case, interval};
+use crate::explanation::draft::Draft;
+use crate::explanation::phrases::echoed;
+use crate::explanation::{EVENTS_MAX, Shape, Tone};
 use crate::history::{Kind, Operation};
-use crate::story::case::{Case, interval};
-use crate::story::draft::Draft;
-use crate::story::phrases::echoed;
-use crate::story::{EVENTS_MAX, Shape, Tone};
-use crate::trace::shortened;
+use crate::text::shortened;
 
 /// The greatest length of a claim, in characters.
 const CLAIM_CHARS_MAX: usize = 220;
@@ -86,7 +86,7 @@ fn refused_write(operation: &Operation) -> Option<Symptom<'_>> {
 }
 
 /// Tells the first operations of a run and its faults, whatever the verdict is.
-pub(in crate::story) fn first_operations<'a>(case: &'a Case<'a>) -> Draft<'a> {
+pub(in crate::analysis::explanation) fn first_operations<'a>(case: &'a Case<'a>) -> Draft<'a> {
     let mut draft = Draft::new(case);
     for fault in case.faults.iter().take(EVENTS_MAX / 2) {
         draft.fault(fault, None);
@@ -222,7 +222,7 @@ fn claim(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use crate::story::tests::tell;
+    use crate::explanation::tests::tell;
     use crate::workload::UniqueIds;
 
     #[test]

@@ -5,15 +5,15 @@ use std::collections::BTreeSet;
 use super::{Anomaly, Symptom, Unaware};
 use crate::check::txn::{Dependency, TxnAnalysis, step_in_words};
 use crate::edn::Value;
+use crate::explanation::case::Case;
+use crate::explanation::draft::Draft;
+use crate::explanation::phrases::list;
+use crate::explanation::{Part, Picture, Record, Transaction};
 use crate::history::{Kind, Operation};
 use crate::sort::Sort;
-use crate::story::case::Case;
-use crate::story::draft::Draft;
-use crate::story::phrases::list;
-use crate::story::{Part, Picture, Record, Transaction};
-use crate::trace::shortened;
+use crate::text::shortened;
 
-/// The greatest number of transactions in a story.
+/// The greatest number of transactions in an explanation.
 const TRANSACTIONS_MAX: usize = 6;
 
 /// The greatest number of operations that a picture shows of a transaction.
@@ -243,7 +243,7 @@ fn proof<'a>(case: &Case<'a>, link: &Dependency) -> Option<&'a Operation> {
 
 #[cfg(test)]
 mod tests {
-    use crate::story::tests::tell;
+    use crate::explanation::tests::tell;
     use crate::workload::TxnListAppend;
 
     #[test]

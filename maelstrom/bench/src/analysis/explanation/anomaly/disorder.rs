@@ -6,12 +6,12 @@ use super::register::replaced;
 use super::{Anomaly, Symptom, Unaware};
 use crate::check::{Contradiction, Flaw};
 use crate::edn::Value;
+use crate::explanation::Tone;
+use crate::explanation::case::Case;
+use crate::explanation::draft::Draft;
+use crate::explanation::phrases::{Use, excerpt};
 use crate::history::{Kind, Operation};
 use crate::sort::Sort;
-use crate::story::Tone;
-use crate::story::case::Case;
-use crate::story::draft::Draft;
-use crate::story::phrases::{Use, excerpt};
 
 /// The number of keys and of lists of a key among which the clearest example is looked for.
 const KEYS_MAX: usize = 8;

@@ -9,17 +9,17 @@ use super::{Anomaly, Symptom, Unaware};
 use crate::check::Contradiction;
 use crate::check::log::LogAnalysis;
 use crate::edn::Value;
+use crate::explanation::case::Case;
+use crate::explanation::draft::Draft;
+use crate::explanation::phrases::{list, told};
+use crate::explanation::{Cell, Event, Grid, GridRow, Picture, Record, Tone};
 use crate::history::{Kind, Operation};
 use crate::sort::Sort;
-use crate::story::case::Case;
-use crate::story::draft::Draft;
-use crate::story::phrases::{list, told};
-use crate::story::{Cell, Event, Grid, GridRow, Picture, Record, Tone};
 
 /// The greatest number of offsets that are shown.
 const OFFSETS_MAX: usize = 9;
 
-/// The greatest number of operations of a story.
+/// The greatest number of operations of an explanation.
 const OPERATIONS_MAX: usize = 6;
 
 /// The anomaly of an offset with several messages.
@@ -36,7 +36,7 @@ const POLL_ANOMALIES: [&str; 7] = [
     "int-nonmonotonic-poll",
 ];
 
-/// The number of offsets that were given twice among which the one with the clearest story is looked for.
+/// The number of offsets that were given twice among which the one with the clearest explanation is looked for.
 const CLASHES_MAX: usize = 8;
 
 pub(super) fn find<'a>(case: &'a Case<'a>) -> Vec<Anomaly<'a>> {
@@ -166,7 +166,7 @@ fn tell_one<'a>(case: &'a Case<'a>, found: &'a Contradiction) -> Option<Anomaly<
     })
 }
 
-/// The messages that the story is about.
+/// The messages that the explanation is about.
 struct Subject<'a> {
     case: &'a Case<'a>,
     found: &'a Contradiction,
@@ -352,7 +352,7 @@ impl<'a> Subject<'a> {
 
 #[cfg(test)]
 mod tests {
-    use crate::story::tests::tell;
+    use crate::explanation::tests::tell;
     use crate::workload::Kafka;
 
     #[test]
@@ -387,8 +387,8 @@ mod tests {
             0 ok send [[:send "k" [0 7]] [:send "k" [1 8]]]
             1 invoke poll [[:poll]]
             1 ok poll [[:poll {"j" [[0 5]] "k" [[0 7]]}]]"#;
-        let story = tell(&Kafka, history, &[]);
-        let told = story.headline();
+        let explanation = tell(&Kafka, history, &[]);
+        let told = explanation.headline();
         assert!(
             told.ends_with(", and no poll returned the last message of any key."),
             "{told}"

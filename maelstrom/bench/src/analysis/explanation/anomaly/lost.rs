@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 
 use super::{Anomaly, Missing, Symptom};
 use crate::check::set_full::{LostElement, SetAnalysis};
+use crate::explanation::Tone;
+use crate::explanation::case::Case;
+use crate::explanation::draft::Draft;
 use crate::history::Operation;
-use crate::story::Tone;
-use crate::story::case::Case;
-use crate::story::draft::Draft;
 
 /// The number of lost values among which the one with the clearest cause is looked for.
 const CANDIDATES: usize = 8;

@@ -3,17 +3,17 @@
 use super::{Anomaly, Symptom, Unaware};
 use crate::check::{Contradiction, Flaw};
 use crate::edn::Value;
+use crate::explanation::case::{Case, interval};
+use crate::explanation::draft::Draft;
+use crate::explanation::phrases::{Use, excerpt};
+use crate::explanation::{Shape, Tone};
 use crate::history::{Kind, Operation};
 use crate::sort::Sort;
-use crate::story::case::{Case, interval};
-use crate::story::draft::Draft;
-use crate::story::phrases::{Use, excerpt};
-use crate::story::{Shape, Tone};
 
-/// The greatest number of operations of a story without a simpler explanation.
+/// The greatest number of operations of an explanation without a simpler explanation.
 const OPERATIONS_MAX: usize = 6;
 
-/// The number of keys among which the one with the clearest story is looked for.
+/// The number of keys among which the one with the clearest explanation is looked for.
 const KEYS_MAX: usize = 6;
 
 pub(super) fn find<'a>(case: &'a Case<'a>) -> Vec<Anomaly<'a>> {

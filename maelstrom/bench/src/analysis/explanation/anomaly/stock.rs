@@ -1,10 +1,10 @@
 //! Orders that were accepted although nothing was left.
 
 use super::{Anomaly, Symptom};
+use crate::explanation::Tone;
+use crate::explanation::case::Case;
+use crate::explanation::draft::Draft;
 use crate::history::Operation;
-use crate::story::Tone;
-use crate::story::case::Case;
-use crate::story::draft::Draft;
 use crate::workload::OrdersAnalysis;
 
 /// The greatest number of restocks and orders that are shown; the last ones matter.

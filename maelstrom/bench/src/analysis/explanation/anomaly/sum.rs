@@ -2,10 +2,10 @@
 
 use super::{Anomaly, Symptom};
 use crate::check::counter::CounterAnalysis;
+use crate::explanation::Tone;
+use crate::explanation::case::{Case, amount};
+use crate::explanation::draft::Draft;
 use crate::history::{Kind, Operation};
-use crate::story::Tone;
-use crate::story::case::{Case, amount};
-use crate::story::draft::Draft;
 
 /// The most additions of a run that are all shown.
 const ADDS_MAX: usize = 4;
@@ -92,7 +92,7 @@ fn first_impossible_read<'a>(case: &Case<'a>, wrong: &Operation) -> Option<(&'a 
 
 #[cfg(test)]
 mod tests {
-    use crate::story::tests::tell;
+    use crate::explanation::tests::tell;
     use crate::workload::GCounter;
 
     #[test]

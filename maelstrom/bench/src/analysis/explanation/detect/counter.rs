@@ -7,10 +7,10 @@ use serde_json::Value as Json;
 
 use super::service::{self, Overwrite};
 use crate::check::counter::CounterAnalysis;
+use crate::explanation::access::Access;
+use crate::explanation::case::{Case, amount, time};
+use crate::explanation::cause::{Cause, Row};
 use crate::history::{Kind, Operation};
-use crate::story::access::Access;
-use crate::story::case::{Case, amount, time};
-use crate::story::cause::{Cause, Row};
 use crate::trace::{EndpointRole, MessageRow, role};
 
 /// A wrong read, and the additions of the run.

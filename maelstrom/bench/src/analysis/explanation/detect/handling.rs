@@ -3,10 +3,10 @@
 use serde_json::Value as Json;
 
 use crate::edn::Value;
+use crate::explanation::case::{Case, time};
+use crate::explanation::cause::{Cause, Decision, Row};
+use crate::explanation::fields;
 use crate::history::Operation;
-use crate::story::case::{Case, time};
-use crate::story::cause::{Cause, Decision, Row};
-use crate::story::fields;
 use crate::trace::{EndpointRole, MessageTable, role};
 
 /// Finds a message by which a node passed a value on before it returned a definite error for the operation that writes

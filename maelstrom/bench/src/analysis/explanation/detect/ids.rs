@@ -4,9 +4,9 @@ use std::ops::Range;
 
 use super::handling::last_hop;
 use crate::edn::Value;
+use crate::explanation::case::Case;
+use crate::explanation::cause::Cause;
 use crate::history::{Kind, Operation};
-use crate::story::case::Case;
-use crate::story::cause::Cause;
 
 /// Identifiers are taken for the time if they differ from it by less than this part of the run.
 const CLOCK_PRECISION: i128 = 8;

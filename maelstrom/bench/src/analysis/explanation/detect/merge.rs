@@ -8,10 +8,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Map, Value as Json};
 
 use super::counts::{Counts, Format, sum};
+use crate::explanation::case::Case;
+use crate::explanation::cause::{Merge, Rule};
 use crate::history::{Kind, Operation};
 use crate::sort::Sort;
-use crate::story::case::Case;
-use crate::story::cause::{Merge, Rule};
 use crate::trace::{EndpointRole, MessageTable, role};
 
 /// The number of messages in which fields with sums are looked for, and the greatest number of formats that are tried.
@@ -253,7 +253,7 @@ fn replay(run: &Run<'_>, format: &Format, rule: Rule, keeps_own: bool) -> Option
 
 #[cfg(test)]
 mod tests {
-    use crate::story::tests::tell;
+    use crate::explanation::tests::tell;
     use crate::workload::GCounter;
 
     /// Client 0 adds 3 on `n0`, client 1 adds 4 on `n1`, and `n0` sends `n1` what it counts, which `n1` reads.

@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use crate::edn::Value;
-use crate::story::anomaly::{View, keys};
-use crate::story::case::Case;
-use crate::story::cause::{Cause, PollOrder, PollStart};
+use crate::explanation::anomaly::{View, keys};
+use crate::explanation::case::Case;
+use crate::explanation::cause::{Cause, PollOrder, PollStart};
 
 /// The fewest skipped messages that show that a node always skips the requested offset, rather than that it lost one.
 const SKIPPED_MIN: usize = 2;

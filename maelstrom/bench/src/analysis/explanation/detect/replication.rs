@@ -5,11 +5,11 @@
 
 use super::handling::{decision, last_hop};
 use crate::edn::Value;
+use crate::explanation::anomaly::Unaware;
+use crate::explanation::case::{Case, time};
+use crate::explanation::cause::{Cause, Decision, Row};
+use crate::explanation::fields::{Facts, ValueFields, entry};
 use crate::history::Operation;
-use crate::story::anomaly::Unaware;
-use crate::story::case::{Case, time};
-use crate::story::cause::{Cause, Decision, Row};
-use crate::story::fields::{Facts, ValueFields, entry};
 use crate::trace::{EndpointRole, role};
 
 pub(super) fn causes(case: &Case<'_>, unaware: Unaware<'_>) -> Vec<Option<Cause>> {

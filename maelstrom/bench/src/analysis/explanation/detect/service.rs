@@ -3,11 +3,11 @@
 use serde_json::Value as Json;
 
 use crate::edn::Value;
+use crate::explanation::access::Access;
+use crate::explanation::case::Case;
+use crate::explanation::cause::Cause;
+use crate::explanation::fields::scalars;
 use crate::history::Operation;
-use crate::story::access::Access;
-use crate::story::case::Case;
-use crate::story::cause::Cause;
-use crate::story::fields::scalars;
 use crate::trace::{EndpointRole, MessageRow, MessageTable, role};
 
 /// Returns the last access of a node that was answered when it sent a request, if that was a read.

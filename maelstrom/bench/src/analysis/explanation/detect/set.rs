@@ -6,12 +6,12 @@ use std::time::Duration;
 use serde_json::Value as Json;
 
 use crate::edn::Value;
+use crate::explanation::anomaly::Missing;
+use crate::explanation::case::{Case, Sighting, time};
+use crate::explanation::cause::{Cause, Row, Way};
+use crate::explanation::fields::{ValueFields, element};
+use crate::explanation::spread::Spread;
 use crate::history::Kind;
-use crate::story::anomaly::Missing;
-use crate::story::case::{Case, Sighting, time};
-use crate::story::cause::{Cause, Row, Way};
-use crate::story::fields::{ValueFields, element};
-use crate::story::spread::Spread;
 use crate::trace::{EndpointRole, MessageRow, MessageTable, role};
 
 /// Returns whether the fields account for every followed element that a node shows in its last read. If they do not,

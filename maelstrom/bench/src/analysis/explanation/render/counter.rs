@@ -1,8 +1,8 @@
 //! Causes of a wrong sum in the messages between nodes.
 
-use crate::story::Tone;
-use crate::story::cause::{Merge, Row, Rule};
-use crate::story::draft::Draft;
+use crate::explanation::Tone;
+use crate::explanation::cause::{Merge, Row, Rule};
+use crate::explanation::draft::Draft;
 
 /// The most additions that are shown before a merge.
 const ADDS_MAX: usize = 4;

@@ -12,20 +12,19 @@ use super::case::{interval, time};
 use super::cause::{Cause, Decision, Row};
 use super::draft::Draft;
 use super::phrases::list;
-use super::{Evidence, Story, Tone};
+use super::{Evidence, Explanation, Tone};
 use crate::edn::Value;
-use crate::net::Intervention;
 
-/// Makes the story of an anomaly. Without a cause it has only the contradicting operations.
-pub(super) fn story(
+/// Makes the explanation of an anomaly. Without a cause it has only the contradicting operations.
+pub(super) fn explanation(
     mut anomaly: Anomaly<'_>,
     cause: Option<&Cause>,
     evidence: Option<Evidence>,
-) -> Story {
+) -> Explanation {
     let text = cause
         .map(|cause| tell(&mut anomaly, cause))
         .or(anomaly.detail);
-    Story {
+    Explanation {
         cause_name: cause.map(Cause::name),
         evidence,
         ..anomaly.draft.finish(&anomaly.name, &anomaly.claim, text)
@@ -260,30 +259,4 @@ fn premature_error(draft: &mut Draft<'_>, operation: usize, message: Row, error:
     format!(
         "{from} had already passed the {f} on to {to} when it returned the definite error {code}"
     )
-}
-
-/// Returns what the replays showed, in a sentence; `None` if there were none.
-pub(super) fn evidence(evidence: Evidence) -> Option<String> {
-    let change = |intervention| match intervention {
-        Intervention::Deliver(_) => "with the dropped message delivered",
-        Intervention::SuspendFaults(..) => "without that fault",
-    };
-    Some(match evidence {
-        Evidence::Records => return None,
-        Evidence::ReplayPasses(it) => {
-            format!("Confirmed by replay: {}, the run passes.", change(it))
-        }
-        Evidence::ReplayCures(it) => {
-            format!(
-                "Confirmed by replay: {}, this anomaly disappears, and without any fault the run passes.",
-                change(it)
-            )
-        }
-        Evidence::NeedsFaults => {
-            "No cause found. Replayed without faults, the run passes.".to_owned()
-        }
-        Evidence::NeedsNoFaults => {
-            "No cause found. Replayed without faults, the run still fails.".to_owned()
-        }
-    })
 }

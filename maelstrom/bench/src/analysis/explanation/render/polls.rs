@@ -1,9 +1,9 @@
 //! Causes that concern the polls of a log.
 
-use crate::story::case::time;
-use crate::story::cause::{PollOrder, PollStart};
-use crate::story::draft::Draft;
-use crate::story::{Record, Tone};
+use crate::explanation::case::time;
+use crate::explanation::cause::{PollOrder, PollStart};
+use crate::explanation::draft::Draft;
+use crate::explanation::{Record, Tone};
 
 pub(super) fn start(draft: &mut Draft<'_>, poll: &PollStart) -> String {
     let case = draft.case;

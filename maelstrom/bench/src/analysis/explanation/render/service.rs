@@ -3,9 +3,9 @@
 use serde_json::Value as Json;
 
 use crate::edn::Value;
-use crate::story::Tone;
-use crate::story::cause::Row;
-use crate::story::draft::Draft;
+use crate::explanation::Tone;
+use crate::explanation::cause::Row;
+use crate::explanation::draft::Draft;
 
 /// The longest value that is spelled out, in characters.
 const VALUE_CHARS_MAX: usize = 16;

@@ -1,11 +1,11 @@
 //! The way of an element to a node that lacks it.
 
-use crate::story::anomaly::{Anomaly, Missing};
-use crate::story::case::{interval, time};
-use crate::story::cause::{Cause, Row};
-use crate::story::draft::Draft;
-use crate::story::spread::failed_attempts;
-use crate::story::{Record, Shape, Tone};
+use crate::explanation::anomaly::{Anomaly, Missing};
+use crate::explanation::case::{interval, time};
+use crate::explanation::cause::{Cause, Row};
+use crate::explanation::draft::Draft;
+use crate::explanation::spread::failed_attempts;
+use crate::explanation::{Record, Shape, Tone};
 
 /// The most messages on the way of an element that are shown. The last ones matter.
 const WAY_MAX: usize = 3;

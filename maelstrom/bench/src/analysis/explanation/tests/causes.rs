@@ -1,5 +1,7 @@
 //! Typical mistakes of nodes, each with the event that decides and with a twin in which it does not.
 
+use serde_json::{Value as Json, json};
+
 use super::*;
 use crate::workload::GSet;
 
@@ -7,7 +9,7 @@ use crate::workload::GSet;
 /// if the line starts with `x`. The history has an
 /// entry every 10 ms, so the time of a client's request names its operation. A message answers the oldest open request in
 /// the other direction, if its type is that of an answer.
-pub(super) fn told(workload: &dyn Workload, history: &str, messages: &str) -> Story {
+pub(super) fn told(workload: &dyn Workload, history: &str, messages: &str) -> Explanation {
     let (mut log, mut open) = (Vec::new(), Vec::new());
     for (id, line) in messages.trim().lines().enumerate() {
         let dropped = line.trim().strip_prefix("x ");
@@ -60,12 +62,12 @@ fn race(other: &str, [old, first, second]: [&str; 3]) -> String {
 
 #[test]
 fn overwritten_addition_of_zero_is_no_cause() {
-    let story = told(
+    let explanation = told(
         &GCounter,
         &adds([0, 4], "1"),
         &race("n1", ["null", "0", "4"]),
     );
-    assert_eq!(story.cause, None);
+    assert_eq!(explanation.cause, None);
 }
 
 #[test]
@@ -102,9 +104,14 @@ fn same_offset_shows_the_reads_and_writes_of_the_log() {
         1 invoke send [[:send "k" 6]]
         0 ok send [[:send "k" [0 5]]]
         1 ok send [[:send "k" [0 6]]]"#;
-    let story = told(&Kafka, history, &race("n1", ["[]", "[5]", "[6]"]));
-    assert_eq!(story.claim, "n0 and n1 gave offset 0 of key k twice");
-    assert!(story.lines().concat().contains("n1 wrote [6] to lin-kv."));
+    let explanation = told(&Kafka, history, &race("n1", ["[]", "[5]", "[6]"]));
+    assert_eq!(explanation.claim, "n0 and n1 gave offset 0 of key k twice");
+    assert!(
+        explanation
+            .lines()
+            .concat()
+            .contains("n1 wrote [6] to lin-kv.")
+    );
 }
 
 #[test]
@@ -206,7 +213,7 @@ fn compare_and_set_in_two_steps_is_told_by_the_value_that_it_did_not_expect() {
 
 #[test]
 fn lost_value_is_told_by_the_set_that_replaced_its_own() {
-    let story = |first_read: &str, sent: &str| {
+    let explanation = |first_read: &str, sent: &str| {
         let history = format!(
             "0 invoke add 7\n0 ok add 7\n1 invoke add 8\n1 ok add 8\n0 invoke read nil\n0 {first_read}\n\
              0 invoke read nil :final? true\n0 ok read [8] :final? true"
@@ -220,10 +227,10 @@ fn lost_value_is_told_by_the_set_that_replaced_its_own() {
         told(&GSet, &history, &messages).headline()
     };
     let replaced = "n0 lost the value 7: it received a set without 7 from n1, and had only the values of that set left.";
-    assert_eq!(story("ok read [7]", "[]"), replaced);
-    assert_eq!(story("fail read nil", "[7]"), replaced);
+    assert_eq!(explanation("ok read [7]", "[]"), replaced);
+    assert_eq!(explanation("fail read nil", "[7]"), replaced);
     // Nothing shows that the node ever kept the value.
-    assert!(!story("fail read nil", "[]").contains("a set without"));
+    assert!(!explanation("fail read nil", "[]").contains("a set without"));
 }
 
 #[test]
@@ -296,7 +303,7 @@ fn stale_read_is_blamed_on_the_node_that_served_it() {
         1 ok write [3 8]
         2 invoke read [3 nil]
         2 ok read [3 7]";
-    let story = |on_n0: &str| {
+    let explanation = |on_n0: &str| {
         let messages = format!(
             r#"20 c1 n1 write "key": 3, "value": 8
             x 21 n1 n2 copy "key": 3, "value": 8
@@ -309,11 +316,11 @@ fn stale_read_is_blamed_on_the_node_that_served_it() {
         told(&LinKv, history, &messages)
     };
     assert_eq!(
-        story("").cause.unwrap(),
+        explanation("").cause.unwrap(),
         "n0 answered the forwarded read from its own state, without asking another node"
     );
     assert_eq!(
-        story("\n42 n0 n1 confirm\n43 n1 n0 confirm_ok").cause_name,
+        explanation("\n42 n0 n1 confirm\n43 n1 n0 confirm_ok").cause_name,
         None
     );
 }
@@ -333,15 +340,15 @@ fn polls_that_always_skip_the_requested_offset_are_a_cause() {
         0 ok send [[:send "k" [3 8]]]
         0 invoke poll [[:poll]]
         0 ok poll [[:poll {"k" [[3 8]]}]]"#;
-    let story = |second: i64| {
+    let explanation = |second: i64| {
         let polls = format!(
             "40 c0 n0 poll \"offsets\": {{\"k\": 0}}\n100 c0 n0 poll \"offsets\": {{\"k\": {second}}}"
         );
         told(&Kafka, history, &polls)
     };
     assert_eq!(
-        story(2).cause.unwrap(),
+        explanation(2).cause.unwrap(),
         "n0 answered a poll from offset 0 starting at offset 1, and no poll returned the offset that it asked for"
     );
-    assert_eq!(story(3).cause_name, None);
+    assert_eq!(explanation(3).cause_name, None);
 }

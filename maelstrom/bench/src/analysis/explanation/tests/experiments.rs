@@ -5,7 +5,7 @@ use crate::net::Intervention;
 
 /// Explains `LOST`, whose value 8 was dropped on its way to n2. The replays with that message delivered and without
 /// faults end with these reads on n2.
-fn tested(delivered: &str, without_faults: &str) -> Story {
+fn tested(delivered: &str, without_faults: &str) -> Explanation {
     let settings = Settings::new(&Broadcast, ["n0", "n1", "n2"].map(str::to_owned).to_vec());
     let checked = |text: &str| {
         let history = notation::history(text);
@@ -29,24 +29,24 @@ fn tested(delivered: &str, without_faults: &str) -> Story {
         )))
     };
     let (results, history) = checked(LOST);
-    Story::tested(&results, &history, &table, &replay).unwrap()
+    Explanation::tested(&results, &history, &table, &replay).unwrap()
 }
 
 #[test]
 fn cause_is_confirmed_if_the_replay_passes() {
-    let story = tested("[8 9]", "[8 9]");
-    assert_eq!(story.cause_name, Some("never-resent"));
+    let explanation = tested("[8 9]", "[8 9]");
+    assert_eq!(explanation.cause_name, Some("never-resent"));
     assert_eq!(
-        story.evidence,
+        explanation.evidence,
         Some(Evidence::ReplayPasses(Intervention::Deliver(3)))
     );
 }
 
 #[test]
 fn cause_is_refuted_if_the_anomaly_remains() {
-    let story = tested("[9]", "[9]");
+    let explanation = tested("[9]", "[9]");
     assert_eq!(
-        (story.cause_name, story.evidence),
+        (explanation.cause_name, explanation.evidence),
         (None, Some(Evidence::NeedsNoFaults))
     );
 }

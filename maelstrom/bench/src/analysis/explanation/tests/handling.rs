@@ -75,12 +75,12 @@ fn skipped_first_offsets_of_two_keys_are_a_cause() {
         0 ok send [[:send "j" [0 5]] [:send "j" [1 6]] [:send "k" [0 7]] [:send "k" [1 8]]]
         0 invoke poll [[:poll]]
         0 ok poll [[:poll {"j" [[1 6]] "k" [[1 8]]}]]"#;
-    let story = told(
+    let explanation = told(
         &Kafka,
         history,
         r#"20 c0 n0 poll "offsets": {"j": 0, "k": 0}"#,
     );
-    assert_eq!(story.cause_name, Some("polls-skip-requested-offset"));
+    assert_eq!(explanation.cause_name, Some("polls-skip-requested-offset"));
 }
 
 #[test]

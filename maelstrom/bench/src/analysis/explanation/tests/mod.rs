@@ -13,12 +13,17 @@ use crate::workload::{
 use eddy_judge::notation;
 
 /// Tells a run on the nodes `n0`, `n1` and `n2`, one client thread each. The log of messages may be empty.
-pub(super) fn tell(workload: &dyn Workload, history: &str, log: &[&str]) -> Story {
+pub(super) fn tell(workload: &dyn Workload, history: &str, log: &[&str]) -> Explanation {
     let nodes = ["n0", "n1", "n2"].map(str::to_owned).to_vec();
     tell_with(&Settings::new(workload, nodes), workload, history, log)
 }
 
-fn tell_with(settings: &Settings, workload: &dyn Workload, history: &str, log: &[&str]) -> Story {
+fn tell_with(
+    settings: &Settings,
+    workload: &dyn Workload,
+    history: &str,
+    log: &[&str],
+) -> Explanation {
     let history = notation::history(history);
     let results = check::check(&history, workload, settings, None);
     let lines: String = log
@@ -32,13 +37,16 @@ fn tell_with(settings: &Settings, workload: &dyn Workload, history: &str, log: &
         .collect();
     let table = MessageTable::read(lines.as_bytes()).expect("the log is well-formed");
     let table = (!log.is_empty()).then_some(&table);
-    let story = Story::of(&results, &history, table).expect("the run is invalid");
-    assert!((1..=EVENTS_MAX).contains(&story.events.len()), "{story:#?}");
+    let explanation = Explanation::of(&results, &history, table).expect("the run is invalid");
     assert!(
-        story.events.is_sorted_by_key(|event| event.at)
-            || matches!(story.picture, Picture::Cycle(_))
+        (1..=EVENTS_MAX).contains(&explanation.events.len()),
+        "{explanation:#?}"
     );
-    for event in &story.events {
+    assert!(
+        explanation.events.is_sorted_by_key(|event| event.at)
+            || matches!(explanation.picture, Picture::Cycle(_))
+    );
+    for event in &explanation.events {
         let is_recorded = match event.record {
             Record::Operation(index) | Record::Fault(index) => history.get(index).is_some(),
             Record::Message(id) => {
@@ -47,7 +55,7 @@ fn tell_with(settings: &Settings, workload: &dyn Workload, history: &str, log: &
         };
         assert!(is_recorded && event.text.ends_with('.'), "{event:?}");
     }
-    story
+    explanation
 }
 
 pub(super) const LOST: &str = "
@@ -79,9 +87,9 @@ fn lost_value_is_told_by_the_message_that_was_dropped() {
         r#"[40200,4,"n1","n2",null,{"type":"share","value":8}]"#,
         r#"[41200,4,"partitioned"]"#,
     ];
-    let story = tell(&Broadcast, LOST, &[&REQUESTS[..], &log].concat());
+    let explanation = tell(&Broadcast, LOST, &[&REQUESTS[..], &log].concat());
     assert_eq!(
-        story.headline(),
+        explanation.headline(),
         "n2 never got the value 8: n1 sent it once, a partition dropped the message, and no node sent it again."
     );
     let lines = [&REQUESTS[..], &log].concat().join("\n") + "\n";
@@ -93,16 +101,22 @@ fn lost_value_is_told_by_the_message_that_was_dropped() {
              partition dropped the message, and no node sent it again."
         ]
     );
-    let records: Vec<Record> = story.events.iter().map(|event| event.record).collect();
+    let records: Vec<Record> = explanation
+        .events
+        .iter()
+        .map(|event| event.record)
+        .collect();
     assert!(
         records.contains(&Record::Message(4)) && records.contains(&Record::Operation(11)),
         "{records:?}"
     );
-    let Picture::Timeline(timeline) = &story.picture else {
+    let Picture::Timeline(timeline) = &explanation.picture else {
         panic!("nodes are drawn over time");
     };
     assert_eq!(
-        timeline.clash.map(|(_, wrong)| story.events[wrong].record),
+        timeline
+            .clash
+            .map(|(_, wrong)| explanation.events[wrong].record),
         Some(Record::Operation(11))
     );
 }
@@ -120,9 +134,9 @@ fn equal_number_in_another_field_does_not_carry_the_value() {
         r#"[50000,4,"n0","n2",null,{"type":"share","value":7,"waited":8}]"#,
         "[51000,4]",
     ];
-    let story = tell(&Broadcast, LOST, &log);
+    let explanation = tell(&Broadcast, LOST, &log);
     assert_eq!(
-        story.headline(),
+        explanation.headline(),
         "n2 never got the value 8: no node sent it there."
     );
 }
@@ -146,20 +160,20 @@ fn messages_are_not_blamed_if_values_also_travel_in_an_unknown_form() {
 #[test]
 fn name_of_a_node_is_never_capitalized() {
     let settings = Settings::new(&Echo, vec!["alpha".to_owned()]);
-    let story = tell_with(
+    let explanation = tell_with(
         &settings,
         &Echo,
         "0 invoke echo 1\n0 ok echo {:echo 2}",
         &[],
     );
-    assert_eq!(story.headline(), "alpha answered the echo 1 with 2.");
+    assert_eq!(explanation.headline(), "alpha answered the echo 1 with 2.");
 }
 
 #[test]
 fn without_messages_only_what_the_history_shows_is_said() {
-    let story = tell(&Broadcast, LOST, &[]);
+    let explanation = tell(&Broadcast, LOST, &[]);
     assert_eq!(
-        story.headline(),
+        explanation.headline(),
         "n2 does not show the value 8: n1 had acknowledged it."
     );
 }
@@ -167,13 +181,13 @@ fn without_messages_only_what_the_history_shows_is_said() {
 #[test]
 fn node_that_is_not_known_is_left_out() {
     let tell = |workload: &dyn Workload, history: &str| {
-        let story = tell_with(&Settings::of_history(workload), workload, history, &[]);
-        let events: Vec<String> = story
+        let explanation = tell_with(&Settings::of_history(workload), workload, history, &[]);
+        let events: Vec<String> = explanation
             .events
             .iter()
             .map(|event| event.text.clone())
             .collect();
-        [story.headline(), events.join(" ")]
+        [explanation.headline(), events.join(" ")]
     };
     assert_eq!(
         tell(&Broadcast, LOST),
@@ -233,27 +247,27 @@ fn stale_read_is_told_by_the_copy_that_came_late() {
         "[41000,6]",
         "[62000,3]",
     ];
-    let story = tell(&LinKv, history, &log);
+    let explanation = tell(&LinKv, history, &log);
     assert_eq!(
-        story.headline(),
+        explanation.headline(),
         "n1 still had 7 in key 3, 10 ms after 8 had been written: n1 answered the read from its own state, and the \
          message with 8 from n0 arrived 21 ms later."
     );
     // The same without a copy to that node.
     let log = log.map(|line| line.replace("\"n0\",\"n1\"", "\"n0\",\"n2\""));
     let log: Vec<&str> = log.iter().map(String::as_str).collect();
-    let story = tell(&LinKv, history, &log);
+    let explanation = tell(&LinKv, history, &log);
     assert_eq!(
-        story.cause.as_deref(),
+        explanation.cause.as_deref(),
         Some("n1 answered the read from its own state, without asking another node")
     );
 }
 
 #[test]
 fn value_that_was_never_written_is_no_stale_read() {
-    let story = tell(&LinKv, "2 invoke read [3 nil]\n2 ok read [3 9]", &[]);
+    let explanation = tell(&LinKv, "2 invoke read [3 nil]\n2 ok read [3 9]", &[]);
     assert_eq!(
-        story.headline(),
+        explanation.headline(),
         "n2 had 9 in key 3: no client had written it."
     );
 }
@@ -261,9 +275,9 @@ fn value_that_was_never_written_is_no_stale_read() {
 #[test]
 fn duplicate_id_is_told_by_both_nodes() {
     let history = "0 invoke generate nil\n0 ok generate 5\n1 invoke generate nil\n1 ok generate 5";
-    let story = tell(&UniqueIds, history, &[]);
+    let explanation = tell(&UniqueIds, history, &[]);
     assert_eq!(
-        story.headline(),
+        explanation.headline(),
         "n0 and n1 both handed out the id 5: 20 ms apart."
     );
     let history = "
@@ -275,18 +289,21 @@ fn duplicate_id_is_told_by_both_nodes() {
         nemesis info start {\"n0\" :started}
         0 invoke generate nil
         0 ok generate 5";
-    let story = tell(&UniqueIds, history, &[]);
+    let explanation = tell(&UniqueIds, history, &[]);
     assert_eq!(
-        story.headline(),
+        explanation.headline(),
         "n0 handed out the id 5 twice: n0 was killed in between."
     );
 }
 
 #[test]
 fn wrong_echo_is_one_event() {
-    let story = tell(&Echo, "0 invoke echo \"a\"\n0 ok echo {:echo \"b\"}", &[]);
-    assert_eq!(story.headline(), "n0 answered the echo \"a\" with \"b\".");
-    assert_eq!(story.events.len(), 1);
+    let explanation = tell(&Echo, "0 invoke echo \"a\"\n0 ok echo {:echo \"b\"}", &[]);
+    assert_eq!(
+        explanation.headline(),
+        "n0 answered the echo \"a\" with \"b\"."
+    );
+    assert_eq!(explanation.events.len(), 1);
 }
 
 #[test]
@@ -300,8 +317,11 @@ fn addition_of_the_missing_amount_is_not_blamed() {
         0 ok read 8 :final? true
         2 invoke read nil :final? true
         2 ok read 5 :final? true";
-    let story = tell(&GCounter, history, &[]);
-    assert_eq!(story.headline(), "n2 counts 5 in the end instead of 8.");
+    let explanation = tell(&GCounter, history, &[]);
+    assert_eq!(
+        explanation.headline(),
+        "n2 counts 5 in the end instead of 8."
+    );
 }
 
 #[test]
@@ -313,17 +333,17 @@ fn cycle_names_the_read_that_proves_the_order() {
         1 ok txn [[:append 2 1] [:r 1 []]]
         2 invoke txn [[:r 1 nil] [:r 2 nil]]
         2 ok txn [[:r 1 [1]] [:r 2 [1]]]";
-    let story = tell(&TxnListAppend, history, &[]);
+    let explanation = tell(&TxnListAppend, history, &[]);
     assert_eq!(
-        story.headline(),
+        explanation.headline(),
         "Two transactions on n0 and n1 did not see each other's writes: T1 read key 1 without the 1 of T2, and T2 \
          read key 2 without the 1 of T1."
     );
     assert!(
-        story.events[0].text.contains("without the 1 of T2"),
-        "{story:#?}"
+        explanation.events[0].text.contains("without the 1 of T2"),
+        "{explanation:#?}"
     );
-    let Picture::Cycle(transactions) = &story.picture else {
+    let Picture::Cycle(transactions) = &explanation.picture else {
         panic!("a cycle is drawn as one");
     };
     assert_eq!(transactions.len(), 2);
@@ -341,12 +361,12 @@ fn lost_message_of_a_log_is_a_gap_between_offsets() {
         0 ok send [[:send \"k\" [2 7]]]
         2 invoke poll [[:poll]]
         2 ok poll [[:poll {\"k\" [[0 5] [2 7]]}]]";
-    let story = tell(&Kafka, history, &[]);
+    let explanation = tell(&Kafka, history, &[]);
     assert_eq!(
-        story.headline(),
+        explanation.headline(),
         "No poll returned message 6 of key k: n1 had acknowledged it at offset 1, and polls got further."
     );
-    let Picture::Grid(grid) = &story.picture else {
+    let Picture::Grid(grid) = &explanation.picture else {
         panic!("a log is drawn as a grid");
     };
     assert_eq!(grid.columns, ["0", "1", "2"]);
@@ -365,9 +385,9 @@ fn split_brain_is_told_by_two_reigns() {
     let history = replies
         .map(|(process, leader, term)| reply(process, leader, term))
         .concat();
-    let story = tell(&LeaderElection, &history, &[]);
+    let explanation = tell(&LeaderElection, &history, &[]);
     assert_eq!(
-        story.headline(),
+        explanation.headline(),
         "n0 and n1 led at the same time: in the terms 1 and 2, for at least 10 ms."
     );
 }
@@ -381,12 +401,16 @@ fn oversold_product_is_told_by_its_stock() {
         1 invoke order {:order \"o2\" :lines [[\"p\" 2]]}
         0 ok order {:order \"o1\" :lines [[\"p\" 2]] :status \"accepted\" :node \"n0\"}
         1 ok order {:order \"o2\" :lines [[\"p\" 2]] :status \"accepted\" :node \"n1\"}";
-    let story = tell(&Orders, history, &[]);
+    let explanation = tell(&Orders, history, &[]);
     assert_eq!(
-        story.headline(),
+        explanation.headline(),
         "n1 sold 1 more of p than there were: n0 and n1 took orders for it."
     );
-    let texts: Vec<&str> = story.events.iter().map(|event| &*event.text).collect();
+    let texts: Vec<&str> = explanation
+        .events
+        .iter()
+        .map(|event| &*event.text)
+        .collect();
     assert!(
         texts[2].ends_with("2 of p: 1 more than there were."),
         "{texts:?}"
@@ -399,9 +423,9 @@ fn value_that_arrives_after_the_read_is_late_and_not_lost() {
         r#"[40100,3,"n1","n2",null,{"type":"share","value":8}]"#,
         "[140000,3]",
     ];
-    let story = tell(&Broadcast, LOST, &[&REQUESTS[..], &log].concat());
+    let explanation = tell(&Broadcast, LOST, &[&REQUESTS[..], &log].concat());
     assert_eq!(
-        story.headline(),
+        explanation.headline(),
         "n2 did not have the value 8: it received it 30 ms after its last read."
     );
 }
@@ -415,10 +439,10 @@ fn finding_without_a_plot_is_told_by_its_operations() {
         0 ok order {:order \"o1\" :lines [[\"p\" 2]] :status \"rejected\" :node \"n0\"}
         1 invoke order {:order \"o1\" :lines [[\"p\" 2]]}
         1 ok order {:order \"o1\" :lines [[\"p\" 2]] :status \"accepted\" :node \"n1\"}";
-    let story = tell(&Orders, history, &[]);
-    assert!(story.claim.contains("o1"), "{}", story.claim);
+    let explanation = tell(&Orders, history, &[]);
+    assert!(explanation.claim.contains("o1"), "{}", explanation.claim);
     assert_eq!(
-        story.events[0].text,
+        explanation.events[0].text,
         "Client 0 asked n0: order o1, 2 of p → rejected, after 10 ms."
     );
 }
@@ -438,9 +462,9 @@ fn value_that_a_neighbour_keeps_to_itself_is_told_by_the_neighbour() {
         r#"[1000,1,"c6","n1",0,{"type":"broadcast","message":8}]"#,
         "[1000,1]",
     ];
-    let story = tell(&Broadcast, history, &log);
+    let explanation = tell(&Broadcast, history, &log);
     assert_eq!(
-        story.headline(),
+        explanation.headline(),
         "n2 never got the value 8: n1 had it, and did not pass it on to n2."
     );
 }
@@ -468,9 +492,9 @@ fn local_read_in_a_partition_is_told_by_the_partition() {
         r#"[61000,5,"n1","c1",null,{"type":"read_ok","value":7,"in_reply_to":2}]"#,
         "[61000,5]",
     ];
-    let story = tell(&LinKv, history, &log);
+    let explanation = tell(&LinKv, history, &log);
     assert_eq!(
-        story.cause.as_deref(),
+        explanation.cause.as_deref(),
         Some("n1 answered the read from its own state, while a partition separated it from n0")
     );
 }
@@ -504,9 +528,9 @@ fn lost_update_is_told_by_the_two_reads_of_the_same_value() {
         answer(1700, 8, "n1", 7, r#""type":"write_ok""#),
     ];
     let log: Vec<&str> = log.iter().flatten().map(String::as_str).collect();
-    let story = tell(&GCounter, history, &log);
+    let explanation = tell(&GCounter, history, &log);
     assert_eq!(
-        story.headline(),
+        explanation.headline(),
         "n2 counts 1 in the end instead of 4: n0 and n1 both read 0 from seq-kv, and n1 wrote 1 over the 3 of n0."
     );
 }
@@ -522,19 +546,19 @@ fn lists_in_different_orders_are_no_cycle() {
         0 ok txn [[:r 1 [1 2]]]
         1 invoke txn [[:r 1 nil]]
         1 ok txn [[:r 1 [2 1]]]";
-    let story = tell(&TxnListAppend, history, &[]);
+    let explanation = tell(&TxnListAppend, history, &[]);
     assert_eq!(
-        story.headline(),
+        explanation.headline(),
         "n0 has the list of key 1 as 1 2, and n1 as 2 1."
     );
-    assert!(matches!(story.picture, Picture::Timeline(_)));
+    assert!(matches!(explanation.picture, Picture::Timeline(_)));
     let log = [
         r#"[100,1,"c0","n0",0,{"type":"txn","txn":[["append",1,1]],"msg_id":1}]"#,
         "[100,1]",
     ];
-    let story = tell(&TxnListAppend, history, &log);
+    let explanation = tell(&TxnListAppend, history, &log);
     assert_eq!(
-        story.cause.as_deref(),
+        explanation.cause.as_deref(),
         Some("the nodes sent each other no message")
     );
 }
@@ -550,9 +574,9 @@ fn partition_is_not_blamed_without_messages() {
         0 ok order {:order \"o1\" :lines [[\"p\" 2]] :status \"accepted\" :node \"n0\"}
         1 invoke order {:order \"o2\" :lines [[\"p\" 2]]}
         1 ok order {:order \"o2\" :lines [[\"p\" 2]] :status \"accepted\" :node \"n1\"}";
-    let story = tell(&Orders, history, &[]);
+    let explanation = tell(&Orders, history, &[]);
     assert_eq!(
-        story.headline(),
+        explanation.headline(),
         "n1 sold 1 more of p than there were: n0 and n1 took orders for it."
     );
 }

@@ -9,7 +9,7 @@ use anyhow::{Context, Result};
 
 use super::traces::Traces;
 use crate::limits::NODE_LOG_BYTES;
-use crate::trace::cut_off;
+use crate::text::cut_off;
 
 /// The number of characters that are kept of each of the last lines.
 const LAST_LINE_CHARS: usize = 500;

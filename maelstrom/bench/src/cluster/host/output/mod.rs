@@ -20,7 +20,8 @@ use anyhow::{Context, Result, bail};
 use super::{RecentOutput, SaidState, file_names};
 use crate::limits::{BACKLOG_BYTES, LINE_BYTES, Quota, STDERR_LINE_BYTES};
 use crate::stderr::say;
-use crate::trace::{NodeState, cut_off};
+use crate::text::cut_off;
+use crate::trace::NodeState;
 use lines::Lines;
 use log::{NodeLog, remember};
 

@@ -1,6 +1,6 @@
 //! Stack traces on standard error: a node may go on after an exception that nobody handled, or that it only logged.
 
-use crate::trace::first_chars;
+use crate::text::first_chars;
 
 /// The longest line that is kept, in characters.
 const CHARS_MAX: usize = 200;

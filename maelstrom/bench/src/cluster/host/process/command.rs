@@ -12,7 +12,7 @@ const MAX_FIRST_LINE: u64 = 4096;
 pub(super) const SHELL: &str = "/bin/sh";
 
 /// What the report on a node's end says if [`SHELL`] ran its program.
-pub(in crate::host) const SHELL_HINT: &str = "Its program has no #! line, so /bin/sh ran it: if it is written in another \
+pub(in crate::cluster::host) const SHELL_HINT: &str = "Its program has no #! line, so /bin/sh ran it: if it is written in another \
      language, begin it with a line such as #!/usr/bin/env python3.";
 
 /// The environment variable with the path of a node's own data directory, which exists and is empty
@@ -59,7 +59,7 @@ impl Command {
     }
 
     /// Explains why the program, which exists, could not be started.
-    pub(in crate::host) fn explain(&self, error: std::io::Error) -> anyhow::Error {
+    pub(in crate::cluster::host) fn explain(&self, error: std::io::Error) -> anyhow::Error {
         let shown = self.program.display();
         let interpreter = interpreter(&self.program);
         match interpreter {
@@ -81,7 +81,7 @@ impl Command {
 
     /// Returns whether the program is text without a `#!` line, which the kernel refuses to run and
     /// a shell may run.
-    pub(in crate::host) fn lacks_shebang(&self) -> bool {
+    pub(in crate::cluster::host) fn lacks_shebang(&self) -> bool {
         let Ok(mut file) = std::fs::File::open(&self.program) else {
             return false;
         };
@@ -94,7 +94,7 @@ impl Command {
 
 /// Returns a command with the environment of a node whose data directory is `data`. A watched node is asked to report
 /// its state.
-pub(in crate::host) fn node_command(
+pub(in crate::cluster::host) fn node_command(
     program: &Path,
     data: &Path,
     is_watched: bool,

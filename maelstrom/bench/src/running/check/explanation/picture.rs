@@ -1,11 +1,11 @@
-//! How to draw a story, without saying where on the paper.
+//! How to draw an explanation, without saying where on the paper.
 
 use std::time::Duration;
 
 /// What a mark means, by which pictures choose its colour and its shape.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Tone {
-    /// It belongs to the story.
+    /// It belongs to the explanation.
     #[default]
     Plain,
     /// It holds: what the contradiction is measured by.
@@ -18,7 +18,7 @@ pub enum Tone {
     Missing,
 }
 
-/// A picture of a story. Its parts refer to the events by their positions.
+/// A picture of an explanation. Its parts refer to the events by their positions.
 #[derive(Clone, Debug)]
 pub enum Picture {
     /// Nodes, and what happened on and between them over time.

@@ -7,7 +7,7 @@ use std::time::Duration;
 use serde_json::Value as Json;
 
 use super::{Finding, WarningKind, quoted, seconds};
-use crate::story::LEADING;
+use crate::trace::LEADING;
 
 /// A log entry that a node reported as committed.
 #[derive(Clone)]

@@ -210,5 +210,5 @@ fn seconds(at: Duration) -> String {
 
 /// Returns the start of a message body or a log entry, short enough for a one-line warning.
 fn quoted(text: &str) -> String {
-    crate::trace::shortened(text, 70)
+    crate::text::shortened(text, 70)
 }

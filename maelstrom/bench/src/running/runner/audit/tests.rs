@@ -3,8 +3,15 @@
 use eddy_judge::notation::history;
 
 use super::*;
-use crate::simulation::{ms, secs};
 use crate::workload::GSet;
+
+fn ms(millis: u64) -> Duration {
+    Duration::from_millis(millis)
+}
+
+fn secs(seconds: u64) -> Duration {
+    Duration::from_secs(seconds)
+}
 
 fn settings(nodes: usize) -> Settings {
     Settings::new(&GSet, (0..nodes).map(|node| format!("n{node}")).collect())

@@ -8,7 +8,7 @@ use crate::history::{Kind, Operation, Process};
 use crate::service;
 use crate::simulation::quiet::quietly;
 use crate::simulation::scenario::Scenario;
-use crate::trace::shortened;
+use crate::text::shortened;
 use serde_json::Value as Json;
 
 use super::races::untangled;
@@ -20,13 +20,13 @@ const ROUNDS_MAX: usize = 4;
 const EXCERPT_CHARS: usize = 91;
 
 /// A schedule that fails.
-pub(in crate::simulation) struct Failure {
+pub(in crate::search::simulation) struct Failure {
     /// The command that performs it again.
-    pub(in crate::simulation) replay: String,
+    pub(in crate::search::simulation) replay: String,
     /// What happens in them.
-    pub(in crate::simulation) story: Vec<String>,
+    pub(in crate::search::simulation) steps: Vec<String>,
     /// The path of the run's page, if it was written.
-    pub(in crate::simulation) page: Option<String>,
+    pub(in crate::search::simulation) page: Option<String>,
 }
 
 /// A schedule for which the scenario panicked.
@@ -54,7 +54,7 @@ pub(super) fn smallest(
     let trace = order.0.trace.take().unwrap_or_default();
     Failure {
         replay,
-        story: Failure::tell(&trace),
+        steps: Failure::tell(&trace),
         page: order.0.page.take(),
     }
 }

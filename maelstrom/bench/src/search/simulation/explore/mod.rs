@@ -52,6 +52,7 @@
 //! missed), and services such as `seq-kv` draw the staleness of an answer from one seed.
 
 mod clocks;
+mod failure;
 mod ledger;
 mod limits;
 mod races;
@@ -59,7 +60,6 @@ mod sampler;
 mod search;
 mod stage;
 mod step;
-mod story;
 mod trace;
 mod tree;
 
@@ -84,9 +84,9 @@ use limits::Limits;
 use stage::Stage;
 use trace::{End, Trace, Way};
 
+pub(super) use failure::Failure;
 pub use sampler::Sampling;
 pub use search::{explore, sample};
-pub(super) use story::Failure;
 
 /// The number of schedules after which a search gives up, unless the scope or `EDDY_SCHEDULES` says otherwise.
 const SCHEDULES_MAX: u64 = 100_000;

@@ -7,10 +7,10 @@ use std::sync::{Condvar, Mutex, MutexGuard};
 
 use glomers::stable_hash;
 
+use super::failure::{Failure, smallest};
 use super::limits::{Limits, Silence};
 use super::sampler::{Sampler, Sampling};
 use super::step::{self, Step};
-use super::story::{Failure, smallest};
 use super::trace::{End, Then, Trace, Way};
 use super::tree::{Task, grow};
 use super::{Explored, Order, Scope};

@@ -172,7 +172,7 @@ fn schedule_shrinks_to_what_made_the_run_invalid_whatever_is_asserted() {
                     .run(load),
             );
         };
-        let shortest = story::shorten(&Scope::new().losses(1), steps.clone(), &scenario);
+        let shortest = failure::shorten(&Scope::new().losses(1), steps.clone(), &scenario);
         assert_eq!(step::to_text(&shortest), "b0,x0-1.0");
     }
 }

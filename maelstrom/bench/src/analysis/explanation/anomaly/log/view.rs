@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 
 use crate::edn::Value;
+use crate::explanation::case::Case;
+use crate::explanation::phrases::list;
 use crate::history::{Kind, Operation};
-use crate::story::case::Case;
-use crate::story::phrases::list;
 
 /// What an operation saw of a log: its messages by offset.
 #[derive(Clone)]
-pub(in crate::story) struct View<'a> {
+pub(in crate::analysis::explanation) struct View<'a> {
     pub operation: &'a Operation,
     pub is_send: bool,
     pub messages: Vec<(i64, &'a Value)>,
@@ -64,7 +64,7 @@ impl<'a> View<'a> {
 }
 
 /// Returns the keys to which messages were sent.
-pub(in crate::story) fn keys<'a>(case: &Case<'a>) -> BTreeSet<&'a Value> {
+pub(in crate::analysis::explanation) fn keys<'a>(case: &Case<'a>) -> BTreeSet<&'a Value> {
     let answers = case.history.clients().filter(|op| op.kind == Kind::Ok);
     let parts = answers.flat_map(|op| op.value.as_seq().unwrap_or_default());
     let keys = parts.filter_map(|part| match part.as_seq()? {

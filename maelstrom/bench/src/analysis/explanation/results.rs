@@ -1,0 +1,38 @@
+//! Adds an explanation to the results of a run.
+
+use super::{Explanation, Replay};
+use crate::check::Results;
+use crate::history::History;
+use crate::trace::{MessageTable, NodeState};
+
+impl Results {
+    /// Explains what went wrong from the records of the run. An interrupted run gets an explanation only if its
+    /// history proves an anomaly.
+    #[doc(hidden)]
+    pub fn tell_story(&mut self, history: &History, messages: Option<&MessageTable>) {
+        let explain = || Explanation::of(self, history, messages);
+        self.explained = self.workload_counts().then(explain).flatten();
+        let clients = messages
+            .map(|messages| messages.ends_of_processes(history))
+            .into_iter()
+            .flat_map(|[clients, _]| clients)
+            .map(|(process, name)| (process, name.to_owned()));
+        self.name_clients(clients.collect());
+    }
+
+    /// Explains a deterministic run, and tests the cause by replays. [`tell_story`](Results::tell_story) keeps the
+    /// outcome.
+    #[doc(hidden)]
+    pub fn test_story(&mut self, history: &History, messages: &MessageTable, replay: Replay<'_>) {
+        if !self.is_interrupted() {
+            self.explained = Explanation::tested(self, history, messages, replay);
+            self.is_explanation_tested = true;
+        }
+    }
+
+    /// Adds the states that nodes reported, in order of time, to the picture of the explanation.
+    #[doc(hidden)]
+    pub fn show_states(&mut self, states: &[NodeState]) {
+        self.explained = self.explained.take().map(|it| it.with_states(states));
+    }
+}

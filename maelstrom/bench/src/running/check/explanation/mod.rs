@@ -1,0 +1,163 @@
+//! The explanation of an anomaly, as data. It is part of the [`Results`](super::Results) of a run, and
+//! [`crate::explanation`] derives it from the run's records.
+
+pub mod picture;
+
+use std::time::Duration;
+
+use serde_json::{Value as Json, json};
+
+use crate::net::Intervention;
+use picture::Picture;
+
+/// What went wrong in a run.
+#[derive(Clone, Debug)]
+pub struct Explanation {
+    /// The name of the anomaly, such as `lost`.
+    pub anomaly: String,
+    /// What is wrong, in a sentence without its full stop: `n2 never got the value 22`.
+    pub claim: String,
+    /// The second half of the sentence: the cause if one is known, or else more about the contradiction.
+    pub cause: Option<String>,
+    /// The kind of cause, such as `lost-update`; `None` if no cause is known.
+    pub cause_name: Option<&'static str>,
+    /// What supports the cause, or what replays showed if there is none.
+    pub evidence: Option<Evidence>,
+    /// What happened, in the order of time.
+    pub events: Vec<Event>,
+    /// How to draw it.
+    pub picture: Picture,
+}
+
+/// Something that happened.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Event {
+    /// The time since the history began.
+    pub at: Duration,
+    /// The node where it happened; a client or a fault where no node is known.
+    pub place: String,
+    /// What happened, in a sentence.
+    pub text: String,
+    /// The record that shows it.
+    pub record: Record,
+}
+
+/// An entry of the record of a run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Record {
+    /// The index in the history of an operation's completion, or of its invocation if it has none.
+    Operation(usize),
+    /// The number of a message.
+    Message(u64),
+    /// The index in the history of the nemesis' entry.
+    Fault(usize),
+}
+
+impl Record {
+    /// Returns the kind of entry, as results and pages name it, and its number.
+    pub(crate) fn named(self) -> (&'static str, u64) {
+        match self {
+            Record::Operation(index) => ("operation", index as u64),
+            Record::Message(id) => ("message", id),
+            Record::Fault(index) => ("fault", index as u64),
+        }
+    }
+}
+
+/// What supports the second half of a headline.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Evidence {
+    /// The recorded messages and faults show the cause.
+    Records,
+    /// The run passes when it is replayed with this change.
+    ReplayPasses(Intervention),
+    /// The anomaly disappears with this change, and the run passes without any fault.
+    ReplayCures(Intervention),
+    /// No cause is known, and the run passes without faults.
+    NeedsFaults,
+    /// No cause is known, and the run fails without faults too.
+    NeedsNoFaults,
+}
+
+impl Evidence {
+    /// Returns what the replays showed, in a sentence; `None` if there were none.
+    fn summary(self) -> Option<String> {
+        let change = |intervention| match intervention {
+            Intervention::Deliver(_) => "with the dropped message delivered",
+            Intervention::SuspendFaults(..) => "without that fault",
+        };
+        Some(match self {
+            Evidence::Records => return None,
+            Evidence::ReplayPasses(it) => {
+                format!("Confirmed by replay: {}, the run passes.", change(it))
+            }
+            Evidence::ReplayCures(it) => {
+                format!(
+                    "Confirmed by replay: {}, this anomaly disappears, and without any fault the run passes.",
+                    change(it)
+                )
+            }
+            Evidence::NeedsFaults => {
+                "No cause found. Replayed without faults, the run passes.".to_owned()
+            }
+            Evidence::NeedsNoFaults => {
+                "No cause found. Replayed without faults, the run still fails.".to_owned()
+            }
+        })
+    }
+}
+
+impl Explanation {
+    /// Returns the whole sentence: what is wrong, and how it came about.
+    pub fn headline(&self) -> String {
+        match &self.cause {
+            Some(cause) => format!("{}: {cause}.", self.claim),
+            None => format!("{}.", self.claim),
+        }
+    }
+
+    /// Returns what replays of the run showed, in a sentence; `None` if it was not replayed.
+    pub fn replay_summary(&self) -> Option<String> {
+        self.evidence?.summary()
+    }
+
+    /// Returns the operations among the events.
+    pub fn operations(&self) -> Vec<usize> {
+        self.events.iter().filter_map(Event::operation).collect()
+    }
+
+    /// Returns a line for each event, with its time.
+    pub fn lines(&self) -> Vec<String> {
+        let events = self.events.iter();
+        let lines =
+            events.map(|event| format!("{:>8.3} s  {}", event.at.as_secs_f64(), event.text));
+        lines.collect()
+    }
+
+    /// Returns the explanation as `results.json` has it.
+    pub fn to_json(&self) -> Json {
+        let events: Vec<Json> = self.events.iter().map(Event::to_json).collect();
+        json!({ "anomaly": self.anomaly, "headline": self.headline(), "cause": self.cause_name, "replay": self.replay_summary(), "events": events })
+    }
+}
+
+impl Event {
+    pub(crate) fn operation(&self) -> Option<usize> {
+        match self.record {
+            Record::Operation(index) => Some(index),
+            Record::Message(_) | Record::Fault(_) => None,
+        }
+    }
+
+    fn to_json(&self) -> Json {
+        let mut json = json!({
+            "time-ms": self.at.as_secs_f64() * 1000.0,
+            "place": self.place,
+            "text": self.text,
+        });
+        let (name, number) = self.record.named();
+        json[name] = number.into();
+        json
+    }
+}

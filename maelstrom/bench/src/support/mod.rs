@@ -1,0 +1,13 @@
+//! Small tools that know nothing about clusters or runs. Every group may import them.
+
+pub(crate) mod clock;
+pub(crate) mod decisions;
+pub mod limits;
+pub mod names;
+pub mod seed;
+pub mod skip;
+pub mod stderr;
+pub mod svg;
+pub mod terminal;
+pub mod text;
+pub mod time_limit;

@@ -1,0 +1,82 @@
+//! The groups of modules import in one direction only.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+/// The directories of `src/`, lowest first.
+const GROUPS: [&str; 5] = ["support", "cluster", "running", "analysis", "search"];
+
+fn entries(directory: &Path) -> Vec<PathBuf> {
+    let entries = fs::read_dir(directory).unwrap();
+    entries.map(|entry| entry.unwrap().path()).collect()
+}
+
+fn source_files(path: &Path) -> Vec<PathBuf> {
+    if path.is_dir() {
+        entries(path)
+            .iter()
+            .flat_map(|it| source_files(it))
+            .collect()
+    } else if path.extension().is_some_and(|it| it == "rs") {
+        vec![path.to_owned()]
+    } else {
+        Vec::new()
+    }
+}
+
+/// Returns the names that follow `crate::` outside comments. Of `crate::{a, b::c}` it returns all three.
+fn imported_names(source: &str) -> Vec<String> {
+    let lines = source.lines();
+    let code: String = lines
+        .filter(|line| !line.trim_start().starts_with("//"))
+        .collect();
+    let is_separator = |c: char| !c.is_alphanumeric() && c != '_';
+    code.split("crate::")
+        .skip(1)
+        .filter_map(|path| match path.strip_prefix('{') {
+            Some(list) => list.split(';').next(),
+            None => path.split(is_separator).next(),
+        })
+        .flat_map(|names| names.split(is_separator))
+        .filter(|name| !name.is_empty())
+        .map(str::to_owned)
+        .collect()
+}
+
+#[test]
+fn imports_are_found_in_paths_and_lists_but_not_in_comments() {
+    let source = "/// [`crate::a`]\nuse crate::b::C;\nuse crate::{d, e};";
+    assert_eq!(imported_names(source), ["b", "d", "e"]);
+}
+
+#[test]
+fn no_group_imports_from_a_higher_one() {
+    let src = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
+    let mut upward = Vec::new();
+    for (level, group) in GROUPS.iter().enumerate() {
+        let higher: Vec<PathBuf> = GROUPS[level + 1..]
+            .iter()
+            .flat_map(|group| [entries(&src.join(group)), vec![src.join(group)]].concat())
+            .collect();
+        for file in source_files(&src.join(group)) {
+            for name in imported_names(&fs::read_to_string(&file).unwrap()) {
+                if higher
+                    .iter()
+                    .any(|module| module.file_stem().unwrap() == &*name)
+                {
+                    upward.push(format!("{} imports {name}", file.display()));
+                }
+            }
+        }
+    }
+    assert!(upward.is_empty(), "{upward:#?}");
+}
+
+#[test]
+fn every_module_belongs_to_a_group() {
+    for path in entries(&Path::new(env!("CARGO_MANIFEST_DIR")).join("src")) {
+        let name = path.file_name().unwrap().to_str().unwrap();
+        let is_known = GROUPS.contains(&name) || name == "lib.rs" || name.starts_with('.');
+        assert!(is_known, "{name} is in no group");
+    }
+}
