@@ -11,8 +11,8 @@ use glomers::prelude::*;
 use crate::node::{Forward, Reply, Request};
 use crate::values::Values;
 
-/// The time between rounds. Together with [`FANOUT`], it meets the latency limits of challenge 3e.
-/// Those of 3d would take several times as many messages.
+/// The time between rounds. Together with [`FANOUT`], it meets the limits of challenge 3e. A shorter
+/// round or a greater fanout trades messages for latency.
 const ROUND: Duration = Duration::from_millis(150);
 
 /// The number of peers that a node sends to in each round.
