@@ -1,9 +1,9 @@
 //! What Eddy's own benchmarks and tests use of its inside. Other crates should not: it changes without
 //! notice.
 
-pub use crate::cli::{reference_run, reference_seeds};
+pub use crate::harness::{reference_run, reference_seeds};
 pub use crate::report::{RunSummary, write};
-pub use crate::suite::{Reference, ReferenceRun};
+pub use crate::results::{Reference, ReferenceRun};
 pub use eddy_bench::host::{Command, ProcessHost};
 pub use eddy_bench::net::{MessageLog, Recording};
 pub use eddy_bench::runner::{NoopObserver, Outcome, Plan, run};

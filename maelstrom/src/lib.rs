@@ -74,10 +74,17 @@ macro_rules! files {
 }
 
 mod cli;
+mod exit;
+mod harness;
 mod http;
 mod live;
 mod report;
+mod results;
+mod run;
+mod spec;
 mod suite;
+mod table;
+mod views;
 mod workbench;
 
 #[doc(hidden)]

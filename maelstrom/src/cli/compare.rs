@@ -1,13 +1,13 @@
-//! `eddy compare` and `eddy list`: runs side by side, and all runs of a store.
+//! `eddy compare`: stored runs side by side.
 
 use std::path::PathBuf;
 
 use anyhow::{Context, Result};
 use clap::Args;
 
-use super::console::{no_store, print};
+use super::console::print;
 use super::usage;
-use crate::report::{Comparison, RunDirectory, list_runs, runs_json};
+use crate::report::{Comparison, RunDirectory};
 
 #[derive(Args)]
 pub(super) struct CompareOptions {
@@ -24,22 +24,7 @@ pub(super) struct CompareOptions {
     json: bool,
 }
 
-#[derive(Args)]
-pub(super) struct ListOptions {
-    /// The directory of the runs
-    #[arg(long, value_name = "DIR", default_value = "store")]
-    store: PathBuf,
-
-    /// The number of runs that are listed, the newest first; 0 for all
-    #[arg(short, long, value_name = "N", default_value_t = 20)]
-    number: usize,
-
-    /// Print the runs as JSON
-    #[arg(long)]
-    json: bool,
-}
-
-pub(super) fn compare(options: &CompareOptions) -> Result<u8> {
+pub(super) fn run(options: &CompareOptions) -> Result<u8> {
     if let [only] = &options.runs[..] {
         let only = only.display();
         return Err(usage(format_args!(
@@ -67,21 +52,6 @@ pub(super) fn compare(options: &CompareOptions) -> Result<u8> {
     match options.json {
         true => print(&format!("{:#}", comparison.to_json())),
         false => print(comparison.to_text().trim_end()),
-    }
-    Ok(0)
-}
-
-pub(super) fn list(options: &ListOptions) -> Result<u8> {
-    if !options.store.is_dir() {
-        return Err(usage(no_store(&options.store)));
-    }
-    let number = match options.number {
-        0 => usize::MAX,
-        number => number,
-    };
-    match options.json {
-        true => print(&format!("{:#}", runs_json(&options.store, number))),
-        false => print(list_runs(&options.store, number).trim_end()),
     }
     Ok(0)
 }

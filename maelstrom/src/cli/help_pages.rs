@@ -3,11 +3,11 @@
 
 use anyhow::Result;
 
-use super::command_line::this_program;
 use super::console::print;
 use super::usage;
 use crate::report::anomalies;
 use crate::service::NAMES;
+use crate::spec::this_program;
 use crate::workload::Workloads;
 use eddy_bench::names::unknown;
 

@@ -1,5 +1,6 @@
 //! `eddy live`: a cluster to watch, break and ask while it runs.
 
+mod challenge;
 mod simulated;
 
 use std::path::{Path, PathBuf};
@@ -9,21 +10,16 @@ use anyhow::{Context, Result};
 use clap::Args;
 use serde_json::json;
 
-use super::challenge;
 use super::console::print;
-use super::options::{TestOptions, TestPlan};
-use super::perform::{Audience, Judged, judge_run};
-use super::test;
 use super::usage;
-use super::values::{Concurrency, parse_interval};
 use crate::Workbench;
 use crate::live::Live;
 use crate::net::{Body, body_text};
 use crate::report::RunDirectory;
+use crate::run::{Audience, Judged, judge_run};
+use crate::spec::values::{Concurrency, parse_interval};
+use crate::spec::{ENDLESS_TIME_LIMIT, TestOptions, TestSpec};
 use eddy_bench::runner::Past;
-
-/// The length of the main phase if nobody ends it, in seconds: a day.
-pub(super) const TIME_LIMIT: &str = "86400";
 
 /// The end of `eddy live --help`.
 pub(super) const EXAMPLES: &str = "\
@@ -71,17 +67,17 @@ pub(super) fn run(options: LiveOptions, bench: &Workbench) -> Result<u8> {
     }
     let (options, past) = options.begin().map_err(usage)?;
     let options = with_fair_model(options);
-    let plan = options.plan(bench).and_then(accept).map_err(usage)?;
-    if plan.options.is_simulated() {
-        return simulated::run(&plan, port);
+    let spec = options.resolve(bench).and_then(accept).map_err(usage)?;
+    if spec.options.is_simulated() {
+        return simulated::run(&spec, port);
     }
-    let (live, commands) = Live::start(&plan.workload, &plan.settings, port)?;
+    let (live, commands) = Live::start(&spec.workload, &spec.settings, port)?;
     let base = live.address();
     print(&format!(
         "The cluster runs until Ctrl-C. Watch it at\n\n  {base}/\n\nor ask a node:\n\n  curl {base}/nodes/{} \
          -d '{}'\n",
-        plan.settings.nodes[0],
-        example(&plan)
+        spec.settings.nodes[0],
+        example(&spec)
     ));
     let audience = Audience {
         live: &live,
@@ -89,9 +85,9 @@ pub(super) fn run(options: LiveOptions, bench: &Workbench) -> Result<u8> {
         past,
     };
     let finished = judge_run(
-        &plan,
-        plan.options.seed_of(0),
-        plan.options.verbosity(),
+        &spec,
+        spec.options.seed_of(0),
+        spec.options.verbosity(),
         Some(audience),
     );
     let finished = finished.map(Judged::write_files);
@@ -106,7 +102,7 @@ pub(super) fn run(options: LiveOptions, bench: &Workbench) -> Result<u8> {
         Err(failure) => json!({ "verdict": "unknown", "explanation": format!("{failure:#}") }),
     });
     let finished = finished?;
-    test::print(&finished, plan.options.output());
+    finished.print(spec.options.output());
     Ok(finished.results.verdict().exit_code())
 }
 
@@ -189,13 +185,13 @@ pub(super) fn adapt(command: clap::Command) -> clap::Command {
         .into_iter()
         .fold(command, |command, name| command.mut_arg(name, |option| option.hide(true)))
         .mut_arg("time_limit", |limit| {
-            limit.default_value(TIME_LIMIT).hide_default_value(true).help(
+            limit.default_value(ENDLESS_TIME_LIMIT).hide_default_value(true).help(
                 "How long the cluster runs, in seconds [default: one day; with --simulate: 20, extended as you watch]",
             )
         })
         .mut_arg("simulate", |simulate| {
             simulate.help(
-                "Run the program in virtual time, so that you can go back in time and move a fault (Linux on x86-64)",
+                "Run the program in virtual time, so that you can go back in time and move a fault (Linux on x86-64 or aarch64)",
             )
         })
         .mut_arg("schedule", |schedule| {
@@ -213,20 +209,29 @@ fn refuse_batches(options: &TestOptions) -> Result<(), &'static str> {
     if simulation.seeds.is_some() || simulation.swarm || simulation.shrunk.is_some() {
         return Err("--seeds, --swarm and --shrunk are options of eddy test, not of eddy live");
     }
+    if options.test_count > 1
+        || options.shrink
+        || options.shrink_for.is_some()
+        || options.junit.is_some()
+    {
+        return Err(
+            "--test-count, --shrink and --junit are options of eddy test, not of eddy live",
+        );
+    }
     Ok(())
 }
 
 /// Refuses what a live cluster cannot do.
-fn accept(plan: TestPlan) -> Result<TestPlan, String> {
-    let (threads, nodes) = (plan.settings.concurrency, plan.settings.nodes.len());
-    if plan.options.schedule.is_some() && !plan.options.is_simulated() {
+fn accept(spec: TestSpec) -> Result<TestSpec, String> {
+    let (threads, nodes) = (spec.settings.concurrency, spec.settings.nodes.len());
+    if spec.options.schedule.is_some() && !spec.options.is_simulated() {
         return Err(
             "a live cluster takes its commands from you: repeat a schedule with eddy test"
                 .to_owned(),
         );
     }
     match threads >= nodes {
-        true => Ok(plan),
+        true => Ok(spec),
         false => Err(format!(
             "a live cluster needs at least one client thread for each node: {threads} is less than {nodes}"
         )),
@@ -234,8 +239,8 @@ fn accept(plan: TestPlan) -> Result<TestPlan, String> {
 }
 
 /// Returns the body of a request that changes nothing, if the workload has one.
-fn example(plan: &TestPlan) -> Body {
-    let requests = plan.workload.requests();
+fn example(spec: &TestSpec) -> Body {
+    let requests = spec.workload.requests();
     let plain = requests.iter().find(|spec| spec.fields.is_empty());
     let request = plain.or(requests.last()).map(|spec| &spec.request);
     request.map_or_else(|| r#"{"type":"read"}"#.into(), body_text)

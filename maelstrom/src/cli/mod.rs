@@ -1,91 +1,62 @@
-//! The command line.
+//! The command line: one module for each command.
 
 mod analyze;
-mod as_maelstrom;
-mod challenge;
 mod check;
-mod command_line;
 mod compare;
 mod complete;
-mod console;
 mod demo;
-mod finished;
-mod harness;
+mod harness_options;
 mod help_pages;
-mod junit;
+mod list;
 mod live;
 mod messages;
 mod new;
-mod node_names;
-mod options;
-mod perform;
 mod rank;
-mod record;
-mod recorder;
-mod reference;
-mod replay;
-mod run_plan;
 mod scorecard;
-mod seeds;
 mod serve;
-mod shrink;
 mod suite;
-mod summary;
-mod targets;
 mod test;
 mod traffic;
-mod unjudged;
-mod values;
-mod warnings;
-mod workload_args;
 
 use std::ffi::OsString;
-use std::fmt;
 use std::process::ExitCode;
 
 use clap::parser::ValueSource;
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use clap_complete::Shell;
 
-pub(crate) use console::print;
-pub use options::TestOptions;
-pub use reference::{reference_run, reference_seeds};
-
 use crate::Workbench;
+use crate::exit::{EXIT_CRASH, EXIT_USAGE, Usage, usage};
+use crate::run::{as_maelstrom, console};
+use crate::spec::workload_args::{given, with_options};
+use crate::table::aligned;
 use eddy_bench::stderr::say;
 use eddy_bench::terminal;
-use workload_args::{given, with_options};
 
-/// The exit code for bad arguments.
-pub const EXIT_USAGE: u8 = 254;
-
-/// The exit code for a run that broke off: a node crashed or did not start, the user interrupted it, or
-/// Eddy itself failed.
-pub const EXIT_CRASH: u8 = 255;
-
-/// What is wrong with the arguments.
-#[derive(Debug)]
-struct Usage(String);
-
-impl fmt::Display for Usage {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
-    }
-}
-
-impl std::error::Error for Usage {}
-
-/// Returns the error of a command whose arguments are wrong, which ends it with [`EXIT_USAGE`].
-fn usage(problem: impl fmt::Display) -> anyhow::Error {
-    Usage(format!("{problem:#}")).into()
-}
+/// The headings of `eddy --help`, each with its commands. A learner needs only the first group.
+const GROUPS: [(&str, &[&str]); 5] = [
+    (
+        "Solve the challenges",
+        &["new", "test", "workloads", "scorecard", "serve", "demo"],
+    ),
+    (
+        "Measure and compare",
+        &["suite", "rank", "traffic", "compare"],
+    ),
+    ("Look into runs", &["list", "messages", "analyze", "live"]),
+    ("Check other systems", &["check"]),
+    (
+        "Reference",
+        &["services", "anomalies", "completions", "man"],
+    ),
+];
 
 #[derive(Parser)]
 #[command(
     name = "eddy",
     version = crate::VERSION,
     about = "A Maelstrom-compatible test harness for distributed systems",
-    after_help = "Run `eddy demo` for a 30-second introduction.\n\nExit codes: 0 valid, 1 invalid, \
+    after_help = "To begin:\n  eddy new --lang python my-node\n  eddy test 1 --bin my-node/node.py\n\nExit codes: 0 valid, 1 invalid, \
                   2 unknown, 254 bad arguments, 255 the run aborted."
 )]
 struct Cli {
@@ -95,9 +66,9 @@ struct Cli {
 
 #[derive(Subcommand)]
 enum Command {
-    /// Runs a workload against a node program and checks what clients saw
-    #[command(args_override_self = true, after_help = test::EXAMPLES)]
-    Test(Box<TestOptions>),
+    /// Tests your program on a challenge, such as 3c, or on any workload
+    #[command(args_override_self = true, override_usage = test::USAGE, after_help = test::EXAMPLES)]
+    Test(Box<test::TestCommand>),
     /// Runs a cluster that you can watch, disrupt and query, in a browser or with curl
     #[command(args_override_self = true, after_help = live::EXAMPLES)]
     Live(Box<live::LiveOptions>),
@@ -117,7 +88,7 @@ enum Command {
     /// Shows stored runs side by side: options, metrics, latencies and verdicts
     Compare(compare::CompareOptions),
     /// Lists stored runs with their verdicts
-    List(compare::ListOptions),
+    List(list::ListOptions),
     /// Serves stored runs to a browser
     Serve(serve::ServeOptions),
     /// Prints and filters the messages of a stored run
@@ -185,7 +156,7 @@ pub(crate) fn run(arguments: impl IntoIterator<Item = OsString>, bench: &Workben
 /// Gives the commands that Maelstrom also has its output, unless they are asked for JSON.
 fn print_as_maelstrom(command: &mut Command) {
     match command {
-        Command::Test(options) if !options.json => options.verbose = true,
+        Command::Test(command) if !command.test.json => command.test.verbose = true,
         Command::Analyze(options) if !options.json => options.verbose = true,
         _ => return,
     }
@@ -213,8 +184,8 @@ fn execute(cli: Cli, bench: &Workbench) -> ExitCode {
         Command::Traffic(options) => traffic::run(&options),
         Command::Analyze(options) => analyze::run(&options, bench),
         Command::Check(options) => check::run(&options),
-        Command::Compare(options) => compare::compare(&options),
-        Command::List(options) => compare::list(&options),
+        Command::Compare(options) => compare::run(&options),
+        Command::List(options) => list::run(&options),
         Command::Serve(options) => serve::run(&options),
         Command::Messages(options) => messages::run(&options),
         Command::Demo => demo::run(bench),
@@ -255,6 +226,8 @@ fn command(bench: &Workbench) -> clap::Command {
     let faults = format!("{}; for jobs also slow", faults.join(", "));
     let commands = ["test", "live", "analyze"].into_iter();
     let cli = Cli::command().mut_subcommand("live", live::adapt);
+    let template = help_template(&cli);
+    let cli = cli.help_template(template);
     commands.fold(cli, |command, name| {
         command.mut_subcommand(name, |command| {
             let command = with_options(command, &bench.workloads);
@@ -267,6 +240,25 @@ fn command(bench: &Workbench) -> clap::Command {
     })
 }
 
+/// Returns the layout of `eddy --help`. clap can list commands only under one heading.
+fn help_template(cli: &clap::Command) -> String {
+    let mut lines = Vec::new();
+    for (heading, names) in GROUPS {
+        lines.extend([Vec::new(), vec![format!("{heading}:")]]);
+        for name in names {
+            let about = cli.find_subcommand(name).and_then(clap::Command::get_about);
+            lines.push(vec![
+                format!("  {name}"),
+                about.map(ToString::to_string).unwrap_or_default(),
+            ]);
+        }
+    }
+    format!(
+        "{{about}}\n\n{{usage-heading}} {{usage}}\n{}\nOptions:\n{{options}}{{after-help}}",
+        aligned(&lines)
+    )
+}
+
 /// Adds the names that an option takes to its help.
 fn with_names(option: clap::Arg, names: &str) -> clap::Arg {
     let help = option.get_help().map(ToString::to_string);
@@ -277,21 +269,68 @@ fn parse(
     arguments: impl IntoIterator<Item = OsString>,
     bench: &Workbench,
 ) -> Result<Cli, clap::Error> {
-    let matches = command(bench).try_get_matches_from(arguments)?;
+    let arguments: Vec<OsString> = arguments.into_iter().collect();
+    let mut definition = command(bench);
+    let matches = definition.try_get_matches_from_mut(&arguments)?;
     let mut cli = Cli::from_arg_matches(&matches)?;
     let matches = matches
         .subcommand()
         .map_or(&matches, |(_, matches)| matches);
     let options_given = given(matches, &bench.workloads);
     match &mut cli.command {
-        Command::Test(options) => {
-            options.workload_options = options_given;
+        Command::Test(command) => {
+            command.test.workload_options = options_given;
             let source = matches.value_source("workload");
-            options.is_default_workload = source == Some(ValueSource::DefaultValue);
+            command.test.is_default_workload = source == Some(ValueSource::DefaultValue);
+            command.words = arguments[2..].to_vec();
+            let test = definition
+                .find_subcommand("test")
+                .expect("it was just parsed");
+            command.given = given_options(test, matches);
         }
         Command::Live(options) => options.test.workload_options = options_given,
         Command::Analyze(options) => options.workload_options = options_given,
         _ => {}
     }
     Ok(cli)
+}
+
+/// Returns the options that are on the command line, each as one word such as `--rate=7`.
+fn given_options(command: &clap::Command, matches: &clap::ArgMatches) -> Vec<String> {
+    let mut words = Vec::new();
+    for option in command.get_arguments() {
+        let id = option.get_id().as_str();
+        let is_given = matches.ids().any(|known| known == id)
+            && matches.value_source(id) == Some(ValueSource::CommandLine);
+        let Some(name) = option.get_long().filter(|_| is_given) else {
+            continue;
+        };
+        if option.get_action().takes_values() {
+            let values = matches.get_raw(id).into_iter().flatten();
+            words.extend(values.map(|value| format!("--{name}={}", value.to_string_lossy())));
+        } else {
+            words.push(format!("--{name}"));
+        }
+    }
+    words
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn help_lists_every_command_once() {
+        let mut grouped: Vec<&str> = GROUPS
+            .iter()
+            .flat_map(|(_, names)| *names)
+            .copied()
+            .collect();
+        let cli = Cli::command();
+        let visible = cli.get_subcommands().filter(|it| !it.is_hide_set());
+        let mut visible: Vec<&str> = visible.map(clap::Command::get_name).collect();
+        grouped.sort_unstable();
+        visible.sort_unstable();
+        assert_eq!(grouped, visible);
+    }
 }

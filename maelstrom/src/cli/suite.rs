@@ -1,7 +1,6 @@
 //! `eddy suite`: tests with targets, among them the challenges with their official options.
 
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 use clap::{Args, ValueEnum};
@@ -9,13 +8,15 @@ use eddy_bench::host::Command;
 use jiff::Zoned;
 
 use super::console::print;
-use super::harness::{Harness, Seeding, Task, directory_of_eddy, run_tasks};
-use super::junit::{self, Case, CaseOutcome};
-use super::{EXIT_CRASH, usage};
+use super::harness_options::HarnessOptions;
+use super::usage;
 use crate::Workbench;
-use crate::check::Verdict;
+use crate::exit::{EXIT_CRASH, exit_code};
+use crate::harness::{Harness, Request, Storage, Task};
 use crate::history::read_text;
-use crate::suite::{Bench, Row, Suite, Table, summary};
+use crate::results::Bench;
+use crate::suite::{GoalUse, Suite, directory_of_eddy};
+use crate::views::{json, junit, suites};
 
 /// The options with which our programs select a step of their lesson.
 const STEP_OPTIONS: [&str; 2] = ["--strategy", "--policy"];
@@ -25,7 +26,7 @@ Examples:
   eddy suite 3d --bin ./my-node            an official test on your program
   eddy suite broadcast --bin ./my-node     3a to 3e
   eddy suite 3d --strategy star            a step of our lesson
-  eddy suite broadcast --bench simulated --repeat 10 --junit report.xml
+  eddy suite broadcast --seeds 20 --junit report.xml
   eddy suite all --bench both -- --time-limit 10
   eddy suite --file my-suites.toml
 
@@ -54,13 +55,17 @@ pub(super) struct SuiteOptions {
     #[arg(long, value_name = "FILE")]
     file: Option<PathBuf>,
 
-    /// The test harness
-    #[arg(long, value_enum, default_value_t = Benches::Eddy)]
-    bench: Benches,
+    /// The test harness [default: maelstrom if `make maelstrom` installed it or MAELSTROM names it, otherwise simulated
+    /// if possible, otherwise eddy]
+    #[arg(long, value_enum)]
+    bench: Option<Benches>,
 
-    /// Run each suite N times; every run must meet the targets
-    #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..))]
-    repeat: u64,
+    #[command(flatten)]
+    harness: HarnessOptions,
+
+    /// Run each suite N times on any harness, and store every run
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
+    repeat: Option<u64>,
 
     /// The directory of the node programs [default: that of eddy itself; with --file: that of the file]
     #[arg(long, value_name = "DIR")]
@@ -83,7 +88,7 @@ pub(super) struct SuiteOptions {
 enum Benches {
     /// Eddy in real time
     Eddy,
-    /// Eddy in virtual time: fast, and the same results every time (Linux only)
+    /// Eddy in virtual time: fast, and the same results every time (Linux on x86-64 or aarch64)
     Simulated,
     /// Maelstrom
     Maelstrom,
@@ -142,40 +147,37 @@ fn selects_step(word: &str) -> bool {
 }
 
 pub(super) fn run(options: &SuiteOptions, workbench: &Workbench) -> Result<u8> {
-    let tasks = tasks(options).map_err(usage)?;
-    let benches = options.bench.list();
-    let harnesses = benches
-        .iter()
-        .map(|&bench| Harness::open(bench, workbench))
-        .collect::<Result<Vec<_>>>()?;
+    let tasks = tasks(options, workbench).map_err(usage)?;
+    let benches = options.bench.into_iter().flat_map(Benches::list).copied();
+    let request = Request {
+        repeat: options.repeat,
+        prefers_maelstrom: true,
+        ..options.harness.request(benches)
+    };
+    let harness = Harness::choose(&tasks, request, workbench)?;
     check_programs(options, &tasks).map_err(usage)?;
-    if options.bench != Benches::Maelstrom {
-        check_options(&tasks, workbench).map_err(usage)?;
-    }
-    let suites: Vec<Suite> = tasks.iter().map(|task| task.suite.clone()).collect();
-    let mut table = Table::new(&suites, options.repeat, benches.len() > 1);
-    let mut rows = Vec::new();
-    run_tasks(&harnesses, &tasks, &mut |row| {
-        print(&table.add(&row));
-        rows.push(row);
-    })?;
-    print("");
-    write_json(options.json.as_deref(), &rows)?;
-    let cases: Vec<Case> = rows.iter().flat_map(cases).collect();
-    junit::write(options.junit.as_deref(), "suite", &Zoned::now(), &cases)?;
-    print(&summary(&rows));
-    let mut runs = rows.iter().flat_map(|row| &row.runs);
-    Ok(if runs.any(|run| run.result.is_err()) {
+    print(&format!("{}\n", harness.announcement));
+    let began = Zoned::now();
+    let results = harness.run()?;
+    print(&suites::to_text(&results));
+    let json = json::write(options.json.as_deref(), &results)?;
+    junit::write(
+        options.junit.as_deref(),
+        "suite",
+        &began,
+        &junit::cases(&results),
+    )?;
+    print(&suites::links(&results, &json, options.file.is_none()));
+    let mut runs = results.iter().flat_map(|result| &result.runs);
+    Ok(if runs.any(|run| run.verdict().is_none()) {
         EXIT_CRASH
-    } else if rows.iter().all(Row::is_met) {
-        Verdict::Valid.exit_code()
     } else {
-        Verdict::Invalid.exit_code()
+        exit_code(&results)
     })
 }
 
 /// Returns the suites that the options name, each with its program and with what the command line adds.
-fn tasks(options: &SuiteOptions) -> Result<Vec<Task>> {
+fn tasks(options: &SuiteOptions, workbench: &Workbench) -> Result<Vec<Task>> {
     let mut additions = Additions::parse(&options.extra);
     if let Some(step) = &options.strategy {
         let step = ["--strategy".to_owned(), step.clone()];
@@ -189,30 +191,41 @@ fn tasks(options: &SuiteOptions) -> Result<Vec<Task>> {
             suites = Suite::for_any_program(suites);
         }
         for suite in &mut suites {
-            suite.are_goals_waived = is_foreign || !additions.args.is_empty();
             if is_foreign {
-                suite.args.clear();
+                *suite = suite.for_program_with(&[]);
+            } else if additions.args.is_empty() {
+                suite.goal_use = GoalUse::EnforcedInSimulation;
+            } else {
+                suite.goal_use = GoalUse::Waived;
             }
         }
     }
+    options.harness.apply(&mut suites)?;
     let directory = bin_dir(options)?;
-    let task = |mut suite: Suite| {
+    let featured = suites::featured(&suites);
+    let task = |(index, mut suite): (usize, Suite)| {
         suite.options.extend_from_slice(&additions.options);
         suite.args.extend_from_slice(&additions.args);
-        let program = options.bin.clone();
-        Task {
-            program: program.unwrap_or_else(|| directory.join(&suite.bin)),
-            suite,
-            runs: options.repeat,
-            seeding: if options.bench == Benches::Simulated {
-                Seeding::Consecutive
-            } else {
-                Seeding::Random
-            },
-            gives_up: false,
-        }
+        let is_our_solution =
+            suite.goal_use == GoalUse::EnforcedInSimulation && options.bin_dir.is_none();
+        // Storing a run costs more than simulating it, and people rarely open the reports of our own solution.
+        let is_only_measured = is_our_solution && options.json.is_none() && index != featured;
+        let storage = match options.repeat {
+            Some(_) => Storage::Everything,
+            None if is_only_measured => Storage::Failed,
+            None => Storage::FirstAndFailed,
+        };
+        let program = options
+            .bin
+            .clone()
+            .unwrap_or_else(|| directory.join(&suite.bin));
+        Ok(Task {
+            storage,
+            is_our_solution,
+            ..Task::new(suite, &program, workbench)?
+        })
     };
-    Ok(suites.into_iter().map(task).collect())
+    suites.into_iter().enumerate().map(task).collect()
 }
 
 fn named_suites(options: &SuiteOptions) -> Result<Vec<Suite>> {
@@ -250,70 +263,15 @@ fn check_programs(options: &SuiteOptions, tasks: &[Task]) -> Result<()> {
     if let Some(program) = &options.bin {
         return Command::new(program, Vec::new()).map(drop);
     }
-    if let Some(missing) = tasks.iter().find(|task| !task.program.is_file()) {
+    let mut programs = tasks.iter().map(|task| task.options.program());
+    if let Some(missing) = programs.find(|program| !program.is_file()) {
         bail!(
             "there is no node at {}: name your program with --bin, or the directory of the programs with \
              --bin-dir. A release archive has our programs beside eddy, and `make build` puts them into \
              target/release",
-            missing.program.display()
+            missing.display()
         );
     }
-    Ok(())
-}
-
-/// Refuses options with which no suite can run. If only some cannot, their rows say so and the others run.
-fn check_options(tasks: &[Task], workbench: &Workbench) -> Result<()> {
-    let mut plans = tasks.iter().map(|task| task.plan(workbench));
-    match plans.next() {
-        Some(Err(problem)) if plans.all(|plan| plan.is_err()) => {
-            // The rest of clap's message is about the usage of `eddy test`.
-            let problem = format!("{problem:#}");
-            let problem = problem.lines().next().unwrap_or_default();
-            bail!(
-                "the options of {}: {}\nExpected options of `eddy test`. Arguments for the node follow after a \
-                 second --",
-                tasks[0].suite.name,
-                problem.trim_start_matches("error: ")
-            )
-        }
-        _ => Ok(()),
-    }
-}
-
-/// Returns the cases of a row for JUnit: one for each run.
-fn cases(row: &Row) -> Vec<Case> {
-    let name = format!("{} on {}", row.suite.name, row.bench.name());
-    if let Some(reason) = &row.skipped {
-        let skipped = CaseOutcome::Skipped(reason.clone());
-        return vec![Case::new(&name, Duration::ZERO, skipped)];
-    }
-    let cases = row.runs.iter().enumerate().map(|(round, run)| {
-        let name = format!("{name}, run {}", round + 1);
-        match &run.result {
-            Ok(metrics) => Case::measured(&name, metrics, row.shortfall(metrics)),
-            Err(problem) => Case::broke_off(&name, problem),
-        }
-    });
-    cases.collect()
-}
-
-fn write_json(path: Option<&Path>, rows: &[Row]) -> Result<()> {
-    let path = match path {
-        Some(path) => path.to_owned(),
-        None => {
-            let name = Zoned::now()
-                .strftime("%Y%m%dT%H%M%S.%3f%z.json")
-                .to_string();
-            Path::new("store/suites").join(name)
-        }
-    };
-    let named = || path.display().to_string();
-    if let Some(directory) = path.parent() {
-        std::fs::create_dir_all(directory).with_context(named)?;
-    }
-    let json = serde_json::Value::Array(rows.iter().map(Row::to_json).collect());
-    std::fs::write(&path, format!("{json:#}\n")).with_context(named)?;
-    print(&format!("The same as JSON: {}", path.display()));
     Ok(())
 }
 
@@ -331,28 +289,20 @@ mod tests {
 
     fn tasks_of(line: &str) -> Vec<Task> {
         let words = ["suite"].into_iter().chain(line.split(' '));
-        tasks(&CommandLine::parse_from(words).options).unwrap()
-    }
-
-    #[test]
-    fn options_of_every_suite_fit_together() {
-        for task in tasks_of("all") {
-            let plan = task.plan(&Workbench::new());
-            plan.unwrap_or_else(|problem| panic!("{}: {problem:#}", task.suite.name));
-        }
+        tasks(&CommandLine::parse_from(words).options, &Workbench::new()).unwrap()
     }
 
     #[test]
     fn foreign_program_gets_neither_our_arguments_nor_our_goals() {
         let tasks = tasks_of("broadcast --bin ./mine");
         assert_eq!(tasks.len(), 5);
-        for Task { suite, program, .. } in tasks {
-            assert_eq!(program, Path::new("./mine"));
-            assert!(suite.args.is_empty() && suite.are_goals_waived);
+        for Task { suite, options, .. } in tasks {
+            assert_eq!(options.program(), Path::new("./mine"));
+            assert!(suite.args.is_empty() && suite.goal_use == GoalUse::Waived);
         }
         let ours = tasks_of("3e -- --seed 7").remove(0).suite;
-        assert_eq!(ours.args, ["--profile", "frugal"]);
-        assert!(!ours.are_goals_waived);
+        assert_eq!(ours.args, Suite::named("3e").unwrap()[0].args);
+        assert!(ours.goal_use.is_enforced());
     }
 
     #[test]
@@ -366,17 +316,9 @@ mod tests {
             let suite = tasks_of(line).remove(0).suite;
             assert_eq!(suite.args, ["--strategy", "star"], "{line}");
             assert!(suite.options.join(" ").ends_with("100 --rate 7"), "{line}");
-            assert!(suite.are_goals_waived, "{line}");
+            assert!(suite.goal_use == GoalUse::Waived, "{line}");
         }
         let jobs = tasks_of("jobs -- --policy=random").remove(0).suite;
         assert_eq!(jobs.args, ["--policy=random"]);
-    }
-
-    #[test]
-    fn unknown_option_is_refused_before_anything_runs() {
-        let tasks = tasks_of("3 -- --profile swift");
-        let error = check_options(&tasks, &Workbench::new()).unwrap_err();
-        let error = error.to_string();
-        assert!(error.contains("'--profile'") && error.contains("second --"));
     }
 }

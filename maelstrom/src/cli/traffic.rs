@@ -4,18 +4,19 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Result, bail};
 use clap::Args;
-use eddy_bench::trace::{counted, shortened};
+use eddy_bench::text::{counted, shortened};
 use eddy_bench::traffic::{
     Advice, NET_JOURNAL, Path as ValuePath, Spread, Traffic, Untraceable, advise, read_net_journal,
 };
 use serde_json::json;
 
 use super::console::print;
-use super::targets::official_tests;
 use super::usage;
 use crate::check::Verdict;
 use crate::report::{MESSAGES_FILE, MessageTable, RunDirectory, RunEntry, RunRecord, read_table};
-use crate::suite::{Conditions, Figure, aligned, wrapped};
+use crate::results::Figure;
+use crate::spec::{Conditions, official_tests};
+use crate::table::{aligned, wrapped};
 
 /// The most types that get a line of their own.
 const TYPES_MAX: usize = 12;

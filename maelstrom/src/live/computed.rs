@@ -18,11 +18,11 @@ use serde_json::{Value as Json, json};
 use super::TICK;
 use super::guard::Guard;
 use crate::Test;
-use crate::cli::print;
 use crate::http::{Request, Response, Server, Site};
 use crate::report::modules::{Module, data};
 use crate::report::player_page;
 use crate::workload::{AnyWorkload, RequestSpec, Settings};
+use eddy_bench::terminal::print;
 
 const MODULES: [Module; 2] = files! { "assets": "computed.js" "ask.js"; };
 

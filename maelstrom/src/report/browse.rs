@@ -19,7 +19,7 @@ use self::run::Runs;
 use super::page::{self, encoded};
 use super::{Comparison, RunDirectory};
 use crate::http::{HTML, Method, Request, Response, Site, TEXT};
-use crate::suite::OfficialTest;
+use crate::spec::OfficialTest;
 
 /// The style of pictures among the files of a directory.
 const PICTURE_STYLE: &str = "img { max-width: 100%; background: white }";
@@ -76,8 +76,8 @@ impl Browser {
             &page::home(),
             &html! {
                 @if let Some(run) = &run {
-                    p { (page::badge(run.entry.status())) " " (run.description()) }
-                    @if let Some(cause) = &run.entry.cause { p { (cause) } }
+                    p { (page::badge(run.stored.status())) " " (run.description()) }
+                    @if let Some(cause) = run.stored.cause() { p { (cause) } }
                 }
                 @for name in pictures {
                     a href={ "./" (encoded(name)) } { img src={ "./" (encoded(name)) } alt=(name); }

@@ -6,14 +6,16 @@ mod tests;
 use std::collections::BTreeSet;
 
 use anyhow::Result;
-use eddy_bench::trace::{rounded, shortened};
+use eddy_bench::text::{rounded, shortened};
 use maud::{Markup, html};
 use serde_json::{Value as Json, json};
 
-use super::runs::end_of;
-use super::{RunDirectory, RunEntry, RunRecord, RunState, page};
+use super::runs::{end_of, is_run};
+use super::{RunDirectory, RunRecord, page};
 use crate::history::History;
-use crate::suite::{Figure, Metrics, aligned, applicable_options, wrapped};
+use crate::results::{Assessment, Figure, Metrics, RunResult, StoredRun};
+use crate::spec::{Conditions, applicable_options, official_tests};
+use crate::table::{Table, aligned, wrapped};
 
 /// The quantiles of latencies that are compared.
 const QUANTILES: [(&str, f64); 4] = [
@@ -67,34 +69,57 @@ pub struct ComparedRow {
 /// A finished run, as far as it can be read.
 struct Run {
     path: String,
-    entry: RunEntry,
+    stored: StoredRun,
+    /// Empty if the run aborted before it wrote one.
     history: History,
-    metrics: Option<Metrics>,
-    explanation: Option<String>,
 }
 
 impl Run {
     fn read(directory: &RunDirectory) -> Result<Run> {
-        let history = directory.history()?;
-        let entry = RunEntry::read(directory);
-        let json = directory.results_json().unwrap_or_default();
-        let explanation = match &entry.state {
-            RunState::BrokeOff(reason) => Some(reason.clone()),
-            _ => json["explanation"]["text"].as_str().map(str::to_owned),
+        let is_empty = is_run(directory.path()) && !directory.has_history();
+        let history = if is_empty {
+            History::default()
+        } else {
+            directory.history()?
         };
-        // A run that broke off or died has no results.
-        let results = entry.results.as_ref();
         Ok(Run {
             path: directory.path().display().to_string(),
-            metrics: results.map(|results| Metrics::read(results, &history)),
-            explanation,
+            stored: StoredRun::read(directory, &history),
             history,
-            entry,
         })
     }
 
     fn record(&self) -> Option<&RunRecord> {
-        self.entry.record.as_ref()
+        self.stored.record()
+    }
+
+    fn metrics(&self) -> Option<&Metrics> {
+        self.stored.result.as_ref().and_then(RunResult::metrics)
+    }
+
+    /// Returns what the run shows about the challenges whose test it is, or else whether a warning proves a bug.
+    fn assessment(&self) -> Option<String> {
+        let result = self.stored.result.as_ref()?;
+        let conditions = self.record().and_then(Conditions::of);
+        let of_challenges = official_tests()
+            .into_iter()
+            .filter(|test| Some(&test.conditions) == conditions.as_ref())
+            .map(|test| {
+                let assessment = Assessment::of(&test.suite, std::slice::from_ref(result));
+                format!(
+                    "{} {} in this run",
+                    test.suite.short_name(),
+                    assessment.name()
+                )
+            })
+            .reduce(|all, next| format!("{all}, {next}"));
+        of_challenges.or(result.bug().map(|_| "not solved".to_owned()))
+    }
+
+    /// Returns why the run is not valid, or the bug that its verdict misses.
+    fn explanation(&self) -> Option<String> {
+        let result = self.stored.result.as_ref()?;
+        result.explanation.clone().or_else(|| result.flaw())
     }
 }
 
@@ -103,7 +128,7 @@ impl Comparison {
     ///
     /// # Errors
     ///
-    /// A directory has no history, or a file cannot be read; the error names it.
+    /// A directory is not that of a run, or a file cannot be read; the error names it.
     pub fn of(directories: &[&RunDirectory]) -> Result<Comparison> {
         let runs = directories
             .iter()
@@ -160,7 +185,7 @@ impl Comparison {
         ];
         for (index, section) in rest.iter().enumerate() {
             lines.extend((index > 0).then(Vec::new));
-            lines.push(vec![section.title.to_owned()]);
+            lines.push(vec![section.heading().to_owned()]);
             if section.rows.is_empty() {
                 lines.push(vec!["  none".to_owned()]);
             }
@@ -217,6 +242,17 @@ impl Comparison {
 
 const STYLE: &str = include_str!("assets/compare.css");
 
+impl Section {
+    /// Returns the title for people. In JSON, the metrics keep their older name.
+    fn heading(&self) -> &str {
+        if self.title == "figures" {
+            "metrics"
+        } else {
+            self.title
+        }
+    }
+}
+
 impl ComparedRow {
     /// Returns the value in each run, followed by its change.
     fn cells(&self) -> impl Iterator<Item = String> {
@@ -265,23 +301,23 @@ fn run_markup(runs: &Section, i: usize, address: &str) -> Markup {
 /// Returns the rows of a section that the cards of the runs do not have.
 fn section_markup(section: &Section, runs: &Section) -> Markup {
     let is_new = |row: &&ComparedRow| runs.rows.iter().all(|known| known.name != row.name);
+    let count = section.rows.first().map_or(0, |row| row.values.len());
+    let header = [String::new()].into_iter().chain((0..count).map(letter));
+    let mut table = Table::new(header).with_numbers_in(1..count + 1);
+    for ComparedRow {
+        name,
+        values,
+        changes,
+    } in section.rows.iter().filter(is_new)
+    {
+        let cells = values.iter().zip(changes).map(|(value, change)| {
+            html! { (value) @if !change.is_empty() { " " span.quiet { "(" (change) ")" } } }
+        });
+        table.push([html! { (name) }].into_iter().chain(cells));
+    }
     html! {
-        h2 { (section.title) }
-        @if section.rows.is_empty() {
-            p.quiet { "none" }
-        } @else {
-            div.scroll { table {
-                thead { tr { th {} @for i in 0..section.rows[0].values.len() { th.n { (letter(i)) } } } }
-                @for ComparedRow { name, values, changes } in section.rows.iter().filter(is_new) {
-                    tr {
-                        th { (name) }
-                        @for (value, change) in values.iter().zip(changes) {
-                            td.n { (value) @if !change.is_empty() { " " span.quiet { "(" (change) ")" } } }
-                        }
-                    }
-                }
-            } }
-        }
+        h2 { (section.heading()) }
+        @if section.rows.is_empty() { p.quiet { "none" } } @else { (table.to_html()) }
         @if let Some(note) = section.note { p.quiet { (note) } }
     }
 }
@@ -298,15 +334,16 @@ fn row(name: &str, runs: &[Run], value: impl Fn(&Run) -> Option<String>) -> Comp
 
 fn identity(runs: &[Run]) -> Vec<ComparedRow> {
     type Fact = fn(&Run) -> Option<String>;
-    let facts: [(&str, Fact); 8] = [
+    let facts: [(&str, Fact); 9] = [
         ("run", |run| Some(run.path.clone())),
         ("workload", |run| Some(run.record()?.workload.clone())),
         ("started", |run| Some(run.record()?.started.clone())),
         ("seed", |run| Some(run.record()?.known_seed()?.to_string())),
         ("label", |run| run.record()?.label.clone()),
         ("program", |run| Some(run.record()?.program.join(" "))),
-        ("verdict", |run| Some(end_of(&run.entry))),
-        ("why", |run| run.explanation.clone()),
+        ("verdict", |run| Some(end_of(&run.stored))),
+        ("assessment", Run::assessment),
+        ("why", Run::explanation),
     ];
     let is_known = |value: &String| !["", "–"].contains(&value.as_str());
     let rows = facts.map(|(name, fact)| row(name, runs, fact)).into_iter();
@@ -338,12 +375,12 @@ fn options(runs: &[Run]) -> Vec<ComparedRow> {
 }
 
 fn figures(runs: &[Run]) -> Vec<ComparedRow> {
-    let metrics = runs.iter().filter_map(|run| run.metrics.as_ref());
+    let metrics = runs.iter().filter_map(Run::metrics);
     let own = metrics.flat_map(|metrics| metrics.figures.keys());
     let own = own.filter(|figure| matches!(figure, Figure::Workload(_)));
     let own: BTreeSet<&Figure> = own.collect();
     let rows = Figure::COMMON.iter().chain(own).filter_map(|figure| {
-        let value = |run: &Run| run.metrics.as_ref()?.figures.get(figure).copied();
+        let value = |run: &Run| run.metrics()?.figures.get(figure).copied();
         compared(figure.name(), runs.iter().map(value))
     });
     let operations = |run: &Run| Some(run.history.pairs().count() as f64);

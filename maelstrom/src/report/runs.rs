@@ -7,7 +7,9 @@ use eddy_bench::store::is_copied_link;
 use serde_json::{Value as Json, json};
 
 use super::{RunDirectory, RunEntry};
-use crate::suite::aligned;
+use crate::history::History;
+use crate::results::{Figure, StoredRun, shown};
+use crate::table::Table;
 
 /// Returns the directories of all runs in a store, the newest first. A run has none in it, although the results of
 /// single keys look like runs.
@@ -36,18 +38,27 @@ pub fn list_runs(store: &Path, number: usize) -> String {
     if runs.is_empty() {
         return format!("There are no runs in {}.\n", store.display());
     }
-    let titles = "run verdict operations ok label program what".split(' ');
-    let mut lines: Vec<Vec<String>> = vec![titles.map(str::to_owned).collect()];
+    let mut table = Table::new([
+        "run",
+        "verdict",
+        "operations",
+        "ok",
+        "label",
+        "program",
+        "what",
+    ]);
     for path in runs.iter().take(number) {
-        let entry = RunEntry::read(&RunDirectory::open(path));
-        lines.push(line(path, &entry));
-        lines.extend(entry.cause.map(|cause| vec![format!("    {cause}")]));
+        let run = StoredRun::read(&RunDirectory::open(path), &History::default());
+        table.push(line(path, &run));
+        if let Some(cause) = run.cause() {
+            table.literal_note(&cause);
+        }
     }
     let more = match runs.len().saturating_sub(number) {
         0 => String::new(),
         hidden => format!("… and {hidden} older runs (--number 0 shows all)\n"),
     };
-    aligned(&lines) + &more
+    table.to_text() + &more
 }
 
 /// Returns the newest `number` runs of a store as JSON: an array of objects, each with the path under `run`.
@@ -62,8 +73,8 @@ pub fn runs_json(store: &Path, number: usize) -> Json {
 }
 
 /// Returns how a run ended, as tables show it.
-pub(super) fn end_of(entry: &RunEntry) -> String {
-    match entry.status() {
+pub(super) fn end_of(run: &StoredRun) -> String {
+    match run.status() {
         "running" => "still running".to_owned(),
         "valid" => "valid".to_owned(),
         // What needs attention stands out.
@@ -71,19 +82,17 @@ pub(super) fn end_of(entry: &RunEntry) -> String {
     }
 }
 
-fn line(path: &Path, entry: &RunEntry) -> Vec<String> {
-    let figure = |path: &[&str]| {
-        let figure = entry.figure(path);
-        figure.map_or("–".to_owned(), |figure| figure.to_string())
-    };
+fn line(path: &Path, run: &StoredRun) -> Vec<String> {
+    let entry = &run.entry;
+    let operations = entry.figure(&["stats", "count"]);
     let record = entry.record.as_ref();
     let label = record.and_then(|record| record.label.clone());
     let description = record.map(|record| record.description.clone());
     vec![
         path.display().to_string(),
-        end_of(entry),
-        figure(&["stats", "count"]),
-        figure(&["availability", "ok-fraction"]),
+        end_of(run),
+        operations.map_or("–".to_owned(), |count| count.to_string()),
+        shown(&Figure::Ok, entry.figure(&["availability", "ok-fraction"])),
         label.unwrap_or("–".to_owned()),
         entry.program.clone(),
         description.unwrap_or_else(|| entry.workload.clone()),

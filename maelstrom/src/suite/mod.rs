@@ -12,16 +12,7 @@
 //! ours = { ok = 1.0, msgs_per_op = 20, max = 600, lost-count = 0 }
 //! ```
 
-mod assessment;
-mod bench;
-mod load;
-mod official;
-mod reference;
-mod row;
-mod summary;
-mod table;
-mod text;
-mod upstream;
+mod programs;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -29,17 +20,8 @@ use anyhow::{Context, Result, bail};
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer};
 
-pub use assessment::{Assessment, flaw};
-pub use bench::Bench;
-pub use eddy_bench::metrics::{Figure, Metrics};
-pub use load::Load;
-pub use official::{Conditions, OfficialTest, applicable_options};
-pub use reference::{Reference, ReferenceRun, default_seeds};
-pub use row::{Row, Trial, beside_official_targets};
-pub use summary::summary;
-pub use table::Table;
-pub use text::{aligned, bound, number, wrapped};
-pub use upstream::{Upstream, is_executable};
+use eddy_bench::metrics::Figure;
+pub use programs::{directory_of_eddy, is_executable};
 
 /// The built-in suites.
 const SUITES: &str = include_str!("../../suites.toml");
@@ -67,9 +49,30 @@ pub struct Suite {
     /// The goals of the suite's author. In built-in suites, they are this project's goals for its final solution.
     #[serde(default, rename = "ours")]
     pub goals: BTreeMap<Figure, f64>,
-    /// Whether the goals are shown but not applied, because they were set for another program.
+    /// What missing a goal means.
     #[serde(skip)]
-    pub are_goals_waived: bool,
+    pub goal_use: GoalUse,
+}
+
+/// What it means if a run misses a goal.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum GoalUse {
+    /// The suite is not met.
+    #[default]
+    Enforced,
+    /// The same in simulation, and [`GoalUse::Shown`] elsewhere. Our own goals leave no slack for the jitter of real time.
+    EnforcedInSimulation,
+    /// The miss is shown, but the suite is met.
+    Shown,
+    /// Nothing, because the goals were set for another program.
+    Waived,
+}
+
+impl GoalUse {
+    /// Returns whether a missed goal fails the suite.
+    pub fn is_enforced(self) -> bool {
+        matches!(self, GoalUse::Enforced | GoalUse::EnforcedInSimulation)
+    }
 }
 
 /// Reads arguments: a list, or a string that is split as a shell would split it.
@@ -104,6 +107,11 @@ impl Suite {
     /// There is none; the error lists the existing ones.
     pub fn named(name: &str) -> Result<Vec<Suite>> {
         Suite::select(Suite::parse(SUITES).context("suites.toml")?, name)
+    }
+
+    /// Returns the suites of Fly.io's challenges, in their order.
+    pub fn official() -> Vec<Suite> {
+        Suite::for_any_program(Suite::named("all").expect("the built-in suites are well-formed"))
     }
 
     /// Reads suites from TOML.
@@ -165,9 +173,32 @@ impl Suite {
         suites
     }
 
+    /// Returns this built-in suite for another program, which gets these arguments instead of ours and need not meet
+    /// our goals.
+    pub fn for_program_with(&self, args: &[String]) -> Suite {
+        Suite {
+            args: args.to_vec(),
+            goal_use: GoalUse::Waived,
+            ..self.clone()
+        }
+    }
+
+    /// Returns the number of the challenge, or else the name of the suite.
+    pub fn short_name(&self) -> &str {
+        self.challenge.as_deref().unwrap_or(&self.name)
+    }
+
+    /// Returns the path of the lesson of a built-in suite, relative to the project's root.
+    pub fn lesson(&self) -> String {
+        format!("challenges/{}/README.md", self.bin)
+    }
+
     /// Returns the value that a metric must reach: the strictest of the targets that apply.
     pub fn target(&self, figure: &Figure) -> Option<f64> {
-        let goal = self.goals.get(figure).filter(|_| !self.are_goals_waived);
+        let goal = self
+            .goals
+            .get(figure)
+            .filter(|_| self.goal_use.is_enforced());
         let targets = self.limits.get(figure).into_iter().chain(goal).copied();
         targets.reduce(|a, b| if figure.is_within(a, b) { a } else { b })
     }
@@ -180,6 +211,8 @@ impl Suite {
 
 #[cfg(test)]
 mod tests {
+    use eddy_bench::metrics::Metrics;
+
     use super::*;
 
     #[test]
@@ -249,9 +282,10 @@ mod tests {
     #[test]
     fn strictest_target_counts_unless_goals_are_waived() {
         let mut suite = Suite::named("3d").unwrap().remove(0);
+        suite.goals.insert(Figure::MsgsPerOp, 1.1);
         assert_eq!(suite.target(&Figure::MsgsPerOp), Some(1.1));
         assert_eq!(suite.target(&Figure::P99), None);
-        suite.are_goals_waived = true;
+        suite.goal_use = GoalUse::Waived;
         assert_eq!(suite.target(&Figure::MsgsPerOp), Some(30.0));
         assert_eq!(suite.target(&Figure::Ok), None);
     }

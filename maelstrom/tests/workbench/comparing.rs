@@ -27,6 +27,19 @@ for line in sys.stdin:
         send(message["src"], {"type": body["type"] + "_ok", "in_reply_to": body["msg_id"], **extra})
 "#;
 
+/// An echo node. With the argument `noisy` it also writes a line that is not a message, which proves a bug.
+const ECHO: &str = r#"#!/usr/bin/env python3
+import json, sys
+for line in sys.stdin:
+    message = json.loads(line)
+    body = {"type": message["body"]["type"] + "_ok", "in_reply_to": message["body"]["msg_id"]}
+    if "echo" in message["body"]:
+        body["echo"] = message["body"]["echo"]
+        if "noisy" in sys.argv:
+            print("got a request")
+    print(json.dumps({"src": message["dest"], "dest": message["src"], "body": body}), flush=True)
+"#;
+
 /// A node whose ids are unique if the nodes start at different times.
 const IDS_FROM_START_TIME: &str = r#"#!/usr/bin/env python3
 import json, sys, time
@@ -68,10 +81,11 @@ rm -f store/latest
 ln -s broadcast/run$$ store/latest
 "#;
 
-fn workplace() -> TempDir {
+pub(crate) fn workplace() -> TempDir {
     let directory = tempfile::tempdir().unwrap();
     for (name, text) in [
         ("maelstrom-broadcast", WITHOUT_RETRIES),
+        ("maelstrom-echo", ECHO),
         ("ids", IDS_FROM_START_TIME),
         ("wasteful/maelstrom-broadcast", WASTEFUL),
         ("maelstrom-kafka", UNSUPPORTED),
@@ -86,7 +100,7 @@ fn workplace() -> TempDir {
 }
 
 /// Runs Eddy, checks its exit code, and returns its standard output, or its standard error after a usage error.
-fn eddy(place: &TempDir, arguments: &str, code: i32) -> String {
+pub(crate) fn eddy(place: &TempDir, arguments: &str, code: i32) -> String {
     let output = Command::new(env!("CARGO_BIN_EXE_eddy"))
         .args(arguments.split(' '))
         .current_dir(place.path())
@@ -98,7 +112,7 @@ fn eddy(place: &TempDir, arguments: &str, code: i32) -> String {
     if code == 254 { stderr } else { stdout }
 }
 
-fn can_simulate() -> bool {
+pub(crate) fn can_simulate() -> bool {
     let has_python = Command::new("python3").arg("--version").output().is_ok();
     let is_possible = has_python && eddy_bench::host::SupervisedHost::check_available().is_ok();
     if !is_possible {
@@ -113,7 +127,7 @@ fn node_without_retries_solves_3b_but_not_3c() {
         return;
     }
     let place = workplace();
-    let card = eddy(&place, "scorecard --only 1,3b,3c --seeds 1 --json", 1);
+    let card = eddy(&place, "scorecard --only 2,3b,3c --seeds 1 --json", 1);
     let card: Json = serde_json::from_str(&card).unwrap();
     let rows = card["challenges"].as_array().unwrap();
     let statuses: Vec<&Json> = rows.iter().map(|row| &row["status"]).collect();
@@ -178,7 +192,7 @@ fn simulated_suite_is_reproducible_and_its_traffic_shows_the_lost_values() {
     let metrics = || {
         eddy(
             &place,
-            "suite 3c --bin maelstrom-broadcast --bench simulated --json out.json",
+            "suite 3c --bin maelstrom-broadcast --bench simulated --seeds 1 --json out.json",
             1,
         );
         let rows = fs::read_to_string(place.path().join("out.json")).unwrap();
@@ -238,6 +252,21 @@ fn bad_arguments_are_refused_with_what_was_expected() {
         ("scorecard --only 7", "there is no suite 7"),
         ("rank echo", "expected one of broadcast-3d"),
         ("rank broadcast --seeds 9", "--measure"),
+        ("rank broadcast --bench maelstrom", "nothing to run"),
+        ("scorecard --only 1 --topology line", "only to broadcast"),
+        (
+            "scorecard --only 1 --simulate --bench eddy",
+            "asks for simulation",
+        ),
+        ("test 3f --bin maelstrom-echo", "there is no suite 3f"),
+        (
+            "test 3c -w echo --bin maelstrom-echo",
+            "not a test of the workload echo",
+        ),
+        (
+            "suite 1 --bin maelstrom-echo -- --shrink",
+            "give it to `eddy test`",
+        ),
         ("rank broadcast --bin nowhere", "cannot run nowhere"),
         ("traffic", "there is no run at store/latest"),
     ] {

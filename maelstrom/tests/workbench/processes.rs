@@ -152,7 +152,7 @@ impl Drop for Running {
 fn valid_run_leaves_everything_in_the_store() {
     let eddy = Eddy::new();
     let run = eddy.run("test -w echo --bin NODE --node-count 2 --time-limit 1 --rate 50 --seed 7");
-    run.expect(0, &["seed 7", "Everything looks good!", "100 % ok"]);
+    run.expect(0, &["seed 7", "Everything looks good!", "100% ok"]);
     let results = eddy.results();
     assert_eq!(results["valid?"], true);
     assert_eq!(results["net"]["servers"]["msgs-per-op"], 0.0);
@@ -236,7 +236,7 @@ fn answer_with_an_unknown_field_is_an_exception() {
 fn definite_errors_make_failed_operations() {
     let eddy = Eddy::new();
     let run = eddy.run("test -w unique-ids --bin NODE --node-count 1 --time-limit 1 -- deny");
-    run.expect(1, &["0 % ok"]);
+    run.expect(1, &["0% ok"]);
     let history = std::fs::read_to_string(eddy.path("store/latest/history.edn"));
     assert!(
         history

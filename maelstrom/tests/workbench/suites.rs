@@ -71,6 +71,61 @@ fn upstream_runs_the_same_binary_with_the_same_options_and_fills_the_same_table(
     let json: serde_json::Value = serde_json::from_str(&json).expect("the output is JSON");
     assert_eq!(json[0]["runs"][0]["figures"]["max ms"], 3.0);
     assert_eq!(json[0]["met"], true);
+    let keys = "suite challenge bench met skipped op/s targets limits goals goals-apply runs";
+    for key in keys.split(' ') {
+        assert!(json[0].get(key).is_some(), "{key} is missing in {json}");
+    }
+    for key in [
+        "valid?",
+        "figures",
+        "directory",
+        "seed",
+        "command",
+        "warnings",
+    ] {
+        assert!(
+            json[0]["runs"][0].get(key).is_some(),
+            "{key} is missing in {json}"
+        );
+    }
+}
+
+#[test]
+fn maelstrom_that_the_user_names_is_the_default_and_may_be_a_jar() {
+    let place = workplace();
+    let (code, text) = eddy(place.path(), "suite echo --bin-dir .");
+    assert_eq!(code, Some(0), "{text}");
+    assert!(
+        text.starts_with("Running on Maelstrom, because MAELSTROM names it."),
+        "{text}"
+    );
+    let (code, text) = eddy(
+        place.path(),
+        "suite echo --bin-dir . --bench maelstrom -- --seed 7",
+    );
+    assert_eq!(code, Some(254), "{text}");
+    assert!(text.contains("Maelstrom has no --seed"), "{text}");
+
+    script(place.path(), "java", STAND_IN);
+    fs::write(place.path().join("maelstrom.jar"), "").unwrap();
+    let path = format!(
+        "{}:{}",
+        place.path().display(),
+        std::env::var("PATH").unwrap()
+    );
+    let output = Command::new(env!("CARGO_BIN_EXE_eddy"))
+        .args(["suite", "echo", "--bin-dir", "."])
+        .current_dir(place.path())
+        .env("PATH", path)
+        .env("MAELSTROM", "maelstrom.jar")
+        .output()
+        .unwrap();
+    assert!(output.status.success(), "{output:?}");
+    let given = fs::read_to_string(place.path().join("store/upstream/arguments")).unwrap();
+    assert!(
+        given.contains(" -jar /") && given.contains("maelstrom.jar test -w echo"),
+        "{given}"
+    );
 }
 
 #[test]
@@ -102,7 +157,7 @@ fn maelstrom_on_the_path_is_found_before_anything_is_compiled() {
 }
 
 #[test]
-fn missed_target_or_missing_upstream_is_reported_with_an_exit_code() {
+fn missed_target_or_missing_maelstrom_is_reported_with_an_exit_code() {
     let place = workplace();
     script(
         place.path(),
@@ -110,6 +165,14 @@ fn missed_target_or_missing_upstream_is_reported_with_an_exit_code() {
         &STAND_IN.replace(":ok-fraction 1.0", ":ok-fraction 0.5"),
     );
     let (code, text) = eddy(place.path(), "suite echo --bench maelstrom --bin-dir .");
+    assert_eq!(code, Some(0), "{text}");
+    assert!(
+        text.contains("0.5 (1 ✗)") && text.contains("counts only in simulation"),
+        "{text}"
+    );
+    let suites = "[[suite]]\nname = 'mine'\nbin = 'echo'\noptions = '-w echo'\nours = { ok = 1.0 }";
+    fs::write(place.path().join("mine.toml"), suites).unwrap();
+    let (code, text) = eddy(place.path(), "suite --file mine.toml --bench maelstrom");
     assert_eq!(code, Some(1), "{text}");
     assert!(
         text.contains("0.5, below our goal of 1") && text.contains("NOT MET"),
@@ -118,7 +181,7 @@ fn missed_target_or_missing_upstream_is_reported_with_an_exit_code() {
     // Challenge 1 has no limit, and our goal is not for other programs.
     let (code, text) = eddy(place.path(), "suite 1 --bench maelstrom --bin ./echo");
     assert_eq!(code, Some(0), "{text}");
-    assert!(text.contains("our goal (not applied)"), "{text}");
+    assert!(text.contains("goals do not apply"), "{text}");
 
     script(
         place.path(),

@@ -1,7 +1,6 @@
 //! The figures of a run, read from its results and its history, whichever bench wrote them.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::PathBuf;
 use std::time::Duration;
 
 use serde::Deserialize;
@@ -107,8 +106,6 @@ pub struct Metrics {
     /// The figures of the workload that this run could not measure, such as the time of a failover
     /// if no leader failed.
     pub unmeasured: BTreeSet<Figure>,
-    /// The directory of the run, if it is known.
-    pub directory: Option<PathBuf>,
 }
 
 impl Metrics {
@@ -123,7 +120,10 @@ impl Metrics {
         note(Figure::MsgsPerOp, number("net servers msgs-per-op"));
         let seconds = number("workload worst-realtime-lag lag");
         note(Figure::Lag, seconds.map(|seconds| seconds * 1000.0));
-        let has_stable = value_at(results, "workload stable-latencies").is_some();
+        // A run in which no value became stable has no stable latency. That of its requests would flatter it.
+        let has_stable = ["workload stable-count", "workload stable-latencies"]
+            .iter()
+            .any(|path| value_at(results, path).is_some());
         let latencies = history.ok_latencies(None);
         let quantile = |quantile| match has_stable {
             true => stable_latency(results, quantile),
@@ -152,7 +152,6 @@ impl Metrics {
             length: history.end(),
             figures,
             unmeasured,
-            directory: None,
         }
     }
 }

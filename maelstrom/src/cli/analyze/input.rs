@@ -6,6 +6,7 @@ use super::AnalyzeOptions;
 use crate::Workbench;
 use crate::cli::console::no_store;
 use crate::report::{RunDirectory, RunRecord, RunState, find_runs};
+use crate::results::first_statement;
 use crate::workload::{AnyWorkload, Settings};
 
 /// The files of a run that are not histories, and are easily taken for one.
@@ -56,8 +57,9 @@ impl Input {
         if let Some(run) = run.as_ref().filter(|run| !run.has_history()) {
             if let RunState::BrokeOff(reason) = run.state() {
                 return Err(format!(
-                    "{} broke off before the first operation: {reason}",
-                    path.display()
+                    "{} aborted before the first operation: {}",
+                    path.display(),
+                    first_statement(&reason).unwrap_or_default()
                 ));
             }
             return Err(format!(

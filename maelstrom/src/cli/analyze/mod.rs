@@ -11,13 +11,14 @@ use clap::Args;
 
 use self::input::Input;
 use super::console::stale_link;
-use super::options::Output;
-use super::summary::Summary;
 use super::usage;
 use crate::Workbench;
 use crate::check::{self, Availability};
 use crate::history;
 use crate::report::{self, MESSAGES_FILE, RunDirectory, RunResults, RunSummary};
+use crate::results::stored_warnings;
+use crate::run::Summary;
+use crate::spec::Output;
 use eddy_bench::stderr::say;
 use eddy_bench::store::STATES_FILE;
 
@@ -111,12 +112,14 @@ pub(super) fn run(options: &AnalyzeOptions, bench: &Workbench) -> Result<u8> {
         }
     };
     let page = reports.as_ref().map(|reports| reports.file("index.html"));
+    // The history alone does not show what the run warned about.
+    let warnings = input.run.as_ref().map(stored_warnings).unwrap_or_default();
     let json = || {
         let whole = RunResults {
             results: &results,
             history: &history,
             record,
-            warnings: &[],
+            warnings: &warnings,
             page: page.as_deref(),
         };
         whole.to_json()
@@ -127,7 +130,7 @@ pub(super) fn run(options: &AnalyzeOptions, bench: &Workbench) -> Result<u8> {
     for problem in problems {
         say(format_args!("eddy: {problem}"));
     }
-    let warnings: Vec<String> = (input.warning.into_iter())
+    let problems: Vec<String> = (input.warning.into_iter())
         .chain(truncation)
         .chain(stale_link(&input.path))
         .collect();
@@ -135,6 +138,7 @@ pub(super) fn run(options: &AnalyzeOptions, bench: &Workbench) -> Result<u8> {
         run: &summary,
         results: &results,
         warnings: &warnings,
+        problems: &problems,
         page: page.clone(),
         directory,
     };

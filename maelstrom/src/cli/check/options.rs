@@ -10,7 +10,7 @@ use eddy_judge::check::txn;
 use eddy_judge::edn::{self, Value};
 
 use super::format::{FORMAT, FormatOptions};
-use crate::cli::values;
+use crate::spec::values;
 
 #[derive(Args, Clone)]
 pub(in crate::cli) struct CheckOptions {

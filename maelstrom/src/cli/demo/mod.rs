@@ -7,14 +7,12 @@ use std::process::ExitCode;
 use anyhow::{Context, Result};
 use clap::ValueEnum;
 
-use super::console::{Verbosity, print};
-use super::options::{Output, TestPlan};
-use super::perform::{Finished, perform};
-use super::test;
-use super::workload_args::parse_plan;
+use super::console::print;
 use crate::Workbench;
 use crate::check::Verdict;
+use crate::run::{Finished, perform};
 use crate::seed::Seed;
+use crate::spec::{Output, TestSpec, Verbosity};
 use eddy_bench::stderr::say;
 
 /// The options of both runs. Few seconds are enough: the mistake shows in nearly every value.
@@ -46,10 +44,10 @@ second program passes on every value that is new to it, from clients and neighbo
 const NEXT: &str = "
 Next:
   eddy new --lang python my-node     a node to begin with, which answers echo; --help lists more languages
-  eddy test -w echo --bin ./my-node/node.py --time-limit 5
-  eddy workloads broadcast           the messages to add next, and what the checker demands
-  eddy test -w broadcast --bin ./my-node/node.py --nemesis partition
-                                     then your node, with a network that is cut in two now and then
+  eddy test 1 --bin ./my-node/node.py
+  eddy workloads broadcast           the messages to add next, and what the checker requires
+  eddy test 3c --bin ./my-node/node.py --watch
+                                     broadcast under partitions, again after every change
   eddy serve                         the pages of all runs in a browser";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -80,20 +78,20 @@ pub(super) fn run(bench: &Workbench) -> Result<u8> {
 
 /// Runs one of the demonstration's nodes, and prints the results.
 fn run_node(name: &str, bench: &Workbench) -> Result<Finished> {
-    let plan = plan(name, bench)?;
+    let spec = spec(name, bench)?;
     say(format_args!("Running {name}; this takes about 15 s …"));
-    let finished = perform(&plan, SEED, Verbosity::Progress(String::new()))?;
-    test::print(&finished, Output::Summary);
+    let finished = perform(&spec, SEED, Verbosity::Progress)?;
+    finished.print(Output::Summary);
     Ok(finished)
 }
 
-fn plan(name: &str, bench: &Workbench) -> Result<TestPlan> {
+fn spec(name: &str, bench: &Workbench) -> Result<TestSpec> {
     let eddy = std::env::current_exe().context("the path of eddy itself")?;
     let words = ["--bin".into(), eddy.into_os_string()]
         .into_iter()
         .chain(OPTIONS.split(' ').map(Into::into))
         .chain(["--", "node", name].map(Into::into));
-    parse_plan(words, bench)
+    TestSpec::parse(words, bench)
 }
 
 #[cfg(test)]
@@ -102,8 +100,8 @@ mod tests {
 
     #[test]
     fn options_of_the_demonstration_fit_together() {
-        let plan = plan("broken-broadcast", &Workbench::new()).unwrap();
-        assert_eq!(plan.settings.nodes.len(), 5);
-        assert_eq!(plan.options.node_args, ["node", "broken-broadcast"]);
+        let spec = spec("broken-broadcast", &Workbench::new()).unwrap();
+        assert_eq!(spec.settings.nodes.len(), 5);
+        assert_eq!(spec.options.node_args, ["node", "broken-broadcast"]);
     }
 }

@@ -1,20 +1,22 @@
 //! `eddy scorecard`: challenges 1 to 6c on a directory of programs.
 
-mod card;
 mod programs;
 
 use std::path::PathBuf;
 
 use anyhow::{Result, bail};
 use clap::Args;
+use eddy_bench::stderr::say;
 
 use super::console::print;
-use super::harness::{Harness, Seeding, Task};
+use super::harness_options::HarnessOptions;
 use super::usage;
 use crate::Workbench;
-use crate::check::Verdict;
-use crate::suite::{Bench, Suite, default_seeds};
-use card::{Attempt, Card, Line};
+use crate::exit::exit_code;
+use crate::harness::{Harness, Request, Task};
+use crate::results::Bench;
+use crate::suite::Suite;
+use crate::views::scorecard::{Attempt, Card, Line};
 use programs::{Program, Programs, fly_name};
 
 const EXAMPLES: &str = "\
@@ -46,13 +48,12 @@ pub(super) struct ScorecardOptions {
     #[arg(long, value_name = "LIST", value_delimiter = ',')]
     only: Vec<String>,
 
-    /// The test harness
-    #[arg(long, value_enum, default_value_t = Bench::Simulated)]
-    bench: Bench,
+    /// The test harness [default: simulated if possible, otherwise eddy]
+    #[arg(long, value_enum)]
+    bench: Option<Bench>,
 
-    /// Run each test with N seeds [default: 1 in real time; in simulation up to 10, depending on its size]
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
-    seeds: Option<u64>,
+    #[command(flatten)]
+    harness: HarnessOptions,
 
     /// Print Markdown, for a README or a GitHub job summary
     #[arg(long, conflicts_with = "json")]
@@ -65,32 +66,34 @@ pub(super) struct ScorecardOptions {
 
 pub(super) fn run(options: &ScorecardOptions, workbench: &Workbench) -> Result<u8> {
     let challenges = challenges(options).map_err(usage)?;
-    let harness = Harness::open(options.bench, workbench)?;
-    let mut tasks = Vec::new();
-    for (suite, program) in &challenges {
-        let Some(program) = program else { continue };
-        let mut task = Task::new(suite.clone(), program.path.clone());
-        task.suite.args.clone_from(&program.args);
-        task.seeding = Seeding::Demanding;
-        task.gives_up = true;
-        task.runs = match (options.seeds, options.bench) {
-            (Some(seeds), _) => seeds,
-            (None, Bench::Simulated) => default_seeds(&task.plan(workbench)?.settings),
-            (None, Bench::Eddy | Bench::Maelstrom) => 1,
-        };
-        tasks.push(task);
-    }
-    let mut rows = harness.measure(&tasks)?.into_iter();
+    let tasks = tasks(options, &challenges, workbench).map_err(usage)?;
+    let request = Request {
+        limits_messages: true,
+        ..options.harness.request(options.bench)
+    };
+    let harness = Harness::choose(&tasks, request, workbench)?;
+    say(&harness.announcement);
+    let results = harness.run()?;
+    let code = exit_code(&results);
+    let mut missing: Vec<String> = challenges
+        .iter()
+        .filter(|(_, program)| program.is_none())
+        .map(|(suite, _)| fly_name(suite))
+        .collect();
+    missing.dedup();
+    let notes =
+        (!missing.is_empty()).then(|| format!("Programs not found: {}.", missing.join(", ")));
+    let mut results = results.into_iter();
     let line = |(suite, program): (Suite, Option<Program>)| Line {
         suite,
         attempt: program.map(|program| Attempt {
             program: program.name,
-            row: rows.next().expect("every task has a row"),
+            result: results.next().expect("every task has a result"),
         }),
     };
     let card = Card {
-        bench: options.bench,
         lines: challenges.into_iter().map(line).collect(),
+        notes: Vec::from_iter(notes),
     };
     print(&if options.json {
         format!("{:#}", card.to_json())
@@ -99,17 +102,33 @@ pub(super) fn run(options: &ScorecardOptions, workbench: &Workbench) -> Result<u
     } else {
         card.to_text()
     });
-    let verdict = if card.are_attempts_solved() {
-        Verdict::Valid
-    } else {
-        Verdict::Invalid
-    };
-    Ok(verdict.exit_code())
+    Ok(code)
+}
+
+/// Returns a task for each challenge that has a program.
+fn tasks(
+    options: &ScorecardOptions,
+    challenges: &[(Suite, Option<Program>)],
+    workbench: &Workbench,
+) -> Result<Vec<Task>> {
+    let (mut suites, programs): (Vec<Suite>, Vec<&Program>) = challenges
+        .iter()
+        .filter_map(|(suite, program)| {
+            let program = program.as_ref()?;
+            Some((suite.for_program_with(&program.args), program))
+        })
+        .unzip();
+    options.harness.apply(&mut suites)?;
+    suites
+        .into_iter()
+        .zip(programs)
+        .map(|(suite, program)| Task::new(suite, &program.path, workbench))
+        .collect()
 }
 
 /// Returns the selected challenges, each with its program if it has one.
 fn challenges(options: &ScorecardOptions) -> Result<Vec<(Suite, Option<Program>)>> {
-    let mut suites = Suite::for_any_program(Suite::named("all")?);
+    let mut suites = Suite::official();
     let programs = Programs::open(&options.directory, options.file.as_deref(), &suites)?;
     if !options.only.is_empty() {
         let mut selected = Vec::new();

@@ -1,7 +1,7 @@
 //! The list of runs.
 
 use eddy_bench::store::stable_latency;
-use eddy_bench::trace::rounded;
+use eddy_bench::text::rounded;
 use maud::{Markup, html};
 
 use super::run::Run;
@@ -43,29 +43,34 @@ pub(super) fn content(runs: &[Run]) -> Markup {
 }
 
 fn row(run: &Run) -> Markup {
-    let results = run.entry.results.as_ref();
+    let results = run.stored.entry.results.as_ref();
     let stable = |quantile| Some(format!("{:.0}", stable_latency(results?, quantile)?));
     let stable = match (stable(0.5), stable(1.0)) {
         (Some(median), Some(greatest)) => format!("{median} / {greatest}"),
         _ => String::new(),
     };
-    let figure = |path: &[&str]| shown(run.entry.figure(path));
-    let ok = run.entry.figure(&["availability", "ok-fraction"]);
-    let seed = run.entry.record.as_ref().and_then(RunRecord::known_seed);
+    let figure = |path: &[&str]| shown(run.stored.entry.figure(path));
+    let ok = run.stored.entry.figure(&["availability", "ok-fraction"]);
+    let seed = run
+        .stored
+        .entry
+        .record
+        .as_ref()
+        .and_then(RunRecord::known_seed);
     html! {
         tr {
             td { input type="checkbox" value=(run.path) aria-label={ "Compare " (run.path) }; }
             td data-sort=(run.time()) {
-                a href={ "/" (run.path) "/" } { b { (run.entry.workload) } " " (run.readable_time()) }
+                a href={ "/" (run.path) "/" } { b { (run.stored.entry.workload) } " " (run.readable_time()) }
                 div.quiet { (run.description()) @if let Some(seed) = seed { ", seed " (seed) } }
             }
             td {
                 @if let Some(label) = run.label() { b { (label) } " " }
-                @if !run.entry.program.is_empty() { code { (run.entry.program) } }
+                @if !run.stored.entry.program.is_empty() { code { (run.stored.entry.program) } }
             }
             td {
-                (badge(run.entry.status()))
-                @if let Some(cause) = run.cause() { div.cause { (cause) } }
+                (badge(run.stored.status()))
+                @if let Some(cause) = run.stored.cause() { div.cause { (cause) } }
             }
             td.n data-name="operations" { (figure(&["stats", "count"])) }
             td.n data-name="ok %" { (shown(ok.map(|ok| 100.0 * ok))) }

@@ -6,21 +6,20 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 use std::time::SystemTime;
 
-use eddy_bench::runner::{Warning, WarningKind};
 use jiff::civil::DateTime;
 
+use crate::history::History;
+use crate::report::RunDirectory;
 use crate::report::runs::{find_runs, is_run};
-use crate::report::{RunDirectory, RunEntry};
+use crate::results::StoredRun;
 
 /// A run.
 #[derive(Clone, Debug)]
 pub(super) struct Run {
     /// Its directory in the store, `WORKLOAD/TIME`.
     pub path: String,
-    /// How it ended, and why.
-    pub entry: RunEntry,
-    /// What Eddy noticed, whatever the verdict.
-    pub warnings: Vec<Warning>,
+    /// What was run, and how it ended.
+    pub stored: StoredRun,
 }
 
 impl Run {
@@ -30,32 +29,22 @@ impl Run {
         if path.iter().count() != 2 || !is_run(place) {
             return None;
         }
-        let directory = RunDirectory::open(place);
-        let results = directory.results_json().unwrap_or_default();
-        let warnings = results["warnings"].as_array().into_iter().flatten();
         Some(Run {
             path: path.to_str()?.to_owned(),
-            entry: RunEntry::read(&directory),
-            warnings: warnings.filter_map(warning).collect(),
+            stored: StoredRun::read(&RunDirectory::open(place), &History::default()),
         })
     }
 
     /// Returns whose run it is, if that was said.
     pub fn label(&self) -> Option<&str> {
-        self.entry.record.as_ref()?.label.as_deref()
+        self.stored.record()?.label.as_deref()
     }
 
     /// Returns the description of the run in one line, without the seed.
     pub fn description(&self) -> &str {
-        let record = self.entry.record.as_ref();
+        let record = self.stored.record();
         let text = record.map_or("", |record| &record.description);
         text.split_once(": ").map_or(text, |(_, rest)| rest)
-    }
-
-    /// Returns why the run failed. That the workload's checker found it goes without saying.
-    pub fn cause(&self) -> Option<&str> {
-        let cause = self.entry.cause.as_deref()?;
-        Some(cause.trim_start_matches("workload: "))
     }
 
     /// Returns the name of the directory, which is the time at which the run began.
@@ -71,16 +60,6 @@ impl Run {
             Err(_) => self.time().to_owned(),
         }
     }
-}
-
-/// Reads a warning from `results.json`.
-fn warning(json: &serde_json::Value) -> Option<Warning> {
-    Some(Warning {
-        kind: WarningKind::from_name(json["kind"].as_str()?)?,
-        node: json["node"].as_str().map(str::to_owned),
-        count: json["count"].as_u64()?,
-        first: json["first"].as_str()?.to_owned(),
-    })
 }
 
 fn modified(path: &Path) -> Option<SystemTime> {

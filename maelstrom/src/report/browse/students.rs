@@ -1,16 +1,20 @@
-//! Who has solved what: each student's best run of each official test, as a page and as CSV.
+//! Who has solved what: each student's best attempt at each official test, as a page and as CSV.
 //!
-//! A student is the label of a run, as `eddy test --label` sets it, or else its program. A run with other options than
-//! those of an official test solves no challenge, and is listed separately.
+//! A student is the label of a run, as `eddy test --label` sets it, or else its program. An attempt is all runs of one
+//! build of a program, so a lucky run does not make up for one that failed. A run with other options than those of an
+//! official test solves no challenge, and is listed separately.
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use eddy_bench::text::counted;
 use maud::{Markup, html};
 
 use super::run::Run;
-use crate::history::History;
 use crate::report::page::{badge, encoded};
-use crate::suite::{Assessment, Bench, Conditions, Metrics, OfficialTest, Row, Trial};
+use crate::results::{Bench, SuiteResult};
+use crate::spec::{Conditions, OfficialTest};
+use crate::suite::Suite;
+use crate::table::Table;
 
 /// The style sheet of the page.
 pub(super) const STYLE: &str =
@@ -24,7 +28,7 @@ const ENDS: [&str; 8] = [
     "unknown",
     "invalid",
     "running",
-    "broke off",
+    "aborted",
     "died",
 ];
 
@@ -46,56 +50,51 @@ impl Test<'_> {
     }
 }
 
-/// The best of a student's runs of one test.
+/// The outcome of a student's attempt at one test.
 struct Best<'a> {
+    /// The run that shows it.
     run: &'a Run,
     status: &'static str,
     cause: Option<String>,
-    /// The number of runs that it is the best of.
+    /// The number of the student's runs of the test.
     count: usize,
 }
 
 impl<'a> Best<'a> {
-    fn of(run: &'a Run) -> Best<'a> {
+    fn of_run(run: &'a Run) -> Best<'a> {
+        let has_bug = run.stored.status() == "valid" && run.stored.cause().is_some();
         Best {
             run,
-            status: run.entry.status(),
-            cause: run.cause().map(str::to_owned),
-            count: 0,
+            status: if has_bug {
+                "not solved"
+            } else {
+                run.stored.status()
+            },
+            cause: run.stored.cause(),
+            count: 1,
         }
     }
 
-    /// A valid run must also be within the challenge's limits, and have no warning that disproves it.
-    fn in_test(run: &'a Run, test: &OfficialTest) -> Best<'a> {
-        let best = Best::of(run);
-        let Some(results) = run
-            .entry
-            .results
-            .as_ref()
-            .filter(|_| best.status == "valid")
-        else {
-            return best;
-        };
-        // All of Fly.io's limits are on metrics that the results have without the history.
-        let metrics = Metrics::read(results, &History::default());
-        let assessment = Assessment::of(&Row {
-            suite: test.suite.clone(),
-            bench: Bench::Eddy,
-            skipped: None,
-            settings: None,
-            runs: vec![Trial {
-                warnings: run.warnings.clone(),
-                ..Trial::of(Ok(metrics))
-            }],
-        });
-        let Some(reason) = assessment.reason() else {
-            return best;
-        };
-        Best {
-            status: assessment.name(),
-            cause: Some(reason.to_owned()),
-            ..best
+    /// Assesses the runs of one build, the newest first.
+    fn of_attempt(runs: &[&'a Run], suite: &Suite) -> Best<'a> {
+        let (finished, results): (Vec<&Run>, Vec<_>) = runs
+            .iter()
+            .filter_map(|run| Some((*run, run.stored.result.clone()?)))
+            .unzip();
+        let result = SuiteResult::new(suite.clone(), Bench::Eddy, results);
+        let shown = finished
+            .get(result.witness().unwrap_or(0))
+            .unwrap_or(&runs[0]);
+        let mut best = Best::of_run(shown);
+        best.count = runs.len();
+        let assessment = result.assessment();
+        if let Some(reason) = assessment
+            .reason()
+            .filter(|_| shown.stored.status() == "valid")
+        {
+            (best.status, best.cause) = (assessment.name(), Some(reason.to_owned()));
         }
+        best
     }
 
     fn rank(&self) -> usize {
@@ -106,126 +105,161 @@ impl<'a> Best<'a> {
     fn to_markup(&self) -> Markup {
         html! {
             a href={ "/" (encoded(&self.run.path)) "/" } { (badge(self.status)) }
-            " " span.quiet { (self.count) @if self.count == 1 { " run" } @else { " runs" } }
+            " " span.quiet { (counted(self.count, "run")) }
             @if let Some(cause) = &self.cause { div.cause { (cause) } }
         }
     }
 }
 
-/// The best run of each student in each test.
-type Table<'a> = BTreeMap<(&'a str, Test<'a>), Best<'a>>;
+/// The best attempt of each student at each test.
+type Attempts<'a> = BTreeMap<(&'a str, Test<'a>), Best<'a>>;
 
-/// Finds the best runs. Of equally good ones the newest counts, which comes first in the list.
-fn table<'a>(runs: &'a [Run], tests: &'a [OfficialTest]) -> Table<'a> {
-    let mut table = Table::new();
+/// Finds the best attempts among runs, which are listed the newest first. Of equally good ones the newest counts.
+fn best_attempts<'a>(runs: &'a [Run], tests: &'a [OfficialTest]) -> Attempts<'a> {
+    let mut builds: Vec<((&str, Test<'_>), Vec<&Run>)> = Vec::new();
     for run in runs {
-        let student = run.label().unwrap_or(&run.entry.program);
-        let conditions = run.entry.record.as_ref().and_then(Conditions::of);
-        let mut results: Vec<(Test<'_>, Best<'_>)> = tests
-            .iter()
-            .enumerate()
-            .filter(|(_, test)| Some(&test.conditions) == conditions.as_ref())
-            .map(|(place, test)| {
-                (
-                    Test::Official(place, &test.suite.name),
-                    Best::in_test(run, test),
-                )
-            })
-            .collect();
-        if results.is_empty() {
-            let options = Some(run.description()).filter(|text| !text.is_empty());
-            results.push((
-                Test::Other(options.unwrap_or(&run.entry.workload)),
-                Best::of(run),
-            ));
-        }
-        for (test, result) in results {
-            let earlier = table.remove(&(student, test));
-            let count = 1 + earlier.as_ref().map_or(0, |best| best.count);
-            let best = earlier
-                .filter(|best| best.rank() <= result.rank())
-                .unwrap_or(result);
-            table.insert((student, test), Best { count, ..best });
+        let student = run.label().unwrap_or(&run.stored.entry.program);
+        for test in tests_of(run, tests) {
+            let same = builds
+                .iter_mut()
+                .find(|(key, runs)| *key == (student, test) && is_same_build(run, runs[0]));
+            match (same, test) {
+                (Some((_, runs)), Test::Official(..)) => runs.push(run),
+                _ => builds.push(((student, test), vec![run])),
+            }
         }
     }
-    table
+    let mut attempts = Attempts::new();
+    for (key, runs) in builds {
+        let attempt = match key.1 {
+            Test::Official(place, _) => Best::of_attempt(&runs, &tests[place].suite),
+            Test::Other(_) => Best::of_run(runs[0]),
+        };
+        let newer = attempts.remove(&key);
+        let count = attempt.count + newer.as_ref().map_or(0, |best| best.count);
+        let best = newer
+            .filter(|best| best.rank() <= attempt.rank())
+            .unwrap_or(attempt);
+        attempts.insert(key, Best { count, ..best });
+    }
+    attempts
+}
+
+/// Returns the tests that a run counts for.
+fn tests_of<'a>(run: &'a Run, tests: &'a [OfficialTest]) -> Vec<Test<'a>> {
+    let conditions = run.stored.record().and_then(Conditions::of);
+    let official: Vec<Test<'_>> = tests
+        .iter()
+        .enumerate()
+        .filter(|(_, test)| Some(&test.conditions) == conditions.as_ref())
+        .map(|(place, test)| Test::Official(place, &test.suite.name))
+        .collect();
+    if !official.is_empty() {
+        return official;
+    }
+    let options = Some(run.description()).filter(|text| !text.is_empty());
+    vec![Test::Other(options.unwrap_or(&run.stored.entry.workload))]
+}
+
+/// Returns whether two runs are known to be of the same build with the same arguments. A run that the student
+/// interrupted says nothing about its build.
+fn is_same_build(a: &Run, b: &Run) -> bool {
+    let build = |run: &Run| {
+        let results = run.stored.entry.results.as_ref();
+        let record = run
+            .stored
+            .record()
+            .filter(|_| results.is_none_or(|it| it.get("interrupted").is_none()))?;
+        Some((record.program_stamp.clone()?, record.program.clone()))
+    };
+    build(a).is_some() && build(a) == build(b)
 }
 
 /// Returns the page: a table with a row for each student and a column for each official test, then the other runs.
 pub(super) fn content(runs: &[Run], tests: &[OfficialTest]) -> Markup {
-    let (official, others): (Table<'_>, Table<'_>) = table(runs, tests)
+    let (official, others): (Attempts<'_>, Attempts<'_>) = best_attempts(runs, tests)
         .into_iter()
         .partition(|((_, test), _)| matches!(test, Test::Official(..)));
     let students: BTreeSet<&str> = official.keys().map(|(student, _)| *student).collect();
     let columns: BTreeSet<Test<'_>> = official.keys().map(|(_, test)| *test).collect();
+    let names = columns.iter().map(|test| test.name());
+    let mut solved = Table::new(["who".to_owned()].into_iter().chain(names));
+    for student in students {
+        let cell = |test: &Test<'_>| {
+            official
+                .get(&(student, *test))
+                .map(Best::to_markup)
+                .unwrap_or_default()
+        };
+        solved.push(
+            [html! { (student) }]
+                .into_iter()
+                .chain(columns.iter().map(cell)),
+        );
+    }
+    let mut unofficial = Table::new(["who", "best run", "test"]);
+    for ((student, test), best) in &others {
+        unofficial.push([
+            html! { (student) },
+            best.to_markup(),
+            html! { (test.name()) },
+        ]);
+    }
     html! {
         p {
-            "Each student's best run of each official test. "
+            "Each student's best attempt at each official test. "
             a href="/students.csv" { "Download as CSV" }
         }
         @if official.is_empty() {
-            p.quiet { "No run has the options of an official test yet. " code { "eddy suite" } " uses them." }
+            p.quiet { "No run has the options of an official test yet. " code { "eddy test 3c" } " uses them." }
         } @else {
-            div.scroll { table {
-                thead { tr { th { "who" } @for test in &columns { th { (test.name()) } } } }
-                tbody { @for student in &students { tr {
-                    th scope="row" { (student) }
-                    @for test in &columns { td {
-                        @if let Some(best) = official.get(&(*student, *test)) { (best.to_markup()) }
-                    } }
-                } } }
-            } }
+            (solved.to_html())
         }
         @if !others.is_empty() {
             h2 { "Other runs" }
             p.quiet { "These runs do not have the options of an official test, so they count for no challenge." }
-            div.scroll { table {
-                thead { tr { th { "who" } th { "best run" } th { "test" } } }
-                tbody { @for ((student, test), best) in &others { tr {
-                    th scope="row" { (student) } td { (best.to_markup()) } td { (test.name()) }
-                } } }
-            } }
+            (unofficial.to_html())
         }
     }
 }
 
 /// Returns the table as CSV, a line for each student and test.
 pub(super) fn csv(runs: &[Run], tests: &[OfficialTest]) -> String {
-    let mut lines = "student,challenge,best run,cause,runs,time,directory\r\n".to_owned();
-    for ((student, test), best) in table(runs, tests) {
-        let fields = [
-            student,
-            &test.name(),
-            best.status,
-            best.cause.as_deref().unwrap_or_default(),
-            &best.count.to_string(),
-            &best.run.readable_time(),
-            &best.run.path,
-        ];
-        lines += &fields.map(field).join(",");
-        lines += "\r\n";
+    let mut table = Table::new([
+        "student",
+        "challenge",
+        "best run",
+        "cause",
+        "runs",
+        "time",
+        "directory",
+    ]);
+    for ((student, test), best) in best_attempts(runs, tests) {
+        // Spreadsheets have always seen this name for a run that aborted.
+        let status = if best.status == "aborted" {
+            "broke off"
+        } else {
+            best.status
+        };
+        table.push([
+            student.to_owned(),
+            test.name(),
+            status.to_owned(),
+            best.cause.unwrap_or_default(),
+            best.count.to_string(),
+            best.run.readable_time(),
+            best.run.path.clone(),
+        ]);
     }
-    lines
-}
-
-/// Quotes a field if that is needed. A spreadsheet must not take what a student wrote for a formula.
-fn field(text: &str) -> String {
-    let guard = if text.starts_with(['=', '+', '-', '@', '\t', '\r']) {
-        "'"
-    } else {
-        ""
-    };
-    match text.contains([',', '"', '\n', '\r']) {
-        true => format!("\"{guard}{}\"", text.replace('"', "\"\"")),
-        false => format!("{guard}{text}"),
-    }
+    table.to_csv()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::history::History;
     use crate::report::{RunEntry, RunRecord, RunState};
-    use crate::suite::Suite;
+    use crate::results::{Metrics, RunResult, StoredRun};
     use eddy_bench::runner::{Warning, WarningKind};
 
     fn record(label: &str, nodes: usize) -> RunRecord {
@@ -243,8 +277,12 @@ mod tests {
             "{{:valid? true, :net {{:servers {{:msgs-per-op {msgs_per_op:.1}}}}},
                :workload {{:stable-latencies {{0.5 300, 1 500}}}}}}"
         );
-        Run {
-            path: "broadcast/time".to_owned(),
+        let results = crate::edn::parse(&results).unwrap();
+        let stored = StoredRun {
+            result: Some(RunResult::checked(Metrics::read(
+                &results,
+                &History::default(),
+            ))),
             entry: RunEntry {
                 state: RunState::Finished,
                 verdict: Some(crate::check::Verdict::Valid),
@@ -252,10 +290,11 @@ mod tests {
                 record: Some(record),
                 program: String::new(),
                 workload: "broadcast".to_owned(),
-                results: crate::edn::parse(&results).ok(),
+                results: Some(results),
             },
-            warnings: Vec::new(),
-        }
+        };
+        let path = "broadcast/time".to_owned();
+        Run { path, stored }
     }
 
     #[test]
@@ -268,19 +307,31 @@ mod tests {
             command: Some("eddy test --schedule heal.jsonl".to_owned()),
             ..record("Cy", 25)
         };
-        let mut deadlocked = valid_run(record("Di", 25), 1.0);
-        deadlocked.warnings.push(Warning {
-            kind: WarningKind::Deadlock,
-            node: None,
-            count: 1,
-            first: "n0 waits for n1".to_owned(),
-        });
+        let mut split_brain = valid_run(record("Di", 25), 1.0);
+        split_brain
+            .stored
+            .result
+            .as_mut()
+            .unwrap()
+            .warnings
+            .push(Warning {
+                kind: WarningKind::TwoLeaders,
+                node: None,
+                count: 1,
+                first: "n0 and n1 lead term 2".to_owned(),
+            });
+        let one_build = RunRecord {
+            program_stamp: Some("1@2".to_owned()),
+            ..record("Ed", 25)
+        };
         let runs = [
+            valid_run(one_build.clone(), 24.0),
+            valid_run(one_build, 31.0),
             valid_run(record("Ann", 1), 0.0),
             valid_run(record("Bob", 25), 50.0),
             valid_run(record("Bob", 25), 24.0),
             valid_run(steered, 1.0),
-            deadlocked,
+            split_brain,
         ];
         let csv = csv(&runs, &tests);
         let start = |line: &str| line.split(',').take(3).collect::<Vec<_>>().join(",");
@@ -293,6 +344,8 @@ mod tests {
                 "Cy,unofficial: broadcast on 25,valid",
                 "Di,broadcast-3d,not solved",
                 "Di,broadcast-3e,not solved",
+                "Ed,broadcast-3d,not solved",
+                "Ed,broadcast-3e,not solved",
             ]
         );
         let page = content(&runs, &tests).into_string();
@@ -302,18 +355,5 @@ mod tests {
             "{page}"
         );
         assert!(others.contains("Ann"), "{page}");
-    }
-
-    #[test]
-    fn field_of_csv_is_quoted_and_never_a_formula() {
-        let cases = [
-            ("Ann", "Ann"),
-            ("lost, 3 values", "\"lost, 3 values\""),
-            ("said \"no\"", "\"said \"\"no\"\"\""),
-            ("=1+1", "'=1+1"),
-        ];
-        for (text, quoted) in cases {
-            assert_eq!(field(text), quoted);
-        }
     }
 }

@@ -51,7 +51,7 @@ fn runs_are_listed_newest_first_with_their_verdicts() {
     let (_directory, browser) = site();
     let (status, page) = get(&browser, "/");
     assert_eq!(status, 200);
-    let names = ["died", "broke off", "unknown", "valid"];
+    let names = ["died", "aborted", "unknown", "valid"];
     let names = names.map(|name| format!("{name}</span>"));
     let places: Vec<_> = names
         .iter()

@@ -66,9 +66,29 @@ fn run_without_results_is_compared_as_far_as_possible() {
     let comparison = Comparison::of(&[&a, &b]).unwrap();
     let mut rows = comparison.sections[0].rows.iter();
     let verdict = rows.find(|row| row.name == "verdict").unwrap();
-    assert_eq!(verdict.values, ["still running", "BROKE OFF"]);
+    assert_eq!(verdict.values, ["still running", "ABORTED"]);
     assert!(comparison.sections[1].rows.is_empty());
     assert!(comparison.to_text().contains("  none\n"));
+}
+
+#[test]
+fn maelstrom_run_without_a_history_is_compared_as_aborted() {
+    let place = tempfile::tempdir().unwrap();
+    let a = run(
+        &place.path().join("a"),
+        "0 invoke add 1\n0 ok add 1",
+        5.0,
+        true,
+    );
+    let b = RunDirectory::at(&place.path().join("b")).unwrap();
+    std::fs::write(b.file("jepsen.log"), "Test crashed!\nNode n1 crashed\n").unwrap();
+    let text = Comparison::of(&[&a, &b]).unwrap().to_text();
+    assert!(
+        text.contains("ABORTED") && text.contains("Node n1 crashed"),
+        "{text}"
+    );
+    let not_a_run = RunDirectory::open(place.path());
+    assert!(Comparison::of(&[&a, &not_a_run]).is_err());
 }
 
 #[test]

@@ -22,7 +22,7 @@ use anyhow::Result;
 
 pub use file_name::file_names;
 #[cfg(unix)]
-pub use process::{Command, Interrupts, ProcessHost, Waker, on_path};
+pub use process::{Command, Interrupts, ProcessHost, Waker, on_path, raise_file_limit};
 #[cfg(unix)]
 pub(crate) use scratch::Scratch;
 pub use simulated::{NodeFactory, SimulatedHost};

@@ -8,7 +8,6 @@ use std::time::Duration;
 use anyhow::Result;
 use serde_json::Value as Json;
 
-use super::nodes::INIT_TIMEOUT;
 use super::{Run, WarningKind};
 use crate::edn::{is_json_integer, json_text, parse_json};
 use crate::net::{Body, EndpointId, Message, Role, body_text};
@@ -153,7 +152,7 @@ impl Run<'_> {
             Purpose::Operation(worker) => {
                 (Some(self.workers[worker].invoked_at), self.rules.timeout)
             }
-            Purpose::Init => (None, INIT_TIMEOUT),
+            Purpose::Init => (None, self.plan.init_timeout),
             _ => (None, self.rules.timeout),
         };
         let call = Call {

@@ -297,7 +297,7 @@ impl Run<'_> {
                 self.host.pause(node)
             }
             Action::Resume(node) if !self.down[node] => {
-                self.extend_init(node, INIT_TIMEOUT);
+                self.extend_init(node, self.plan.init_timeout);
                 self.host.resume(node)
             }
             Action::Request(node, request) if !self.down[node] => {

@@ -35,6 +35,8 @@ pub struct Plan {
     pub kept_operations: Kept,
     /// The part of the main phase, at its end, in which no fault is in force.
     pub fault_free_tail: Duration,
+    /// How long a node may take to answer `init`.
+    pub init_timeout: Duration,
     /// How long messages take.
     pub latency: Latency,
     /// Where the messages between servers are kept if each arrives by itself; `None` for upstream's network, in
@@ -76,6 +78,7 @@ impl Plan {
             pinned_operations: Vec::new(),
             kept_operations: Kept::All,
             fault_free_tail: Duration::ZERO,
+            init_timeout: super::nodes::INIT_TIMEOUT,
             latency: Latency::constant(Duration::ZERO),
             in_flight: None,
             faults: Rc::default(),

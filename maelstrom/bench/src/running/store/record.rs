@@ -34,6 +34,9 @@ pub struct RunRecord {
     /// The node program and its arguments; empty for simulated nodes.
     #[serde(default)]
     pub program: Vec<String>,
+    /// Distinguishes this build of the program from others, if it is known.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub program_stamp: Option<String>,
     /// The seed of all random draws; without a meaning for runs of upstream, see
     /// [`known_seed`](RunRecord::known_seed).
     pub seed: u64,

@@ -41,6 +41,7 @@ mod parallel;
 mod quiet;
 mod reduction;
 mod run;
+mod same_failure;
 mod scenario;
 mod scene;
 mod script;
@@ -80,6 +81,7 @@ pub use {
     difference::first_differing_message,
     parallel::on_all_cores,
     reduction::Reduction,
+    same_failure::is_same_failure,
     shard::{Shard, ShardResult},
     shrink::{Shrunk, shrink_beside, shrink_budget, shrink_replays},
 };

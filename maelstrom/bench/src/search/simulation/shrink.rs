@@ -17,10 +17,10 @@ use std::time::Duration;
 
 use anyhow::Result;
 
-use super::Run;
 use super::reduction::Reduction;
 use super::scene::Scene;
 use super::trial::{self, Observed, probe, with_reduction};
+use super::{Run, is_same_failure};
 use crate::decisions::{DecisionCounts, Kept};
 use crate::host::Interrupted;
 
@@ -231,8 +231,7 @@ impl Search<'_> {
         self.reduce_list(|reduction| &mut reduction.messages, |it| it.messages);
     }
 
-    /// Tries a smaller run, and keeps it if it fails in the same way: with no anomaly that the
-    /// original run does not have, and not by another kind of fault.
+    /// Tries a smaller run, and keeps it if it [fails in the same way](is_same_failure).
     fn try_out(&mut self, candidate: Reduction) -> bool {
         if self.left == 0 || candidate == self.best {
             return false;
@@ -250,10 +249,11 @@ impl Search<'_> {
             }
         };
         self.left = self.left.saturating_sub(observed.cost.max(1));
-        let has_same_cause = self.faults.is_empty() || observed.faults.is_subset(&self.faults);
-        let is_same = has_same_cause
-            && !observed.failures.is_empty()
-            && observed.failures.is_subset(&self.failures);
+        let is_same = !observed.failures.is_empty()
+            && is_same_failure(
+                [&observed.failures, &self.failures],
+                [&observed.faults, &self.faults],
+            );
         if is_same {
             (self.best, self.observed) = (candidate, observed);
         }

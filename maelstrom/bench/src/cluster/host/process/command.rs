@@ -55,6 +55,9 @@ impl Command {
         if rustix::fs::access(&program, rustix::fs::Access::EXEC_OK).is_err() {
             bail!("cannot run {shown}: it is not executable (try: chmod +x {shown})");
         }
+        if let Some(problem) = super::executable::foreign_system(&program) {
+            bail!("cannot run {shown}: {problem}");
+        }
         Ok(Command { program, arguments })
     }
 

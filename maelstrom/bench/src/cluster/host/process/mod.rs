@@ -6,6 +6,7 @@
 
 mod child;
 mod command;
+mod executable;
 mod guard;
 mod memory;
 mod signals;
@@ -29,6 +30,7 @@ use waker::Wakes;
 
 pub use command::{Command, on_path};
 pub(super) use command::{SHELL_HINT, node_command};
+pub(super) use executable::go_arch;
 pub use signals::Interrupts;
 pub use waker::Waker;
 
@@ -454,7 +456,7 @@ impl Drop for ProcessHost {
 }
 
 /// Raises the limit of open files to what this many nodes need, as far as the system allows.
-pub(super) fn raise_file_limit(nodes: usize) {
+pub fn raise_file_limit(nodes: usize) {
     let needed = nodes as u64 * FILES_PER_NODE + OTHER_FILES;
     let mut limit = rustix::process::getrlimit(Resource::Nofile);
     if limit.current.is_some_and(|current| current < needed) {

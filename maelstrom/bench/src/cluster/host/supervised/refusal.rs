@@ -2,11 +2,9 @@
 
 use std::fmt;
 
-use eddy_supervisor::{Error, Unavailable};
+use eddy_supervisor::Error;
 
-/// A container in which Eddy may trace its nodes. Docker's default seccomp profile forbids some of the system calls.
-const CONTAINER: &str = "docker run --rm -it --cap-add SYS_PTRACE --security-opt seccomp=unconfined \
-                         -v \"$PWD\":/work -w /work rust bash";
+use crate::cluster::host::process::go_arch;
 
 /// The error of a run that the simulator cannot perform. It says nothing about the correctness of the nodes.
 #[derive(Debug)]
@@ -15,15 +13,27 @@ pub struct CannotSimulate(String);
 impl CannotSimulate {
     /// Explains why no program can be simulated on this machine.
     pub(super) fn here(error: &Error) -> CannotSimulate {
-        let machine = match error {
-            Error::Unavailable(Unavailable::Denied { .. }) => "",
-            // An emulated x86-64 container has no ptrace.
-            _ => " on an x86-64 machine",
-        };
+        // An emulated container has no ptrace, so the container's processor must be the machine's. Docker's default
+        // seccomp profile forbids some of the system calls.
+        let arch = go_arch();
         CannotSimulate(format!(
-            "cannot simulate here: {error}.\nRun the test in real time (without --simulate, --seeds and --swarm), or \
-             build Eddy and your program in a Linux container{machine} that allows ptrace:\n  {CONTAINER}"
+            "cannot simulate here: {error}.\n\
+             Run the test in real time instead, without --simulate, --seeds, --swarm and --bench simulated.\n\
+             Simulation needs Linux on x86-64 or aarch64, with ptrace. This starts such a container, with Rust to \
+             build Eddy:\n  \
+             docker run --rm -it --cap-add SYS_PTRACE --security-opt seccomp=unconfined --platform linux/{arch} \
+             -v \"$PWD\":/work -w /work rust bash\n\
+             Your node must be a Linux binary too. Build it in the container, or for Go outside it:\n  \
+             GOOS=linux GOARCH={arch} go build"
         ))
+    }
+
+    /// Returns why the machine or the program cannot be simulated, as a clause without the advice.
+    pub fn cause(&self) -> &str {
+        let line = self.0.lines().next().unwrap_or_default();
+        line.split_once(": ")
+            .map_or(line, |(_, cause)| cause)
+            .trim_end_matches('.')
     }
 
     /// Explains why a node cannot be simulated.
@@ -45,6 +55,8 @@ impl std::error::Error for CannotSimulate {}
 
 #[cfg(test)]
 mod tests {
+    use eddy_supervisor::Unavailable;
+
     use super::*;
 
     #[test]

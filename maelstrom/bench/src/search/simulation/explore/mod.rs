@@ -239,9 +239,10 @@ impl Judgement {
     /// Whether a run with this judgement fails as another one does. A run in which nothing happened is undecided,
     /// which is no smaller case of an anomaly.
     fn is_like(&self, other: &Judgement) -> bool {
+        // Exhaustive search does not attribute a failure to faults.
+        let faults = BTreeSet::new();
         self.verdict == other.verdict
-            && self.failures.is_subset(&other.failures)
-            && self.failures.is_empty() == other.failures.is_empty()
+            && super::is_same_failure([&self.failures, &other.failures], [&faults, &faults])
     }
 }
 

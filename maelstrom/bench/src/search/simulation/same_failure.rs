@@ -1,0 +1,40 @@
+//! What all shrinkers mean by "the same failure".
+
+use std::collections::BTreeSet;
+
+/// Returns whether a smaller run fails as the original did. Each pair has the smaller run's names first: those of the
+/// anomalies, and those of the faults that the explanation blames.
+///
+/// The smaller run must show one of the original's anomalies and no other. If the original is blamed on faults, the
+/// smaller run must not be blamed on another kind.
+pub fn is_same_failure(
+    [anomalies, original_anomalies]: [&BTreeSet<String>; 2],
+    [faults, original_faults]: [&BTreeSet<String>; 2],
+) -> bool {
+    anomalies.is_subset(original_anomalies)
+        && anomalies.is_empty() == original_anomalies.is_empty()
+        && (original_faults.is_empty() || faults.is_subset(original_faults))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn new_anomaly_or_another_kind_of_fault_is_another_failure() {
+        let set = |names: &str| names.split_whitespace().map(str::to_owned).collect();
+        for (anomalies, faults, is_same) in [
+            ("lost", "partition", true),
+            ("lost stale", "", true),
+            ("", "partition", false),
+            ("lost duplicate", "partition", false),
+            ("lost", "kill", false),
+        ] {
+            let found = is_same_failure(
+                [&set(anomalies), &set("lost stale")],
+                [&set(faults), &set("partition")],
+            );
+            assert_eq!(found, is_same, "{anomalies}, {faults}");
+        }
+    }
+}

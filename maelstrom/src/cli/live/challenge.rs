@@ -1,0 +1,120 @@
+//! `eddy live NAME`: a challenge of this project as a cluster to play with, in simulated time.
+//!
+//! Eddy does not contain the challenges. The program `glomers-book` does; it stands beside `eddy`, and answers a question
+//! about a run on each line.
+
+use std::io::{BufRead, BufReader, Write};
+use std::path::{Path, PathBuf};
+use std::process::{Child, ChildStdout, Command, Stdio};
+
+use anyhow::{Context, Result, bail};
+use serde_json::{Value as Json, json};
+
+use crate::Workbench;
+use crate::live::{Setting, show};
+use crate::spec::TestOptions;
+
+const PROGRAM: &str = "glomers-book";
+
+/// The usual latency, in milliseconds: long enough to see messages beside what takes a second.
+const LATENCY_MS: u64 = 50;
+
+/// The challenge that shows an algorithm which is none itself.
+const ALGORITHMS: [(&str, &str); 1] = [("raft", "lin-kv")];
+
+/// Shows the challenge that the first argument names, from the step that the second one names.
+///
+/// # Errors
+///
+/// There is no such challenge, or the program that contains the challenges is not beside this one.
+pub(super) fn run(options: &TestOptions, port: u16, bench: &Workbench) -> Result<u8> {
+    let asked = options.node_args.first().map_or("", String::as_str);
+    let known = ALGORITHMS.iter().find(|(algorithm, _)| *algorithm == asked);
+    let name = known.map_or(asked, |(_, challenge)| challenge);
+    let program = program()?;
+    let catalog = Command::new(&program).arg("--catalog").output();
+    let catalog = catalog.with_context(|| format!("{}", program.display()))?;
+    let catalog: Vec<Json> = serde_json::from_slice(&catalog.stdout).context("the catalog")?;
+    let Some(challenge) = catalog.iter().find(|challenge| challenge["name"] == name) else {
+        let names = catalog.iter().filter_map(|known| known["name"].as_str());
+        let names: Vec<&str> = names.collect();
+        bail!(
+            "there is no challenge {name:?}: there are raft, {}. A program of your own is named with --bin",
+            names.join(", ")
+        );
+    };
+    let latency = Some(options.latency).filter(|latency| *latency > 0);
+    let question = json!({
+        "challenge": name,
+        "latency_ms": latency.unwrap_or(LATENCY_MS),
+        "step": options.node_args.get(1),
+        "seed": options.seed,
+        "nodes": options.node_count,
+    });
+    let mut workloads = bench.workloads.iter();
+    let workload = workloads.find(|workload| challenge["workload"] == workload.name());
+    let setting = Setting {
+        title: format!("{asked}, simulated"),
+        question,
+        requests: workload.map_or_else(Vec::new, |workload| workload.requests()),
+        steps: challenge["steps"].clone(),
+    };
+    let mut book = Book::start(&program)?;
+    show(&setting, port, |question| {
+        let answer = book.answer(question);
+        answer.unwrap_or_else(|problem| json!({ "error": format!("{problem:#}") }).to_string())
+    })?;
+    Ok(0)
+}
+
+/// Returns the path of the program, which is in the folder of this one.
+fn program() -> Result<PathBuf> {
+    let this = std::env::current_exe()?;
+    let program = this.with_file_name(PROGRAM);
+    match program.is_file() {
+        true => Ok(program),
+        false => bail!(
+            "the challenges are in the program {PROGRAM}, which should be in {}. The archives of a release contain it; \
+             in a checkout, build it with: cargo build --release -p eddy -p {PROGRAM}",
+            program.parent().unwrap_or(Path::new(".")).display()
+        ),
+    }
+}
+
+/// The running program.
+struct Book {
+    child: Child,
+    answers: BufReader<ChildStdout>,
+}
+
+impl Book {
+    fn start(program: &Path) -> Result<Book> {
+        let mut child = Command::new(program)
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .spawn()
+            .with_context(|| format!("{}", program.display()))?;
+        let answers = child.stdout.take().context("a pipe of its answers")?;
+        let answers = BufReader::new(answers);
+        Ok(Book { child, answers })
+    }
+
+    fn answer(&mut self, question: &str) -> Result<String> {
+        // A question is one line.
+        let question: Json = serde_json::from_str(question)?;
+        let questions = self.child.stdin.as_mut().context("a pipe for questions")?;
+        writeln!(questions, "{question}").context("the simulation has ended")?;
+        let mut answer = String::new();
+        let length = self.answers.read_line(&mut answer)?;
+        anyhow::ensure!(length > 0, "the simulation has ended");
+        Ok(answer)
+    }
+}
+
+impl Drop for Book {
+    fn drop(&mut self) {
+        // It may have ended.
+        let _ = self.child.kill();
+        let _ = self.child.wait();
+    }
+}

@@ -1,0 +1,223 @@
+//! `eddy rank`: the user's programs beside every step of our lesson and Fly.io's limits.
+
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result, bail, ensure};
+use clap::Args;
+use eddy_bench::drawing::frontier::Kind;
+use eddy_bench::host::Command;
+use eddy_bench::stderr::say;
+
+use super::console::print;
+use super::harness_options::HarnessOptions;
+use super::usage;
+use crate::Workbench;
+use crate::exit::EXIT_CRASH;
+use crate::harness::{Harness, Request, Task};
+use crate::results::{Bench, Reference};
+use crate::spec::Seeds;
+use crate::suite::{Suite, directory_of_eddy};
+use crate::views::conditions;
+use crate::views::json::write_file;
+use crate::views::ranking::{Entry, Ranking};
+
+const EXAMPLES: &str = "\
+Examples:
+  eddy rank broadcast                      the steps of our lesson
+  eddy rank broadcast --bin ./my-node      and your program among them
+  eddy rank kafka --bin ./old --bin ./new --svg kafka.svg
+  eddy rank broadcast --bin ./my-node --bench maelstrom
+
+Without --seeds, each program runs with the seeds of the shipped results.";
+
+#[derive(Args)]
+#[command(after_help = EXAMPLES)]
+pub(super) struct RankOptions {
+    /// broadcast, g-counter, kafka or txn-rw-register, or the number of the challenge, such as 3d
+    challenge: String,
+
+    /// Your program; may be repeated
+    #[arg(long, value_name = "FILE")]
+    bin: Vec<PathBuf>,
+
+    /// The test harness for your programs, and with --measure for ours [default: simulated if possible, otherwise eddy]
+    #[arg(long, value_enum)]
+    bench: Option<Bench>,
+
+    #[command(flatten)]
+    harness: HarnessOptions,
+
+    /// Run our steps too, instead of using the simulated results that ship with Eddy
+    #[arg(long)]
+    measure: bool,
+
+    /// The directory of our programs, for --measure [default: that of eddy itself]
+    #[arg(long, value_name = "DIR", requires = "measure")]
+    bin_dir: Option<PathBuf>,
+
+    /// Write the chart to this file [default: store/rank/<workload>.svg]
+    #[arg(long, value_name = "FILE")]
+    svg: Option<PathBuf>,
+
+    /// Print JSON instead of the table
+    #[arg(long)]
+    json: bool,
+
+    /// Arguments for your programs
+    #[arg(last = true, value_name = "ARGS", requires = "bin")]
+    args: Vec<String>,
+}
+
+pub(super) fn run(options: &RankOptions, workbench: &Workbench) -> Result<u8> {
+    let suites = suites(&options.challenge).map_err(usage)?;
+    let suite = &suites[0];
+    let steps = Reference::for_suite(suite);
+    let seeds = shipped_seeds(options, &steps[0]).map_err(usage)?;
+    let tasks = tasks(options, suite, &steps, workbench).map_err(usage)?;
+    let mut results = Vec::new();
+    if !tasks.is_empty() {
+        let request = Request {
+            repeat: options.harness.seeds.is_none().then_some(seeds),
+            limits_messages: true,
+            ..options.harness.request(options.bench)
+        };
+        let harness = Harness::choose(&tasks, request, workbench)?;
+        say(&harness.announcement);
+        results = harness.run()?;
+    }
+    let is_interrupted = results.iter().any(|result| result.is_interrupted);
+    if !options.measure {
+        results.extend(
+            steps
+                .iter()
+                .map(|step| step.to_result(suite, seeds as usize)),
+        );
+    }
+    let own = options
+        .bin
+        .iter()
+        .map(|bin| (name_among(bin, &options.bin), Kind::Own));
+    let ours = steps.iter().map(|step| {
+        let kind = if step.is_solution() {
+            Kind::Solution
+        } else {
+            Kind::Step
+        };
+        (step.name.clone(), kind)
+    });
+    let test = Task::new(suite.clone(), Path::new("node"), workbench)?.options;
+    let test = test.resolve(workbench).map_err(usage)?;
+    let mut conditions = conditions(&test.settings, &test.options);
+    if let Some(topology) = &options.harness.topology {
+        let whose = if options.measure { "" } else { " for yours" };
+        conditions += &format!(", topology {topology}{whose}");
+    }
+    let default_file = Path::new("store/rank").join(format!("{}.svg", suite.bin));
+    let ranking = Ranking {
+        conditions,
+        entries: own
+            .chain(ours)
+            .zip(results)
+            .map(|((name, kind), result)| Entry { name, kind, result })
+            .collect(),
+        suites,
+    };
+    // The table comes first, so that a chart that cannot be written does not cost the results.
+    print(&if options.json {
+        format!("{:#}", ranking.to_json())
+    } else {
+        ranking.to_text()
+    });
+    let file = options.svg.as_ref().unwrap_or(&default_file);
+    write_file(file, &ranking.to_svg())?;
+    if !options.json {
+        print(&format!("\nChart: {}", file.display()));
+    }
+    Ok(if is_interrupted { EXIT_CRASH } else { 0 })
+}
+
+/// Returns the challenges of the test on which the steps of a lesson are compared.
+fn suites(name: &str) -> Result<Vec<Suite>> {
+    let mut ranked = Suite::named("all")?;
+    ranked.retain(|suite| Reference::for_suite(suite).len() > 1);
+    let Ok(named) = Suite::select(ranked.clone(), name) else {
+        let known: Vec<&str> = ranked.iter().map(|suite| &*suite.name).collect();
+        bail!(
+            "there is no ranking for {name}: expected one of {}, or its workload or number. `eddy suite` runs any \
+             other test",
+            known.join(", ")
+        );
+    };
+    if named.iter().any(|suite| suite.options != named[0].options) {
+        bail!("{name} selects several tests: name one challenge, such as broadcast");
+    }
+    ranked.retain(|suite| suite.options == named[0].options);
+    Ok(ranked)
+}
+
+/// Returns how many of the shipped seeds the programs are compared on.
+fn shipped_seeds(options: &RankOptions, shipped: &Reference) -> Result<u64> {
+    let available = shipped.runs.len() as u64;
+    match &options.harness.seeds {
+        Some(Seeds::Count(count)) if *count <= available => Ok(*count),
+        Some(seeds) if !options.measure => bail!(
+            "--seeds {seeds}: the shipped results have {available} seeds. Add --measure to run our steps with others"
+        ),
+        _ => Ok(available),
+    }
+}
+
+/// Returns the tasks of the user's programs, followed by those of our steps if they are to be measured.
+fn tasks(
+    options: &RankOptions,
+    suite: &Suite,
+    steps: &[Reference],
+    workbench: &Workbench,
+) -> Result<Vec<Task>> {
+    let wants_runs = options.bench.is_some_and(|bench| bench != Bench::Simulated)
+        || options.harness.affects_runs();
+    ensure!(
+        !wants_runs || options.measure || !options.bin.is_empty(),
+        "there is nothing to run with these options: name your program with --bin, or add --measure to run our steps"
+    );
+    let mut suite = [suite.clone()];
+    options.harness.apply(&mut suite)?;
+    let task = |program: &Path, args: &[String], name: String| {
+        Command::new(program, Vec::new())?;
+        let suite = Suite {
+            name,
+            ..suite[0].for_program_with(args)
+        };
+        Task::new(suite, program, workbench)
+    };
+    let mut tasks = options
+        .bin
+        .iter()
+        .map(|bin| task(bin, &options.args, bin.display().to_string()))
+        .collect::<Result<Vec<Task>>>()?;
+    if options.measure {
+        let directory = options.bin_dir.clone().map_or_else(directory_of_eddy, Ok)?;
+        for step in steps {
+            let task = task(
+                &directory.join(&suite[0].bin),
+                &step.args,
+                step.name.clone(),
+            );
+            tasks.push(
+                task.context("--measure needs our programs: name their directory with --bin-dir")?,
+            );
+        }
+    }
+    Ok(tasks)
+}
+
+/// Returns the file name of a program, or its whole path if another program has the same file name.
+fn name_among(program: &Path, all: &[PathBuf]) -> String {
+    let namesakes = all
+        .iter()
+        .filter(|other| other.file_name() == program.file_name());
+    match program.file_name().filter(|_| namesakes.count() == 1) {
+        Some(name) => name.to_string_lossy().into_owned(),
+        None => program.display().to_string(),
+    }
+}

@@ -1,0 +1,205 @@
+//! `eddy test 3c`: one of the built-in suites on a person's program.
+
+use std::path::Path;
+
+use anyhow::{Result, bail, ensure};
+use eddy_bench::host::Command;
+use eddy_bench::stderr::say;
+use jiff::Zoned;
+
+use super::TestCommand;
+use crate::Workbench;
+use crate::exit::{exit_code, usage};
+use crate::harness::{Harness, Request, Storage, Task};
+use crate::results::{Bench, SuiteResult};
+use crate::run::console::print;
+use crate::run::shrink;
+use crate::seed::Seed;
+use crate::spec::{Output, TestOptions};
+use crate::suite::Suite;
+use crate::views::challenge::Screen;
+use crate::views::scorecard::{Attempt, Card, Line};
+use crate::views::{junit, seeds};
+
+/// The options that the command handles itself. All others are added to the suite's.
+const OWN_OPTIONS: [&str; 12] = [
+    "--bin",
+    "--watch",
+    "--bench",
+    "--simulate",
+    "--seeds",
+    "--test-count",
+    "--json",
+    "--junit",
+    "--quiet",
+    "--verbose",
+    "--shrink",
+    "--shrink-for",
+];
+
+/// The suites that the command line names.
+pub(super) struct Challenge {
+    suites: Vec<Suite>,
+}
+
+impl Challenge {
+    /// Removes the name of a challenge from the node's arguments, if the first of them is one.
+    ///
+    /// Maelstrom passes such words to the node, so with `-w` only the word right after `test` can be a challenge.
+    ///
+    /// # Errors
+    ///
+    /// That word is neither a challenge nor a file, or the challenge has another workload than `-w`.
+    pub fn take_from(command: &mut TestCommand) -> Result<Option<Challenge>> {
+        let options = &mut command.test;
+        let after_dashes = command
+            .words
+            .iter()
+            .skip_while(|word| *word != "--")
+            .skip(1)
+            .count();
+        let Some(name) = options
+            .node_args
+            .first()
+            .filter(|_| options.node_args.len() > after_dashes)
+        else {
+            return Ok(None);
+        };
+        let is_first = command
+            .words
+            .first()
+            .is_some_and(|word| word == name.as_str());
+        if !is_first && !options.is_default_workload {
+            return Ok(None);
+        }
+        let mut suites = match Suite::named(name) {
+            Ok(suites) => suites,
+            Err(error) if options.is_default_workload && !Path::new(name).exists() => {
+                bail!("{error}\nArguments for the node follow after --")
+            }
+            Err(_) => return Ok(None),
+        };
+        if suites.iter().any(|suite| suite.is_called(name)) {
+            suites.retain(|suite| suite.is_called(name));
+        }
+        let has_workload = |suite: &Suite| suite.options.contains(&options.workload);
+        ensure!(
+            options.is_default_workload || suites.iter().all(has_workload),
+            "{name} is not a test of the workload {}: leave out one of the two",
+            options.workload
+        );
+        options.node_args.remove(0);
+        Ok(Some(Challenge {
+            suites: Suite::for_any_program(suites),
+        }))
+    }
+
+    pub fn run(&self, command: &TestCommand, workbench: &Workbench) -> Result<u8> {
+        let options = &command.test;
+        let tasks = self.tasks(command, workbench).map_err(usage)?;
+        let harness = Harness::choose(&tasks, request(command), workbench)?;
+        if options.shrink && harness.specs().any(|spec| !spec.options.is_simulated()) {
+            return Err(usage(
+                "--shrink with a challenge needs simulation. In real time, add it to the replay command of a failed run",
+            ));
+        }
+        if !options.quiet {
+            say(&harness.announcement);
+        }
+        let began = Zoned::now();
+        let results = harness.run()?;
+        let line = |(suite, result): (&Suite, &SuiteResult)| Line {
+            suite: suite.clone(),
+            attempt: Some(Attempt {
+                program: options.program().display().to_string(),
+                result: result.clone(),
+            }),
+        };
+        let card = Card {
+            lines: self.suites.iter().zip(&results).map(line).collect(),
+            notes: Vec::new(),
+        };
+        // Of several challenges, the first that is not solved is shown in full, and last.
+        let focus = results
+            .iter()
+            .position(|it| !it.is_met())
+            .unwrap_or(results.len() - 1);
+        if options.output() == Output::Json {
+            print(&format!("{:#}", card.to_json()));
+        } else {
+            let specs: Vec<_> = harness.specs().collect();
+            for index in (0..results.len())
+                .filter(|index| *index != focus)
+                .chain([focus])
+            {
+                let (spec, suite) = (specs[index], &self.suites[index]);
+                if options.verbose {
+                    print(&seeds::line_per_seed(&results[index].runs));
+                }
+                let screen = Screen {
+                    line: &card.lines[index],
+                    options: &TestOptions {
+                        shrink: options.shrink,
+                        ..spec.options.clone()
+                    },
+                    is_unchanged: suite.challenge.is_none()
+                        || spec.challenges().iter().any(|it| it.name == suite.name),
+                };
+                screen.print(index != focus);
+            }
+        }
+        junit::write(
+            options.junit.as_deref(),
+            "test",
+            &began,
+            &junit::cases(&results),
+        )?;
+        let failed = results[focus].runs.iter().find(|run| run.has_failed());
+        if let (true, Some(seed), Some(spec)) = (
+            options.shrink,
+            failed.and_then(|run| run.seed),
+            harness.specs().nth(focus),
+        ) {
+            let mut spec = spec.clone();
+            (spec.options.shrink_for, spec.options.quiet) = (options.shrink_for, options.quiet);
+            shrink::exactly(&spec, Seed(seed))?;
+        }
+        Ok(exit_code(&results))
+    }
+
+    fn tasks(&self, command: &TestCommand, workbench: &Workbench) -> Result<Vec<Task>> {
+        let options = &command.test;
+        Command::new(options.program(), Vec::new())?;
+        let is_added =
+            |word: &&String| !OWN_OPTIONS.contains(&word.split('=').next().unwrap_or_default());
+        let task = |suite: &Suite| {
+            let mut suite = suite.for_program_with(&options.node_args);
+            suite
+                .options
+                .extend(command.given.iter().filter(is_added).cloned());
+            // The official node count would override names.
+            ensure!(
+                options.node.is_empty() && options.nodes.is_none() && options.nodes_file.is_none(),
+                "a challenge names its nodes itself: use --node-count, or -w instead of the challenge"
+            );
+            Ok(Task {
+                storage: Storage::FirstAndFailed,
+                ..Task::new(suite, options.program(), workbench)?
+            })
+        };
+        self.suites.iter().map(task).collect()
+    }
+}
+
+fn request(command: &TestCommand) -> Request {
+    let options = &command.test;
+    Request {
+        benches: Vec::<Bench>::from_iter(command.bench),
+        simulate: options.simulation.simulate,
+        seeds: options.simulation.seeds.clone(),
+        repeat: Some(options.test_count).filter(|count| *count > 1),
+        limits_messages: true,
+        is_quiet: options.quiet,
+        ..Request::default()
+    }
+}

@@ -1,0 +1,179 @@
+//! Chooses the test harness, for every command.
+
+use anyhow::{Result, bail, ensure};
+use eddy_bench::host::SupervisedHost;
+use eddy_bench::text::counted;
+
+use super::Task;
+use super::job::Job;
+use super::maelstrom::{self, Maelstrom};
+use crate::Workbench;
+use crate::exit::usage;
+use crate::results::Bench;
+use crate::spec::{Seeds, TestSpec};
+
+/// How a command wants its tasks to be run.
+#[derive(Clone, Debug, Default)]
+pub struct Request {
+    /// The harnesses that `--bench` names. Without any, [`Harness::choose`] picks one.
+    pub benches: Vec<Bench>,
+    /// Whether `--simulate` was given.
+    pub simulate: bool,
+    /// The value of `--seeds`.
+    pub seeds: Option<Seeds>,
+    /// The number of runs of each task, if something other than `--seeds` sets it.
+    pub repeat: Option<u64>,
+    /// The most runs at a time, if the user limits them.
+    pub jobs: Option<u64>,
+    /// Whether a Maelstrom that the user has set up is the default. It takes minutes where a simulation takes seconds,
+    /// so commands whose point is a quick answer do not prefer it.
+    pub prefers_maelstrom: bool,
+    /// Whether a simulated run aborts far above Fly.io's limit on messages, because such runs take the longest.
+    pub limits_messages: bool,
+    /// Whether a terminal shows no progress bar.
+    pub is_quiet: bool,
+}
+
+/// Tasks that are ready to run, each on its harness.
+pub struct Harness {
+    /// Which harness runs and why, in one line.
+    pub announcement: String,
+    pub(super) jobs: Vec<Job>,
+    pub(super) maelstrom: Option<Maelstrom>,
+    pub(super) request: Request,
+}
+
+impl Harness {
+    /// Chooses the harness for each task: the one that the user names, or else Maelstrom if it is set up and preferred,
+    /// or else simulation if this machine allows it, or else real time.
+    ///
+    /// # Errors
+    ///
+    /// The harness that the user names cannot run here, or cannot honor an option. It is a usage error.
+    pub fn choose(tasks: &[Task], request: Request, workbench: &Workbench) -> Result<Harness> {
+        let choice = Choice::of(tasks, &request).map_err(usage)?;
+        let mut jobs = Vec::new();
+        for task in tasks {
+            for bench in choice.benches_for(task) {
+                jobs.push(Job::new(task, bench, &request, workbench).map_err(usage)?);
+            }
+        }
+        Ok(Harness {
+            announcement: choice.announcement,
+            jobs,
+            maelstrom: choice.maelstrom,
+            request,
+        })
+    }
+
+    /// Returns the test of each task on each of its harnesses, in the order of the results.
+    pub fn specs(&self) -> impl Iterator<Item = &TestSpec> {
+        self.jobs.iter().map(|job| &job.spec)
+    }
+}
+
+struct Choice {
+    benches: Vec<Bench>,
+    /// The harness for the tasks that Maelstrom cannot run, if Maelstrom is only the default.
+    fallback: Option<Bench>,
+    maelstrom: Option<Maelstrom>,
+    announcement: String,
+}
+
+impl Choice {
+    fn of(tasks: &[Task], request: &Request) -> Result<Choice> {
+        if request.simulate || tasks.iter().any(Task::needs_simulation) {
+            if let Some(other) = request.benches.iter().find(|it| **it != Bench::Simulated) {
+                bail!(
+                    "--bench {} runs in real time, but another option asks for simulation",
+                    other.name()
+                );
+            }
+            return Choice::named(&[Bench::Simulated]);
+        }
+        if !request.benches.is_empty() {
+            return Choice::named(&request.benches);
+        }
+        if !request.prefers_maelstrom {
+            return Ok(Choice::eddy(
+                "it is fast and replays exactly (--bench eddy runs in real time)",
+            ));
+        }
+        if request.seeds.is_some() {
+            return Ok(Choice::eddy("--seeds asks for it"));
+        }
+        let Some(maelstrom) = Maelstrom::set_up_by_user()? else {
+            return Ok(Choice::eddy(
+                "Maelstrom is not installed (`make maelstrom` installs it)",
+            ));
+        };
+        let lacking: Vec<String> = tasks.iter().filter_map(lacks).collect();
+        if let Some(first) = lacking.first().filter(|_| lacking.len() == tasks.len()) {
+            return Ok(Choice::eddy(first));
+        }
+        if !maelstrom.has_java() {
+            ensure!(!maelstrom.is_named, maelstrom::NO_JAVA);
+            return Ok(Choice::eddy(
+                "the installed Maelstrom needs java, which does not run here",
+            ));
+        }
+        let cause = if maelstrom.is_named {
+            "MAELSTROM names it"
+        } else {
+            "`make maelstrom` installed it"
+        };
+        let mut announcement = format!("Running on Maelstrom, because {cause}.");
+        let fallback = Choice::eddy("").benches[0];
+        if !lacking.is_empty() {
+            let suites = counted(lacking.len(), "suite");
+            announcement += &format!(" Eddy runs {suites} that Maelstrom cannot.");
+        }
+        Ok(Choice {
+            benches: vec![Bench::Maelstrom],
+            fallback: Some(fallback),
+            maelstrom: Some(maelstrom),
+            announcement,
+        })
+    }
+
+    /// Chooses the harnesses that the user asks for.
+    fn named(benches: &[Bench]) -> Result<Choice> {
+        if benches.contains(&Bench::Simulated) {
+            SupervisedHost::check_available()?;
+        }
+        let maelstrom = benches.contains(&Bench::Maelstrom).then(Maelstrom::find);
+        let places: Vec<&str> = benches.iter().map(|bench| bench.phrase()).collect();
+        Ok(Choice {
+            benches: benches.to_vec(),
+            fallback: None,
+            maelstrom: maelstrom.transpose()?,
+            announcement: format!("Running {}, as requested.", places.join(" and ")),
+        })
+    }
+
+    /// Chooses simulation for this reason, or real time if this machine cannot simulate.
+    fn eddy(reason: &str) -> Choice {
+        let (bench, reason) = match SupervisedHost::check_available() {
+            Ok(()) => (Bench::Simulated, reason.to_owned()),
+            Err(refusal) => (Bench::Eddy, refusal.cause().to_owned()),
+        };
+        Choice {
+            benches: vec![bench],
+            fallback: None,
+            maelstrom: None,
+            announcement: format!("Running {}, because {reason}.", bench.phrase()),
+        }
+    }
+
+    fn benches_for(&self, task: &Task) -> Vec<Bench> {
+        match self.fallback {
+            Some(fallback) if lacks(task).is_some() => vec![fallback],
+            _ => self.benches.clone(),
+        }
+    }
+}
+
+/// Returns why Maelstrom cannot run a task.
+fn lacks(task: &Task) -> Option<String> {
+    maelstrom::lacks_feature(&task.options).or_else(|| maelstrom::lacks_option(&task.options))
+}

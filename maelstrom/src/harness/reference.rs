@@ -1,0 +1,72 @@
+//! Produces the reference results that ship with Eddy. Only the test that generates them calls this, because Eddy does
+//! not contain our solutions.
+
+use std::path::Path;
+
+use glomers::{Context, IntoNode};
+
+use super::job::Job;
+use super::{Request, Task};
+use crate::Workbench;
+use crate::results::{Bench, Metrics, ReferenceRun, RunResult};
+use crate::simulation::{Load, Simulation};
+use crate::suite::Suite;
+
+/// Returns the official test of a challenge as every command simulates it.
+fn official(challenge: &str) -> Job {
+    let suite = Suite::named(challenge)
+        .expect("the challenge exists")
+        .remove(0);
+    let workbench = Workbench::new();
+    Task::new(suite, Path::new("node"), &workbench)
+        .and_then(|task| Job::new(&task, Bench::Simulated, &Request::default(), &workbench))
+        .expect("the official options fit together")
+}
+
+/// Returns the seeds that the reference results have for a challenge, such as `3d`.
+///
+/// # Panics
+///
+/// If there is no such challenge.
+pub fn reference_seeds(challenge: &str) -> Vec<u64> {
+    official(challenge).seeds().map(|seed| seed.0).collect()
+}
+
+/// Simulates the official test of a challenge on Rust nodes, inside this process. Unlike a simulation of the compiled
+/// program, this gives the same result with every compiler, C library and operating system.
+///
+/// # Panics
+///
+/// If there is no such challenge, or a node crashes.
+pub fn reference_run<M: IntoNode + 'static>(
+    challenge: &str,
+    seed: u64,
+    make: impl Fn(&Context) -> M + Clone + 'static,
+) -> ReferenceRun {
+    let spec = official(challenge).spec;
+    let settings = &spec.settings;
+    let mut load = Load::of_any(spec.workload.clone())
+        .rate(settings.rate)
+        .time_limit(settings.time_limit)
+        .concurrency(settings.concurrency);
+    for (name, value) in settings.options.iter() {
+        load = load.option(name, value);
+    }
+    if let Some(availability) = settings.availability {
+        load = load.availability(availability);
+    }
+    let mut simulation = Simulation::new(seed)
+        .nodes(settings.nodes.len(), make)
+        .latency(spec.latency);
+    for name in spec.options.faults() {
+        let fault = spec.faults.find(&name).expect("the test has its faults");
+        simulation = simulation.nemesis(fault.schedule(spec.options.nemesis_interval));
+    }
+    let run = simulation.run_once(load);
+    assert!(run.failure().is_none(), "{:?}", run.failure());
+    ReferenceRun::of(&RunResult {
+        seed: Some(seed),
+        warnings: run.warnings().to_vec(),
+        ..RunResult::checked(Metrics::read(&run.results().to_edn(), run.history()))
+    })
+}

@@ -1,0 +1,122 @@
+//! Whether runs show that a program solves a test. This asks for more than a valid verdict.
+
+use eddy_bench::runner::WarningKind;
+
+use super::targets::missed;
+use super::{Ending, RunResult};
+use crate::suite::Suite;
+
+/// What runs show about a program.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Assessment {
+    /// Every run is correct and within Fly.io's limits.
+    Solved,
+    /// A run is incorrect or misses a limit, for this reason.
+    NotSolved(String),
+    /// Nothing went wrong, but the runs do not show that the program is correct, for this reason.
+    Inconclusive(String),
+}
+
+impl Assessment {
+    /// Assesses the runs of a suite.
+    pub fn of(suite: &Suite, runs: &[RunResult]) -> Assessment {
+        let flaws: Vec<String> = runs.iter().filter_map(RunResult::flaw).collect();
+        if let Some(first) = flaws.first() {
+            return Assessment::NotSolved(match runs.len() {
+                1 => first.clone(),
+                runs => format!("{} of {runs} runs failed. {first}", flaws.len()),
+            });
+        }
+        let missed = missed(runs, &suite.limits, "Fly.io's limit");
+        if !missed.is_empty() {
+            return Assessment::NotSolved(missed.join("; "));
+        }
+        let is_not_simulated = |run: &&RunResult| matches!(run.ending, Ending::NotSimulated);
+        if let Some(run) = runs.iter().find(is_not_simulated) {
+            // The other lines are advice for a plain `eddy test`.
+            let cause = run.explanation.iter().flat_map(|text| text.lines()).next();
+            return Assessment::Inconclusive(format!(
+                "{} With --bench eddy, the test runs in real time.",
+                cause.unwrap_or_default()
+            ));
+        }
+        // Tolerating partitions is the point of the challenges that have them.
+        let is_untested = |run: &RunResult| run.warning(WarningKind::UntestedFault).is_some();
+        if suite.challenge.is_some() && !runs.is_empty() && runs.iter().all(is_untested) {
+            let reason = "No partition dropped a message, so more seeds are needed";
+            return Assessment::Inconclusive(reason.to_owned());
+        }
+        Assessment::Solved
+    }
+
+    /// Returns the assessment in one or two words.
+    pub fn name(&self) -> &'static str {
+        match self {
+            Assessment::Solved => "solved",
+            Assessment::NotSolved(_) => "not solved",
+            Assessment::Inconclusive(_) => "inconclusive",
+        }
+    }
+
+    /// Returns why the test does not count as solved.
+    pub fn reason(&self) -> Option<&str> {
+        match self {
+            Assessment::Solved => None,
+            Assessment::NotSolved(reason) | Assessment::Inconclusive(reason) => Some(reason),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use eddy_bench::runner::Warning;
+
+    use super::*;
+    use crate::results::SuiteResult;
+
+    fn warned(kinds: [Option<WarningKind>; 2]) -> SuiteResult {
+        let mut result = SuiteResult::example_3d(&[1.0, 1.0]);
+        for (run, kind) in result.runs.iter_mut().zip(kinds) {
+            run.warnings.extend(kind.map(|kind| Warning {
+                kind,
+                node: None,
+                count: 1,
+                first: "n0 did something".to_owned(),
+            }));
+        }
+        result
+    }
+
+    #[test]
+    fn valid_run_with_a_warning_that_proves_a_bug_is_neither_solved_nor_met() {
+        let reason = "1 of 2 runs failed. Valid, but a warning proves a bug: n0 did something";
+        for kind in [WarningKind::UnreadableWrites, WarningKind::MalformedLine] {
+            let result = warned([None, Some(kind)]);
+            assert_eq!(result.assessment().reason(), Some(reason));
+            assert!(!result.is_met());
+        }
+        assert!(warned([None, Some(WarningKind::LateReply)]).is_met());
+    }
+
+    #[test]
+    fn fault_must_be_tested_by_at_least_one_run() {
+        let untested = Some(WarningKind::UntestedFault);
+        assert_eq!(warned([untested, None]).assessment(), Assessment::Solved);
+        assert_eq!(
+            warned([untested, untested]).assessment().name(),
+            "inconclusive"
+        );
+    }
+
+    #[test]
+    fn one_run_above_a_limit_is_not_solved_but_our_goal_does_not_count() {
+        assert_eq!(
+            SuiteResult::example_3d(&[29.0]).assessment(),
+            Assessment::Solved
+        );
+        assert_eq!(
+            SuiteResult::example_3d(&[29.0, 31.0]).assessment().reason(),
+            Some("msgs/op is 31.00, above Fly.io's limit of 30")
+        );
+    }
+}

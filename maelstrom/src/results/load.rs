@@ -1,0 +1,42 @@
+//! How busy this machine is.
+
+use std::fmt;
+use std::process::Command;
+
+use eddy_bench::text::counted;
+
+/// The load of a machine.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct Load {
+    /// The mean number of runnable threads during the last minute.
+    pub average: f64,
+    /// The number of cores that this process may use.
+    pub cores: usize,
+}
+
+impl Load {
+    /// Returns the current load, or `None` if the system does not report it.
+    pub fn now() -> Option<Load> {
+        let text = std::fs::read_to_string("/proc/loadavg").ok().or_else(|| {
+            // macOS prints `{ 1.53 1.41 1.38 }`.
+            let sysctl = Command::new("sysctl").args(["-n", "vm.loadavg"]).output();
+            String::from_utf8(sysctl.ok()?.stdout).ok()
+        })?;
+        Some(Load {
+            average: text.split_whitespace().find_map(|word| word.parse().ok())?,
+            cores: std::thread::available_parallelism().ok()?.get(),
+        })
+    }
+
+    /// Returns whether threads had to wait for a core.
+    pub fn is_busy(self) -> bool {
+        self.average > self.cores as f64
+    }
+}
+
+impl fmt::Display for Load {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let cores = counted(self.cores, "core");
+        write!(f, "load {:.1} on {cores}", self.average)
+    }
+}

@@ -1,0 +1,23 @@
+//! What runs show about a program.
+//!
+//! Every run, whichever harness performed it, becomes a [`RunResult`]. [`Assessment::of`] is the only function that
+//! decides whether runs solve a test. A [`SuiteResult`] holds the runs of one suite, and adds the suite's goals.
+
+mod assessment;
+mod bench;
+mod load;
+mod reference;
+mod run;
+mod stored;
+mod suite;
+mod targets;
+
+pub use assessment::Assessment;
+pub use bench::Bench;
+pub use eddy_bench::metrics::{Figure, Metrics};
+pub use load::Load;
+pub use reference::{Reference, ReferenceRun};
+pub use run::{Ending, RunResult, first_statement};
+pub use stored::{StoredRun, stored_warnings};
+pub use suite::SuiteResult;
+pub use targets::{Spread, beside_limits, bound, number, shown};

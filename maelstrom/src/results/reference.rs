@@ -1,0 +1,110 @@
+//! The simulated results of our own programs, which ship with Eddy because the programs themselves may not.
+//!
+//! `make reference` generates `reference.json`, and a test compares it with what the programs produce.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::{Bench, Figure, Metrics, RunResult, SuiteResult};
+use crate::check::Verdict;
+use crate::suite::Suite;
+
+const REFERENCE: &str = include_str!("../../reference.json");
+
+/// The results of one of our programs in one official test.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Reference {
+    /// The challenges whose test this is. 3d and 3e have the same test, for example.
+    pub challenges: Vec<String>,
+    /// The name of the step.
+    pub name: String,
+    /// The arguments that select the step. The final solution has no `--strategy`.
+    pub args: Vec<String>,
+    /// One run for each seed that the scorecard and the ranking use.
+    pub runs: Vec<ReferenceRun>,
+}
+
+/// The results of one run.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub struct ReferenceRun {
+    seed: Option<u64>,
+    /// Whether the verdict is valid and no warning shows that the program is wrong.
+    correct: bool,
+    ok_fraction: Option<f64>,
+    msgs_per_op: Option<f64>,
+    median_ms: Option<f64>,
+    max_ms: Option<f64>,
+}
+
+impl Reference {
+    /// Returns the results of all our programs in the test of a suite, in the order of the lesson.
+    pub fn for_suite(suite: &Suite) -> Vec<Reference> {
+        let mut all: Vec<Reference> =
+            serde_json::from_str(REFERENCE).expect("reference.json is generated from this type");
+        all.retain(|reference| {
+            reference
+                .challenges
+                .iter()
+                .any(|name| suite.is_called(name))
+        });
+        all
+    }
+
+    /// Returns whether this is our final solution, in any of its configurations.
+    pub fn is_solution(&self) -> bool {
+        !self.args.iter().any(|word| word == "--strategy")
+    }
+
+    /// Returns the runs of the first `seeds` seeds as a result of `suite`.
+    pub(crate) fn to_result(&self, suite: &Suite, seeds: usize) -> SuiteResult {
+        let runs = self.runs.iter().take(seeds).map(|run| RunResult {
+            seed: run.seed,
+            ..RunResult::checked(run.to_metrics())
+        });
+        SuiteResult::new(suite.clone(), Bench::Simulated, runs.collect())
+    }
+}
+
+impl ReferenceRun {
+    /// Keeps the results of a run that the scorecard and the ranking show.
+    pub(crate) fn of(run: &RunResult) -> ReferenceRun {
+        let value = |figure: Figure| {
+            let value = run.metrics()?.figures.get(&figure)?;
+            Some((value * 1e5).round() / 1e5)
+        };
+        ReferenceRun {
+            seed: run.seed,
+            correct: run.flaw().is_none(),
+            ok_fraction: value(Figure::Ok),
+            msgs_per_op: value(Figure::MsgsPerOp),
+            median_ms: value(Figure::Median),
+            max_ms: value(Figure::Max),
+        }
+    }
+
+    fn to_metrics(&self) -> Metrics {
+        let values = [
+            (Figure::Ok, self.ok_fraction),
+            (Figure::MsgsPerOp, self.msgs_per_op),
+            (Figure::Median, self.median_ms),
+            (Figure::Max, self.max_ms),
+        ];
+        Metrics {
+            verdict: if self.correct {
+                Verdict::Valid
+            } else {
+                Verdict::Invalid
+            },
+            length: Duration::ZERO,
+            operations: 0,
+            figures: values
+                .into_iter()
+                .filter_map(|(figure, value)| Some((figure, value?)))
+                .collect(),
+            unmeasured: BTreeSet::new(),
+        }
+    }
+}

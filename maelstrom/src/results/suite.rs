@@ -1,0 +1,231 @@
+//! The runs of one suite on one test harness.
+
+use std::slice;
+
+use super::targets::{missed, worst};
+use super::{Assessment, Bench, Figure, Load, RunResult};
+use crate::suite::{GoalUse, Suite};
+use crate::workload::Settings;
+
+/// A rate below this fraction of the requested one is reported.
+const RATE_REACHED: f64 = 0.9;
+
+/// Requests arrive at random, so a short test misses its rate by chance. A shortfall of fewer standard deviations than
+/// this is not reported.
+const RATE_DEVIATIONS: f64 = 4.0;
+
+/// A suite on one test harness, run once or several times.
+#[derive(Clone)]
+pub struct SuiteResult {
+    /// The suite.
+    pub suite: Suite,
+    /// The test harness.
+    pub bench: Bench,
+    /// Why this harness did not run the suite, if it did not.
+    pub skipped: Option<String>,
+    /// Whether the user interrupted the command before all runs of this suite had finished.
+    pub is_interrupted: bool,
+    /// The settings of the test, if they are known.
+    pub settings: Option<Settings>,
+    /// The runs that finished, in the order of their seeds.
+    pub runs: Vec<RunResult>,
+}
+
+impl SuiteResult {
+    /// Creates the result of these runs.
+    pub fn new(suite: Suite, bench: Bench, runs: Vec<RunResult>) -> SuiteResult {
+        SuiteResult {
+            suite,
+            bench,
+            skipped: None,
+            is_interrupted: false,
+            settings: None,
+            runs,
+        }
+    }
+
+    /// Returns what the runs show about the program.
+    pub fn assessment(&self) -> Assessment {
+        match Assessment::of(&self.suite, &self.runs) {
+            Assessment::Solved if self.is_interrupted => {
+                Assessment::Inconclusive("Interrupted before all runs had finished".to_owned())
+            }
+            assessment => assessment,
+        }
+    }
+
+    /// Returns whether the program solves the suite and reaches the goals that are enforced. A skipped suite is met.
+    pub fn is_met(&self) -> bool {
+        self.assessment() == Assessment::Solved && self.enforced_misses(&self.runs).is_empty()
+    }
+
+    /// Returns whether no run shows that the program is incorrect.
+    pub fn is_correct(&self) -> bool {
+        self.runs.iter().all(|run| run.flaw().is_none())
+    }
+
+    /// Returns the worst value of a metric in any run.
+    pub fn worst(&self, figure: &Figure) -> Option<f64> {
+        worst(&self.runs, figure)
+    }
+
+    /// Returns a sentence for each goal that a run misses, unless the goals are waived.
+    pub fn missed_goals(&self) -> Vec<String> {
+        if self.suite.goal_use == GoalUse::Waived {
+            return Vec::new();
+        }
+        missed(&self.runs, &self.suite.goals, "our goal")
+    }
+
+    fn enforced_misses(&self, runs: &[RunResult]) -> Vec<String> {
+        if !self.suite.goal_use.is_enforced() {
+            return Vec::new();
+        }
+        missed(runs, &self.suite.goals, "our goal")
+    }
+
+    /// Returns why one run alone keeps the suite from being met, or `None` if it does not.
+    pub fn shortfall(&self, run: &RunResult) -> Option<String> {
+        let alone = slice::from_ref(run);
+        if let Assessment::NotSolved(reason) = Assessment::of(&self.suite, alone) {
+            return Some(reason);
+        }
+        let misses = self.enforced_misses(alone);
+        (!misses.is_empty()).then(|| misses.join("; "))
+    }
+
+    /// Returns the position of the run that best shows why the suite is not met: the first incorrect one, or else the
+    /// first that misses a target.
+    pub fn witness(&self) -> Option<usize> {
+        let runs = || self.runs.iter();
+        runs()
+            .position(|run| run.flaw().is_some())
+            .or_else(|| runs().position(|run| self.shortfall(run).is_some()))
+    }
+
+    /// Returns the operations per second of the slowest run, if that is well below the requested rate.
+    pub fn low_rate(&self) -> Option<f64> {
+        let settings = self.settings.as_ref()?;
+        let seconds = settings.time_limit.as_secs_f64();
+        let expected = settings.rate * seconds;
+        let enough = (RATE_REACHED * expected).min(expected - RATE_DEVIATIONS * expected.sqrt());
+        let checked = self.runs.iter().filter(|run| run.metrics().is_some());
+        let fewest = checked.map(|run| run.operations).min()? as f64;
+        (fewest < enough).then_some(fewest / seconds)
+    }
+
+    /// Returns the highest load of an overloaded machine, if that may explain a missed target or a low rate.
+    fn overload(&self) -> Option<Load> {
+        let is_suspect = self.low_rate().is_some()
+            || !self.missed_goals().is_empty()
+            || !missed(&self.runs, &self.suite.limits, "").is_empty();
+        self.runs
+            .iter()
+            .filter_map(|run| run.load)
+            .filter(|load| is_suspect && load.is_busy())
+            .max_by(|a, b| a.average.total_cmp(&b.average))
+    }
+
+    /// Returns what a reader must know before trusting the metrics, in one line.
+    pub fn caveat(&self) -> Option<String> {
+        let rate = self.low_rate().zip(self.settings.as_ref());
+        let rate = rate.map(|(reached, settings)| {
+            format!("reached only {reached:.0} of {} ops/s", settings.rate)
+        });
+        let load = self
+            .overload()
+            .map(|load| format!("the machine was overloaded ({load}), which distorts the metrics"));
+        rate.into_iter()
+            .chain(load)
+            .reduce(|rate, load| format!("{rate}; {load}"))
+    }
+}
+
+#[cfg(test)]
+impl SuiteResult {
+    /// Creates the result of a built-in suite with a valid run for each list of metrics.
+    pub fn example(suite: &str, runs: &[&[(&str, f64)]]) -> SuiteResult {
+        let run = |figures: &&[(&str, f64)]| {
+            let named = |&(name, value): &(&str, f64)| (name.to_owned().try_into().unwrap(), value);
+            RunResult::checked(super::Metrics {
+                verdict: crate::check::Verdict::Valid,
+                length: std::time::Duration::ZERO,
+                operations: 0,
+                figures: figures.iter().map(named).collect(),
+                unmeasured: Default::default(),
+            })
+        };
+        let suite = Suite::named(suite).unwrap().remove(0);
+        SuiteResult::new(suite, Bench::Eddy, runs.iter().map(run).collect())
+    }
+
+    /// Creates the result of challenge 3d, with a goal of 1.1 messages per operation and a valid run for each number.
+    pub fn example_3d(msgs_per_op: &[f64]) -> SuiteResult {
+        let others = [("ok", 1.0), ("median", 254.0), ("max", 488.0)];
+        let runs: Vec<_> = msgs_per_op
+            .iter()
+            .map(|&value| [&others[..], &[("msgs_per_op", value)]].concat())
+            .collect();
+        let mut result =
+            SuiteResult::example("3d", &runs.iter().map(Vec::as_slice).collect::<Vec<_>>());
+        result.suite.args.clear();
+        result.suite.goals = [(Figure::Ok, 1.0), (Figure::MsgsPerOp, 1.1)].into();
+        result
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn misspelt_target_is_reported_with_the_metric_that_was_meant() {
+        let mut result = SuiteResult::example("echo", &[&[("lost-count", 0.0)]]);
+        result.suite.goals = [(Figure::Workload("lost-cout".into()), 0.0)].into();
+        assert_eq!(
+            result.missed_goals(),
+            ["the run has no metric lost-cout; did you mean lost-count?"]
+        );
+    }
+
+    #[test]
+    fn worst_run_decides_and_a_narrow_miss_is_not_rounded_away() {
+        let result = SuiteResult::example_3d(&[1.0, 1.1004, 1.05]);
+        assert_eq!(
+            result.missed_goals(),
+            ["msgs/op is 1.1004, above our goal of 1.1"]
+        );
+        assert_eq!((result.is_met(), result.witness()), (false, Some(1)));
+        assert!(SuiteResult::example_3d(&[1.1]).is_met());
+    }
+
+    #[test]
+    fn goals_that_are_not_enforced_leave_only_the_limits() {
+        for goal_use in [GoalUse::Shown, GoalUse::Waived] {
+            for (msgs_per_op, is_met) in [(24.0, true), (31.0, false)] {
+                let mut result = SuiteResult::example_3d(&[msgs_per_op]);
+                result.suite.goal_use = goal_use;
+                assert_eq!(result.is_met(), is_met);
+                assert_eq!(
+                    result.missed_goals().is_empty(),
+                    goal_use == GoalUse::Waived
+                );
+            }
+        }
+    }
+
+    #[test]
+    fn overload_is_mentioned_only_if_a_target_is_missed() {
+        let caveat = |msgs_per_op, average| {
+            let mut result = SuiteResult::example_3d(&[msgs_per_op]);
+            result.runs[0].load = Some(Load { average, cores: 2 });
+            result.caveat()
+        };
+        assert!(
+            caveat(31.0, 4.0)
+                .unwrap()
+                .contains("overloaded (load 4.0 on 2 cores)")
+        );
+        assert_eq!((caveat(31.0, 0.3), caveat(1.0, 4.0)), (None, None));
+    }
+}

@@ -1,0 +1,176 @@
+//! The metrics of runs beside their targets.
+
+use std::collections::BTreeMap;
+
+use eddy_bench::names::similar;
+use eddy_bench::text::rounded;
+use serde::Serialize;
+
+use super::{Figure, Metrics, RunResult};
+use crate::history::quantile;
+use crate::suite::Suite;
+
+/// The values of one metric over several runs.
+#[derive(Clone, Copy, Debug, Serialize)]
+pub struct Spread {
+    pub min: f64,
+    pub median: f64,
+    pub max: f64,
+}
+
+impl Spread {
+    /// Returns the spread of a metric over the runs that measured it, or `None` if none did.
+    pub fn of(runs: &[RunResult], figure: &Figure) -> Option<Spread> {
+        let mut values: Vec<f64> = runs
+            .iter()
+            .filter_map(|run| run.metrics()?.figures.get(figure).copied())
+            .collect();
+        values.sort_unstable_by(f64::total_cmp);
+        Some(Spread {
+            min: *values.first()?,
+            median: quantile(&values, 0.5)?,
+            max: *values.last()?,
+        })
+    }
+}
+
+/// Returns the worst value of a metric in any run.
+pub(super) fn worst(runs: &[RunResult], figure: &Figure) -> Option<f64> {
+    let spread = Spread::of(runs, figure)?;
+    Some(if figure.is_least() {
+        spread.min
+    } else {
+        spread.max
+    })
+}
+
+/// Returns a sentence for each of these targets that a run misses. `kind` says whose targets they are.
+///
+/// A run misses the target of a metric that it lacks, unless it reports that it had nothing to measure.
+pub(super) fn missed(
+    runs: &[RunResult],
+    targets: &BTreeMap<Figure, f64>,
+    kind: &str,
+) -> Vec<String> {
+    let miss = |(figure, &target): (&Figure, &f64)| {
+        let lacking = runs.iter().filter_map(RunResult::metrics).find(|metrics| {
+            !metrics.figures.contains_key(figure) && !metrics.unmeasured.contains(figure)
+        });
+        if let Some(metrics) = lacking {
+            return Some(no_such_metric(figure, metrics));
+        }
+        let value = worst(runs, figure).filter(|&v| !figure.is_within(v, target))?;
+        let mut shown = number(figure, value);
+        // Rounding must not make a miss look like a hit.
+        if shown.parse().is_ok_and(|v| figure.is_within(v, target)) {
+            shown = rounded(value, 7);
+        }
+        let side = if figure.is_least() { "below" } else { "above" };
+        let (name, unit) = in_words(figure);
+        Some(format!(
+            "{name} is {shown}{unit}, {side} {kind} of {target}{unit}"
+        ))
+    };
+    targets.iter().filter_map(miss).collect()
+}
+
+/// Returns a metric as the subject of a sentence, and its unit.
+fn in_words(figure: &Figure) -> (&str, &str) {
+    match figure {
+        Figure::Ok => ("the fraction of successful operations", ""),
+        Figure::Median => ("the median latency", " ms"),
+        Figure::P95 => ("the 95th percentile latency", " ms"),
+        Figure::P99 => ("the 99th percentile latency", " ms"),
+        Figure::Max => ("the maximum latency", " ms"),
+        Figure::Lag => ("the lag", " ms"),
+        Figure::MsgsPerOp | Figure::Workload(_) => (figure.name(), ""),
+    }
+}
+
+fn no_such_metric(figure: &Figure, metrics: &Metrics) -> String {
+    let name = figure.name();
+    let similar = similar(name, metrics.figures.keys().map(Figure::name));
+    match (figure, similar.first()) {
+        (Figure::Workload(_), Some(nearest)) => {
+            format!("the run has no metric {name}; did you mean {nearest}?")
+        }
+        _ => format!("the run has no metric {name}"),
+    }
+}
+
+/// Returns the metrics of a run beside Fly.io's limits for a suite, or `None` if there are no limits.
+pub fn beside_limits(suite: &Suite, metrics: &Metrics) -> Option<String> {
+    let beside = |(figure, &limit): (&Figure, &f64)| {
+        let value = metrics.figures.get(figure).copied();
+        let is_met = value.is_some_and(|value| figure.is_within(value, limit));
+        let mark = if is_met { "✓" } else { "✗ MISSED" };
+        format!(
+            "{} {} {} {mark}",
+            figure.name(),
+            shown(figure, value),
+            bound(figure, limit)
+        )
+    };
+    let figures: Vec<String> = suite.limits.iter().map(beside).collect();
+    let name = &suite.name;
+    (!figures.is_empty()).then(|| format!("official targets of {name}: {}", figures.join(", ")))
+}
+
+/// Returns the value of a metric, with as many decimals as are worth reading.
+pub fn number(figure: &Figure, value: f64) -> String {
+    match figure {
+        // A nearly perfect run must not look perfect.
+        Figure::Ok if value > 0.999 => rounded(value, 5),
+        Figure::Ok => rounded(value, 3),
+        Figure::MsgsPerOp if value < 1000.0 => format!("{value:.2}"),
+        _ if value < 10.0 => rounded(value, 2),
+        _ if value < 100.0 => rounded(value, 1),
+        _ => rounded(value, 0),
+    }
+}
+
+/// Returns the value of a metric as [`number`] does, or a dash if it was not measured.
+pub fn shown(figure: &Figure, value: Option<f64>) -> String {
+    value.map_or("–".to_owned(), |value| number(figure, value))
+}
+
+/// Returns a target, such as `≤ 30`.
+pub fn bound(figure: &Figure, target: f64) -> String {
+    let sign = if figure.is_least() { "≥" } else { "≤" };
+    format!("{sign} {target}")
+}
+
+#[cfg(test)]
+mod tests {
+    use eddy_judge::notation::history;
+
+    use super::*;
+    use crate::edn;
+
+    fn beside_3d(workload: &str) -> String {
+        let results = format!(
+            "{{:valid? true, :net {{:servers {{:msgs-per-op 24.0}}}}, :workload {workload}}}"
+        );
+        let history = history("0 invoke read nil\n0 ok read []");
+        let metrics = Metrics::read(&edn::parse(&results).unwrap(), &history);
+        beside_limits(&Suite::named("3d").unwrap()[0], &metrics).unwrap()
+    }
+
+    #[test]
+    fn metrics_appear_beside_the_limits() {
+        assert_eq!(
+            beside_3d("{:stable-latencies {0.5 412, 1 590}}"),
+            "official targets of broadcast-3d: msgs/op 24.00 ≤ 30 ✓, median ms 412 ≤ 400 ✗ \
+             MISSED, max ms 590 ≤ 600 ✓"
+        );
+    }
+
+    #[test]
+    fn run_without_stable_values_has_no_latency() {
+        let line = beside_3d("{:stable-count 0}");
+        assert!(
+            line.ends_with("median ms – ≤ 400 ✗ MISSED, max ms – ≤ 600 ✗ MISSED"),
+            "{line}"
+        );
+    }
+}

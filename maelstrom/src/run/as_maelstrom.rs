@@ -1,0 +1,39 @@
+//! The output of Eddy when it is started through a link named `maelstrom`.
+//!
+//! Scripts written for Maelstrom read its log and its results map from standard output.
+
+use std::ffi::OsStr;
+use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use super::console::{conclusion, print, timestamp};
+use crate::check::Results;
+
+static IS_ENABLED: AtomicBool = AtomicBool::new(false);
+
+/// Returns whether a program's path ends in `maelstrom`.
+pub fn is_name(program: &OsStr) -> bool {
+    Path::new(program).file_name() == Some(OsStr::new("maelstrom"))
+}
+
+/// Switches this process to Maelstrom's output.
+pub fn enable() {
+    IS_ENABLED.store(true, Ordering::Relaxed);
+}
+
+pub fn is_enabled() -> bool {
+    IS_ENABLED.load(Ordering::Relaxed)
+}
+
+/// Prints a line of the log in Jepsen's format.
+pub fn log(level: &str, text: &str) {
+    let time = timestamp();
+    print(&format!(
+        "{level} [{time}] jepsen test runner - jepsen.core {text}"
+    ));
+}
+
+/// Prints the results map and the verdict, which end the output.
+pub fn conclude(results: &Results) {
+    log("INFO", &conclusion(results));
+}

@@ -1,0 +1,236 @@
+//! What the user sees while a run goes on.
+
+use std::cell::Cell;
+use std::io::{self, IsTerminal};
+use std::path::Path;
+use std::time::Duration;
+
+use indicatif::{ProgressBar, ProgressStyle};
+use jiff::Zoned;
+
+use super::as_maelstrom;
+use super::summary::verdict_line;
+use crate::check::Results;
+use crate::history::{Kind, Operation};
+use crate::report::LineStream;
+use crate::spec::Verbosity;
+use eddy_bench::limits::RUN_LOG_BYTES;
+use eddy_bench::runner::Observer;
+use eddy_bench::stderr::say;
+use eddy_bench::store::is_copied_link;
+use eddy_bench::terminal::escaped;
+pub(crate) use eddy_bench::terminal::print;
+use eddy_bench::trace::{Faults, counted};
+
+/// The interval at which the spinner of the last phases moves.
+const TICK_INTERVAL: Duration = Duration::from_millis(120);
+
+/// The number of entries from which on a history takes seconds to judge and to write.
+const LARGE_HISTORY: usize = 200_000;
+
+/// Returns what to do where there is no store.
+pub fn no_store(path: &Path) -> String {
+    format!(
+        "there is no store at {}: `eddy test` creates ./store when it performs a run; run eddy in the \
+         directory where you ran the tests, or name the store with --store DIR",
+        path.display()
+    )
+}
+
+/// Returns a warning if `path` is a `latest` or `current` that is no longer a link.
+pub fn stale_link(path: &Path) -> Option<String> {
+    is_copied_link(path).then(|| {
+        let path = path.display();
+        format!("{path} is a directory, not a link, so it may not be the newest run; `eddy list` shows the runs")
+    })
+}
+
+/// Returns the end of Maelstrom's log: the results map, and the verdict in the last line.
+pub fn conclusion(results: &Results) -> String {
+    format!("{results:#}\n\n\n{}", verdict_line(results.verdict()))
+}
+
+/// Follows a run: on standard error with a few lines or a progress bar, and in `eddy.log`.
+pub struct Console {
+    /// `None` if the file could not be created.
+    log: Option<LineStream<String>>,
+    /// The size of the notes that were meant for the log.
+    noted_bytes: Cell<usize>,
+    bar: Option<ProgressBar>,
+    shows_progress: bool,
+    verbosity: Verbosity,
+    operations: usize,
+    failures: usize,
+    faults: Faults,
+}
+
+impl Console {
+    /// Creates a console that also writes to `log`.
+    pub fn new(log: Option<LineStream<String>>, verbosity: Verbosity) -> Console {
+        Console {
+            log,
+            noted_bytes: Cell::new(0),
+            bar: None,
+            // Maelstrom's log of every operation takes the place of a progress bar.
+            shows_progress: verbosity != Verbosity::Quiet
+                && !as_maelstrom::is_enabled()
+                && io::stderr().is_terminal(),
+            verbosity,
+            operations: 0,
+            failures: 0,
+            faults: Faults::default(),
+        }
+    }
+
+    /// Writes a line on the console and in the log.
+    pub fn say(&mut self, text: &str) {
+        self.note("INFO", text, self.verbosity == Verbosity::Log);
+    }
+
+    /// Says that the judging of a history of so many entries begins.
+    pub fn begin_analysis(&mut self, entries: usize) {
+        self.say("Analyzing...");
+        self.spin_if_long("Analyzing", entries);
+    }
+
+    /// Notes that the files of a run are written, whose verdict was printed. That stays the last line, so only a
+    /// terminal shows the progress, until it is over.
+    pub fn begin_writing(&mut self, entries: usize) {
+        self.spin_if_long("Writing the history and the pages of", entries);
+    }
+
+    fn spin_if_long(&mut self, what: &str, entries: usize) {
+        if self.shows_progress && entries >= LARGE_HISTORY {
+            self.spin(format!("{what} {}", counted(entries / 2, "operation")));
+        }
+    }
+
+    /// Shows a phase of unknown length.
+    fn spin(&mut self, text: String) {
+        let bar = self.bar.get_or_insert_with(ProgressBar::new_spinner);
+        let style = ProgressStyle::with_template("{spinner} {msg} {elapsed}");
+        bar.set_style(style.expect("the template is well-formed"));
+        bar.set_message(escaped(&text).into_owned());
+        bar.reset_elapsed();
+        bar.enable_steady_tick(TICK_INTERVAL);
+    }
+
+    /// Removes the progress bar, so that the verdict can be printed.
+    pub fn clear(&mut self) {
+        if let Some(bar) = self.bar.take() {
+            bar.finish_and_clear();
+        }
+    }
+
+    /// Removes the progress bar and closes the log. Returns why the log could not be written, if it
+    /// could not.
+    pub fn finish(&mut self) -> Option<String> {
+        self.clear();
+        let error = self.log.take()?.finish().err()?;
+        Some(format!("not written: {error:#}"))
+    }
+
+    fn note(&self, level: &str, text: &str, is_shown: bool) {
+        let before = self.noted_bytes.get();
+        self.noted_bytes.set(before + text.len());
+        if !RUN_LOG_BYTES.is_exceeded_by(before + text.len()) {
+            self.log(level, text);
+        } else if !RUN_LOG_BYTES.is_exceeded_by(before) {
+            self.log(
+                "WARN",
+                &format!("the log reached its limit of {RUN_LOG_BYTES}; only the results follow"),
+            );
+        }
+        let line = format!("{level} [{}] eddy - {text}", timestamp());
+        match &self.bar {
+            _ if !is_shown => {}
+            _ if as_maelstrom::is_enabled() => as_maelstrom::log(level, text),
+            Some(bar) => bar.suspend(|| say(line)),
+            None => say(line),
+        }
+    }
+
+    /// Ends the log as upstream does: with the results and, in the last line, the verdict.
+    pub fn conclude(&mut self, results: &Results) {
+        self.log("INFO", &conclusion(results));
+    }
+
+    /// Writes a line in the log only.
+    pub fn log(&self, level: &str, text: &str) {
+        if let Some(log) = &self.log {
+            log.push(format!("{} {level}\t{text}", timestamp()));
+        }
+    }
+
+    fn message(&self, elapsed: Duration, total: Duration) -> String {
+        let counts = format!(
+            "{}, {} not ok",
+            counted(self.operations, "operation"),
+            self.failures
+        );
+        if elapsed + Duration::from_secs(1) >= total {
+            return format!("{counts}, waiting for the last ones");
+        }
+        format!("{counts}, {}", in_force(&self.faults))
+    }
+}
+
+pub fn timestamp() -> String {
+    Zoned::now().strftime("%Y-%m-%d %H:%M:%S,%3f").to_string()
+}
+
+impl Observer for Console {
+    fn operation(&mut self, operation: &Operation) {
+        if as_maelstrom::is_enabled() {
+            let mut line = String::new();
+            operation.write_text(&mut line);
+            self.say(&line);
+        }
+        match (operation.is_client(), operation.kind) {
+            (true, Kind::Invoke) => self.operations += 1,
+            (true, Kind::Fail | Kind::Info) => self.failures += 1,
+            (true, Kind::Ok) => {}
+            (false, _) => self.faults.see(operation),
+        }
+    }
+
+    fn milestone(&mut self, text: &str) {
+        self.say(text);
+        // The main phase is over: what follows has no known length.
+        if self.bar.is_some() {
+            self.spin(text.to_owned());
+        }
+    }
+
+    fn warning(&mut self, text: &str) {
+        self.note("WARN", text, self.verbosity != Verbosity::Quiet);
+    }
+
+    fn progress(&mut self, elapsed: Duration, total: Duration) {
+        if !self.shows_progress {
+            return;
+        }
+        let bar = self.bar.get_or_insert_with(|| {
+            let style = ProgressStyle::with_template("{bar:32} {pos}/{len} s  {msg}");
+            let style = style.expect("the template is well-formed");
+            ProgressBar::new(total.as_secs()).with_style(style)
+        });
+        if bar.position() != elapsed.as_secs() || elapsed.is_zero() {
+            bar.set_position(elapsed.as_secs());
+            let message = self.message(elapsed, total);
+            if let Some(bar) = &self.bar {
+                bar.set_message(message);
+            }
+        }
+    }
+}
+
+/// Returns the faults in force in a few words.
+fn in_force(faults: &Faults) -> String {
+    let mut names: Vec<&str> = faults.in_force().map(|fault| &*fault.name).collect();
+    names.dedup();
+    match names.is_empty() {
+        true => "no fault".to_owned(),
+        false => format!("faults: {}", names.join(", ")),
+    }
+}

@@ -1,0 +1,183 @@
+//! A run that was judged, and what is written about it.
+
+use std::path::PathBuf;
+use std::thread;
+
+use super::console::Console;
+use crate::check::{Results, Verdict};
+use crate::history::History;
+use crate::net::Journal;
+use crate::report::{self, MessageTable, RunDirectory, RunRecord, RunResults, RunSummary};
+use eddy_bench::host::Interrupts;
+use eddy_bench::runner::{Warning, WarningKind};
+use eddy_bench::story::Replay;
+
+/// A run that was judged.
+pub struct Finished {
+    /// What the checkers say.
+    pub results: Results,
+    /// What the clients saw.
+    pub history: History,
+    /// What was run.
+    pub record: RunRecord,
+    /// What the user should know whatever the verdict is.
+    pub warnings: Vec<Warning>,
+    /// The files that could not be written, and why.
+    pub unwritten: Vec<String>,
+    /// The directory of the run.
+    pub directory: PathBuf,
+    /// Whether the user ended the run before its time. Then the verdict is unknown, unless what was seen proves
+    /// an anomaly.
+    pub is_interrupted: bool,
+    /// Whether `--deny-warnings` was given.
+    pub denies_warnings: bool,
+    /// Whether the pages are still to be drawn.
+    pub(super) has_pages_to_come: bool,
+}
+
+impl Finished {
+    /// Returns the path of the run's page; `None` if it could not be written.
+    pub fn page(&self) -> Option<PathBuf> {
+        let page = self.directory.join("index.html");
+        (self.has_pages_to_come || page.is_file()).then_some(page)
+    }
+
+    /// Returns the content of `results.json`.
+    pub fn to_json(&self) -> serde_json::Value {
+        let page = self.page();
+        let whole = RunResults {
+            results: &self.results,
+            history: &self.history,
+            record: Some(&self.record),
+            warnings: &self.warnings,
+            page: page.as_deref(),
+        };
+        whole.to_json()
+    }
+
+    /// Writes the results.
+    fn write(&mut self, directory: &RunDirectory) {
+        let json = self.to_json();
+        let missing = directory.write_results(&self.results, &json);
+        self.unwritten.extend(missing);
+    }
+}
+
+/// A run whose verdict is known and in the store. What takes long in a large run is still to be written: the other
+/// forms of its history, and its pages.
+pub struct Judged {
+    pub(super) finished: Finished,
+    pub(super) directory: RunDirectory,
+    pub(super) journal: Journal,
+    /// The messages of the run, if they were read.
+    pub(super) messages: Option<MessageTable>,
+    pub(super) interrupts: Interrupts,
+    pub(super) console: Console,
+}
+
+impl Judged {
+    /// Returns the run with its verdict.
+    pub fn finished(&self) -> &Finished {
+        &self.finished
+    }
+
+    /// Tests the cause of a simulated run's anomaly by replays, unless the run turned out not to be deterministic.
+    pub fn test_cause(&mut self, replay: Replay<'_>) {
+        let Finished {
+            results,
+            history,
+            record,
+            warnings,
+            ..
+        } = &mut self.finished;
+        let differs = warnings
+            .iter()
+            .any(|warning| warning.kind == WarningKind::ReplayDiffers);
+        if results.workload().verdict() != Verdict::Invalid || differs {
+            return;
+        }
+        let (messages, _) = report::explain(
+            self.directory.path(),
+            &RunSummary::of(record, history),
+            None,
+        );
+        if let Some(messages) = messages.filter(|table| !table.is_truncated()) {
+            self.console.say("Looking for the cause");
+            results.test_story(history, &messages, replay);
+        }
+    }
+
+    /// Looks for the cause in the messages if something is wrong, and completes what scripts read once they see the
+    /// verdict: the results, the log and the links `latest`.
+    pub fn explain(&mut self) {
+        let Judged {
+            finished,
+            directory,
+            journal,
+            messages,
+            ..
+        } = self;
+        if finished.results.verdict() != Verdict::Valid {
+            let summary = RunSummary {
+                journal: Some(journal),
+                ..RunSummary::of(&finished.record, &finished.history)
+            };
+            let results = Some(&mut finished.results);
+            let (found, warnings) = report::explain(directory.path(), &summary, results);
+            *messages = found;
+            finished.unwritten.extend(warnings);
+        }
+        report::attach_reports(&mut finished.results, None, None, None);
+        let console = &mut self.console;
+        self.interrupts.undisturbed(|| {
+            finished.write(directory);
+            let page = directory.file("index.html");
+            console.log(
+                "INFO",
+                &format!("Analysis complete: see {}", page.display()),
+            );
+            console.conclude(&finished.results);
+            finished.unwritten.extend(console.finish());
+            finished.unwritten.extend(directory.link_latest());
+        });
+    }
+
+    /// Writes all other files, on two threads.
+    pub fn write_files(self) -> Finished {
+        let Judged {
+            mut finished,
+            directory,
+            journal,
+            messages,
+            interrupts,
+            mut console,
+        } = self;
+        console.begin_writing(finished.history.len());
+        let (history, results) = (&finished.history, &mut finished.results);
+        let summary = RunSummary {
+            journal: Some(&journal),
+            ..RunSummary::of(&finished.record, history)
+        };
+        let missing = thread::scope(|scope| {
+            let writing = scope.spawn(|| directory.write_history(history));
+            let (messages, mut missing) = match messages {
+                Some(_) => (messages, Vec::new()),
+                None => report::explain(directory.path(), &summary, None),
+            };
+            missing.extend(report::draw(
+                directory.path(),
+                &summary,
+                messages.as_ref(),
+                Some(results),
+                &["history.jsonl", "history.txt"],
+            ));
+            missing.extend(writing.join().expect("writing a history does not panic"));
+            missing
+        });
+        finished.unwritten.extend(missing);
+        finished.has_pages_to_come = false;
+        interrupts.undisturbed(|| finished.write(&directory));
+        console.clear();
+        finished
+    }
+}

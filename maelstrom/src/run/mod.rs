@@ -1,0 +1,19 @@
+//! One run of a node program: its console, its files in the store, its summary, and the search for a smaller one.
+
+pub mod as_maelstrom;
+pub mod console;
+mod finished;
+mod perform;
+mod recorder;
+mod replay;
+mod result;
+pub mod shrink;
+mod summary;
+mod unjudged;
+mod warnings;
+
+pub use finished::{Finished, Judged};
+pub use perform::{Audience, Crashed, judge_run, perform};
+pub use replay::WHY_REPLAYS_DIFFER;
+pub use result::{failed_run, in_memory, in_memory_with_replay, stored};
+pub use summary::{Summary, bug_line, verdict_line};

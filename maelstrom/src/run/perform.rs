@@ -1,0 +1,264 @@
+//! One run of a node program, in real or virtual time, from the store's directory to the verdict.
+
+use std::fmt;
+use std::path::{Path, PathBuf};
+
+use anyhow::Result;
+
+use super::recorder::{Recorder, SCHEDULE_FILE, note};
+use super::replay::note_replay;
+use super::{Finished, Judged, unjudged};
+use crate::check::{self, Results, Verdict};
+use crate::live::Live;
+use crate::report::{self, RunDirectory, RunRecord, RunSummary};
+use crate::results::{Metrics, beside_limits};
+use crate::seed::Seed;
+use crate::spec::{RunPlan, TestSpec, Verbosity, ends_all_runs, record};
+use crate::steering::Person;
+use eddy_bench::host::{self, Interrupted, Interrupts, ProcessHost, SupervisedHost};
+use eddy_bench::runner::{self, Observer, Outcome, Past, Plan};
+
+/// Up to this many operations per second, nodes in real time are asked to report their state. Above it, reporting would
+/// distort the latencies.
+const WATCHED_RATE_MAX: f64 = 20.0;
+
+/// Those who watch and steer a run while it goes on.
+pub struct Audience<'a> {
+    /// Where they watch.
+    pub live: &'a Live,
+    /// What they want.
+    pub commands: Person,
+    /// What happened before, and the command that goes on from there again, if the run goes on from a moment of an
+    /// earlier one.
+    pub past: Option<(Past, String)>,
+}
+
+/// The error of a run in which a node crashed or did not start.
+#[derive(Debug)]
+pub struct Crashed {
+    /// What happened.
+    pub cause: String,
+    /// The command that replays the run, if it was simulated.
+    replay: Option<String>,
+    /// The directory of the run.
+    pub directory: PathBuf,
+}
+
+impl fmt::Display for Crashed {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "the run aborted. {}", self.cause)?;
+        if let Some(command) = &self.replay {
+            write!(f, "\nreplay: {command}")?;
+        }
+        let place = self.directory.display();
+        write!(
+            f,
+            "\nThe operations until then are in {place}; check them with: eddy analyze {place}"
+        )
+    }
+}
+
+impl std::error::Error for Crashed {}
+
+/// Performs one run, judges it, and writes everything about it to the store, as [`judge_run`] and
+/// [`Judged::write_files`] do.
+///
+/// # Errors
+///
+/// Those of [`judge_run`].
+pub fn perform(spec: &TestSpec, seed: Seed, verbosity: Verbosity) -> Result<Finished> {
+    judge_run(spec, seed, verbosity, None).map(Judged::write_files)
+}
+
+/// Performs one run and judges it, before an audience if there is one. The verdict is in the store then, beside the
+/// operations and the messages. Files that cannot be written do not cost it; see [`Finished::unwritten`].
+///
+/// Ctrl-C and SIGTERM end the run, and what it saw is judged. If they come during the analysis, it goes on. A
+/// second request ends this process, and leaves an unknown verdict.
+///
+/// # Errors
+///
+/// The node program cannot be run, a node crashed or did not initialise, or the run's directory
+/// cannot be created. What was observed of a run that aborted is in the store all the same. The error is
+/// [`Interrupted`] if the user asked this process to end before the run began.
+pub fn judge_run(
+    spec: &TestSpec,
+    seed: Seed,
+    verbosity: Verbosity,
+    audience: Option<Audience<'_>>,
+) -> Result<Judged> {
+    let interrupts = Interrupts::watch()?;
+    if interrupts.arrived() {
+        return Err(Interrupted.into());
+    }
+    let command = host::Command::new(spec.options.program(), spec.options.node_args.clone())?;
+    if spec.options.is_simulated() {
+        SupervisedHost::check_available()?;
+    }
+    let mut directory = RunDirectory::create(Path::new("store"), spec.workload.name())?;
+    let mut repeated = spec.clone();
+    if audience.is_some() || spec.commands.is_some() && spec.options.schedule.is_none() {
+        // What repeats the run is a test with the commands that were given.
+        repeated.options.schedule = Some(directory.file(SCHEDULE_FILE));
+    }
+    let run = RunPlan::new(&repeated, seed).map_err(anyhow::Error::msg)?;
+    let mut record = record(&run, &command);
+    if let Some((_, repeat)) = audience.iter().find_map(|audience| audience.past.as_ref()) {
+        record.command = Some(repeat.clone());
+    }
+    let mut unwritten = Vec::new();
+    note(&mut unwritten, directory.begin(&record));
+    let output = spec.options.output();
+    unjudged::prepare(&interrupts, &directory, &record, true, output);
+    let reporter = audience
+        .as_ref()
+        .map(|audience| audience.live.reporter.clone());
+    let mut recorder = Recorder::create(&directory, spec, verbosity, reporter, &mut unwritten);
+    recorder.console.say(&record.description);
+    let launching = format!("launching {}", record.program.join(" "));
+    recorder.console.say(&launching);
+    let outcome = observe(&run, command, &directory, audience, &mut recorder);
+    let mut console = recorder.finish(&mut unwritten);
+    let mut outcome = outcome.inspect_err(|error| {
+        // The error that follows is printed in any case.
+        let _ = directory.write_failure(&format!("{error:#}"));
+    })?;
+    let failure = outcome.failure.take();
+    let is_interrupted = failure
+        .as_ref()
+        .is_some_and(|error| error.is::<Interrupted>());
+    console.say(match is_interrupted {
+        true => "Interrupted; the verdict on what was seen follows",
+        false => "Run complete",
+    });
+    if let Some(failure) = failure.filter(|_| !is_interrupted) {
+        let has_crashed = !ends_all_runs(&failure);
+        let is_replayable = has_crashed && spec.options.is_simulated();
+        if is_replayable {
+            note_replay(spec, seed, &directory, &mut console);
+        }
+        unwritten.extend(directory.write_history(&outcome.history));
+        for problem in unwritten {
+            console.warning(&problem);
+        }
+        write_aborted(&directory, &record, &outcome, &failure);
+        let failure = if has_crashed {
+            anyhow::Error::new(Crashed {
+                cause: format!("{failure:#}"),
+                replay: record.command.filter(|_| is_replayable),
+                directory: directory.path().to_owned(),
+            })
+        } else {
+            failure
+        };
+        console.log("ERROR", &format!("{failure:#}"));
+        let _ = console.finish();
+        return Err(failure);
+    }
+    unjudged::prepare(&interrupts, &directory, &record, is_interrupted, output);
+    if is_interrupted {
+        // Whoever interrupts a run may kill it before it is judged.
+        unjudged::write(&directory, &record, true);
+    }
+    console.begin_analysis(outcome.history.len());
+    let results = judge(&run, &outcome, is_interrupted);
+    if spec.options.is_simulated() && !is_interrupted && results.verdict() != Verdict::Valid {
+        outcome
+            .warnings
+            .extend(note_replay(spec, seed, &directory, &mut console));
+    }
+    let finished = Finished {
+        results,
+        history: outcome.history,
+        record,
+        warnings: outcome.warnings,
+        unwritten,
+        directory: directory.path().to_owned(),
+        is_interrupted,
+        denies_warnings: spec.options.deny_warnings,
+        has_pages_to_come: true,
+    };
+    let mut judged = Judged {
+        finished,
+        directory,
+        journal: outcome.journal,
+        messages: None,
+        interrupts,
+        console,
+    };
+    if spec.options.is_simulated() {
+        judged.test_cause(&|intervention| {
+            let replay = run.for_runner();
+            replay.faults.borrow_mut().intervene(intervention);
+            run.simulate(replay).ok()?.into_checked_history()
+        });
+    }
+    judged.explain();
+    Ok(judged)
+}
+
+/// Judges what was seen of a run.
+fn judge(run: &RunPlan<'_>, outcome: &Outcome, is_interrupted: bool) -> Results {
+    let history = &outcome.history;
+    let net = outcome.journal.to_edn(outcome.operations());
+    let mut results = check::check(history, &*run.test.workload, &run.settings, Some(net));
+    if is_interrupted {
+        results.interrupt(outcome.ended_at);
+    }
+    let metrics = Metrics::read(&results.to_edn(), history);
+    let challenges = run.official().iter();
+    let limits = challenges.filter_map(|suite| beside_limits(suite, &metrics));
+    results.set_targets(limits.collect());
+    results
+}
+
+/// Runs the nodes and the clients.
+fn observe(
+    run: &RunPlan<'_>,
+    command: host::Command,
+    directory: &RunDirectory,
+    audience: Option<Audience<'_>>,
+    recorder: &mut Recorder,
+) -> Result<Outcome> {
+    let options = &run.test.options;
+    let (nodes, log_dir) = (&run.settings.nodes, directory.file("node-logs"));
+    let mut plan = Plan {
+        message_log: recorder.messages.take(),
+        log_sent: options.log_net_send,
+        log_received: options.log_net_recv,
+        ..run.for_runner()
+    };
+    if options.is_simulated() {
+        let mut host = SupervisedHost::new(command, nodes, Some(&log_dir), run.seed_of_nodes())?
+            .echo_stderr(options.log_stderr)
+            .limit_messages(run.test.message_limit);
+        return Ok(runner::run(plan, &mut host, recorder));
+    }
+    let mut host = ProcessHost::new(command, nodes, &log_dir)?
+        .echo_stderr(options.log_stderr)
+        .watch_states(audience.is_some() || run.settings.rate <= WATCHED_RATE_MAX);
+    if let Some(audience) = audience {
+        let waker = host.waker()?;
+        audience.live.attach(directory.path(), move || waker.wake());
+        plan.past = audience.past.map(|(past, _)| past);
+        plan.steering = Some(Box::new(audience.commands));
+    }
+    Ok(runner::run(plan, &mut host, recorder))
+}
+
+/// Writes the remaining files of a run that aborted.
+fn write_aborted(
+    directory: &RunDirectory,
+    record: &RunRecord,
+    outcome: &Outcome,
+    failure: &anyhow::Error,
+) {
+    // The disk may be full. The failure is what matters, and it is printed in any case.
+    let _ = directory.write_failure(&format!("{failure:#}"));
+    let summary = RunSummary {
+        journal: Some(&outcome.journal),
+        failure: Some(failure),
+        ..RunSummary::of(record, &outcome.history)
+    };
+    let _ = report::write(directory.path(), &summary, None);
+}

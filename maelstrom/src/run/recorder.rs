@@ -1,0 +1,144 @@
+//! Who follows a run while it goes on: the console, the files of the store, and those who watch it live.
+
+use std::fs::File;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use anyhow::{Context, Result};
+
+use super::console::Console;
+use crate::history::Operation;
+use crate::live::Reporter;
+use crate::net::MessageLog;
+use crate::report::{LineStream, MESSAGES_FILE, RunDirectory};
+use crate::spec::{TestSpec, Verbosity};
+use crate::steering::{Command, ScheduledCommand};
+use eddy_bench::runner::Observer;
+use eddy_bench::trace::NodeState;
+
+/// The file in a run's directory with the commands that it followed.
+pub const SCHEDULE_FILE: &str = "schedule.jsonl";
+
+/// Adds the failure to write a file to the list of what could not be written.
+pub fn note(unwritten: &mut Vec<String>, written: Result<()>) {
+    unwritten.extend(written.err().map(|error| format!("not written: {error:#}")));
+}
+
+/// Returns a file; `None` if it could not be created, which is added to the list of what could not be written.
+fn created<T>(unwritten: &mut Vec<String>, file: Result<T>) -> Option<T> {
+    file.map_err(|error| note(unwritten, Err(error))).ok()
+}
+
+/// Follows a run on the console and in the store.
+pub struct Recorder {
+    pub console: Console,
+    /// `None` if the file could not be created.
+    history: Option<LineStream<Operation>>,
+    /// `None` if the file could not be created, or once the run has it.
+    pub messages: Option<MessageLog>,
+    /// `None` if the run follows no commands, or the file could not be created.
+    commands: Option<LineStream<ScheduledCommand>>,
+    /// Where the run is.
+    directory: PathBuf,
+    /// `None` until a node says its state.
+    states: Option<Result<LineStream<NodeState>>>,
+    /// Tells those who watch the run.
+    reporter: Option<Reporter>,
+}
+
+impl Recorder {
+    /// Creates the files that are written during the run.
+    pub fn create(
+        directory: &RunDirectory,
+        spec: &TestSpec,
+        verbosity: Verbosity,
+        reporter: Option<Reporter>,
+        unwritten: &mut Vec<String>,
+    ) -> Recorder {
+        let messages = directory.file(MESSAGES_FILE);
+        let messages = File::create(&messages)
+            .map(|file| match &reporter {
+                None => MessageLog::new(file),
+                Some(reporter) => MessageLog::new(reporter.with_messages(file)).at_once(),
+            })
+            .with_context(|| format!("{}", messages.display()));
+        let has_commands = spec.commands.is_some() || reporter.is_some();
+        let commands = has_commands.then(|| {
+            LineStream::create(
+                &directory.file(SCHEDULE_FILE),
+                |command: &ScheduledCommand, line: &mut String| line.push_str(&command.to_line()),
+            )
+        });
+        let log = created(unwritten, directory.log_stream());
+        Recorder {
+            console: Console::new(log, verbosity),
+            history: created(unwritten, directory.history_stream()),
+            messages: created(unwritten, messages),
+            commands: commands.and_then(|file| created(unwritten, file)),
+            directory: directory.path().to_owned(),
+            states: None,
+            reporter,
+        }
+    }
+
+    /// Returns who else follows the run.
+    fn others(&mut self) -> impl Iterator<Item = &mut dyn Observer> {
+        let reporter = self.reporter.as_mut().map(|reporter| reporter as _);
+        [&mut self.console as _].into_iter().chain(reporter)
+    }
+
+    /// Closes the history, and returns the console.
+    pub fn finish(self, unwritten: &mut Vec<String>) -> Console {
+        let written = [
+            self.history.map(LineStream::finish),
+            self.commands.map(LineStream::finish),
+            self.states.map(|states| states?.finish()),
+        ];
+        for written in written.into_iter().flatten() {
+            note(unwritten, written);
+        }
+        self.console
+    }
+}
+
+impl Observer for Recorder {
+    fn operation(&mut self, operation: &Operation) {
+        if let Some(history) = &self.history {
+            history.push(operation.clone());
+        }
+        self.others().for_each(|other| other.operation(operation));
+    }
+
+    fn command(&mut self, at: Duration, command: &Command) {
+        if let Some(commands) = &self.commands {
+            let command = command.clone();
+            commands.push(ScheduledCommand { at, command });
+        }
+        self.others().for_each(|other| other.command(at, command));
+    }
+
+    fn state(&mut self, state: &NodeState) {
+        let directory = &self.directory;
+        let stream = || RunDirectory::open(directory).state_stream();
+        if let Ok(states) = self.states.get_or_insert_with(stream) {
+            states.push(state.clone());
+        }
+        self.others().for_each(|other| other.state(state));
+    }
+
+    fn milestone(&mut self, text: &str) {
+        self.others().for_each(|other| other.milestone(text));
+    }
+
+    fn warning(&mut self, text: &str) {
+        self.others().for_each(|other| other.warning(text));
+    }
+
+    fn progress(&mut self, elapsed: Duration, total: Duration) {
+        match &mut self.reporter {
+            // Nobody knows how long people play.
+            Some(reporter) => reporter.progress(elapsed, total),
+            None => self.console.progress(elapsed, total),
+        }
+    }
+}

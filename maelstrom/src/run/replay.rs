@@ -1,0 +1,67 @@
+//! The check that a failing simulated run replays exactly.
+
+use anyhow::Result;
+
+use super::console::Console;
+use crate::report::{MESSAGES_FILE, RunDirectory};
+use crate::seed::Seed;
+use crate::simulation::{Warning, WarningKind, first_differing_message};
+use crate::spec::TestSpec;
+use eddy_bench::host::Interrupted;
+use eddy_bench::runner::Observer;
+
+/// What to look for if a replay differs.
+pub const WHY_REPLAYS_DIFFER: &str = "The program depends on something that the seed does not control, such as a \
+     file outside $EDDY_DATA_DIR and $TMPDIR, an environment variable, or the CPU's random number generator, so the replay command may give another result.";
+
+/// Replays a seed whose first run logged `messages`. Returns the first message that differs, if any does.
+///
+/// # Errors
+///
+/// Those of [`TestSpec::simulate`], or `messages` is malformed.
+pub fn check_replay(spec: &TestSpec, seed: Seed, messages: &[u8]) -> Result<Option<String>> {
+    let replay = spec.simulate(seed)?;
+    let replayed = replay
+        .message_log()
+        .expect("a simulated run logs its messages");
+    first_differing_message(messages, &replayed)
+}
+
+/// Replays a stored run. If the replay differs or fails, warns on the console and returns the same warning for the results.
+pub fn note_replay(
+    spec: &TestSpec,
+    seed: Seed,
+    stored: &RunDirectory,
+    console: &mut Console,
+) -> Option<Warning> {
+    console.say("Replaying the seed, to check that it gives the same messages");
+    let difference = std::fs::read(stored.file(MESSAGES_FILE))
+        .map_err(anyhow::Error::from)
+        .and_then(|messages| check_replay(spec, seed, &messages));
+    let first = match difference {
+        Ok(difference) => {
+            let difference = difference?;
+            console.warning(&format!(
+                "The replay differs from the first run: {difference}\n{WHY_REPLAYS_DIFFER}"
+            ));
+            difference
+        }
+        Err(error) if error.is::<Interrupted>() => return None,
+        Err(error) => {
+            let problem = format!("the replay could not be compared with the first run: {error:#}");
+            console.warning(&problem);
+            problem
+        }
+    };
+    Some(replay_differs(first))
+}
+
+/// Returns the warning about a replay that differs in this way.
+pub fn replay_differs(first: String) -> Warning {
+    Warning {
+        kind: WarningKind::ReplayDiffers,
+        node: None,
+        count: 1,
+        first,
+    }
+}

@@ -1,0 +1,133 @@
+//! Turns Eddy's runs, stored or in memory, into their [`RunResult`].
+
+use anyhow::Result;
+use eddy_bench::host::{CannotSimulate, Interrupted};
+use eddy_bench::stderr::say;
+
+use super::replay::{check_replay, replay_differs};
+use super::warnings::by_kind;
+use super::{Crashed, Finished, perform};
+use crate::check::{Results, Verdict};
+use crate::history::History;
+use crate::results::{Ending, Metrics, RunResult};
+use crate::seed::Seed;
+use crate::simulation::{Run, Warning};
+use crate::spec::{TestSpec, Verbosity, command_line};
+
+/// Performs a run and writes it to the store.
+///
+/// # Errors
+///
+/// Those of [`perform`], which [`failed_run`] turns into a result.
+pub fn stored(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
+    let finished = perform(spec, seed, Verbosity::Quiet)?;
+    for problem in &finished.unwritten {
+        say(format_args!("{}: {problem}", finished.directory.display()));
+    }
+    if finished.is_interrupted {
+        return Err(Interrupted.into());
+    }
+    Ok(finished.to_result())
+}
+
+/// Simulates a run without writing it to the store.
+///
+/// # Errors
+///
+/// Those of [`TestSpec::simulate`].
+pub fn in_memory(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
+    Ok(of_simulation(spec, seed, &spec.simulate(seed)?))
+}
+
+/// Simulates a run as [`in_memory`] does. If it fails, replays it and warns if the replay differs.
+///
+/// # Errors
+///
+/// Those of [`TestSpec::simulate`].
+pub fn in_memory_with_replay(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
+    let run = spec.simulate(seed)?;
+    let mut result = of_simulation(spec, seed, &run);
+    if let Some(messages) = run.message_log().filter(|_| result.has_failed()) {
+        let difference = check_replay(spec, seed, &messages)?;
+        result.warnings.extend(difference.map(replay_differs));
+    }
+    Ok(result)
+}
+
+/// Returns the result of a run that ended with an error instead of a verdict.
+pub fn failed_run(spec: &TestSpec, seed: Seed, error: &anyhow::Error) -> RunResult {
+    let crashed = error.downcast_ref::<Crashed>();
+    let cause = crashed.map_or_else(|| format!("{error:#}"), |crashed| crashed.cause.clone());
+    RunResult {
+        seed: Some(seed.0),
+        ending: if error.is::<CannotSimulate>() {
+            Ending::NotSimulated
+        } else {
+            Ending::Aborted
+        },
+        replay: Some(command_line(spec, seed)),
+        directory: crashed.map(|crashed| crashed.directory.clone()),
+        ..RunResult::aborted(cause)
+    }
+}
+
+impl Finished {
+    /// Returns the result of the run.
+    pub fn to_result(&self) -> RunResult {
+        RunResult {
+            seed: Some(self.record.seed),
+            replay: self.record.command.clone(),
+            directory: Some(self.directory.clone()),
+            ..checked(
+                &self.results,
+                &self.history,
+                &self.warnings,
+                self.denies_warnings,
+            )
+        }
+    }
+}
+
+fn of_simulation(spec: &TestSpec, seed: Seed, run: &Run) -> RunResult {
+    let mut results = run.results().clone();
+    let result = if let Some(failure) = run.failure() {
+        RunResult {
+            warnings: run.warnings().to_vec(),
+            ..RunResult::aborted(format!("{failure:#}"))
+        }
+    } else {
+        if results.verdict() != Verdict::Valid {
+            results.tell_story(run.history(), Some(&run.message_table()));
+        }
+        checked(
+            &results,
+            run.history(),
+            run.warnings(),
+            spec.options.deny_warnings,
+        )
+    };
+    RunResult {
+        seed: Some(seed.0),
+        replay: Some(command_line(spec, seed)),
+        operations: run.operations(),
+        virtual_time: run.virtual_time(),
+        ..result
+    }
+}
+
+fn checked(
+    results: &Results,
+    history: &History,
+    warnings: &[Warning],
+    denies_warnings: bool,
+) -> RunResult {
+    let lines = [by_kind(warnings), results.remarks()].concat();
+    let is_denied = denies_warnings && results.verdict() == Verdict::Valid && !lines.is_empty();
+    RunResult {
+        explanation: results.explanation(),
+        anomalies: results.failures(),
+        warnings: warnings.to_vec(),
+        denied_warnings: is_denied.then(|| lines.join("\n")),
+        ..RunResult::checked(Metrics::read(&results.to_edn(), history))
+    }
+}

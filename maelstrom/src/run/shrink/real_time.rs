@@ -1,0 +1,373 @@
+//! Shrinks a test that runs in real time.
+//!
+//! Runs on real processes do not repeat exactly, so a smaller test counts as failing if it fails in
+//! the same way in [`NEEDED`] of [`TRIALS`] runs. The search is greedy: from the smallest test so far
+//! it tries, one option at a time, fewer faults, nodes and clients, a shorter time, a lower rate and
+//! no latency, and starts again from each that fails. At the end the smallest test runs a few more
+//! times, from seeds that the search did not use, for the confidence with which it fails ([`lower_bound`]).
+//! If it fails in none of them, the test before it takes its place.
+//! All of it together takes no longer than `--shrink-for`: no run begins that would end later, judged by the
+//! smallest test so far.
+
+use std::collections::BTreeSet;
+use std::time::{Duration, Instant};
+
+use super::confidence::lower_bound;
+use super::say;
+use crate::Workbench;
+use crate::net::Distribution;
+use crate::run::console::print;
+use crate::run::{Finished, perform};
+use crate::seed::Seed;
+use crate::simulation::is_same_failure;
+use crate::spec::values::parse_concurrency;
+use crate::spec::{TestOptions, TestSpec, Verbosity};
+use eddy_bench::host::Interrupted;
+use eddy_bench::text::counted;
+
+/// The runs of a smaller test, and how many of them must fail.
+const TRIALS: u64 = 3;
+const NEEDED: u64 = 2;
+
+/// The runs of the smallest test on which the confidence rests.
+const FINAL_TRIALS: u64 = 5;
+
+/// The confidence of the bound that is printed.
+const CONFIDENCE: f64 = 0.95;
+
+/// The time limit of the search unless `--shrink-for` sets one, in seconds.
+const DEFAULT_SECONDS: u64 = 300;
+
+/// Looks for the smallest test that fails as `finished` did, whose run had the seed `seed`. Prints what the search
+/// found, and returns the last failed run of that test if it is smaller.
+pub fn statistically(
+    spec: &TestSpec,
+    seed: Seed,
+    finished: &Finished,
+    bench: &Workbench,
+) -> Option<Finished> {
+    let seconds = spec.options.shrink_for.unwrap_or(DEFAULT_SECONDS);
+    // A longer limit would overflow the clock.
+    let deadline = Instant::now() + Duration::from_secs(seconds.min(u32::MAX.into()));
+    let mut search = Search {
+        wanted: finished.results.failures(),
+        faults: faults_of(finished),
+        seed,
+        deadline,
+        length: finished.history.end(),
+        is_interrupted: false,
+        runs: 0,
+    };
+    say(&format!(
+        "looking for the smallest test that fails with {}, for {seconds} s (--shrink-for): a smaller test must fail \
+         in {NEEDED} of {TRIALS} runs",
+        Vec::from_iter(search.wanted.iter().cloned()).join(", "),
+    ));
+    // The tests that failed often enough, each smaller than the one before.
+    let mut kept: Vec<Candidate> = Vec::new();
+    'search: loop {
+        for (change, options) in smaller(kept.last().map_or(spec, |last| &last.spec)) {
+            let Ok(candidate) = options.resolve(bench) else {
+                continue;
+            };
+            // At least one run is left for the end.
+            if !search.has_time_for(NEEDED + 1) {
+                break 'search;
+            }
+            let trials = search.try_out(&candidate);
+            say(&format!("{change}: {}", trials.text()));
+            if trials.are_enough() {
+                search.length = trials.longest;
+                kept.push(Candidate {
+                    spec: candidate,
+                    trials,
+                });
+                continue 'search;
+            }
+        }
+        break;
+    }
+    let confirmed = confirm(kept, |candidate| {
+        search.length = candidate.trials.longest;
+        search.measure(&candidate.spec)
+    });
+    match confirmed {
+        Some((candidate, trials)) => {
+            print(&format!("\n{}", search.outcome(&trials, true)));
+            trials.last.or(candidate.trials.last)
+        }
+        None => {
+            search.length = finished.history.end();
+            let trials = search.measure(spec);
+            print(&format!("\n{}", search.outcome(&trials, false)));
+            None
+        }
+    }
+}
+
+/// A smaller test, with the runs for which the search kept it.
+struct Candidate {
+    spec: TestSpec,
+    trials: Trials,
+}
+
+/// Returns the last candidate that fresh runs do not refute, with those runs. The search tries many tests, so some fail
+/// often enough by luck; such a test passes all its fresh runs, and the one before it takes its place.
+fn confirm<T>(candidates: Vec<T>, mut measure: impl FnMut(&T) -> Trials) -> Option<(T, Trials)> {
+    candidates.into_iter().rev().find_map(|candidate| {
+        let trials = measure(&candidate);
+        if trials.count > 0 && trials.failed == 0 {
+            say(&trials.text());
+            return None;
+        }
+        Some((candidate, trials))
+    })
+}
+
+/// Returns the kinds of fault that belong to the story of a failure, such as `partition`.
+fn faults_of(finished: &Finished) -> BTreeSet<String> {
+    let story = finished.results.story();
+    story.map_or_else(BTreeSet::new, |story| story.faults(&finished.history))
+}
+
+/// The search for the smallest test.
+struct Search {
+    /// The failures of the first run.
+    wanted: BTreeSet<String>,
+    /// The kinds of fault in the story of that run; a run that fails by another kind fails in another way.
+    faults: BTreeSet<String>,
+    seed: Seed,
+    deadline: Instant,
+    /// About how long a run of the smallest test takes.
+    length: Duration,
+    is_interrupted: bool,
+    runs: u64,
+}
+
+/// Several runs of one test.
+#[derive(Default)]
+struct Trials {
+    count: u64,
+    failed: u64,
+    /// The last run that failed.
+    last: Option<Finished>,
+    /// How long the longest run took.
+    longest: Duration,
+}
+
+impl Trials {
+    fn are_enough(&self) -> bool {
+        self.failed >= NEEDED
+    }
+
+    fn text(&self) -> String {
+        let kept = match self.are_enough() {
+            true => "kept",
+            false => "not kept",
+        };
+        format!("failed {} of {} times, {kept}", self.failed, self.count)
+    }
+}
+
+impl Search {
+    fn has_time_for(&self, runs: u64) -> bool {
+        let runs = u32::try_from(runs).unwrap_or(u32::MAX);
+        !self.is_interrupted && Instant::now() + self.length * runs <= self.deadline
+    }
+
+    /// Runs a smaller test until it has failed often enough, or can no longer.
+    fn try_out(&mut self, spec: &TestSpec) -> Trials {
+        let mut trials = Trials::default();
+        while !self.is_interrupted
+            && !trials.are_enough()
+            && trials.failed + (TRIALS - trials.count) >= NEEDED
+        {
+            let offset = trials.count;
+            self.run(spec, offset, &mut trials);
+        }
+        trials
+    }
+
+    /// Runs the smallest test from seeds that its choice does not depend on, as often as there is time.
+    fn measure(&mut self, spec: &TestSpec) -> Trials {
+        let mut trials = Trials::default();
+        if self.has_time_for(1) {
+            say(&format!(
+                "running the smallest test {FINAL_TRIALS} times, from other seeds"
+            ));
+        }
+        while self.has_time_for(1) && trials.count < FINAL_TRIALS {
+            let offset = TRIALS + trials.count;
+            self.run(spec, offset, &mut trials);
+        }
+        trials
+    }
+
+    /// Returns what the search came to, and how surely the smallest test fails, in a line.
+    fn outcome(&self, trials: &Trials, is_smaller: bool) -> String {
+        let runs = counted(self.runs as usize, "run");
+        let mut outcome = match (is_smaller, self.runs) {
+            (true, _) => format!("SHRUNK in {runs}."),
+            (false, 0) => format!(
+                "NOT SHRUNK: there was no time to try smaller tests, since a run takes {:.0} s; allow more \
+                 with --shrink-for.",
+                self.length.as_secs_f64()
+            ),
+            (false, _) => format!("NOT SHRUNK: no smaller test failed often enough, in {runs}."),
+        };
+        if self.is_interrupted {
+            outcome += " The search was interrupted.";
+        }
+        let Trials { count, failed, .. } = trials;
+        if *count == 0 && is_smaller {
+            outcome += " There was no time to confirm the smallest test with other seeds.";
+        } else if *count > 0 && *failed == 0 {
+            outcome += &format!(
+                " The test passed {count} more runs, so the failure is rare; --simulate --seeds 200 can find a seed \
+                 that replays it."
+            );
+        } else if *count > 0 {
+            outcome += &format!(
+                " The {}test failed {failed} of {count} times; with {:.0} % confidence it fails in at least \
+                 {:.0} % of runs",
+                if is_smaller { "smallest " } else { "" },
+                100.0 * CONFIDENCE,
+                100.0 * lower_bound(*failed, *count, 1.0 - CONFIDENCE)
+            );
+        }
+        outcome
+    }
+
+    fn run(&mut self, spec: &TestSpec, offset: u64, trials: &mut Trials) {
+        self.runs += 1;
+        trials.count += 1;
+        let seed = Seed(self.seed.0.wrapping_add(offset));
+        let begin = Instant::now();
+        let finished = match perform(spec, seed, Verbosity::Quiet) {
+            Ok(finished) => finished,
+            // A run that breaks off fails in another way.
+            Err(failure) => {
+                self.is_interrupted |= failure.is::<Interrupted>();
+                return;
+            }
+        };
+        trials.longest = trials.longest.max(begin.elapsed());
+        self.is_interrupted |= finished.is_interrupted;
+        let (failures, faults) = (finished.results.failures(), faults_of(&finished));
+        if is_same_failure([&failures, &self.wanted], [&faults, &self.faults]) {
+            trials.failed += 1;
+            trials.last = Some(finished);
+        }
+    }
+}
+
+/// Returns tests that are smaller by one option, the greatest steps first, with what was changed.
+fn smaller(spec: &TestSpec) -> Vec<(String, TestOptions)> {
+    let (options, settings) = (&spec.options, &spec.settings);
+    let mut candidates = Vec::new();
+    let mut add = |change: String, edit: &dyn Fn(&mut TestOptions)| {
+        let mut options = options.clone();
+        edit(&mut options);
+        candidates.push((change, options));
+    };
+    for limit in steps(options.time_limit) {
+        add(format!("{limit} s"), &|options| options.time_limit = limit);
+    }
+    let faults = options.faults();
+    for fault in &faults {
+        let mut left = faults.clone();
+        left.retain(|name| name != fault);
+        add(format!("without the fault {fault}"), &|options| {
+            options.nemesis = Some(left.join(","));
+        });
+    }
+    for count in steps(settings.nodes.len() as u64) {
+        add(counted(count as usize, "node"), &|options| {
+            options.node_count = None;
+            options.nodes = None;
+            options.nodes_file = None;
+            options.node = settings.nodes[..count as usize].to_vec();
+        });
+    }
+    for count in steps(settings.concurrency as u64) {
+        add(counted(count as usize, "client"), &|options| {
+            options.concurrency = parse_concurrency(&count.to_string()).ok();
+        });
+    }
+    if options.latency > 0 {
+        add("no latency".to_owned(), &|options| {
+            options.latency = 0;
+            options.latency_dist = Distribution::Constant;
+        });
+    }
+    if options.rate >= 2.0 {
+        let rate = (options.rate / 2.0).floor();
+        add(format!("{rate} operations per second"), &|options| {
+            options.rate = rate
+        });
+    }
+    candidates
+}
+
+/// Returns smaller numbers to try instead of a number: its half, and one less.
+fn steps(number: u64) -> Vec<u64> {
+    let mut steps = vec![number / 2, number - 1];
+    steps.dedup();
+    steps.retain(|&step| step > 0);
+    steps
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn smaller_tests_differ_in_one_option() {
+        let bench = Workbench::new();
+        let words = "--bin node -w broadcast --node-count 5 --nemesis partition,kill --latency 10 \
+                     --rate 100 --time-limit 20";
+        let spec = TestSpec::parse(words.split_whitespace().map(Into::into), &bench).unwrap();
+        let changes: Vec<String> = smaller(&spec)
+            .into_iter()
+            .map(|(change, _)| change)
+            .collect();
+        assert_eq!(
+            changes,
+            [
+                "10 s",
+                "19 s",
+                "without the fault partition",
+                "without the fault kill",
+                "2 nodes",
+                "4 nodes",
+                "2 clients",
+                "4 clients",
+                "no latency",
+                "50 operations per second",
+            ]
+        );
+        let (_, without) = smaller(&spec).swap_remove(4);
+        let spec = without.resolve(&bench).unwrap();
+        assert_eq!(spec.settings.nodes, ["n0", "n1"]);
+    }
+
+    #[test]
+    fn test_that_never_fails_again_is_not_recommended() {
+        let fresh_runs = |&failed: &u64| Trials {
+            count: FINAL_TRIALS,
+            failed,
+            ..Trials::default()
+        };
+        let chosen = |failures: Vec<u64>| confirm(failures, fresh_runs).map(|(failed, _)| failed);
+        assert_eq!(chosen(vec![5, 3, 0, 0]), Some(3));
+        assert_eq!(chosen(vec![5, 1]), Some(1));
+        assert_eq!(chosen(vec![0, 0]), None);
+    }
+
+    #[test]
+    fn smallest_number_has_no_smaller_one() {
+        assert!(steps(1).is_empty());
+        assert_eq!(steps(2), [1]);
+        assert_eq!(steps(9), [4, 8]);
+    }
+}

@@ -1,0 +1,147 @@
+//! Shrinks a simulated run with the simulator's shrinker.
+
+use std::cell::Cell;
+use std::time::{Duration, Instant};
+
+use anyhow::Result;
+use indicatif::{ProgressBar, ProgressStyle};
+
+use super::say;
+use crate::exit::usage;
+use crate::run::console::print;
+use crate::run::perform;
+use crate::seed::Seed;
+use crate::simulation::{Kept, Reduction, Run, Shrunk, shrink_budget, shrink_replays};
+use crate::spec::{TestSpec, Verbosity, command_line};
+use eddy_bench::host::{Interrupted, Interrupts};
+use eddy_bench::trace::{counted, fault_intervals};
+
+/// Shrinks the failing run of a seed, stores the smallest run and prints it. Returns whether there is one.
+///
+/// # Errors
+///
+/// The program cannot be simulated, or `EDDY_SHRINK` is not a number.
+pub fn exactly(spec: &TestSpec, seed: Seed) -> Result<bool> {
+    let interrupts = Interrupts::watch()?;
+    if interrupts.arrived() {
+        return Ok(false);
+    }
+    let budget = shrink_budget().map_err(usage)?;
+    if budget == 0 {
+        print("\nNOT SHRUNK: EDDY_SHRINK is 0.");
+        return Ok(false);
+    }
+    let began = Instant::now();
+    let limit = spec.options.shrink_for.map(Duration::from_secs);
+    let is_late = Cell::new(false);
+    let whole = Cell::new(None);
+    let spinner = spinner(spec, seed);
+    let start = start(spec);
+    let shrunk = shrink_replays(budget, start.clone(), &|reduction| {
+        if whole.get().is_some() && limit.is_some_and(|limit| began.elapsed() > limit) {
+            is_late.set(true);
+            return Err(Interrupted.into());
+        }
+        let run = spec.reduced(reduction).simulate(seed)?;
+        let size = Size::of(&run);
+        whole.set(whole.get().or(Some(size)));
+        spinner.set_message(size.to_string());
+        spinner.inc(1);
+        Ok(run)
+    });
+    spinner.finish_and_clear();
+
+    let (Some(Shrunk { reduction, trials }), Some(whole)) = (shrunk, whole.get()) else {
+        print(&format!("\nNOT SHRUNK: {}", why_not(&interrupts)));
+        return Ok(false);
+    };
+    let runs = counted(trials as usize, "run");
+    let smallest = spec.reduced(&reduction);
+    if interrupts.arrived() {
+        let command = command_line(&smallest, seed);
+        print(&format!(
+            "\nThe search was interrupted after {runs}. The smallest failing run so far:\nreplay: {command}"
+        ));
+        return Ok(false);
+    }
+    let ending = if is_late.get() {
+        " --shrink-for ended the search early, so another search may find a smaller run."
+    } else {
+        ""
+    };
+    if reduction == start {
+        print(&format!(
+            "\nNOT SHRUNK: no smaller run of seed {seed} failed in the same way, in {runs}.{ending}"
+        ));
+        return Ok(false);
+    }
+    let size = Size::of(&smallest.simulate(seed)?);
+    print(&format!(
+        "\nSHRUNK in {runs}, from {whole} to {size}.{ending}"
+    ));
+    match perform(&smallest, seed, Verbosity::Quiet) {
+        Ok(finished) => finished.print(spec.options.output()),
+        // The failure that was shrunk is a crash.
+        Err(failure) => print(&format!("{failure:#}")),
+    }
+    Ok(true)
+}
+
+/// Returns the reduction from which the search starts. It lists the commands of the schedule, so that they can be left out.
+fn start(spec: &TestSpec) -> Reduction {
+    let mut start = spec.options.simulation.shrunk.clone().unwrap_or_default();
+    if let (Kept::All, Some(commands)) = (&start.commands, &spec.commands) {
+        start.commands = Kept::Only((0..commands.len() as u64).collect());
+    }
+    start
+}
+
+fn why_not(interrupts: &Interrupts) -> &'static str {
+    if interrupts.arrived() {
+        "the search was interrupted."
+    } else {
+        "the replay shows no anomaly, crash or violation of total availability. Other failures, such as a low \
+         share of successful operations, depend on the whole run."
+    }
+}
+
+fn spinner(spec: &TestSpec, seed: Seed) -> ProgressBar {
+    if spec.options.quiet {
+        return ProgressBar::hidden();
+    }
+    say(&format!("replaying seed {seed} with parts left out"));
+    let style =
+        ProgressStyle::with_template("{spinner} {pos} runs, the last with {msg}  {elapsed}")
+            .expect("the template is well-formed");
+    ProgressBar::new_spinner().with_style(style)
+}
+
+/// How much happens in a run.
+#[derive(Clone, Copy)]
+struct Size {
+    nodes: usize,
+    operations: usize,
+    faults: usize,
+}
+
+impl Size {
+    fn of(run: &Run) -> Size {
+        Size {
+            nodes: run.settings().nodes.len(),
+            operations: run.operations(),
+            faults: fault_intervals(run.history()).len(),
+        }
+    }
+}
+
+impl std::fmt::Display for Size {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(
+            f,
+            "{} and {} on {}",
+            counted(self.operations, "operation"),
+            counted(self.faults, "fault"),
+            counted(self.nodes, "node")
+        )
+    }
+}

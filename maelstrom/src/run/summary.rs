@@ -1,0 +1,361 @@
+//! The end of a run on one screen: what was run, its figures, the verdict and its cause, and where to
+//! look next.
+
+use std::path::{Path, PathBuf};
+
+use super::as_maelstrom;
+use super::console::print;
+use super::warnings::by_kind;
+use super::{Finished, Judged};
+use crate::check::{Availability, Results, Verdict};
+use crate::report::{MESSAGES_FILE, RunSummary};
+use crate::simulation::Warning;
+use crate::spec::{Output, this_program};
+use eddy_bench::stderr::say;
+use eddy_bench::store::{stable_latency, value_at};
+use eddy_bench::terminal::{Colour, print_in};
+use eddy_bench::trace::{self, counted, cut_off};
+use serde_json::Value as Json;
+
+/// The most lines of a summary.
+const LINES_MAX: usize = 25;
+
+/// The longest line of an explanation; the page has all of it.
+const LINE_CHARS_MAX: usize = 600;
+
+/// The beginning of the line about a bug that the verdict misses.
+const NOT_SOLVED: &str = "NOT SOLVED";
+
+/// The most warnings of a summary.
+const WARNINGS_MAX: usize = 4;
+
+/// What a summary is about: a run or a history that was judged.
+pub struct Summary<'a> {
+    /// What was run, and what the clients saw.
+    pub run: &'a RunSummary<'a>,
+    pub results: &'a Results,
+    /// What the user should know whatever the verdict is.
+    pub warnings: &'a [Warning],
+    /// What else went wrong, such as files that could not be written.
+    pub problems: &'a [String],
+    /// The page of the run, if there is one.
+    pub page: Option<PathBuf>,
+    /// The directory of the run, if there is one.
+    pub directory: Option<&'a Path>,
+}
+
+impl Finished {
+    /// Prints the results of the run.
+    pub fn print(&self, output: Output) {
+        let summary = Summary {
+            run: &RunSummary::of(&self.record, &self.history),
+            results: &self.results,
+            warnings: &self.warnings,
+            problems: &self.unwritten,
+            page: self.page(),
+            directory: Some(&self.directory),
+        };
+        summary.print(output, || self.to_json());
+    }
+}
+
+impl Judged {
+    /// Prints the results of the run and writes its files. A summary comes first, since the files of a large run take a
+    /// while. The other outputs include what the files record.
+    pub fn print_and_write_files(self, output: Output) -> Finished {
+        if output != Output::Summary {
+            let finished = self.write_files();
+            finished.print(output);
+            return finished;
+        }
+        self.finished().print(output);
+        let mentioned = self.finished().unwritten.len();
+        let finished = self.write_files();
+        for problem in &finished.unwritten[mentioned..] {
+            print(&format!("warning: {problem}"));
+        }
+        finished
+    }
+}
+
+impl Summary<'_> {
+    /// Prints the results. The summary has at most 25 lines; in colour if standard output is a terminal.
+    pub fn print(&self, output: Output, json: impl FnOnce() -> Json) {
+        match output {
+            Output::Json => {
+                self.bug_line().into_iter().for_each(say);
+                return print(&format!("{:#}", json()));
+            }
+            Output::Verbose if as_maelstrom::is_enabled() => {
+                // Without its last line, so that the output has Maelstrom's verdict only once.
+                let mut lines = self.lines();
+                lines.pop();
+                say(lines.join("\n"));
+                return as_maelstrom::conclude(self.results);
+            }
+            Output::Verbose => print(&format!("{:#}\n", self.results)),
+            Output::Summary => {}
+        }
+        let verdict = self.results.verdict();
+        for line in self.lines() {
+            if line == verdict.name().to_uppercase() {
+                print_in(colour(verdict), &line);
+            } else if line.starts_with(NOT_SOLVED) {
+                print_in(Colour::Red, &line);
+            } else {
+                print(&line);
+            }
+        }
+    }
+
+    fn lines(&self) -> Vec<String> {
+        let verdict = self.results.verdict();
+        let mut lines = vec![self.run.description.to_owned(), self.figures()];
+        lines.extend(self.results.targets().iter().cloned());
+        lines.push(verdict.name().to_uppercase());
+        let tail = self.tail(verdict);
+        let room = LINES_MAX - lines.len() - tail.len();
+        lines.extend(self.cause(room));
+        lines.extend(tail);
+        lines
+    }
+
+    /// Returns what follows the cause: warnings, the next step, and upstream's last line.
+    fn tail(&self, verdict: Verdict) -> Vec<String> {
+        let warnings = [
+            by_kind(self.warnings),
+            self.problems.to_vec(),
+            self.results.remarks(),
+        ]
+        .concat();
+        let shown = warnings.iter().take(WARNINGS_MAX);
+        let mut lines: Vec<String> = shown
+            .map(|warning| shortened(&format!("warning: {warning}")))
+            .collect();
+        let hidden = warnings.len().saturating_sub(WARNINGS_MAX);
+        if hidden > 0 {
+            lines.push(format!("… and {hidden} more warnings, in results.json"));
+        }
+        if verdict != Verdict::Valid {
+            let program = this_program();
+            let logs = self.directory.map(|directory| {
+                let logs = directory.join("node-logs");
+                let messages = match directory.join(MESSAGES_FILE).is_file() {
+                    true => format!("; {program} messages {}", directory.display()),
+                    false => String::new(),
+                };
+                format!("; node logs: {}{messages}", logs.display())
+            });
+            lines.push(format!(
+                "next:   {program} workloads {} (what the checker requires){}",
+                self.run.workload,
+                logs.unwrap_or_default()
+            ));
+        }
+        lines.extend(self.run.command.map(|command| format!("repeat: {command}")));
+        let page = self.page.as_ref().map(|page| page.display());
+        lines.extend(page.map(|page| format!("page:   {page}")));
+        if let (None, Some(directory)) = (&self.page, self.directory) {
+            lines.push(format!("files:  {}", directory.display()));
+        }
+        lines.extend(self.bug_line());
+        lines.push(verdict_line(verdict).to_owned());
+        lines
+    }
+
+    /// Returns the line about a warning that proves a bug, unless the verdict already says that there is one.
+    fn bug_line(&self) -> Option<String> {
+        let bug = self.warnings.iter().find(|it| it.kind.proves_bug())?;
+        (self.results.verdict() != Verdict::Invalid).then(|| bug_line(bug))
+    }
+
+    /// Returns why the verdict is not `valid`, in at most `room` lines: the story of what went wrong, and
+    /// then what the checkers say.
+    fn cause(&self, room: usize) -> Vec<String> {
+        let story = self.results.story().into_iter();
+        let told = story.flat_map(|story| {
+            [story.headline()]
+                .into_iter()
+                .chain(story.lines())
+                .chain(story.replay_summary())
+        });
+        let mut lines: Vec<String> = told.map(|line| shortened(&line)).collect();
+        let reasons = self.results.reasons().unwrap_or_default();
+        lines.extend(reasons.lines().map(shortened));
+        if lines.len() > room {
+            let hidden = lines.len() - (room - 1);
+            lines.truncate(room - 1);
+            lines.push(format!("… {hidden} more lines, on the page"));
+        }
+        lines
+    }
+
+    /// Returns the figures of the run, in one line.
+    fn figures(&self) -> String {
+        let stats = &self.results.stats().overall;
+        let mut text = counted(stats.total(), "operation");
+        let edn = self.results.to_edn();
+        let at = |path| value_at(&edn, path)?.as_number();
+        if let Some(ok) = at("availability ok-fraction") {
+            text += &format!(", {}% ok", rounded(100.0 * ok));
+            // Kafka's clients crash as planned, which is no fault of the nodes.
+            let crashes = self.results.stats().by_f.get("crash");
+            let crashes = crashes.map_or(0, |crashes| crashes.total());
+            if crashes > 0 && crashes == stats.total() - stats.ok {
+                text += " (the rest are planned client crashes)";
+            }
+            if let Some(required) = self.results.availability().required {
+                let percent = match required {
+                    Availability::Total => 100.0,
+                    Availability::Fraction(fraction) => 100.0 * fraction,
+                };
+                text += &format!(" ({}% required)", rounded(percent));
+            }
+        }
+        if let Some(per_op) = at("net servers msgs-per-op") {
+            let per_op = rounded(per_op);
+            text += &format!(", {per_op} messages between servers per operation");
+        }
+        let latencies = self.run.history.ok_latencies(None);
+        let ms = |quantile| latencies.quantile_ms(quantile).map(rounded);
+        if let (Some(median), Some(p99), Some(max)) = (ms(0.5), ms(0.99), ms(1.0)) {
+            text += &format!("; latency {median} ms median, {p99} ms p99, {max} ms max");
+        }
+        let stable = |quantile| stable_latency(&edn, quantile).map(rounded);
+        if let (Some(median), Some(max)) = (stable(0.5), stable(1.0)) {
+            text += &format!("; stable latency {median} ms median, {max} ms max");
+        }
+        for figure in self.results.workload().figures() {
+            // The bounds of stable latencies say how coarsely reads sample: the last of them come after the
+            // recovery, and look alarming without an explanation. The page has them.
+            let is_bound = figure.name.starts_with("stable-latency-bound");
+            if let Some(value) = figure.value.filter(|_| !is_bound) {
+                text += &format!("; {} {}", figure.name, rounded(value));
+            }
+        }
+        text
+    }
+}
+
+/// Returns the line that keeps a reader from believing Maelstrom's last line, which follows it.
+pub fn bug_line(bug: &Warning) -> String {
+    format!(
+        "{NOT_SOLVED}: the warning about {} proves a bug. The verdict below is Maelstrom's, which does not check this.",
+        bug.kind.label()
+    )
+}
+
+/// Returns Maelstrom's last line, which scripts search for.
+pub fn verdict_line(verdict: Verdict) -> &'static str {
+    match verdict {
+        Verdict::Valid => "Everything looks good! ヽ(‘ー`)ノ",
+        Verdict::Invalid => "Analysis invalid! (ﾉಥ益ಥ）ﾉ ┻━┻",
+        Verdict::Unknown => "Errors occurred during analysis, but no anomalies found. ಠ~ಠ",
+    }
+}
+
+fn colour(verdict: Verdict) -> Colour {
+    match verdict {
+        Verdict::Valid => Colour::Green,
+        Verdict::Invalid => Colour::Red,
+        Verdict::Unknown => Colour::Yellow,
+    }
+}
+
+fn shortened(line: &str) -> String {
+    cut_off(line, LINE_CHARS_MAX)
+}
+
+fn rounded(number: f64) -> String {
+    trace::rounded(number, 2)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::check;
+    use crate::workload::{GSet, Settings};
+    use eddy_judge::notation::history;
+
+    fn lines(text: &str, warnings: &[Warning], problems: &[String]) -> Vec<String> {
+        let history = history(text);
+        let results = check::check(&history, &GSet, &Settings::of_history(&GSet), None);
+        let run = RunSummary {
+            workload: "g-set",
+            description: "a test",
+            command: Some("eddy test -w g-set"),
+            history: &history,
+            journal: None,
+            failure: None,
+        };
+        let summary = Summary {
+            run: &run,
+            results: &results,
+            warnings,
+            problems,
+            page: Some("store/index.html".into()),
+            directory: Some(Path::new("store")),
+        };
+        summary.lines()
+    }
+
+    #[test]
+    fn valid_run_ends_with_the_page_and_the_words_of_upstream() {
+        let text = "0 invoke add 1\n0 ok add 1\n0 invoke read nil\n0 ok read [1]";
+        let lines = lines(text, &[], &[]);
+        assert_eq!(
+            lines,
+            [
+                "a test",
+                "2 operations, 100% ok; latency 10 ms median, 10 ms p99, 10 ms max; stable latency \
+                 0 ms median, 0 ms max",
+                "VALID",
+                "repeat: eddy test -w g-set",
+                "page:   store/index.html",
+                "Everything looks good! ヽ(‘ー`)ノ",
+            ]
+        );
+    }
+
+    #[test]
+    fn warning_that_proves_a_bug_is_repeated_above_the_last_line() {
+        let text = "0 invoke add 1\n0 ok add 1\n0 invoke read nil\n0 ok read [1]";
+        let warning = Warning {
+            kind: crate::simulation::WarningKind::TwoLeaders,
+            node: None,
+            count: 1,
+            first: "n0 and n1 lead term 2".to_owned(),
+        };
+        let problems = vec!["not written".to_owned(); 9];
+        let lines = lines(text, &[warning], &problems);
+        assert_eq!(lines[2], "VALID");
+        assert!(lines[3].contains("n0 and n1 lead term 2"), "{lines:?}");
+        let [.., bug, last] = &lines[..] else {
+            panic!("{lines:?}");
+        };
+        assert!(bug.starts_with("NOT SOLVED") && last.starts_with("Everything looks good!"));
+    }
+
+    #[test]
+    fn invalid_run_with_many_findings_fits_on_a_screen() {
+        let adds: String = (0..500)
+            .map(|i| format!("0 invoke add {i}\n0 ok add {i}\n"))
+            .collect();
+        let text = adds + "0 invoke read nil\n0 ok read []";
+        let warnings: Vec<String> = (0..9).map(|i| format!("number {i}")).collect();
+        let lines = lines(&text, &[], &warnings);
+        assert!(lines.len() <= LINES_MAX, "{}", lines.len());
+        assert_eq!(lines[2], "INVALID");
+        assert!(
+            lines
+                .iter()
+                .any(|line| line == "… and 5 more warnings, in results.json")
+        );
+        let next = format!(
+            "next:   {} workloads g-set (what the checker requires); node logs: store/node-logs",
+            this_program()
+        );
+        assert!(lines.contains(&next), "{lines:?}");
+        assert!(lines.last().unwrap().starts_with("Analysis invalid!"));
+    }
+}

@@ -1,0 +1,257 @@
+//! The description of a test: its options, resolved and checked.
+//!
+//! The command line and suites both build a [`TestSpec`], and every run of a program starts from one.
+
+mod command_line;
+mod node_names;
+mod official;
+mod options;
+mod record;
+mod run_plan;
+mod simulation;
+mod stamp;
+pub mod values;
+pub mod workload_args;
+
+use std::ffi::OsString;
+use std::path::Path;
+use std::time::Duration;
+
+pub use command_line::{command_line, command_line_without_seed, quoted, this_program};
+pub use official::{Conditions, OfficialTest, applicable_options, official_tests};
+pub use options::{Output, TestOptions, Verbosity};
+pub use record::record;
+pub use run_plan::{RunPlan, ends_all_runs};
+pub use simulation::Seeds;
+pub use stamp::stamp;
+
+use crate::Workbench;
+use crate::history::read_text;
+use crate::nemesis::Faults;
+use crate::net::Latency;
+use crate::steering;
+use crate::suite::Suite;
+use crate::workload::{AnyWorkload, Settings};
+use node_names::node_names;
+use values::{Concurrency, refuse_dashes};
+
+/// The time limit of a live cluster that nobody ends, in seconds: a day.
+pub const ENDLESS_TIME_LIMIT: &str = "86400";
+
+/// A test that is ready to run: its options, resolved and checked.
+#[derive(Clone, Debug)]
+pub struct TestSpec {
+    /// The options.
+    pub options: TestOptions,
+    /// The workload.
+    pub workload: AnyWorkload,
+    /// The faults that exist for this workload.
+    pub faults: Faults,
+    /// The settings of the workload.
+    pub settings: Settings,
+    /// The latency between servers.
+    pub latency: Latency,
+    /// The commands that the run follows, if there are any.
+    pub commands: Option<steering::Schedule>,
+    /// The challenges whose test this is, if the summary of a run is to show Fly.io's limits.
+    pub official: Vec<Suite>,
+    /// The number of messages from all nodes after which a simulated run aborts.
+    pub message_limit: Option<u64>,
+}
+
+impl TestSpec {
+    /// Parses and resolves the arguments of `eddy test`.
+    ///
+    /// # Errors
+    ///
+    /// They are not options of a test, or they do not fit together.
+    pub fn parse(
+        arguments: impl IntoIterator<Item = OsString>,
+        bench: &Workbench,
+    ) -> anyhow::Result<TestSpec> {
+        let options = TestOptions::parse(arguments, bench)?;
+        options.resolve(bench).map_err(anyhow::Error::msg)
+    }
+}
+
+impl TestOptions {
+    /// Resolves and checks the options.
+    ///
+    /// # Errors
+    ///
+    /// Options do not fit together, the workload is unknown, or a file of nodes cannot be read.
+    pub fn resolve(self, bench: &Workbench) -> Result<TestSpec, String> {
+        let workload = bench.workloads.find(&self.workload)?;
+        let nodes = node_names(&self)?;
+        refuse_dashes(&self.node_args)?;
+        let latency = Latency::new(self.latency, self.latency_dist)?;
+        let mut settings = Settings {
+            rate: self.rate,
+            concurrency: match self.concurrency {
+                Some(Concurrency { count, per_node }) if per_node => count * nodes.len(),
+                Some(Concurrency { count, .. }) => count,
+                None => workload.default_concurrency(nodes.len()),
+            },
+            latency: latency.mean(),
+            time_limit: Duration::from_secs(self.time_limit),
+            availability: self.availability,
+            ..Settings::new(&*workload, nodes)
+        };
+        for spec in workload.options() {
+            if let Some(value) = self.workload_options.get(&*spec.name) {
+                settings.options.set(spec.name, value);
+            }
+        }
+        let mut faults = bench.faults.clone();
+        workload
+            .faults(&settings)
+            .into_iter()
+            .for_each(|spec| faults.add(spec));
+        values::check_clients(&settings)?;
+        self.check_faults(&faults)?;
+        workload.validate(&settings)?;
+        let commands = match &self.schedule {
+            Some(path) => Some(read_commands(path, &settings)?),
+            None => None,
+        };
+        let spec = TestSpec {
+            message_limit: None,
+            workload,
+            faults,
+            settings,
+            latency,
+            commands,
+            options: self,
+            official: Vec::new(),
+        };
+        if spec.options.simulation.shrunk.is_some() {
+            RunPlan::new(&spec, spec.options.seed_of(0))?;
+        }
+        Ok(spec)
+    }
+
+    /// Checks that the faults that the options name exist, and can be injected.
+    fn check_faults(&self, faults: &Faults) -> Result<(), String> {
+        for name in self.faults() {
+            if faults.find(&name)?.is_simulated_only && !self.is_simulated() {
+                return Err(format!(
+                    "the fault {name} exists in simulations only: add --simulate"
+                ));
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Reads a schedule of commands for a cluster.
+fn read_commands(path: &Path, settings: &Settings) -> Result<steering::Schedule, String> {
+    let named = |problem: String| format!("--schedule {}: {problem}", path.display());
+    let text = read_text(path).map_err(|error| named(format!("{error:#}")))?;
+    steering::Schedule::parse(&text, &settings.nodes).map_err(named)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn spec(arguments: &str) -> Result<TestSpec, String> {
+        let words = ["--bin", "node", "-w", "echo"]
+            .into_iter()
+            .chain(arguments.split_whitespace());
+        let spec = TestSpec::parse(words.map(Into::into), &Workbench::new());
+        spec.map_err(|error| error.to_string())
+    }
+
+    #[test]
+    fn nodes_are_n1_to_n5_unless_named_or_counted() {
+        for (arguments, nodes) in [
+            ("", "n1 n2 n3 n4 n5"),
+            ("--node-count 2", "n0 n1"),
+            ("-n a --node b", "a b"),
+            ("-n 5", "5"),
+            ("--nodes a,b -n d", "a b d"),
+            ("--nodes a,b --node-count 1", "n0"),
+        ] {
+            assert_eq!(spec(arguments).unwrap().settings.nodes.join(" "), nodes);
+        }
+    }
+
+    #[test]
+    fn flags_take_true_and_false() {
+        for (arguments, expected) in [
+            ("", false),
+            ("--log-stderr", true),
+            ("--log-stderr=true", true),
+            ("--log-stderr=false", false),
+        ] {
+            let spec = spec(arguments).unwrap();
+            assert_eq!(spec.options.log_stderr, expected, "{arguments}");
+        }
+    }
+
+    #[test]
+    fn concurrency_counts_per_node_if_it_ends_in_n() {
+        for (arguments, clients) in [
+            ("--node-count 3", 3),
+            ("--concurrency 4n", 20),
+            ("--concurrency 7", 7),
+            ("-w lin-kv", 10),
+        ] {
+            assert_eq!(spec(arguments).unwrap().settings.concurrency, clients);
+        }
+    }
+
+    #[test]
+    fn wrong_values_are_refused_with_what_was_expected() {
+        for (arguments, expected) in [
+            ("--latency 1.5", "whole number of milliseconds"),
+            ("--latency 10ms", "whole number of milliseconds"),
+            ("--seed abc", "whole number"),
+            ("--time-limit -1", "positive"),
+            ("--node-count -3", "positive"),
+            ("--node-count 99999999999", "up to 2,000"),
+            ("--concurrency 99999999999n", "up to 100,000"),
+            ("--nodes ../x", "cannot be called"),
+            ("--nodes 5", "did you mean --node-count 5?"),
+            ("--nodes-file /dev/null", "names no nodes"),
+            ("-n a -n a", "twice"),
+            ("--concurrency n", "positive"),
+            ("-w lin-kv --concurrency 1n", "try --concurrency 2n"),
+            (
+                "--consistency-models strict-serialisable",
+                "did you mean strict-serializable?",
+            ),
+            (
+                "--consistency-models read-committed,serializable",
+                "space on both sides",
+            ),
+            ("-- –profile swift", "en dash"),
+            ("--rate -1", "operations per second"),
+            ("--rate 1/2", "operations per second"),
+            ("--time-limit 0", "positive"),
+            ("--nemesis storm", "there are partition"),
+            ("--workload lin-mutex", "broadcast, echo"),
+            ("--availability 2", "availability"),
+            ("--latency-dist uniform", "needs a --latency"),
+            ("--frobnicate", "--frobnicate"),
+        ] {
+            let error = spec(arguments).map(|_| ()).expect_err(arguments);
+            assert!(error.contains(expected), "{arguments}: {error}");
+        }
+    }
+
+    #[test]
+    fn schedule_may_begin_with_a_byte_order_mark() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, "\u{feff}{\"at\":1,\"do\":\"heal\"}").unwrap();
+        let spec = spec(&format!("--schedule {}", file.path().display())).unwrap();
+        assert_eq!(spec.commands.unwrap().len(), 1);
+    }
+
+    #[test]
+    fn arguments_after_two_dashes_go_to_the_node() {
+        let spec = spec("--nemesis-interval 1/2 -- --profile swift").unwrap();
+        assert_eq!(spec.options.node_args, ["--profile", "swift"]);
+        assert_eq!(spec.options.nemesis_interval, Duration::from_millis(500));
+    }
+}

@@ -1,0 +1,140 @@
+//! The names of nodes, from the options that name or count them.
+
+use std::collections::BTreeSet;
+
+use super::options::TestOptions;
+use crate::history::read_text;
+use eddy_bench::limits::NODES;
+
+/// The longest name of a node, in bytes: names are also names of files.
+const NAME_BYTES_MAX: usize = 64;
+
+/// Returns the nodes of a test: those that `--node-count` counts, or those that `--node`, `--nodes` and
+/// `--nodes-file` name, or `n1` to `n5`. A count replaces names, as in upstream.
+///
+/// # Errors
+///
+/// A file that cannot be read or names no nodes, a name that cannot be used, or a name given twice.
+pub fn node_names(options: &TestOptions) -> Result<Vec<String>, String> {
+    let names = match options.node_count {
+        Some(count) => (0..count).map(|node| format!("n{node}")).collect(),
+        None => named(options)?,
+    };
+    if NODES.is_exceeded_by(names.len()) {
+        return Err(format!("{} nodes exceed the limit of {NODES}", names.len()));
+    }
+    let mut known = BTreeSet::new();
+    if let Some(twice) = names.iter().find(|name| !known.insert(*name)) {
+        return Err(format!("node {twice:?} is named twice"));
+    }
+    names.iter().try_for_each(|name| accept(name))?;
+    Ok(names)
+}
+
+fn named(options: &TestOptions) -> Result<Vec<String>, String> {
+    let mut names = Vec::new();
+    if let Some(file) = &options.nodes_file {
+        let place = file.display();
+        let text = read_text(file).map_err(|error| format!("--nodes-file {place}: {error:#}"))?;
+        names.extend(listed(&text).map(str::to_owned));
+        if names.is_empty() {
+            return Err(format!(
+                "--nodes-file {place} names no nodes: expected one name on each line"
+            ));
+        }
+    }
+    if let Some(list) = &options.nodes {
+        let count = list.trim();
+        if count.parse::<u64>().is_ok() {
+            return Err(format!(
+                "--nodes takes the names of nodes, separated by commas: did you mean --node-count {count}? \
+                 (-n {count} is one node with this name)"
+            ));
+        }
+        names.extend(list.split(',').map(|name| name.trim().to_owned()));
+    }
+    names.extend(options.node.iter().cloned());
+    if names.is_empty() {
+        names.extend((1..=5).map(|node| format!("n{node}")));
+    }
+    Ok(names)
+}
+
+/// Returns the names in a file: one on each line, as upstream reads them, or several with spaces, commas or
+/// semicolons between them, in quotes or not. A line that begins with # is a comment.
+fn listed(text: &str) -> impl Iterator<Item = &str> {
+    let lines = text
+        .lines()
+        .filter(|line| !line.trim_start().starts_with('#'));
+    let separates = |c: char| c.is_whitespace() || c == ',' || c == ';';
+    let names = lines.flat_map(move |line| line.split(separates));
+    let names = names.map(|name| name.trim_matches(['"', '\'']));
+    names.filter(|name| !name.is_empty())
+}
+
+/// Refuses names that cannot be used. A name is also the name of the node's log and data directory, so
+/// it must not lead out of the run's directory.
+fn accept(name: &str) -> Result<(), String> {
+    let plain = |c: char| c.is_alphanumeric() || "-_.".contains(c);
+    let problem = if name.is_empty() {
+        "it is empty"
+    } else if name.len() > NAME_BYTES_MAX {
+        "it is longer than 64 bytes"
+    } else if !name.chars().all(plain) || name.starts_with('.') {
+        "names consist of letters, digits, hyphens, underscores and dots, and do not begin with a dot"
+    } else if is_client(name) {
+        "names of the form c1 belong to clients"
+    } else if crate::service::NAMES.contains(&name) {
+        "it is the name of a service"
+    } else {
+        return Ok(());
+    };
+    Err(format!("a node cannot be called {name:?}: {problem}"))
+}
+
+fn is_client(name: &str) -> bool {
+    let digits = name.strip_prefix('c').unwrap_or_default();
+    !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn nodes_file_is_read_as_people_and_spreadsheets_write_it() {
+        for text in [
+            "n1\nn2",
+            "n1\r\nn2\r\n\r\n",
+            "# my nodes\n  n1  \n\"n2\"\n",
+            "n1;n2",
+            "n1, n2",
+        ] {
+            assert_eq!(listed(text).collect::<Vec<_>>(), ["n1", "n2"], "{text:?}");
+        }
+    }
+
+    #[test]
+    fn names_that_lead_out_of_the_run_or_belong_to_others_are_refused() {
+        for (name, problem) in [
+            ("../x", "letters, digits"),
+            ("a/b", "letters, digits"),
+            (r"a\b", "letters, digits"),
+            ("..", "dot"),
+            (".hidden", "dot"),
+            ("a b", "letters"),
+            ("a\n", "letters"),
+            ("", "empty"),
+            ("c0", "clients"),
+            ("c17", "clients"),
+            ("lin-kv", "service"),
+        ] {
+            let error = accept(name).expect_err(name);
+            assert!(error.contains(problem), "{name:?}: {error}");
+        }
+        for name in ["n0", "c", "cat", "node-1.example", "Łódź"] {
+            assert_eq!(accept(name), Ok(()), "{name}");
+        }
+        assert!(accept(&"n".repeat(65)).is_err());
+    }
+}

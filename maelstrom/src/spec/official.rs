@@ -1,0 +1,149 @@
+//! Recognizes the official tests, among tests and among stored runs.
+
+use std::collections::BTreeMap;
+
+use eddy_bench::store::RunRecord;
+
+use super::TestSpec;
+use crate::Workbench;
+use crate::seed::Seed;
+use crate::suite::Suite;
+use crate::workload::Workloads;
+
+/// The one option that Fly.io leaves to the solver.
+const FREE_OPTION: &str = "topology";
+
+/// The test of one of Fly.io's challenges.
+#[derive(Clone, Debug)]
+pub struct OfficialTest {
+    /// The suite.
+    pub suite: Suite,
+    /// Its options.
+    pub conditions: Conditions,
+}
+
+/// Returns the tests of Fly.io's challenges, in their order.
+pub fn official_tests() -> Vec<OfficialTest> {
+    let test = |suite: Suite| {
+        let words = ["--bin", "node"].into_iter();
+        let words = words.chain(suite.options.iter().map(String::as_str));
+        let spec = TestSpec::parse(words.map(Into::into), &Workbench::new())
+            .expect("the official options fit together");
+        OfficialTest {
+            conditions: spec.conditions(),
+            suite,
+        }
+    };
+    Suite::official().into_iter().map(test).collect()
+}
+
+impl TestSpec {
+    /// Returns the conditions of this test's runs.
+    pub fn conditions(&self) -> Conditions {
+        let faults = self.options.faults();
+        let interval = self.options.nemesis_interval.as_secs_f64();
+        Conditions::of_options(&RunRecord {
+            latency_dist: Some(self.options.latency_dist.to_string()),
+            fault_interval_s: (!faults.is_empty()).then_some(interval),
+            faults,
+            ..RunRecord::new(self.workload.name(), &self.settings, Seed(0))
+        })
+    }
+
+    /// Returns the challenges whose test this is, whatever the node program.
+    pub fn challenges(&self) -> Vec<Suite> {
+        let conditions = self.conditions();
+        official_tests()
+            .into_iter()
+            .filter(|test| test.conditions == conditions && self.commands.is_none())
+            .map(|test| test.suite)
+            .collect()
+    }
+}
+
+/// The options that make two runs the same test. The program, the seed and the names of the nodes do not matter.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Conditions {
+    node_count: usize,
+    /// The rest of the options, with everything that does not matter reset.
+    record: RunRecord,
+}
+
+impl Conditions {
+    /// Returns the conditions of a run of Eddy or of Maelstrom, or `None` if the record does not describe
+    /// the run fully, because it was steered, sampled or shrunk.
+    pub fn of(record: &RunRecord) -> Option<Conditions> {
+        let words = shlex::split(record.command.as_deref().unwrap_or_default())?;
+        let mut options = words.iter().take_while(|word| *word != "--");
+        if options.any(|word| {
+            ["--schedule", "--from", "--swarm", "--shrunk"]
+                .contains(&word.split('=').next().unwrap_or_default())
+        }) {
+            return None;
+        }
+        Some(Conditions::of_options(record))
+    }
+
+    fn of_options(record: &RunRecord) -> Conditions {
+        let mut faults = record.faults.clone();
+        faults.sort();
+        Conditions {
+            node_count: record.nodes.len(),
+            record: RunRecord {
+                workload: record.workload.clone(),
+                concurrency: record.concurrency,
+                rate: record.rate,
+                time_limit_s: record.time_limit_s,
+                latency_ms: record.latency_ms,
+                latency_dist: record
+                    .latency_dist
+                    .clone()
+                    .filter(|name| name != "constant"),
+                fault_interval_s: record.fault_interval_s,
+                faults,
+                availability: record.availability.clone(),
+                options: applicable_options(record)
+                    .into_iter()
+                    .filter(|(name, _)| name != FREE_OPTION)
+                    .collect(),
+                ..RunRecord::default()
+            },
+        }
+    }
+}
+
+/// Returns the options of a run's workload. Maelstrom records those of all workloads, and omits some defaults.
+pub fn applicable_options(record: &RunRecord) -> BTreeMap<String, String> {
+    let Ok(workload) = Workloads::default().find(&record.workload) else {
+        return record.options.clone();
+    };
+    record
+        .settings(&*workload)
+        .options
+        .iter()
+        .map(|(name, value)| (name.to_owned(), value.to_owned()))
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn challenges(options: &str) -> Vec<String> {
+        let words = ["--bin", "node"].into_iter().chain(options.split(' '));
+        let spec = TestSpec::parse(words.map(Into::into), &Workbench::new()).unwrap();
+        let suites = spec.challenges().into_iter();
+        suites.filter_map(|suite| suite.challenge).collect()
+    }
+
+    #[test]
+    fn official_options_are_recognized_in_any_order_and_with_any_topology() {
+        let options = "--rate 100 -w broadcast --latency 100 --node-count 25 --time-limit 20";
+        assert_eq!(challenges(options), ["3d", "3e"]);
+        assert_eq!(
+            challenges(&format!("{options} --topology tree4")),
+            ["3d", "3e"]
+        );
+        assert!(challenges("-w broadcast --node-count 25").is_empty());
+    }
+}

@@ -1,0 +1,27 @@
+//! What is recorded of a run before it starts.
+
+use super::command_line::command_line;
+use super::{RunPlan, stamp};
+use eddy_bench::host::Command;
+use eddy_bench::store::RunRecord;
+
+/// Returns the record of a run that starts now.
+pub fn record(run: &RunPlan<'_>, command: &Command) -> RunRecord {
+    let (spec, seed) = (run.test, run.seed);
+    let options = &spec.options;
+    let program = command.program.display().to_string();
+    let faults = run.fault_names();
+    let has_interval = !faults.is_empty() && !options.simulation.swarm;
+    RunRecord {
+        eddy: crate::VERSION.to_owned(),
+        description: format!("seed {seed}: {}", run.summary()),
+        label: options.label.clone(),
+        command: Some(command_line(spec, seed)),
+        program: [&[program][..], &command.arguments].concat(),
+        program_stamp: Some(stamp(options)),
+        latency_dist: Some(run.latency.distribution().to_string()),
+        fault_interval_s: has_interval.then_some(options.nemesis_interval.as_secs_f64()),
+        faults,
+        ..RunRecord::new(spec.workload.name(), &run.settings, seed)
+    }
+}

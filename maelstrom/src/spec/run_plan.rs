@@ -1,0 +1,390 @@
+//! One run of a test: what its seed and its reduction make of the options.
+//!
+//! Stored runs and in-memory runs both start from [`RunPlan::for_runner`], so they are the same run.
+
+use std::ops::RangeInclusive;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::time::Duration;
+
+use anyhow::{Error, Result};
+
+use super::{ENDLESS_TIME_LIMIT, TestSpec};
+use crate::nemesis::{Nemesis, Schedule};
+use crate::net::{InFlight, Latency};
+use crate::seed::Seed;
+use crate::simulation::{Configuration, FaultKind, Reduction, Run, Swarm};
+use crate::steering;
+use crate::suite::Suite;
+use crate::workload::Settings;
+use eddy_bench::generator::PinnedOperation;
+use eddy_bench::host::{CannotSimulate, Command, Interrupted, SupervisedHost};
+use eddy_bench::runner::Plan;
+use eddy_bench::text::counted;
+
+/// The shares of a run that may be partitioned if the run is to test both a partition and the recovery from it. In a
+/// test of 20 s, the lower bound is ten broadcasts of 3c. The upper bound leaves five seconds in which writes replicate.
+const PARTITIONED_SHARES: RangeInclusive<f64> = 0.1..=0.75;
+
+/// One run of a test.
+pub struct RunPlan<'a> {
+    pub test: &'a TestSpec,
+    pub seed: Seed,
+    pub settings: Settings,
+    pub latency: Latency,
+    fault_free_tail: Duration,
+    commands: Option<steering::Schedule>,
+    /// What the seed chose, if the test is a swarm.
+    sampled: Option<Configuration>,
+}
+
+impl TestSpec {
+    /// Returns the same test with the parts that `reduction` leaves out removed.
+    pub fn reduced(&self, reduction: &Reduction) -> TestSpec {
+        let mut reduced = self.clone();
+        reduced.options.simulation.shrunk = Some(reduction.clone());
+        reduced
+    }
+
+    /// Simulates one seed in memory and checks it. A node that crashes is the run's [`Run::failure`].
+    ///
+    /// # Errors
+    ///
+    /// The user interrupted the run, the program cannot be simulated, or the workload cannot run with the
+    /// test's reduction.
+    pub fn simulate(&self, seed: Seed) -> Result<Run> {
+        let run = RunPlan::new(self, seed).map_err(Error::msg)?;
+        run.simulate(run.for_runner())
+    }
+
+    /// Returns whether the run of a seed tests partitions and the recovery from them, if the test asks for them.
+    pub fn is_tested_by(&self, seed: Seed) -> bool {
+        let Settings {
+            nodes, time_limit, ..
+        } = &self.settings;
+        if nodes.len() < 2 || !self.options.faults().iter().any(|name| name == "partition") {
+            return true;
+        }
+        // A plan that cannot run reports that when it is run.
+        RunPlan::new(self, seed).ok().is_none_or(|run| {
+            let partitioned =
+                Nemesis::new(run.schedules()).time_partitioned(nodes, seed, *time_limit);
+            PARTITIONED_SHARES.contains(&partitioned.div_duration_f64(*time_limit))
+        })
+    }
+
+    /// Returns the kinds of fault that a swarm chooses from: those of `--nemesis`, or all.
+    fn swarm_kinds(&self) -> Vec<FaultKind> {
+        let named = self.options.faults();
+        let is_allowed = |kind: &FaultKind| {
+            self.options.nemesis.is_none() || named.iter().any(|name| name == kind.option_name())
+        };
+        FaultKind::ALL.into_iter().filter(is_allowed).collect()
+    }
+
+    /// Returns the settings for a cluster of the first `count` nodes, with as many clients per node as the test has.
+    fn settings_for(&self, count: usize) -> Settings {
+        let clients_per_node = self
+            .settings
+            .concurrency
+            .div_ceil(self.settings.nodes.len());
+        Settings {
+            nodes: self.settings.nodes[..count].to_vec(),
+            concurrency: clients_per_node * count,
+            ..self.settings.clone()
+        }
+    }
+
+    /// Returns the swarm whose upper bounds are the test's options.
+    fn swarm(&self, fault_free_tail: Duration) -> Swarm {
+        let nodes_max = self.settings.nodes.len();
+        let nodes_min = (1..nodes_max)
+            .find(|count| self.workload.validate(&self.settings_for(*count)).is_ok())
+            .unwrap_or(nodes_max);
+        let allowed = self.swarm_kinds();
+        let mut excluded = FaultKind::ALL.to_vec();
+        excluded.retain(|kind| !allowed.contains(kind));
+        let swarm = Swarm::of_any(self.workload.clone())
+            .nodes(nodes_min..=nodes_max)
+            .time_limit(self.settings.time_limit, fault_free_tail)
+            .without(&excluded);
+        if self.latency.mean().is_zero() {
+            swarm
+        } else {
+            swarm.latency_up_to(self.latency.mean())
+        }
+    }
+}
+
+impl RunPlan<'_> {
+    /// Returns the run of a seed.
+    ///
+    /// # Errors
+    ///
+    /// The workload or the schedule cannot run with the test's reduction.
+    pub fn new(test: &TestSpec, seed: Seed) -> Result<RunPlan<'_>, String> {
+        let mut run = RunPlan {
+            test,
+            seed,
+            settings: test.settings.clone(),
+            latency: test.latency,
+            fault_free_tail: Duration::ZERO,
+            commands: test.commands.clone(),
+            sampled: None,
+        };
+        if test.options.simulation.swarm {
+            // The same share as in `Swarm::of`.
+            run.fault_free_tail = test.settings.time_limit / 3;
+            let sampled = test.swarm(run.fault_free_tail).draw(seed);
+            run.latency = sampled.latency();
+            run.settings = Settings {
+                latency: run.latency.mean(),
+                ..test.settings_for(sampled.nodes)
+            };
+            run.sampled = Some(sampled);
+        }
+        if let Some(reduction) = &test.options.simulation.shrunk {
+            run.reduce(reduction)
+                .map_err(|problem| format!("--shrunk {reduction}: {problem}"))?;
+        }
+        Ok(run)
+    }
+
+    fn reduce(&mut self, reduction: &Reduction) -> Result<(), String> {
+        reduction.bound(&mut self.settings, &mut self.fault_free_tail);
+        if let Some(commands) = self.commands.take() {
+            let kept = reduction.kept_commands(commands);
+            kept.iter()
+                .try_for_each(|kept| kept.command.validate(&self.settings.nodes))?;
+            self.commands = Some(steering::Schedule::exact(kept));
+        }
+        self.test.workload.validate(&self.settings)?;
+        reduction
+            .pinned
+            .iter()
+            .try_for_each(|operation| self.validate(operation))
+    }
+
+    /// Checks that the workload has a pinned operation. A client panics on a value that its generator never makes.
+    fn validate(&self, operation: &PinnedOperation) -> Result<(), String> {
+        let (workload, invocation) = (&self.test.workload, operation.invocation());
+        let invoke = AssertUnwindSafe(|| workload.client(&self.settings).invoke(&invocation));
+        if workload.functions().contains(&&*invocation.f) && catch_unwind(invoke).is_ok() {
+            return Ok(());
+        }
+        Err(format!(
+            "`{operation}` is not an operation of {}: expected the token of a replay command, unchanged",
+            workload.name()
+        ))
+    }
+
+    /// Returns what the runner is to do. It keeps no messages.
+    pub fn for_runner(&self) -> Plan {
+        let TestSpec {
+            options, workload, ..
+        } = self.test;
+        let mut plan = Plan {
+            latency: self.latency,
+            fault_free_tail: self.fault_free_tail,
+            in_flight: self.sampled.is_some().then(InFlight::default),
+            nemesis: Nemesis::new(self.schedules()),
+            steering: self
+                .commands
+                .clone()
+                .map(|commands| Box::new(commands) as _),
+            services: options.services(),
+            ..Plan::new(workload.clone(), self.settings.clone(), self.seed)
+        };
+        if let Some(timeout) = options.init_timeout {
+            plan.init_timeout = timeout;
+        }
+        if let Some(reduction) = &options.simulation.shrunk {
+            reduction.filter(&mut plan);
+        }
+        plan
+    }
+
+    /// Simulates a plan from [`for_runner`](RunPlan::for_runner) in memory, as [`TestSpec::simulate`] does.
+    pub fn simulate(&self, mut plan: Plan) -> Result<Run> {
+        let options = &self.test.options;
+        let command = Command::new(options.program(), options.node_args.clone())?;
+        let host = SupervisedHost::new(command, &self.settings.nodes, None, self.seed_of_nodes())?
+            .limit_messages(self.test.message_limit);
+        plan.keeps_states = true;
+        Run::perform(plan, host, self.summary()).unless_failure(ends_all_runs)
+    }
+
+    /// Returns the seed of the nodes' random numbers and thread order.
+    pub fn seed_of_nodes(&self) -> Seed {
+        let reduction = self.test.options.simulation.shrunk.as_ref();
+        reduction.map_or(self.seed, |reduction| reduction.seed_of_nodes(self.seed))
+    }
+
+    /// Returns the suites whose official targets apply. A run that differs from the test's options has none.
+    pub fn official(&self) -> &[Suite] {
+        let is_varied = self.sampled.is_some() || self.test.options.simulation.shrunk.is_some();
+        if is_varied { &[] } else { &self.test.official }
+    }
+
+    /// Returns the faults with their times. Those that a swarm does not know occur in all its runs.
+    fn schedules(&self) -> Vec<Schedule> {
+        let TestSpec {
+            options, faults, ..
+        } = self.test;
+        let mut named = options.faults();
+        if self.sampled.is_some() {
+            named.retain(|name| FaultKind::ALL.iter().all(|kind| kind.option_name() != name));
+        }
+        named
+            .iter()
+            .map(|name| faults.find(name).expect("the test's faults exist"))
+            .map(|spec| spec.schedule(options.nemesis_interval))
+            .chain(self.sampled.iter().flat_map(Configuration::schedules))
+            .collect()
+    }
+
+    /// Returns everything but the seed that determines the run, in one line.
+    pub fn summary(&self) -> String {
+        let (options, settings) = (&self.test.options, &self.settings);
+        let duration = if options.time_limit.to_string() == ENDLESS_TIME_LIMIT {
+            "until it was ended".to_owned()
+        } else {
+            format!("for {} s", settings.time_limit.as_secs_f64())
+        };
+        let default = if options.is_default_workload {
+            " (the default workload; -w names another)"
+        } else {
+            ""
+        };
+        let clock = match &options.simulation.shrunk {
+            Some(_) => ", simulated, shrunk",
+            None if options.is_simulated() => ", simulated",
+            None => "",
+        };
+        format!(
+            "{}{default}, {}, {}, {} op/s {duration}, latency {}, {}{clock}",
+            self.test.workload.name(),
+            counted(settings.nodes.len(), "node"),
+            counted(settings.concurrency, "client"),
+            settings.rate,
+            self.latency,
+            self.disturbances().join(", ")
+        )
+    }
+
+    /// Returns the names of the faults. In a swarm they include the severity and the times that the seed chose.
+    pub fn fault_names(&self) -> Vec<String> {
+        if self.sampled.is_some() {
+            self.schedules().iter().map(Schedule::to_string).collect()
+        } else {
+            self.test.options.faults()
+        }
+    }
+
+    /// Describes the faults and the schedule.
+    fn disturbances(&self) -> Vec<String> {
+        let options = &self.test.options;
+        let mut disturbances = self.fault_names();
+        if let (None, Some(last)) = (&self.sampled, disturbances.last_mut()) {
+            *last += &format!(" every {:?}", options.nemesis_interval);
+        }
+        match (&options.schedule, &self.commands) {
+            (Some(file), Some(commands)) => {
+                let count = counted(commands.len(), "command");
+                disturbances.push(format!("{count} of {}", file.display()));
+            }
+            (Some(_), None) => disturbances.push("commands by hand".to_owned()),
+            (None, _) => {}
+        }
+        if disturbances.is_empty() {
+            disturbances.push("no faults".to_owned());
+        }
+        disturbances
+    }
+}
+
+/// Returns whether a run's failure says nothing about the nodes, so that further runs are pointless.
+pub fn ends_all_runs(failure: &Error) -> bool {
+    failure.is::<Interrupted>() || failure.is::<CannotSimulate>()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+    use crate::Workbench;
+
+    fn plan(options: &str) -> Result<TestSpec> {
+        let words = ["--bin", "node"].into_iter().chain(options.split(' '));
+        TestSpec::parse(words.map(Into::into), &Workbench::new())
+    }
+
+    #[test]
+    fn swarm_stays_within_the_options_and_varies_below_them() {
+        let test =
+            plan("-w lin-kv --swarm --node-count 4 --concurrency 4n --latency 20 --nemesis loss,latency-spike")
+                .unwrap();
+        let (mut sizes, mut faults) = (BTreeSet::new(), BTreeSet::new());
+        for seed in 0..50 {
+            let run = RunPlan::new(&test, Seed(seed)).unwrap();
+            assert_eq!(run.settings.concurrency, 4 * run.settings.nodes.len());
+            assert!(run.latency.mean() <= Duration::from_millis(20));
+            sizes.insert(run.settings.nodes.len());
+            let first_word = |text: &String| text.split(' ').next().unwrap().to_owned();
+            faults.insert(
+                run.disturbances()
+                    .iter()
+                    .map(first_word)
+                    .collect::<Vec<_>>()
+                    .join(" "),
+            );
+        }
+        assert_eq!(sizes, (1..=4).collect());
+        assert_eq!(Vec::from_iter(faults), ["latency", "latency loss"]);
+    }
+
+    #[test]
+    fn seed_whose_partitions_cut_no_link_does_not_test_them() {
+        let tested = |options: &str| {
+            let test = plan(&format!("-w echo --node-count 2 --time-limit 20 {options}")).unwrap();
+            (1..=20)
+                .filter(|seed| test.is_tested_by(Seed(*seed)))
+                .count()
+        };
+        assert!((1..15).contains(&tested("--nemesis partition")));
+        assert_eq!(tested("--nemesis kill"), 20);
+    }
+
+    #[test]
+    fn every_kind_of_a_swarm_is_a_fault_of_the_command_line() {
+        for kind in FaultKind::ALL {
+            let test = plan(&format!("-w echo --swarm --nemesis {}", kind.option_name()));
+            assert_eq!(test.unwrap().swarm_kinds(), [kind]);
+        }
+    }
+
+    #[test]
+    fn pinned_operation_of_another_workload_is_refused() {
+        let test = plan("-w lin-kv --seed 1").unwrap();
+        let problem =
+            |token: &str| RunPlan::new(&test.reduced(&token.parse().unwrap()), Seed(1)).err();
+        assert_eq!(problem("0;10 0 write [0 5]"), None);
+        for token in ["0;10 0 add [0 5]", "0;10 0 write 5"] {
+            assert!(
+                problem(token)
+                    .unwrap()
+                    .contains("is not an operation of lin-kv")
+            );
+        }
+    }
+
+    #[test]
+    fn reduction_that_the_workload_cannot_run_is_refused() {
+        let problem = plan("-w lin-kv --node-count 3 --seed 1 --shrunk 0,c5").unwrap_err();
+        assert!(
+            problem
+                .to_string()
+                .starts_with("--shrunk 0,c5: lin-kv needs")
+        );
+    }
+}

@@ -1,0 +1,120 @@
+//! The values of options, and how they are parsed.
+
+use std::str::FromStr;
+use std::time::Duration;
+
+use crate::workload::Settings;
+use eddy_bench::limits::{CLIENTS, Limit, MILLISECONDS, NODES, SECONDS_OR_RUNS};
+
+/// The number of client threads, in total or per node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Concurrency {
+    pub count: usize,
+    pub per_node: bool,
+}
+
+/// Parses a value, and returns what was expected if it is not accepted.
+fn parse<T: FromStr>(
+    text: &str,
+    accepts: impl FnOnce(&T) -> bool,
+    expected: &str,
+) -> Result<T, String> {
+    let value = text.parse().ok().filter(accepts);
+    value.ok_or_else(|| format!("must be {expected}"))
+}
+
+fn positive_up_to(limit: Limit, text: &str) -> Result<u64, String> {
+    let accepts = |n: &u64| (1..=limit.get()).contains(n);
+    parse(text, accepts, &format!("a positive integer up to {limit}"))
+}
+
+/// Parses a time in whole seconds, or a number of runs.
+pub fn positive(text: &str) -> Result<u64, String> {
+    positive_up_to(SECONDS_OR_RUNS, text)
+}
+
+/// Parses a number of nodes.
+pub fn count(text: &str) -> Result<u64, String> {
+    positive_up_to(NODES, text)
+}
+
+/// Refuses more client threads than the limit. Their number depends on the nodes and the workload.
+pub fn check_clients(settings: &Settings) -> Result<(), String> {
+    let (clients, nodes) = (settings.concurrency, settings.nodes.len());
+    if CLIENTS.is_exceeded_by(clients) {
+        return Err(format!(
+            "{clients} client threads for {nodes} nodes exceed the limit of {CLIENTS}: give a lower --concurrency"
+        ));
+    }
+    Ok(())
+}
+
+pub fn parse_rate(text: &str) -> Result<f64, String> {
+    let accepts = |rate: &f64| rate.is_finite() && *rate >= 0.0;
+    parse(
+        text,
+        accepts,
+        "a number of operations per second, 0 or more",
+    )
+}
+
+pub fn parse_milliseconds(text: &str) -> Result<u64, String> {
+    let expected = format!("a whole number of milliseconds from 0 to {MILLISECONDS}");
+    parse(text, |&ms| ms <= MILLISECONDS.get(), &expected)
+}
+
+pub fn parse_seed(text: &str) -> Result<u64, String> {
+    let expected = format!("a whole number from 0 to {}", u64::MAX);
+    parse(text, |_| true, &expected)
+}
+
+pub fn parse_interval(text: &str) -> Result<Duration, String> {
+    let number = |text: &str| text.parse::<f64>().ok();
+    let (numerator, denominator) = text.split_once('/').unwrap_or((text, "1"));
+    let seconds = number(numerator).zip(number(denominator));
+    let interval = seconds.and_then(|(n, d)| Duration::try_from_secs_f64(n / d).ok());
+    let interval = interval.filter(|interval| !interval.is_zero());
+    let interval = interval.ok_or("must be a positive number of seconds, such as 5, 0.5 or 1/2")?;
+    // No run lasts for a century, and sums of longer times overflow.
+    Ok(interval.min(Duration::from_secs(u32::MAX.into())))
+}
+
+pub fn parse_concurrency(text: &str) -> Result<Concurrency, String> {
+    let (digits, per_node) = match text.strip_suffix('n') {
+        Some(digits) => (digits, true),
+        None => (text, false),
+    };
+    let explain = |expected| format!("{expected}, optionally followed by n: 10, or 2n");
+    let count = positive_up_to(CLIENTS, digits).map_err(explain)? as usize;
+    Ok(Concurrency { count, per_node })
+}
+
+/// Parses a text that lists show on one line.
+pub fn parse_label(text: &str) -> Result<String, String> {
+    let text = text.trim();
+    if text.is_empty() || text.contains(char::is_control) {
+        return Err("must be a text on one line".to_owned());
+    }
+    Ok(text.to_owned())
+}
+
+/// Refuses arguments that begin with a dash other than a hyphen: they are options copied from a web
+/// page, and would be passed to the node.
+pub fn refuse_dashes(arguments: &[String]) -> Result<(), String> {
+    const DASHES: [(char, &str); 4] = [
+        ('\u{2013}', "an en dash"),
+        ('\u{2014}', "an em dash"),
+        ('\u{2212}', "a minus sign"),
+        ('\u{2010}', "a typographic hyphen"),
+    ];
+    for argument in arguments {
+        for (dash, name) in DASHES {
+            if argument.starts_with(dash) {
+                return Err(format!(
+                    "{argument:?} begins with {name}: options begin with two hyphens (--)"
+                ));
+            }
+        }
+    }
+    Ok(())
+}

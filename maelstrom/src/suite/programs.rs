@@ -1,0 +1,20 @@
+//! Where the programs of suites are.
+
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result};
+
+/// Returns the directory of this program. Our solutions are there too, in a release archive as well as in a build.
+pub fn directory_of_eddy() -> Result<PathBuf> {
+    // The program on the PATH may be a link into the archive.
+    let mut path = std::env::current_exe()
+        .and_then(std::fs::canonicalize)
+        .context("the path of eddy itself")?;
+    path.pop();
+    Ok(path)
+}
+
+/// Returns whether a path is a file that this user may execute.
+pub fn is_executable(path: &Path) -> bool {
+    path.is_file() && rustix::fs::access(path, rustix::fs::Access::EXEC_OK).is_ok()
+}

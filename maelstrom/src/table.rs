@@ -1,0 +1,214 @@
+//! Tables, as text, Markdown, CSV and HTML.
+
+use std::ops::Range;
+
+use maud::{Markup, Render, html};
+
+/// The number of characters that a line of a table or a note may have.
+pub const LINE_WIDTH: usize = 100;
+
+/// The indentation of a note below a row.
+const NOTE_INDENT: &str = "    ";
+
+/// A header and rows of cells. A cell of text may have several lines.
+pub struct Table<Cell = String> {
+    header: Vec<String>,
+    rows: Vec<Vec<Cell>>,
+    /// The columns that Markdown and HTML align to the right.
+    numeric: Range<usize>,
+}
+
+impl<Cell> Table<Cell> {
+    /// Creates a table without rows.
+    pub fn new(header: impl IntoIterator<Item = impl Into<String>>) -> Table<Cell> {
+        Table {
+            header: header.into_iter().map(Into::into).collect(),
+            rows: Vec::new(),
+            numeric: 0..0,
+        }
+    }
+
+    /// Marks the columns that hold numbers.
+    pub fn with_numbers_in(self, numeric: Range<usize>) -> Table<Cell> {
+        Table { numeric, ..self }
+    }
+
+    /// Adds a row.
+    pub fn push(&mut self, cells: impl IntoIterator<Item = Cell>) {
+        self.rows.push(cells.into_iter().collect());
+    }
+}
+
+impl<Cell: Render> Table<Cell> {
+    /// Returns the table as HTML. The first cell of a row is its heading.
+    pub fn to_html(&self) -> Markup {
+        let class = |column: usize| self.numeric.contains(&column).then_some("n");
+        html! {
+            div.scroll { table {
+                thead { tr { @for (column, name) in self.header.iter().enumerate() {
+                    th class=[class(column)] { (name) }
+                } } }
+                tbody { @for row in &self.rows { tr { @for (column, cell) in row.iter().enumerate() {
+                    @if column == 0 { th scope="row" { (cell) } } @else { td class=[class(column)] { (cell) } }
+                } } } }
+            } }
+        }
+    }
+}
+
+impl Table {
+    /// Adds a sentence below the last row, for the text form.
+    pub fn note(&mut self, text: &str) {
+        self.push([wrapped(text, NOTE_INDENT)]);
+    }
+
+    /// Adds a command or a path below the last row. It stays on one line, so that it can be copied.
+    pub fn literal_note(&mut self, text: &str) {
+        self.push([format!("{NOTE_INDENT}{text}")]);
+    }
+
+    /// Returns the number of characters in the longest line of the text form, not counting notes.
+    pub fn width(&self) -> usize {
+        let rows: Vec<Vec<String>> = self
+            .with_header()
+            .filter(|row| row.len() > 1)
+            .cloned()
+            .collect();
+        aligned(&rows)
+            .lines()
+            .map(|line| line.chars().count())
+            .max()
+            .unwrap_or(0)
+    }
+
+    fn with_header(&self) -> impl Iterator<Item = &Vec<String>> {
+        [&self.header].into_iter().chain(&self.rows)
+    }
+
+    /// Returns the table as text, with a line break at the end.
+    pub fn to_text(&self) -> String {
+        let mut lines = Vec::new();
+        for row in self.with_header() {
+            let height = row.iter().map(|cell| cell.lines().count()).max();
+            lines.extend((0..height.unwrap_or(1)).map(|line| {
+                row.iter()
+                    .map(|cell| cell.lines().nth(line).unwrap_or_default().to_owned())
+                    .collect()
+            }));
+        }
+        aligned(&lines)
+    }
+
+    /// Returns the table as Markdown.
+    pub fn to_markdown(&self) -> String {
+        let line = |row: &Vec<String>| {
+            let cells: Vec<String> = row.iter().map(|cell| markdown_cell(cell)).collect();
+            format!("| {} |\n", cells.join(" | "))
+        };
+        let rule: String = (0..self.header.len())
+            .map(|column| {
+                if self.numeric.contains(&column) {
+                    "--:|"
+                } else {
+                    "---|"
+                }
+            })
+            .collect();
+        let rows: String = self.rows.iter().map(line).collect();
+        format!("{}|{rule}\n{rows}", line(&self.header))
+    }
+
+    /// Returns the table as CSV.
+    pub fn to_csv(&self) -> String {
+        let line = |row: &Vec<String>| {
+            let fields: Vec<String> = row.iter().map(|cell| csv_field(cell)).collect();
+            fields.join(",") + "\r\n"
+        };
+        self.with_header().map(line).collect()
+    }
+}
+
+/// Returns lines of cells as text in which columns are aligned. Lines may have different numbers of cells.
+pub fn aligned(lines: &[Vec<String>]) -> String {
+    let columns = lines.iter().map(Vec::len).max().unwrap_or(0);
+    let width = |column: usize| {
+        lines
+            .iter()
+            // A title or a note is alone on its line, and widens no column.
+            .filter(|line| line.len() > 1)
+            .filter_map(|line| line.get(column))
+            .map(|cell| cell.chars().count())
+            .max()
+            .unwrap_or(0)
+    };
+    let widths: Vec<usize> = (0..columns).map(width).collect();
+    let mut text = String::new();
+    for line in lines {
+        let cells = line
+            .iter()
+            .zip(&widths)
+            .map(|(cell, &width)| format!("{cell:<width$}"));
+        text += cells.collect::<Vec<_>>().join("  ").trim_end();
+        text.push('\n');
+    }
+    text
+}
+
+/// Breaks text into lines of at most [`LINE_WIDTH`] characters, each with this indentation. Long words such as paths
+/// stay whole.
+pub fn wrapped(text: &str, indent: &str) -> String {
+    let options = textwrap::Options::new(LINE_WIDTH)
+        .initial_indent(indent)
+        .subsequent_indent(indent)
+        .break_words(false)
+        .word_splitter(textwrap::WordSplitter::NoHyphenation);
+    textwrap::fill(text, options)
+}
+
+/// Escapes a cell, which may quote what a node wrote.
+fn markdown_cell(text: &str) -> String {
+    let mut escaped = String::new();
+    for c in text.chars() {
+        if "\\|`*_[]<>&~$".contains(c) {
+            escaped.push('\\');
+        }
+        escaped.push(c);
+    }
+    escaped.replace('\n', "<br>")
+}
+
+/// Quotes a field if that is needed. A spreadsheet must not take what a student wrote for a formula.
+fn csv_field(text: &str) -> String {
+    let is_formula = text.starts_with(['=', '+', '-', '@', '\t', '\r']);
+    let guard = if is_formula { "'" } else { "" };
+    if text.contains([',', '"', '\n', '\r']) {
+        format!("\"{guard}{}\"", text.replace('"', "\"\""))
+    } else {
+        format!("{guard}{text}")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn special_characters_in_cells_break_no_format() {
+        let mut table = Table::new(["who", "said"]).with_numbers_in(1..2);
+        table.push(["=1+1", "a | <b>\n\"c\", d"].map(str::to_owned));
+        assert_eq!(
+            table.to_text(),
+            "who   said\n=1+1  a | <b>\n      \"c\", d\n"
+        );
+        assert_eq!(
+            table.to_markdown(),
+            "| who | said |\n|---|--:|\n| =1+1 | a \\| \\<b\\><br>\"c\", d |\n"
+        );
+        assert_eq!(
+            table.to_csv(),
+            "who,said\r\n'=1+1,\"a | <b>\n\"\"c\"\", d\"\r\n"
+        );
+        let page = table.to_html().into_string();
+        assert!(page.contains("<td class=\"n\">a | &lt;b&gt;"), "{page}");
+    }
+}

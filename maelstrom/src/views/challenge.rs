@@ -1,0 +1,200 @@
+//! The screen of `eddy test 3c`: solved or not, the metrics, the diagnosis, and what to try next.
+
+use std::collections::BTreeSet;
+
+use eddy_bench::terminal::{Colour, print, print_in};
+use eddy_bench::text::counted;
+
+use super::conditions;
+use super::scorecard::{Attempt, Line};
+use crate::results::{Assessment, Bench, Figure, RunResult, SuiteResult};
+use crate::spec::{TestOptions, quoted, this_program};
+use crate::suite::Suite;
+use crate::table::{Table, aligned, wrapped};
+
+/// The metrics of a test with several nodes.
+const FIGURES: [Figure; 3] = [Figure::MsgsPerOp, Figure::Median, Figure::Max];
+
+/// The most kinds of warning that are shown.
+const WARNINGS_MAX: usize = 3;
+
+/// The most lines that are shown of what an aborted run reports, which ends with the node's last output.
+const CRASH_LINES_MAX: usize = 10;
+
+/// One challenge, as a person attempted it.
+pub struct Screen<'a> {
+    pub line: &'a Line,
+    /// The options of the test, with the person's program.
+    pub options: &'a TestOptions,
+    /// Whether the person's options leave the test as it is.
+    pub is_unchanged: bool,
+}
+
+impl Screen<'_> {
+    /// Prints the assessment in one line, and unless `is_brief` everything else.
+    pub fn print(&self, is_brief: bool) {
+        let Some(Attempt { result, .. }) = &self.line.attempt else {
+            return;
+        };
+        let assessment = result.assessment();
+        let colour = match assessment {
+            Assessment::Solved => Colour::Green,
+            Assessment::NotSolved(_) => Colour::Red,
+            Assessment::Inconclusive(_) => Colour::Yellow,
+        };
+        let test = result
+            .settings
+            .iter()
+            .map(|settings| conditions(settings, self.options));
+        let headline = format!(
+            "{}: {} ({}; {} {})",
+            self.line.title(),
+            assessment.name().to_uppercase(),
+            String::from_iter(test),
+            counted(result.runs.len(), "run"),
+            result.bench.phrase()
+        );
+        print_in(colour, &headline);
+        if !is_brief {
+            print(&self.details(result));
+        }
+    }
+
+    fn details(&self, result: &SuiteResult) -> String {
+        let assessment = result.assessment();
+        let shown = result.runs.get(result.witness().unwrap_or(0));
+        let changed =
+            "Your options change the test, so this is not the result of the official one.";
+        let mut remarks = Vec::from_iter(assessment.reason().map(|reason| wrapped(reason, "")));
+        remarks.extend(shown.and_then(crash_details));
+        remarks.extend(result.caveat().map(|caveat| wrapped(&caveat, "")));
+        remarks.extend((!self.is_unchanged).then(|| changed.to_owned()));
+        remarks.extend(warnings(result));
+        let mut parts = vec![String::from_iter(
+            remarks.iter().map(|remark| format!("{remark}\n")),
+        )];
+        parts.extend(self.metrics(result));
+        let mut links = Vec::new();
+        if let Some(command) = shown
+            .and_then(|run| run.replay.as_ref())
+            .filter(|_| assessment != Assessment::Solved)
+        {
+            links.push(vec!["replay:".to_owned(), command.clone()]);
+        }
+        if let Some(report) = shown.and_then(RunResult::report) {
+            links.push(vec!["report:".to_owned(), report.display().to_string()]);
+        }
+        links.extend(
+            self.next_steps(result, shown)
+                .into_iter()
+                .map(|step| vec!["next:".to_owned(), step]),
+        );
+        parts.push(aligned(&links));
+        parts.join("\n").trim_end().to_owned()
+    }
+
+    fn metrics(&self, result: &SuiteResult) -> Option<String> {
+        result.runs.iter().find_map(RunResult::metrics)?;
+        let mut table = Table::new(["worst run", "yours", "Fly.io's limit", "our solution"]);
+        let figures: &[Figure] = if self.line.has_peers() { &FIGURES } else { &[] };
+        let comparisons = self.line.comparisons(figures);
+        comparisons.iter().for_each(|it| table.push(it.cells()));
+        (!comparisons.is_empty()).then(|| table.to_text())
+    }
+
+    /// Returns commands to run or files to read, each with its purpose as a shell comment.
+    fn next_steps(&self, result: &SuiteResult, shown: Option<&RunResult>) -> Vec<String> {
+        let (eddy, suite) = (this_program(), &self.line.suite);
+        let mut program = format!(
+            "--bin {}",
+            quoted(&self.options.program().to_string_lossy())
+        );
+        if !self.options.node_args.is_empty() {
+            let args: Vec<String> = self
+                .options
+                .node_args
+                .iter()
+                .map(|word| quoted(word))
+                .collect();
+            program += &format!(" -- {}", args.join(" "));
+        }
+        let directory = shown.and_then(|run| run.directory.as_ref());
+        let directory = directory.map(|path| quoted(&path.to_string_lossy()));
+        let on_run = |command: &str, purpose: &str| {
+            directory
+                .as_ref()
+                .map(|directory| format!("{eddy} {command} {directory}  # {purpose}"))
+        };
+        let name = suite.short_name();
+        let protocol = format!(
+            "{eddy} workloads {}  # the messages, and what the checker requires",
+            self.options.workload
+        );
+        let steps = match result.assessment() {
+            Assessment::Solved => vec![Some(match following(suite) {
+                Some(next) => format!(
+                    "{eddy} test {} {program}  # the next challenge, {}",
+                    next.short_name(),
+                    next.bin
+                ),
+                None => format!("{eddy} scorecard  # all challenges at once"),
+            })],
+            Assessment::Inconclusive(_) if result.is_interrupted => Vec::new(),
+            Assessment::Inconclusive(_) if shown.and_then(RunResult::metrics).is_some() => {
+                vec![Some(format!("{eddy} test {name} --seeds 20 {program}"))]
+            }
+            Assessment::Inconclusive(_) => {
+                vec![Some(format!("{eddy} test {name} --bench eddy {program}"))]
+            }
+            Assessment::NotSolved(_) if result.is_correct() => {
+                vec![on_run("traffic", "where the messages and the time go")]
+            }
+            Assessment::NotSolved(_) => {
+                let can_shrink = result.bench == Bench::Simulated
+                    && !self.options.shrink
+                    && shown.is_some_and(|run| !run.anomalies.is_empty());
+                let shrink =
+                    format!("{eddy} test {name} --shrink {program}  # the smallest run that fails");
+                let messages = on_run("messages", "every message of the run")
+                    .filter(|_| result.bench != Bench::Maelstrom);
+                vec![messages, Some(if can_shrink { shrink } else { protocol })]
+            }
+        };
+        steps.into_iter().flatten().collect()
+    }
+}
+
+/// Returns the challenge after this one.
+fn following(suite: &Suite) -> Option<Suite> {
+    let official = Suite::official().into_iter();
+    official.skip_while(|other| other.name != suite.name).nth(1)
+}
+
+/// Returns what an aborted run reports beyond its first statement.
+fn crash_details(run: &RunResult) -> Option<String> {
+    let report = run
+        .explanation
+        .as_ref()
+        .filter(|_| run.flaw().is_some() && run.metrics().is_none())?;
+    let lines: Vec<&str> = report
+        .lines()
+        .skip(1)
+        .skip_while(|line| line.starts_with(' '))
+        .take(CRASH_LINES_MAX)
+        .collect();
+    (!lines.is_empty()).then(|| lines.join("\n"))
+}
+
+/// Returns a line for each of the first kinds of warning, except the one that the assessment quotes.
+fn warnings(result: &SuiteResult) -> Vec<String> {
+    let assessment = result.assessment();
+    let reason = assessment.reason().unwrap_or_default();
+    let all = || result.runs.iter().flat_map(|run| &run.warnings);
+    let quoted = all().filter(|warning| reason.contains(&warning.first));
+    let mut kinds: BTreeSet<_> = quoted.map(|warning| warning.kind).collect();
+    all()
+        .filter(|warning| kinds.insert(warning.kind))
+        .take(WARNINGS_MAX)
+        .map(|warning| wrapped(&format!("warning: {warning}"), ""))
+        .collect()
+}

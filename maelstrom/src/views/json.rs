@@ -1,0 +1,96 @@
+//! The JSON of `eddy suite`. The scorecard lists runs in the same form.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result};
+use eddy_bench::runner::Warning;
+use jiff::Zoned;
+use serde_json::{Value as Json, json};
+
+use crate::results::{Figure, RunResult, SuiteResult};
+
+/// Writes the results of suites to a file, by default a new one in the store. Returns its path.
+///
+/// # Errors
+///
+/// The file cannot be written; the error names it.
+pub fn write(path: Option<&Path>, results: &[SuiteResult]) -> Result<PathBuf> {
+    let name = Zoned::now()
+        .strftime("%Y%m%dT%H%M%S.%3f%z.json")
+        .to_string();
+    let path = path.map_or_else(|| Path::new("store/suites").join(name), Path::to_owned);
+    let json: Json = results.iter().map(of_suite).collect();
+    write_file(&path, &format!("{json:#}\n"))?;
+    Ok(path)
+}
+
+/// Writes a file, and creates its directory if necessary.
+///
+/// # Errors
+///
+/// The file cannot be written; the error names it.
+pub fn write_file(path: &Path, text: &str) -> Result<()> {
+    path.parent()
+        .map_or(Ok(()), std::fs::create_dir_all)
+        .and_then(|()| std::fs::write(path, text))
+        .with_context(|| format!("cannot write {}", path.display()))
+}
+
+fn of_suite(result: &SuiteResult) -> Json {
+    let suite = &result.suite;
+    let targets: BTreeMap<&str, f64> = suite
+        .figures_asked()
+        .into_iter()
+        .filter_map(|figure| Some((figure.name(), suite.target(figure)?)))
+        .collect();
+    let has_metrics = result.runs.iter().any(|run| run.metrics().is_some());
+    let rate = match (&result.settings, result.low_rate()) {
+        (Some(settings), Some(reached)) => format!("{reached:.0} of {}", settings.rate),
+        (Some(settings), None) if has_metrics => settings.rate.to_string(),
+        _ => "–".to_owned(),
+    };
+    let assessment = result.skipped.is_none().then(|| result.assessment());
+    json!({
+        "suite": suite.name,
+        "challenge": suite.challenge,
+        "bench": result.bench.name(),
+        "args": suite.args,
+        "met": result.is_met(),
+        "status": assessment.as_ref().map(|it| it.name()),
+        "reason": assessment.as_ref().and_then(|it| it.reason()),
+        "caveat": result.caveat(),
+        "skipped": result.skipped,
+        "op/s": rate,
+        "targets": targets,
+        "limits": by_name(&suite.limits),
+        "goals": by_name(&suite.goals),
+        "goals-apply": suite.goal_use.is_enforced(),
+        "runs": of_runs(&result.runs),
+    })
+}
+
+pub(super) fn of_runs(runs: &[RunResult]) -> Json {
+    let of_run = |run: &RunResult| {
+        let mut json = match run.metrics() {
+            Some(metrics) => json!({
+                "valid?": metrics.verdict.to_edn().to_json(),
+                "figures": by_name(&metrics.figures),
+            }),
+            None => json!({ "valid?": null, "problem": run.explanation }),
+        };
+        json["directory"] = json!(run.directory);
+        json["seed"] = json!(run.seed);
+        json["command"] = json!(run.replay);
+        json["warnings"] = run.warnings.iter().map(Warning::to_string).collect();
+        json
+    };
+    runs.iter().map(of_run).collect()
+}
+
+pub(super) fn by_name(values: &BTreeMap<Figure, f64>) -> BTreeMap<&str, f64> {
+    values
+        .iter()
+        .map(|(figure, value)| (figure.name(), *value))
+        .collect()
+}

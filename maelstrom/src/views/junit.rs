@@ -1,0 +1,233 @@
+//! JUnit XML: verdicts in the form that continuous integration shows.
+
+use std::path::Path;
+use std::time::Duration;
+
+use anyhow::{Context, Result};
+use jiff::Zoned;
+use maud::html;
+
+use crate::results::{Assessment, RunResult, SuiteResult};
+use crate::simulation::WarningKind;
+
+/// One run, as a test case.
+pub struct Case {
+    /// The name, such as `seed 7`.
+    name: String,
+    /// The length of the run.
+    time: Duration,
+    outcome: CaseOutcome,
+}
+
+enum CaseOutcome {
+    Passed,
+    /// The run was checked, and is not what was asked for.
+    Failed(String),
+    /// The run aborted.
+    Error(String),
+    /// There was no run.
+    Skipped(String),
+}
+
+impl Case {
+    /// Returns the case of a run that took this long.
+    fn new(name: &str, time: Duration, outcome: CaseOutcome) -> Case {
+        let name = name.to_owned();
+        Case {
+            name,
+            time,
+            outcome,
+        }
+    }
+
+    /// Returns the case of a run that has no verdict.
+    pub fn aborted(name: &str, why: &str) -> Case {
+        Case::new(name, Duration::ZERO, CaseOutcome::Error(why.to_owned()))
+    }
+
+    /// Returns the case of a run. `problem` is why it fails, if it does.
+    pub fn of_run(name: &str, run: &RunResult, problem: Option<String>) -> Case {
+        let difference = run.warning(WarningKind::ReplayDiffers);
+        let report = |problem: Option<String>| {
+            let lines = [
+                problem,
+                run.explanation.clone(),
+                run.denied_warnings.clone(),
+                run.bug().map(|bug| format!("warning: {bug}")),
+                difference.map(|warning| format!("warning: {warning}")),
+                run.replay
+                    .as_ref()
+                    .map(|command| format!("\nreplay: {command}")),
+            ];
+            Vec::from_iter(lines.into_iter().flatten()).join("\n")
+        };
+        match run.metrics() {
+            None => Case::aborted(name, &report(None)),
+            Some(metrics) if problem.is_some() => {
+                Case::new(name, metrics.length, CaseOutcome::Failed(report(problem)))
+            }
+            Some(metrics) => Case::new(name, metrics.length, CaseOutcome::Passed),
+        }
+    }
+
+    /// Returns the case of one seed of a test without targets.
+    pub fn of_seed(run: &RunResult) -> Case {
+        Case::of_run(
+            &format!("seed {}", run.seed.unwrap_or_default()),
+            run,
+            run.flaw(),
+        )
+    }
+}
+
+/// Returns a case for each run of each suite, and one for each suite that was skipped or interrupted.
+pub fn cases(results: &[SuiteResult]) -> Vec<Case> {
+    let mut cases = Vec::new();
+    for result in results {
+        let name = format!("{} on {}", result.suite.name, result.bench.name());
+        let doubt = match Assessment::of(&result.suite, &result.runs) {
+            Assessment::Inconclusive(reason) => Some(format!("Inconclusive: {reason}")),
+            Assessment::Solved | Assessment::NotSolved(_) => None,
+        };
+        cases.extend(result.runs.iter().enumerate().map(|(round, run)| {
+            let problem = result.shortfall(run).or(doubt.clone());
+            Case::of_run(&format!("{name}, run {}", round + 1), run, problem)
+        }));
+        if let Some(reason) = &result.skipped {
+            cases.push(Case::new(
+                &name,
+                Duration::ZERO,
+                CaseOutcome::Skipped(reason.clone()),
+            ));
+        } else if result.is_interrupted {
+            cases.push(Case::aborted(
+                &name,
+                "interrupted before all runs had a verdict",
+            ));
+        }
+    }
+    cases
+}
+
+/// Writes the report of the runs so far, the first of which began at `began`, if a file for it is named.
+///
+/// # Errors
+///
+/// The file cannot be written; the error names it.
+pub fn write(path: Option<&Path>, suite: &str, began: &Zoned, cases: &[Case]) -> Result<()> {
+    let Some(path) = path else {
+        return Ok(());
+    };
+    let text = xml(suite, began, cases);
+    std::fs::write(path, text).with_context(|| format!("--junit {}", path.display()))
+}
+
+fn xml(suite: &str, began: &Zoned, cases: &[Case]) -> String {
+    let count = |matches: fn(&CaseOutcome) -> bool| {
+        cases.iter().filter(|case| matches(&case.outcome)).count()
+    };
+    let seconds = |time: Duration| format!("{:.3}", time.as_secs_f64());
+    let class = format!("eddy.{suite}");
+    let report = html! {
+        testsuite name=(printable(suite)) tests=(cases.len())
+            failures=(count(|outcome| matches!(outcome, CaseOutcome::Failed(_))))
+            errors=(count(|outcome| matches!(outcome, CaseOutcome::Error(_))))
+            skipped=(count(|outcome| matches!(outcome, CaseOutcome::Skipped(_))))
+            time=(seconds(cases.iter().map(|case| case.time).sum()))
+            timestamp=(began.strftime("%Y-%m-%dT%H:%M:%S")) hostname=(printable(&host_name())) {
+            properties {}
+            @for case in cases {
+                testcase classname=(printable(&class)) name=(printable(&case.name)) time=(seconds(case.time)) {
+                    @match &case.outcome {
+                        CaseOutcome::Passed => {}
+                        CaseOutcome::Failed(why) => {
+                            failure message=(first_line(why)) type="verdict" { (printable(why)) }
+                        }
+                        CaseOutcome::Error(why) => {
+                            error message=(first_line(why)) type="broke-off" { (printable(why)) }
+                        }
+                        CaseOutcome::Skipped(why) => {
+                            skipped message=(first_line(why)) { (printable(why)) }
+                        }
+                    }
+                }
+            }
+            system-out {}
+            system-err {}
+        }
+    };
+    format!(
+        "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n{}\n",
+        report.into_string()
+    )
+}
+
+fn first_line(why: &str) -> String {
+    printable(why.lines().next().unwrap_or_default())
+}
+
+/// Returns the name of this machine, or what the schema wants if it is not known.
+fn host_name() -> String {
+    let name = std::fs::read_to_string("/proc/sys/kernel/hostname").ok();
+    let name = name.or_else(|| std::env::var("HOSTNAME").ok());
+    let name = name.map(|name| name.trim().to_owned());
+    name.filter(|name| !name.is_empty())
+        .unwrap_or_else(|| "localhost".to_owned())
+}
+
+/// Returns a text without the characters that XML cannot hold.
+fn printable(text: &str) -> String {
+    let is_control = |c: char| c.is_control() && !"\n\t".contains(c);
+    let is_forbidden = |c| is_control(c) || "\u{fffe}\u{ffff}".contains(c);
+    text.replace(is_forbidden, "\u{fffd}")
+}
+
+#[cfg(test)]
+mod tests {
+    use eddy_judge::notation::history;
+
+    use super::*;
+    use crate::edn::Value;
+    use crate::results::Metrics;
+
+    #[test]
+    fn cases_are_counted_by_outcome_and_any_text_is_well_formed() {
+        let metrics = Metrics::read(&Value::Nil, &history("0 invoke read nil\n0 ok read 1"));
+        let run = RunResult::checked(metrics);
+        let cases = [
+            Case::of_run("a", &run, None),
+            Case::of_run(
+                "b",
+                &run,
+                Some("lost <1> & \"2\"\u{1b}[0m\nmore".to_owned()),
+            ),
+            Case::aborted("c", "Node n0 exited"),
+            Case::new(
+                "d",
+                Duration::ZERO,
+                CaseOutcome::Skipped("no kill".to_owned()),
+            ),
+        ];
+        let began: Zoned = "2026-11-25T18:30:00+00:00[UTC]".parse().unwrap();
+        let text = xml("echo & co", &began, &cases);
+        let document = roxmltree::Document::parse(&text).unwrap();
+        let suite = document.root_element();
+        let counts = ["tests", "failures", "errors", "skipped"].map(|name| suite.attribute(name));
+        assert_eq!(counts, ["4", "1", "1", "1"].map(Some));
+        assert_eq!(suite.attribute("name"), Some("echo & co"));
+        assert_eq!(suite.attribute("timestamp"), Some("2026-11-25T18:30:00"));
+        assert_eq!(suite.attribute("time"), Some("0.020"));
+        let failure = suite
+            .descendants()
+            .find(|node| node.has_tag_name("failure"));
+        let failure = failure.unwrap();
+        assert_eq!(failure.attribute("type"), Some("verdict"));
+        assert_eq!(failure.text(), Some("lost <1> & \"2\"\u{fffd}[0m\nmore"));
+        assert!(
+            failure
+                .attribute("message")
+                .unwrap()
+                .starts_with("lost <1>")
+        );
+    }
+}

@@ -1,0 +1,51 @@
+//! What the commands print about results. A view chooses rows and columns; it neither runs nor assesses anything.
+
+pub mod challenge;
+pub mod json;
+pub mod junit;
+pub mod ranking;
+pub mod scorecard;
+pub mod seeds;
+pub mod suites;
+
+use eddy_bench::text::counted;
+
+use crate::results::SuiteResult;
+use crate::spec::TestOptions;
+use crate::table::Table;
+use crate::workload::Settings;
+
+/// Adds notes on why a suite is not solved, and on how far its metrics can be trusted.
+fn note_assessment(table: &mut Table, result: &SuiteResult) {
+    if let Some(reason) = result.assessment().reason() {
+        table.note(reason);
+    }
+    if let Some(caveat) = result.caveat() {
+        table.note(&caveat);
+    }
+    let Some(run) = result.witness().map(|index| &result.runs[index]) else {
+        return;
+    };
+    if let Some(command) = &run.replay {
+        table.literal_note(&format!("replay: {command}"));
+    }
+    if let Some(report) = run.report() {
+        table.literal_note(&format!("report: {}", report.display()));
+    }
+}
+
+/// Returns the size, the latency and the faults of a test, in words.
+pub fn conditions(settings: &Settings, options: &TestOptions) -> String {
+    let mut parts = vec![
+        counted(settings.nodes.len(), "node"),
+        format!("{} ops/s", settings.rate),
+    ];
+    if !settings.latency.is_zero() {
+        parts.push(format!("{} ms per hop", settings.latency.as_millis()));
+    }
+    parts.extend(options.faults().iter().map(|fault| match &**fault {
+        "partition" => "partitions".to_owned(),
+        other => format!("{other} faults"),
+    }));
+    parts.join(", ")
+}

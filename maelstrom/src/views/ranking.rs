@@ -1,0 +1,230 @@
+//! Programs side by side in one official test: as a table, as a chart and as JSON.
+
+use eddy_bench::drawing::frontier::{Frontier, Kind, Limit, Point, Span};
+use eddy_bench::text::{counted, shortened};
+use serde_json::{Value as Json, json};
+
+use crate::results::{Assessment, Bench, Figure, Spread, SuiteResult, bound, number};
+use crate::suite::Suite;
+use crate::table::{Table, wrapped};
+
+/// The metrics of the table. The chart has the first on its x axis, and a panel for each of the others.
+const FIGURES: [Figure; 3] = [Figure::MsgsPerOp, Figure::Median, Figure::Max];
+
+/// The greatest length of a program's name, with which the table fits 100 columns.
+const NAME_CHARS_MAX: usize = 22;
+
+/// The results of several programs.
+pub struct Ranking {
+    /// The challenges that share the test, such as 3d and 3e. There is at least one.
+    pub suites: Vec<Suite>,
+    /// The options of the test, in words.
+    pub conditions: String,
+    pub entries: Vec<Entry>,
+}
+
+/// The runs of one program.
+pub struct Entry {
+    pub name: String,
+    pub kind: Kind,
+    pub result: SuiteResult,
+}
+
+impl Entry {
+    fn span(&self, figure: &Figure) -> Option<Span> {
+        let Spread { min, median, max } = Spread::of(&self.result.runs, figure)?;
+        Some(Span {
+            low: min,
+            median,
+            high: max,
+        })
+    }
+
+    fn cell(&self, figure: &Figure) -> String {
+        let Some(span) = self.span(figure) else {
+            return "–".to_owned();
+        };
+        let [low, median, high] = [span.low, span.median, span.high].map(|v| number(figure, v));
+        if low == high {
+            median
+        } else {
+            format!("{median} ({low}–{high})")
+        }
+    }
+
+    fn assessment(&self, suite: &Suite) -> Assessment {
+        let result = SuiteResult {
+            suite: suite.clone(),
+            ..self.result.clone()
+        };
+        result.assessment()
+    }
+}
+
+impl Ranking {
+    fn title(&self) -> String {
+        let challenges: Vec<&str> = self.suites.iter().map(Suite::short_name).collect();
+        let plural = if challenges.len() > 1 { "s" } else { "" };
+        let (workload, challenges) = (&self.suites[0].bin, challenges.join(" and "));
+        format!(
+            "Challenge{plural} {challenges} ({workload}): {}",
+            self.conditions
+        )
+    }
+
+    /// Says how the numbers were measured.
+    fn method(&self) -> String {
+        let bench = |is_own: bool| {
+            let mut entries = self.entries.iter();
+            let entry = entries.find(|entry| (entry.kind == Kind::Own) == is_own);
+            entry.map(|entry| entry.result.bench)
+        };
+        let ours = bench(false).unwrap_or(Bench::Simulated);
+        let place = match bench(true).filter(|&own| own != ours) {
+            Some(own) => format!("yours {} and ours {}", own.phrase(), ours.phrase()),
+            None => ours.phrase().to_owned(),
+        };
+        let runs = counted(
+            self.entries
+                .iter()
+                .map(|it| it.result.runs.len())
+                .max()
+                .unwrap_or(0),
+            "run",
+        );
+        format!("Median and range of {runs} per program, {place}.")
+    }
+
+    fn with_limits(&self) -> impl Iterator<Item = &Suite> {
+        self.suites.iter().filter(|suite| !suite.limits.is_empty())
+    }
+
+    /// Returns the table, with the program that needs the most messages first.
+    pub fn to_text(&self) -> String {
+        let mut header = vec!["  program".to_owned()];
+        header.extend(FIGURES.iter().map(|figure| figure.name().to_owned()));
+        header.extend(
+            self.suites
+                .iter()
+                .map(|suite| suite.short_name().to_owned()),
+        );
+        let mut table = Table::new(header);
+        let mut entries: Vec<&Entry> = self.entries.iter().collect();
+        let cost = |entry: &Entry| {
+            let span = entry.span(&Figure::MsgsPerOp);
+            span.map_or(f64::INFINITY, |span| span.median)
+        };
+        entries.sort_by(|a, b| cost(b).total_cmp(&cost(a)));
+        for entry in entries {
+            let marker = if entry.kind == Kind::Own { '→' } else { ' ' };
+            let mut cells = vec![format!(
+                "{marker} {}",
+                shortened(&entry.name, NAME_CHARS_MAX)
+            )];
+            cells.extend(FIGURES.iter().map(|figure| entry.cell(figure)));
+            cells.extend(self.suites.iter().map(|suite| {
+                let mark = match entry.assessment(suite) {
+                    _ if !entry.result.is_correct() => "wrong",
+                    Assessment::Solved => "✓",
+                    Assessment::NotSolved(_) => "✗",
+                    Assessment::Inconclusive(_) => "?",
+                };
+                mark.to_owned()
+            }));
+            table.push(cells);
+        }
+        for suite in self.with_limits() {
+            let limit = |figure: &Figure| Some(bound(figure, *suite.limits.get(figure)?));
+            let mut cells = vec![format!("  Fly.io's limit, {}", suite.short_name())];
+            cells.extend(
+                FIGURES
+                    .iter()
+                    .map(|figure| limit(figure).unwrap_or_default()),
+            );
+            table.push(cells);
+        }
+        let mut text = format!("{}\n{}\n\n{}", self.title(), self.method(), table.to_text());
+        for reason in self.reasons() {
+            text += &format!("\n{}", wrapped(&reason, ""));
+        }
+        text.trim_end().to_owned()
+    }
+
+    /// Returns why the user's programs do not solve a challenge. An incorrect program solves none, for one reason.
+    /// Then follows what distorts the metrics of any program.
+    fn reasons(&self) -> Vec<String> {
+        let mut reasons = Vec::new();
+        for entry in self.entries.iter().filter(|entry| entry.kind == Kind::Own) {
+            let count = if entry.result.is_correct() {
+                self.suites.len()
+            } else {
+                1
+            };
+            reasons.extend(self.suites[..count].iter().filter_map(|suite| {
+                let reason = entry.assessment(suite).reason()?.to_owned();
+                Some(format!("{}, {}: {reason}", entry.name, suite.short_name()))
+            }));
+        }
+        reasons.extend(
+            self.entries
+                .iter()
+                .filter_map(|entry| Some(format!("{}: {}", entry.name, entry.result.caveat()?))),
+        );
+        reasons
+    }
+
+    /// Returns the chart. A program without metrics has no point.
+    pub fn to_svg(&self) -> String {
+        let [msgs_per_op, latencies @ ..] = &FIGURES;
+        let point = |entry: &Entry| {
+            Some(Point {
+                name: shortened(&entry.name, NAME_CHARS_MAX),
+                kind: entry.kind,
+                is_correct: entry.result.is_correct(),
+                msgs_per_op: entry.span(msgs_per_op)?,
+                latencies: latencies
+                    .iter()
+                    .map(|it| entry.span(it))
+                    .collect::<Option<_>>()?,
+            })
+        };
+        let limit = |suite: &Suite| {
+            let of = |figure: &Figure| suite.limits.get(figure).copied();
+            Some(Limit {
+                name: format!("Fly.io's limit, {}", suite.short_name()),
+                msgs_per_op: of(msgs_per_op)?,
+                latencies: latencies.iter().map(of).collect::<Option<_>>()?,
+            })
+        };
+        let chart = Frontier {
+            title: self.title(),
+            subtitle: self.method(),
+            panels: ["median latency (ms)", "maximum latency (ms)"]
+                .map(str::to_owned)
+                .into(),
+            points: self.entries.iter().filter_map(point).collect(),
+            limits: self.with_limits().filter_map(limit).collect(),
+        };
+        chart.to_svg()
+    }
+
+    pub fn to_json(&self) -> Json {
+        let entry = |entry: &Entry| {
+            let mut json = json!({
+                "program": entry.name,
+                "yours": entry.kind == Kind::Own,
+                "bench": entry.result.bench.name(),
+                "caveat": entry.result.caveat(),
+                "correct": entry.result.is_correct(),
+            });
+            for figure in &FIGURES {
+                json["metrics"][figure.name()] = json!(Spread::of(&entry.result.runs, figure));
+            }
+            for suite in &self.suites {
+                json["status"][suite.short_name()] = json!(entry.assessment(suite).name());
+            }
+            json
+        };
+        self.entries.iter().map(entry).collect()
+    }
+}

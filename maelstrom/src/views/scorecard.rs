@@ -1,0 +1,230 @@
+//! The scorecard as text, as Markdown and as JSON.
+
+use std::collections::BTreeMap;
+
+use eddy_bench::text::shortened;
+use serde_json::{Value as Json, json};
+
+use super::json::of_runs;
+use super::note_assessment;
+use crate::results::{Assessment, Bench, Figure, Reference, SuiteResult, bound, shown};
+use crate::suite::Suite;
+use crate::table::{Table, wrapped};
+
+/// The greatest length of a program's name in the text table, with which it fits 100 columns.
+const PROGRAM_CHARS_MAX: usize = 21;
+
+const METHOD: &str =
+    "Each metric is that of the worst run. The results of the Glomers solution are simulated.";
+
+/// The scorecard.
+pub struct Card {
+    pub lines: Vec<Line>,
+    /// What the reader should know about the programs.
+    pub notes: Vec<String>,
+}
+
+/// A challenge on the scorecard.
+pub struct Line {
+    /// The built-in suite, with the arguments of our solution.
+    pub suite: Suite,
+    /// `None` if there is no program for the challenge.
+    pub attempt: Option<Attempt>,
+}
+
+/// The runs of a program for a challenge.
+pub struct Attempt {
+    pub program: String,
+    pub result: SuiteResult,
+}
+
+/// A metric of the program beside the limit and our solution.
+pub(super) struct Comparison {
+    figure: Figure,
+    own: Option<f64>,
+    limit: Option<f64>,
+    ours: Option<f64>,
+}
+
+impl Comparison {
+    pub(super) fn cells(&self) -> [String; 4] {
+        let figure = &self.figure;
+        [
+            figure.name().to_owned(),
+            shown(figure, self.own),
+            self.limit
+                .map(|limit| bound(figure, limit))
+                .unwrap_or_default(),
+            shown(figure, self.ours),
+        ]
+    }
+}
+
+impl Line {
+    pub(super) fn title(&self) -> String {
+        match &self.suite.challenge {
+            Some(challenge) => format!("{challenge} {}", self.suite.bin),
+            None => self.suite.name.clone(),
+        }
+    }
+
+    fn result(&self) -> Option<&SuiteResult> {
+        Some(&self.attempt.as_ref()?.result)
+    }
+
+    fn assessment(&self) -> Option<Assessment> {
+        self.result().map(SuiteResult::assessment)
+    }
+
+    fn status(&self) -> &'static str {
+        self.assessment()
+            .map_or("not attempted", |assessment| assessment.name())
+    }
+
+    fn reason(&self) -> Option<String> {
+        self.assessment()?.reason().map(str::to_owned)
+    }
+
+    /// Returns the worst value in any run of these metrics and of those that have a limit.
+    pub(super) fn comparisons(&self, figures: &[Figure]) -> Vec<Comparison> {
+        let Some(result) = self.result() else {
+            return Vec::new();
+        };
+        let solution = Reference::for_suite(&self.suite)
+            .into_iter()
+            .find(|reference| reference.args == self.suite.args)
+            .map(|reference| reference.to_result(&self.suite, result.runs.len()));
+        let limits = &self.suite.limits;
+        let others = figures.iter().filter(|figure| !limits.contains_key(figure));
+        let comparison = |figure: &Figure| Comparison {
+            figure: figure.clone(),
+            own: result.worst(figure),
+            limit: limits.get(figure).copied(),
+            ours: solution.as_ref().and_then(|ours| ours.worst(figure)),
+        };
+        limits.keys().chain(others).map(comparison).collect()
+    }
+
+    /// Returns whether the test has several nodes, so that its messages and latencies are worth comparing.
+    pub(super) fn has_peers(&self) -> bool {
+        let settings = self.result().and_then(|result| result.settings.as_ref());
+        settings.is_some_and(|settings| settings.nodes.len() > 1)
+    }
+
+    fn metrics(&self) -> Vec<Comparison> {
+        self.comparisons(self.has_peers().then_some(Figure::MsgsPerOp).as_slice())
+    }
+
+    /// Returns the columns of the metrics, each with a line for each metric.
+    fn metric_cells(&self) -> [String; 4] {
+        let metrics: Vec<[String; 4]> = self.metrics().iter().map(Comparison::cells).collect();
+        std::array::from_fn(|column| {
+            let lines: Vec<&str> = metrics.iter().map(|cells| &*cells[column]).collect();
+            lines.join("\n")
+        })
+    }
+
+    fn to_json(&self) -> Json {
+        let metrics: BTreeMap<String, Json> = self
+            .metrics()
+            .iter()
+            .map(|it| {
+                let values = json!({ "worst": it.own, "limit": it.limit, "ours": it.ours });
+                (it.figure.name().to_owned(), values)
+            })
+            .collect();
+        json!({
+            "challenge": self.suite.challenge,
+            "suite": self.suite.name,
+            "status": self.status(),
+            "reason": self.reason(),
+            "caveat": self.result().and_then(SuiteResult::caveat),
+            "program": self.attempt.as_ref().map(|attempt| &attempt.program),
+            "metrics": metrics,
+            "runs": of_runs(self.result().map_or(&[], |result| &result.runs)),
+        })
+    }
+}
+
+impl Card {
+    fn bench(&self) -> Bench {
+        let attempted = self.lines.iter().find_map(Line::result);
+        attempted.map_or(Bench::Simulated, |result| result.bench)
+    }
+
+    fn summary(&self) -> String {
+        let count = |status: &str| self.lines.iter().filter(|l| l.status() == status).count();
+        let (solved, total) = (count("solved"), self.lines.len());
+        let mut summary = format!("{solved} of {total} solved {}", self.bench().phrase());
+        for status in ["not solved", "inconclusive", "not attempted"] {
+            if count(status) > 0 {
+                summary += &format!(", {} {status}", count(status));
+            }
+        }
+        summary + "."
+    }
+
+    pub fn to_text(&self) -> String {
+        let mut table = Table::new([
+            "challenge",
+            "status",
+            "runs",
+            "program",
+            "metric",
+            "yours",
+            "limit",
+            "ours",
+        ]);
+        for line in &self.lines {
+            let start = [line.title(), line.status().to_owned()];
+            let Some(Attempt { program, result }) = &line.attempt else {
+                table.push(start);
+                continue;
+            };
+            let runs = [
+                result.runs.len().to_string(),
+                shortened(program, PROGRAM_CHARS_MAX),
+            ];
+            table.push([&start[..], &runs, &line.metric_cells()].concat());
+            note_assessment(&mut table, result);
+        }
+        let notes = [&[METHOD.to_owned()], &self.notes[..], &[self.summary()]].concat();
+        format!("{}\n{}", table.to_text(), wrapped(&notes.join("\n"), ""))
+    }
+
+    pub fn to_markdown(&self) -> String {
+        let header = [
+            "challenge",
+            "status",
+            "metric",
+            "result",
+            "Fly.io's limit",
+            "Glomers",
+            "notes",
+        ];
+        let mut table = Table::new(header).with_numbers_in(3..6);
+        for line in &self.lines {
+            let mark = match line.assessment() {
+                Some(Assessment::Solved) => "✅ ",
+                Some(Assessment::NotSolved(_)) => "❌ ",
+                Some(Assessment::Inconclusive(_)) | None => "",
+            };
+            let caveat = line.result().and_then(SuiteResult::caveat);
+            let notes: Vec<String> = line.reason().into_iter().chain(caveat).collect();
+            let start = [line.title(), format!("{mark}{}", line.status())];
+            table.push([&start[..], &line.metric_cells(), &[notes.join("\n")]].concat());
+        }
+        format!(
+            "**Gossip Glomers: {}**\n\n{}\n{METHOD}",
+            self.summary(),
+            table.to_markdown()
+        )
+    }
+
+    pub fn to_json(&self) -> Json {
+        json!({
+            "bench": self.bench().name(),
+            "challenges": self.lines.iter().map(Line::to_json).collect::<Json>(),
+        })
+    }
+}

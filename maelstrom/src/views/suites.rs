@@ -1,0 +1,294 @@
+//! The output of `eddy suite`: a line for each suite, with its metrics beside their targets.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use eddy_bench::text::counted;
+
+use super::note_assessment;
+use crate::check::Verdict;
+use crate::results::{Assessment, Figure, RunResult, SuiteResult, bound, shown};
+use crate::suite::{GoalUse, Suite};
+use crate::table::{LINE_WIDTH, Table, wrapped};
+
+/// The metrics that are shown without a target, the most important first, as far as there is room.
+const USUAL: [Figure; 3] = [Figure::MsgsPerOp, Figure::Median, Figure::Max];
+
+/// Returns a table for each program, what the marks in them mean, and the outcome of all suites.
+pub fn to_text(results: &[SuiteResult]) -> String {
+    let has_bench_column = results.iter().any(|it| it.bench != results[0].bench);
+    let mut programs: Vec<&str> = Vec::new();
+    for result in results {
+        if !programs.contains(&&*result.suite.bin) {
+            programs.push(&result.suite.bin);
+        }
+    }
+    let mut parts = Vec::new();
+    for program in programs {
+        let group: Vec<&SuiteResult> = results
+            .iter()
+            .filter(|it| it.suite.bin == program)
+            .collect();
+        let with_usual = |count: usize| table(&group, &figures(&group, count), has_bench_column);
+        let table = (1..=USUAL.len())
+            .rev()
+            .map(with_usual)
+            .find(|table| table.width() <= LINE_WIDTH)
+            .unwrap_or_else(|| with_usual(1));
+        parts.push(table.to_text());
+    }
+    parts.push(wrapped(
+        &format!("{}\n{}", legend(results), summary(results)),
+        "",
+    ));
+    parts.join("\n")
+}
+
+/// Returns the position of the suite whose report is named at the end: the first with limits, or else the first.
+pub fn featured<'a>(suites: impl IntoIterator<Item = &'a Suite>) -> usize {
+    suites
+        .into_iter()
+        .position(|suite| !suite.limits.is_empty())
+        .unwrap_or(0)
+}
+
+/// Returns where to find the results as JSON, a report and, for the built-in suites of one program, the lesson.
+pub fn links(results: &[SuiteResult], json: &Path, are_built_in: bool) -> String {
+    let mut lines = vec![format!("JSON:   {}", json.display())];
+    let featured = &results[featured(results.iter().map(|it| &it.suite))];
+    let report = |result: &SuiteResult| {
+        let path = result.runs.iter().find_map(RunResult::report)?;
+        Some(format!(
+            "Report: {} ({})",
+            path.display(),
+            result.suite.name
+        ))
+    };
+    lines.extend([featured].into_iter().chain(results).find_map(report));
+    if are_built_in && results.iter().all(|it| it.suite.bin == featured.suite.bin) {
+        lines.push(format!("Lesson: {}", featured.suite.lesson()));
+    }
+    lines.join("\n")
+}
+
+/// Returns the metrics that have targets, and the first `usual` of the usual ones. The fraction of successful operations
+/// is left out if there is nothing to see.
+fn figures(group: &[&SuiteResult], usual: usize) -> Vec<Figure> {
+    let mut figures: BTreeSet<&Figure> = group.iter().flat_map(|it| targeted(it)).collect();
+    figures.extend(&USUAL[..usual]);
+    let is_notable = |result: &&SuiteResult| {
+        result.suite.limits.contains_key(&Figure::Ok)
+            || result.worst(&Figure::Ok).is_some_and(|ok| ok < 1.0)
+    };
+    if group.iter().any(is_notable) {
+        figures.insert(&Figure::Ok);
+    } else {
+        figures.remove(&Figure::Ok);
+    }
+    figures.into_iter().cloned().collect()
+}
+
+fn targeted(result: &SuiteResult) -> impl Iterator<Item = &Figure> {
+    let suite = &result.suite;
+    let goals = suite
+        .goals
+        .keys()
+        .filter(|_| suite.goal_use != GoalUse::Waived);
+    suite.limits.keys().chain(goals)
+}
+
+fn header(figures: &[Figure], has_bench_column: bool, has_flags: bool) -> Vec<&str> {
+    let mut header = vec!["suite"];
+    header.extend(has_bench_column.then_some("bench"));
+    header.push("verdict");
+    header.extend(figures.iter().map(Figure::name));
+    header.push("");
+    header.extend(has_flags.then_some("flags"));
+    header
+}
+
+fn table(group: &[&SuiteResult], figures: &[Figure], has_bench_column: bool) -> Table {
+    let has_flags = group.iter().any(|it| !it.suite.args.is_empty());
+    let mut table = Table::new(header(figures, has_bench_column, has_flags));
+    for result in group {
+        let mut cells = vec![result.suite.name.clone()];
+        cells.extend(has_bench_column.then(|| result.bench.name().to_owned()));
+        cells.push(verdict(result));
+        cells.extend(figures.iter().map(|figure| cell(result, figure)));
+        cells.extend([outcome(result).to_owned(), result.suite.args.join(" ")]);
+        table.push(cells);
+        notes(&mut table, result);
+    }
+    table
+}
+
+/// Returns the worst value of a metric with its limit and its goal, such as `1.06 ≤ 30 (1.1)`.
+fn cell(result: &SuiteResult, figure: &Figure) -> String {
+    let (suite, value) = (&result.suite, result.worst(figure));
+    let mark = |target: f64| {
+        if value.is_some_and(|value| !figure.is_within(value, target)) {
+            " ✗"
+        } else {
+            ""
+        }
+    };
+    let mut text = shown(figure, value);
+    if let Some(&limit) = suite.limits.get(figure) {
+        text += &format!(" {}{}", bound(figure, limit), mark(limit));
+    }
+    if let Some(&goal) = suite
+        .goals
+        .get(figure)
+        .filter(|_| suite.goal_use != GoalUse::Waived)
+    {
+        text += &format!(" ({goal}{})", mark(goal));
+    }
+    text
+}
+
+/// Returns the worst verdict of any run.
+fn verdict(result: &SuiteResult) -> String {
+    let worst = result
+        .runs
+        .iter()
+        .max_by_key(|run| (run.verdict().is_none(), run.verdict()));
+    match worst {
+        None => "–".to_owned(),
+        Some(run) if run.verdict() == Some(Verdict::Valid) => run.outcome().to_owned(),
+        Some(run) => run.outcome().to_uppercase(),
+    }
+}
+
+fn outcome(result: &SuiteResult) -> &'static str {
+    match result.assessment() {
+        _ if result.skipped.is_some() => "skipped",
+        Assessment::Inconclusive(_) => "inconclusive",
+        _ if result.is_met() => "met",
+        _ => "NOT MET",
+    }
+}
+
+fn notes(table: &mut Table, result: &SuiteResult) {
+    if let Some(reason) = &result.skipped {
+        table.note(reason);
+    }
+    // The cell shows a miss that does not count.
+    if result.suite.goal_use.is_enforced() {
+        result
+            .missed_goals()
+            .iter()
+            .for_each(|miss| table.note(miss));
+    }
+    note_assessment(table, result);
+    let mut kinds = BTreeSet::new();
+    let warnings = result.runs.iter().flat_map(|run| &run.warnings);
+    for warning in warnings.filter(|warning| kinds.insert(warning.kind)) {
+        table.note(&format!("warning: {warning}"));
+    }
+}
+
+fn legend(results: &[SuiteResult]) -> String {
+    let counts = || {
+        results
+            .iter()
+            .map(|it| it.runs.len())
+            .filter(|runs| *runs > 0)
+    };
+    let mut sentences = match (counts().min().unwrap_or(1), counts().max().unwrap_or(1)) {
+        (_, 1) => Vec::new(),
+        (least, most) if least == most => vec![format!("Worst of {}.", counted(most, "run"))],
+        (least, most) => vec![format!("Worst of {least} to {most} runs.")],
+    };
+    if results.iter().any(|it| !it.suite.limits.is_empty()) {
+        sentences.push("Fly.io's limit follows ≤ or ≥.".to_owned());
+    }
+    let has_goals = |goal_use: GoalUse| {
+        results
+            .iter()
+            .any(|it| it.suite.goal_use == goal_use && !it.suite.goals.is_empty())
+    };
+    if has_goals(GoalUse::Shown) {
+        sentences.push("Our goal, in parentheses, counts only in simulation.".to_owned());
+    } else if has_goals(GoalUse::Enforced) || has_goals(GoalUse::EnforcedInSimulation) {
+        sentences.push("Our goal is in parentheses.".to_owned());
+    } else if has_goals(GoalUse::Waived) {
+        sentences.push("Our own goals do not apply to this program.".to_owned());
+    }
+    sentences.join(" ")
+}
+
+/// Returns the outcome of all suites in one line.
+fn summary(results: &[SuiteResult]) -> String {
+    let ran: Vec<&SuiteResult> = results.iter().filter(|it| it.skipped.is_none()).collect();
+    let met = ran.iter().filter(|it| it.is_met()).count();
+    let mut line = format!("{met} of {} met", ran.len());
+    if let Some(first) = ran
+        .first()
+        .filter(|first| ran.iter().all(|it| it.bench == first.bench))
+    {
+        line += &format!(" {}", first.bench.phrase());
+    }
+    let count = |name: &str| {
+        ran.iter()
+            .filter(|it| !it.is_met() && it.assessment().name() == name)
+            .count()
+    };
+    for (count, what) in [
+        (count("not solved"), "not solved"),
+        (count("inconclusive"), "inconclusive"),
+        (count("solved"), "missed only our goal"),
+        (results.len() - ran.len(), "skipped"),
+    ] {
+        if count > 0 {
+            line += &format!(", {count} {what}");
+        }
+    }
+    line + "."
+}
+
+#[cfg(test)]
+mod tests {
+    use expect_test::expect;
+
+    use super::*;
+    use crate::results::Bench;
+
+    #[test]
+    fn limits_goals_and_flags_are_on_the_line_of_their_suite() {
+        let mut shown = SuiteResult::example_3d(&[1.37]);
+        shown.suite.goal_use = GoalUse::Shown;
+        shown.suite.args = vec!["--profile".to_owned(), "frugal".to_owned()];
+        let results = [
+            SuiteResult::example_3d(&[1.04, 53.2]),
+            SuiteResult::example_3d(&[1.2]),
+            shown,
+        ];
+        expect![[r#"
+            suite         verdict  msgs/op               median ms  max ms              flags
+            broadcast-3d  valid    53.20 ≤ 30 ✗ (1.1 ✗)  254 ≤ 400  488 ≤ 600  NOT MET
+                msgs/op is 53.20, above our goal of 1.1
+                msgs/op is 53.20, above Fly.io's limit of 30
+            broadcast-3d  valid    1.20 ≤ 30 (1.1 ✗)     254 ≤ 400  488 ≤ 600  NOT MET
+                msgs/op is 1.20, above our goal of 1.1
+            broadcast-3d  valid    1.37 ≤ 30 (1.1 ✗)     254 ≤ 400  488 ≤ 600  met      --profile frugal
+
+            Worst of 1 to 2 runs. Fly.io's limit follows ≤ or ≥. Our goal, in parentheses, counts only in
+            simulation.
+            1 of 3 met in real time, 1 not solved, 1 missed only our goal."#]].assert_eq(&to_text(&results));
+    }
+
+    #[test]
+    fn aborted_and_skipped_suites_are_counted_separately() {
+        let mut aborted = SuiteResult::example_3d(&[]);
+        aborted
+            .runs
+            .push(RunResult::aborted("n1 exited".to_owned()));
+        let mut skipped = SuiteResult::example_3d(&[]);
+        skipped.bench = Bench::Maelstrom;
+        skipped.skipped = Some("Maelstrom has no kill".to_owned());
+        assert_eq!(
+            summary(&[aborted, skipped]),
+            "0 of 1 met in real time, 1 not solved, 1 skipped."
+        );
+    }
+}
