@@ -27,7 +27,7 @@ mod analysis;
 mod search;
 
 pub use support::seed;
-use support::{clock, decisions};
+use support::{clock, decisions, panics};
 #[doc(hidden)]
 pub use support::{limits, names, skip, stderr, svg, terminal, text, time_limit};
 

@@ -4,6 +4,7 @@ pub(crate) mod clock;
 pub(crate) mod decisions;
 pub mod limits;
 pub mod names;
+pub(crate) mod panics;
 pub mod seed;
 pub mod skip;
 pub mod stderr;

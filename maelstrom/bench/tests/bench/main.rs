@@ -4,4 +4,5 @@ mod explore;
 mod layers;
 mod simulation;
 mod steering;
+mod warnings;
 mod workloads;

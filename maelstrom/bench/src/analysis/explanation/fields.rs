@@ -279,15 +279,6 @@ fn entries_in(value: &Json, path: &str) -> Vec<(String, String)> {
     found
 }
 
-/// Returns the numbers and texts in a value, wherever they are in it.
-pub(super) fn scalars(value: &Json) -> Box<dyn Iterator<Item = &Json> + '_> {
-    match value {
-        Json::Object(fields) => Box::new(fields.values().flat_map(scalars)),
-        Json::Array(items) => Box::new(items.iter().flat_map(scalars)),
-        scalar => Box::new((!scalar.is_null()).then_some(scalar).into_iter()),
-    }
-}
-
 /// Returns a number or a text as text: as the name of an entry both look the same.
 fn text(value: &Json) -> Option<String> {
     match value {

@@ -110,7 +110,7 @@ pub trait Host {
     ///
     /// # Errors
     ///
-    /// The run cannot continue: it was interrupted, or a simulated node spins.
+    /// The run cannot continue: it was interrupted, or an in-process node spins or panics.
     fn wait(&mut self, until: Option<Duration>) -> Result<Event>;
 
     /// Waits as [`wait`](Host::wait) does, on a host that cannot block: one whose nodes run where this thread has to

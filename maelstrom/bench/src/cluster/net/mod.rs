@@ -176,8 +176,18 @@ impl Net {
 
     /// Returns what was sent and received in a run whose history began at `origin`.
     pub fn into_journal(mut self, origin: Duration) -> Journal {
+        self.take_journal(origin)
+    }
+
+    /// Ends the record of a run whose history began at `origin`, and returns it. Later messages are only counted.
+    pub(crate) fn take_journal(&mut self, origin: Duration) -> Journal {
         self.journal.origin = origin;
-        self.journal
+        std::mem::replace(&mut self.journal, Journal::new(Recording::First(0)))
+    }
+
+    /// Returns the number that the next message will get.
+    pub(crate) fn next_id(&self) -> u64 {
+        self.next_id
     }
 
     /// Returns what was sent and received so far.

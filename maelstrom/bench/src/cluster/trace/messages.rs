@@ -363,6 +363,15 @@ fn sort_key(name: &str) -> (&str, Option<u64>, &str) {
     (letters, name[letters.len()..].parse().ok(), name)
 }
 
+/// Returns the numbers and strings in a value, wherever they are in it.
+pub(crate) fn scalars(value: &Json) -> Box<dyn Iterator<Item = &Json> + '_> {
+    match value {
+        Json::Object(fields) => Box::new(fields.values().flat_map(scalars)),
+        Json::Array(items) => Box::new(items.iter().flat_map(scalars)),
+        scalar => Box::new((!scalar.is_null()).then_some(scalar).into_iter()),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -12,6 +12,7 @@ pub use crate::text::{counted, cut_off, floor_char_boundary, rounded, shortened}
 pub use events::MessageEvent;
 pub use faults::{COLOURS, FaultInterval, Faults, fault_intervals};
 pub use latencies::{Timing, latencies, sort, timings};
+pub(crate) use messages::scalars;
 pub use messages::{EndpointRole, MessageRow, MessageTable, role};
 pub(crate) use states::LEADING;
 pub use states::NodeState;

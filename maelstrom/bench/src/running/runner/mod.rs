@@ -11,6 +11,7 @@
 
 mod audit;
 mod calls;
+mod convergence;
 mod diagnosis;
 mod handling;
 mod nodes;
@@ -29,6 +30,7 @@ mod workers;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::future::poll_fn;
+use std::mem::take;
 use std::pin::pin;
 use std::task::{self, Poll};
 use std::time::Duration;
@@ -57,6 +59,7 @@ use steered::Steered;
 use warnings::Warnings;
 use workers::Worker;
 
+pub use audit::audit_history;
 pub use outcome::Outcome;
 pub use past::Past;
 pub use plan::{NoopObserver, Observer, Plan};
@@ -64,7 +67,7 @@ pub use warnings::{Warning, WarningKind};
 
 /// Performs a run.
 ///
-/// If it breaks off (a node does not initialise or ends by itself, or the user interrupts it),
+/// If it aborts (a node does not initialize or exits, or the user interrupts it),
 /// [`Outcome::failure`] says why, beside what was observed until then.
 pub fn run(plan: Plan, host: &mut dyn Host, observer: &mut dyn Observer) -> Outcome {
     at_once(run_on(plan, host, observer))
@@ -76,9 +79,15 @@ pub(crate) async fn run_on(
     host: &mut dyn Host,
     observer: &mut dyn Observer,
 ) -> Outcome {
+    // Commands can hold messages and leave nodes down, and then replicas need not converge.
+    let checks_convergence = plan.checks_convergence && plan.steering.is_none();
     let mut run = Run::new(plan, host, observer);
     let failure = run.perform().await.err();
-    run.finish(failure)
+    let mut outcome = run.finish(failure);
+    if checks_convergence && outcome.failure.is_none() {
+        run.check_convergence(&mut outcome).await;
+    }
+    outcome
 }
 
 /// Completes a run on a host that is never pending.
@@ -250,7 +259,8 @@ impl<'a> Run<'a> {
         }
     }
 
-    fn finish(mut self, failure: Option<anyhow::Error>) -> Outcome {
+    /// Takes everything that was recorded out of the run.
+    fn finish(&mut self, failure: Option<anyhow::Error>) -> Outcome {
         let ended_at = self.now();
         self.note_states();
         self.warn_of_truncation();
@@ -275,34 +285,35 @@ impl<'a> Run<'a> {
         }
         let faults = self.net.faults();
         let fault_counts = faults.borrow().counts();
-        let mut findings = self.audit.violations(nodes);
+        let mut findings = self.audit.violations(
+            self.plan.workload.name(),
+            &self.history,
+            &self.plan.settings,
+        );
         if failure.is_none() {
             let run = Ended::new(&self.history, &self.plan.settings, fault_counts, ended_at);
             findings.extend(self.audit.omissions(&run));
         }
-        for found in findings {
-            self.warnings
-                .add_many(found.kind, found.node, found.count, &found.text);
-        }
+        self.warnings.add_findings(findings);
         let decisions = DecisionCounts {
             operations: self.operations_drawn,
             faults: self.plan.nemesis.start_count(),
             messages: faults.borrow().affected_count(),
         };
-        let mut journal = self.net.into_journal(self.origin);
+        let mut journal = self.net.take_journal(self.origin);
         if let Some(error) = journal.close_log() {
             let text = format!("the log of messages is incomplete: {error}");
             self.observer.warning(&text);
         }
         Outcome {
-            history: self.history,
+            history: take(&mut self.history),
             journal,
-            states: self.states,
+            states: take(&mut self.states),
             fault_counts,
             kills: self.kills,
             pauses: self.pauses,
             decisions,
-            warnings: self.warnings.into_list(nodes),
+            warnings: take(&mut self.warnings).into_list(nodes),
             ended_at,
             failure,
         }

@@ -62,7 +62,8 @@ impl Run<'_> {
         Some((request_text(set_up.request, 1), set_up.reply_type))
     }
 
-    async fn await_calls(&mut self) -> Result<()> {
+    /// Waits until every call has ended.
+    pub(super) async fn await_calls(&mut self) -> Result<()> {
         loop {
             self.settle()?;
             if self.calls.is_empty() {

@@ -79,11 +79,7 @@ impl Run<'_> {
     pub(super) async fn final_phase(&mut self, phase: FinalPhase) -> Result<()> {
         self.heal()?;
         self.observer.milestone("Waiting for recovery...");
-        let recovered = self.now() + RECOVERY;
-        while self.now() < recovered {
-            self.settle()?;
-            self.wait(Some(recovered)).await?;
-        }
+        self.idle_until(self.now() + RECOVERY).await?;
         self.generator = Some(phase.generator);
         self.is_final_phase = true;
         let cutoff = phase.limit.map(|limit| self.now() + limit);
@@ -101,6 +97,15 @@ impl Run<'_> {
             }
         }
         self.drain().await
+    }
+
+    /// Lets the nodes run without new operations.
+    pub(super) async fn idle_until(&mut self, end: Duration) -> Result<()> {
+        while self.now() < end {
+            self.settle()?;
+            self.wait(Some(end)).await?;
+        }
+        Ok(())
     }
 
     /// Waits until every operation has ended.

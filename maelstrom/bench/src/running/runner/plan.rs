@@ -60,6 +60,8 @@ pub struct Plan {
     pub message_log: Option<MessageLog>,
     /// Whether what nodes say of their state is kept in the outcome. The observer sees it in any case.
     pub keeps_states: bool,
+    /// Whether the nodes are asked after the run if they agree on what was written, where the history cannot show it.
+    pub checks_convergence: bool,
     /// Whether the observer sees every message that is sent.
     pub log_sent: bool,
     /// Whether the observer sees every message that is received.
@@ -90,6 +92,7 @@ impl Plan {
             recording: Recording::First(0),
             message_log: None,
             keeps_states: false,
+            checks_convergence: true,
             log_sent: false,
             log_received: false,
         }

@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use super::audit::Finding;
+
 /// The kind of a [`Warning`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
@@ -26,7 +28,7 @@ pub enum WarningKind {
     BadServiceRequest,
     /// A line with something after its message; only the message counts.
     TextAfterMessage,
-    /// A reply with fields that the protocol forbids, or without those that it demands.
+    /// A reply with fields that the protocol forbids, or without those that it requires.
     MalformedReply,
     /// A message to a waiting client that does not answer its request.
     NoReply,
@@ -62,6 +64,14 @@ pub enum WarningKind {
     ReplayDiffers,
     /// Messages or states that did not fit into the record of the run.
     TruncatedRecord,
+    /// A read that returned a value that no client wrote.
+    UnwrittenValue,
+    /// A read that missed an earlier write of its own transaction.
+    OwnWriteMissed,
+    /// A key on which the nodes still disagree long after the last write and the last fault.
+    DivergedReplicas,
+    /// A committed offset that one node acknowledged and another node never lists.
+    UnreplicatedOffset,
 }
 
 impl WarningKind {
@@ -99,6 +109,10 @@ impl WarningKind {
         WarningKind::UntestedFault,
         WarningKind::ReplayDiffers,
         WarningKind::TruncatedRecord,
+        WarningKind::UnwrittenValue,
+        WarningKind::OwnWriteMissed,
+        WarningKind::DivergedReplicas,
+        WarningKind::UnreplicatedOffset,
     ];
 
     /// Returns every kind.
@@ -113,62 +127,161 @@ impl WarningKind {
 
     /// Returns the name for programs, such as `malformed-line`.
     pub fn name(self) -> &'static str {
-        self.words().0
+        self.words().name
     }
 
     /// Returns what was counted, in the plural, such as `lines that are not messages`.
     pub fn label(self) -> &'static str {
-        self.words().1
+        self.words().plural
     }
 
-    fn words(self) -> (&'static str, &'static str) {
+    /// Returns a count with its label: `1 late reply`, `3 late replies`.
+    pub fn counted(self, count: u64) -> String {
+        let Words {
+            singular, plural, ..
+        } = self.words();
+        format!("{count} {}", if count == 1 { singular } else { plural })
+    }
+
+    fn words(self) -> Words {
         use WarningKind::*;
-        match self {
-            ErrorReply => ("error-reply", "error replies"),
-            StackTrace => ("stack-trace", "stack traces on stderr"),
-            SilentNode => ("silent-node", "nodes that stopped answering"),
-            MalformedLine => ("malformed-line", "lines that are not messages"),
+        let (name, singular, plural) = match self {
+            ErrorReply => ("error-reply", "error reply", "error replies"),
+            StackTrace => (
+                "stack-trace",
+                "stack trace on stderr",
+                "stack traces on stderr",
+            ),
+            SilentNode => (
+                "silent-node",
+                "node that stopped answering",
+                "nodes that stopped answering",
+            ),
+            MalformedLine => (
+                "malformed-line",
+                "line that is not a message",
+                "lines that are not messages",
+            ),
             UnknownSource => (
                 "unknown-source",
+                "message from an endpoint that does not exist",
                 "messages from endpoints that do not exist",
             ),
             UnknownDestination => (
                 "unknown-destination",
+                "message to an endpoint that does not exist",
                 "messages to endpoints that do not exist",
             ),
-            ReplyToGoneClient => ("reply-to-gone-client", "messages to clients that are gone"),
+            ReplyToGoneClient => (
+                "reply-to-gone-client",
+                "message to a client that is gone",
+                "messages to clients that are gone",
+            ),
             BadServiceRequest => (
                 "bad-service-request",
+                "request that a service does not understand",
                 "requests that a service does not understand",
             ),
             TextAfterMessage => (
                 "text-after-message",
+                "line with something after the message",
                 "lines with something after the message",
             ),
-            MalformedReply => ("malformed-reply", "malformed replies"),
-            NoReply => ("no-reply", "messages to clients that answer no request"),
-            LateReply => ("late-reply", "late replies"),
-            DuplicateReply => ("duplicate-reply", "duplicate replies"),
+            MalformedReply => ("malformed-reply", "malformed reply", "malformed replies"),
+            NoReply => (
+                "no-reply",
+                "message to a client that answers no request",
+                "messages to clients that answer no request",
+            ),
+            LateReply => ("late-reply", "late reply", "late replies"),
+            DuplicateReply => ("duplicate-reply", "duplicate reply", "duplicate replies"),
             ForeignReply => (
                 "foreign-reply",
-                "replies from another node than the one asked",
+                "reply from the wrong node",
+                "replies from the wrong node",
             ),
-            MessageBeforeInit => ("message-before-init", "messages before the answer to init"),
-            UnloggedOutput => ("unlogged-output", "bytes of stderr left out of the log"),
-            IneffectiveFault => ("ineffective-fault", "faults without effect"),
-            NodeExited => ("node-exited", "nodes that ended by themselves"),
-            TwoLeaders => ("two-leaders", "terms with two leaders"),
-            CommittedEntryChanged => ("committed-entry-changed", "committed entries that changed"),
+            MessageBeforeInit => (
+                "message-before-init",
+                "message before the answer to init",
+                "messages before the answer to init",
+            ),
+            UnloggedOutput => (
+                "unlogged-output",
+                "byte of stderr left out of the log",
+                "bytes of stderr left out of the log",
+            ),
+            IneffectiveFault => (
+                "ineffective-fault",
+                "fault without effect",
+                "faults without effect",
+            ),
+            NodeExited => ("node-exited", "node that exited", "nodes that exited"),
+            TwoLeaders => (
+                "two-leaders",
+                "term with two leaders",
+                "terms with two leaders",
+            ),
+            CommittedEntryChanged => (
+                "committed-entry-changed",
+                "committed entry that changed",
+                "committed entries that changed",
+            ),
             CommittedOffsetLost => (
                 "committed-offset-lost",
+                "committed offset that went back or disappeared",
                 "committed offsets that went back or disappeared",
             ),
-            UnreadableWrites => ("unreadable-writes", "reads that missed old writes"),
-            Deadlock => ("deadlock", "deadlocks"),
-            EndlessRetry => ("endless-retry", "messages retried forever"),
-            UntestedFault => ("untested-fault", "faults that dropped nothing"),
-            ReplayDiffers => ("replay-differs", "replays that differ"),
-            TruncatedRecord => ("truncated-record", "lines left out of the record"),
+            UnreadableWrites => (
+                "unreadable-writes",
+                "read that missed an old write",
+                "reads that missed old writes",
+            ),
+            Deadlock => ("deadlock", "deadlock", "deadlocks"),
+            EndlessRetry => (
+                "endless-retry",
+                "message retried forever",
+                "messages retried forever",
+            ),
+            UntestedFault => (
+                "untested-fault",
+                "fault that dropped nothing",
+                "faults that dropped nothing",
+            ),
+            ReplayDiffers => (
+                "replay-differs",
+                "replay that differs",
+                "replays that differ",
+            ),
+            TruncatedRecord => (
+                "truncated-record",
+                "line left out of the record",
+                "lines left out of the record",
+            ),
+            UnwrittenValue => (
+                "unwritten-value",
+                "read of a value that nobody wrote",
+                "reads of values that nobody wrote",
+            ),
+            OwnWriteMissed => (
+                "own-write-missed",
+                "read that missed its own transaction's write",
+                "reads that missed their own transaction's write",
+            ),
+            DivergedReplicas => (
+                "diverged-replicas",
+                "key whose replicas never converged",
+                "keys whose replicas never converged",
+            ),
+            UnreplicatedOffset => (
+                "unreplicated-offset",
+                "committed offset that another node never listed",
+                "committed offsets that another node never listed",
+            ),
+        };
+        Words {
+            name,
+            singular,
+            plural,
         }
     }
 
@@ -185,6 +298,10 @@ impl WarningKind {
                     | WarningKind::CommittedOffsetLost
                     | WarningKind::UnreadableWrites
                     | WarningKind::Deadlock
+                    | WarningKind::UnwrittenValue
+                    | WarningKind::OwnWriteMissed
+                    | WarningKind::DivergedReplicas
+                    | WarningKind::UnreplicatedOffset
             )
     }
 
@@ -193,7 +310,7 @@ impl WarningKind {
         self.proves_bug()
     }
 
-    /// Whether upstream ignores every later line of the node, so that a run that is valid here would
+    /// Returns whether Maelstrom ignores every later line of the node, so that a run that is valid here would
     /// fail there.
     pub fn is_fatal_upstream(self) -> bool {
         matches!(
@@ -205,7 +322,7 @@ impl WarningKind {
         )
     }
 
-    /// Whether the protocol forbids it. A reply to a client that gave up is only late.
+    /// Returns whether the protocol forbids it. A reply to a client that gave up is only late.
     pub fn is_violation(self) -> bool {
         matches!(
             self,
@@ -218,6 +335,13 @@ impl WarningKind {
                 | WarningKind::MessageBeforeInit
         )
     }
+}
+
+/// What a kind of warning is called.
+struct Words {
+    name: &'static str,
+    singular: &'static str,
+    plural: &'static str,
 }
 
 impl fmt::Display for WarningKind {
@@ -249,7 +373,8 @@ impl fmt::Display for Warning {
         let Warning {
             kind, count, first, ..
         } = self;
-        write!(f, "{count} {}, the first: {first}", kind.label())
+        let which = if *count == 1 { "" } else { ", the first" };
+        write!(f, "{}{which}: {first}", kind.counted(*count))
     }
 }
 
@@ -276,6 +401,13 @@ impl Warnings {
         let (total, _) = entry.or_insert_with(|| (0, text.to_owned()));
         *total += count;
         *total
+    }
+
+    /// Counts what the audit found.
+    pub(super) fn add_findings(&mut self, findings: impl IntoIterator<Item = Finding>) {
+        for found in findings {
+            self.add_many(found.kind, found.node, found.count, &found.text);
+        }
     }
 
     /// Returns all warnings, by kind and node.
@@ -315,8 +447,8 @@ mod tests {
         assert_eq!(
             shown,
             [
-                "n1: 1 lines that are not messages, the first: d",
-                "n0: 1 late replies, the first: b",
+                "n1: 1 line that is not a message: d",
+                "n0: 1 late reply: b",
                 "n1: 2 late replies, the first: a",
             ]
         );

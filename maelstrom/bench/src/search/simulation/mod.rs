@@ -38,7 +38,6 @@ pub mod explore;
 mod fault_kind;
 mod load;
 mod parallel;
-mod quiet;
 mod reduction;
 mod run;
 mod same_failure;
@@ -125,6 +124,7 @@ pub struct Simulation {
     scripts: Vec<FaultScript>,
     recording: Recording,
     watches_states: bool,
+    checks_convergence: bool,
     verbose: bool,
     notes: Vec<String>,
     reduction: Reduction,
@@ -149,6 +149,7 @@ impl Simulation {
             scripts: Vec::new(),
             recording: Recording::First(0),
             watches_states: false,
+            checks_convergence: false,
             verbose: std::env::var_os("EDDY_VERBOSE").is_some(),
             notes: Vec::new(),
             reduction: Reduction::default(),
@@ -240,6 +241,15 @@ impl Simulation {
     pub fn watch_states(self) -> Simulation {
         Simulation {
             watches_states: true,
+            ..self
+        }
+    }
+
+    /// Reads every key on every node after a kafka or txn-rw-register run, as `eddy test` does. Replicas that never agree
+    /// add a [warning](Run::warnings). The nodes keep running meanwhile, which counts as [virtual time](Run::virtual_time).
+    pub fn check_convergence(self) -> Simulation {
+        Simulation {
+            checks_convergence: true,
             ..self
         }
     }
@@ -387,6 +397,7 @@ impl Simulation {
             services: self.services,
             recording: self.recording,
             keeps_states: self.watches_states,
+            checks_convergence: self.checks_convergence,
             ..Plan::new(load.workload, settings, self.seed)
         };
         self.reduction.filter(&mut plan);

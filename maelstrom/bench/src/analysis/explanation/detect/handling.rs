@@ -5,7 +5,6 @@ use serde_json::Value as Json;
 use crate::edn::Value;
 use crate::explanation::case::{Case, time};
 use crate::explanation::cause::{Cause, Decision, Row};
-use crate::explanation::fields;
 use crate::history::Operation;
 use crate::trace::{EndpointRole, MessageTable, role};
 
@@ -117,7 +116,7 @@ fn sent_while_handling(
 
 /// Returns the numbers and strings anywhere in a message's data.
 fn scalars(table: &MessageTable, row: Row) -> Vec<Json> {
-    fields::scalars(&Json::Object(table.data(&table.rows[row])))
+    crate::trace::scalars(&Json::Object(table.data(&table.rows[row])))
         .cloned()
         .collect()
 }

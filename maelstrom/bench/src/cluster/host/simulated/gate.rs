@@ -1,12 +1,13 @@
-//! Pausing a node, and stopping one that spins.
+//! Pausing a node, stopping one that spins, and noticing one that panics.
 
-use std::cell::{Cell, RefCell};
+use std::cell::{Cell, OnceCell, RefCell};
 use std::pin::Pin;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::task::{Poll, Waker};
 
 use super::heartbeat::Heartbeat;
+use crate::panics;
 
 /// The number of times that a node may be scheduled while time stands still. A node that needs more
 /// is spinning: even one that receives messages from hundreds of others at one instant needs fewer.
@@ -59,6 +60,8 @@ pub(super) struct Gated<F> {
     pub(super) gate: Rc<Gate>,
     pub(super) instants: Rc<Instants>,
     pub(super) heartbeat: Arc<Heartbeat>,
+    /// The first panic of any node, with the node's number.
+    pub(super) panic: Rc<OnceCell<(usize, String)>>,
     /// The instant of the last poll.
     pub(super) instant: u64,
     /// The number of polls at that instant.
@@ -85,8 +88,11 @@ impl<F: Future> Future for Gated<F> {
             return Poll::Pending;
         }
         self.heartbeat.begin_poll(self.node);
-        let output = self.inner.as_mut().poll(cx);
+        let (output, panic) = panics::first_during(|| self.inner.as_mut().poll(cx));
         self.heartbeat.end_poll();
+        if let Some(panic) = panic {
+            self.panic.get_or_init(|| (self.node, panic));
+        }
         output
     }
 }

@@ -16,7 +16,7 @@ mod output;
 #[cfg(test)]
 mod tests;
 
-use std::cell::{Cell, RefCell};
+use std::cell::{Cell, OnceCell, RefCell};
 use std::future::{Future, poll_fn};
 use std::pin::Pin;
 use std::rc::Rc;
@@ -79,6 +79,8 @@ pub struct SimulatedHost {
     idleness: Arc<Idleness>,
     instants: Rc<Instants>,
     heartbeat: Arc<Heartbeat>,
+    /// The first panic of any node, with the node's number.
+    panic: Rc<OnceCell<(usize, String)>>,
     factory: NodeFactory,
     seed: Seed,
     names: Vec<String>,
@@ -129,6 +131,7 @@ impl SimulatedHost {
             idleness,
             instants: Rc::default(),
             heartbeat: Heartbeat::watch(seed, names),
+            panic: Rc::default(),
             factory,
             seed: seed.derive("nodes"),
             names: names.to_vec(),
@@ -210,6 +213,37 @@ impl SimulatedHost {
 
     fn tokio_now(&self) -> Duration {
         self.runtime.block_on(async { Instant::now() }) - self.origin
+    }
+
+    /// Runs the nodes until something happens, at most until `until`.
+    fn next_event(&mut self, until: Option<Duration>) -> Result<Event> {
+        loop {
+            let output = match self.run_tasks(true)? {
+                Some(output) => output,
+                None if until.is_some_and(|until| until <= self.tokio_now()) => {
+                    self.now = self.now.max(until.unwrap_or_default());
+                    return Ok(Event::TimeReached);
+                }
+                None => {
+                    self.note_states();
+                    self.instants.advance();
+                    let output = self.pass_time(until);
+                    let now = self.tokio_now();
+                    self.now = self.now.max(until.map_or(now, |until| now.min(until)));
+                    self.lines_at_once.fill(0);
+                    match output {
+                        Some(output) => output,
+                        None if until.is_none() => {
+                            bail!("the run cannot continue: all nodes wait, and no timer is set")
+                        }
+                        None => return Ok(Event::TimeReached),
+                    }
+                }
+            };
+            if let Some(event) = self.event(output)? {
+                return Ok(event);
+            }
+        }
     }
 
     /// Returns the event of an output, unless its node was killed meanwhile.
@@ -310,6 +344,7 @@ impl Host for SimulatedHost {
             gate: gate.clone(),
             instants: self.instants.clone(),
             heartbeat: self.heartbeat.clone(),
+            panic: self.panic.clone(),
             instant: 0,
             polls: 0,
             inner: Box::pin(served),
@@ -342,32 +377,11 @@ impl Host for SimulatedHost {
     }
 
     fn wait(&mut self, until: Option<Duration>) -> Result<Event> {
-        loop {
-            let output = match self.run_tasks(true)? {
-                Some(output) => output,
-                None if until.is_some_and(|until| until <= self.tokio_now()) => {
-                    self.now = self.now.max(until.unwrap_or_default());
-                    return Ok(Event::TimeReached);
-                }
-                None => {
-                    self.note_states();
-                    self.instants.advance();
-                    let output = self.pass_time(until);
-                    let now = self.tokio_now();
-                    self.now = self.now.max(until.map_or(now, |until| now.min(until)));
-                    self.lines_at_once.fill(0);
-                    match output {
-                        Some(output) => output,
-                        None if until.is_none() => {
-                            bail!("the run cannot continue: all nodes wait, and no timer is set")
-                        }
-                        None => return Ok(Event::TimeReached),
-                    }
-                }
-            };
-            if let Some(event) = self.event(output)? {
-                return Ok(event);
-            }
+        let event = self.next_event(until);
+        // The runtime survives a panic of a handler or task, but a test must not: it may be a failed assertion.
+        match self.panic.get() {
+            Some((node, panic)) => bail!("node {} {panic}", self.names[*node]),
+            None => event,
         }
     }
 

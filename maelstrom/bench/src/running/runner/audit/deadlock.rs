@@ -22,13 +22,21 @@ struct Request {
     body: Body,
 }
 
-/// For each link, the requests that arrived after the last one that was answered.
 #[derive(Default)]
-pub(super) struct Waits(BTreeMap<Link, VecDeque<Request>>);
+pub(super) struct Waits {
+    /// For each link, the requests that arrived after the last one that was answered.
+    requests: BTreeMap<Link, VecDeque<Request>>,
+    /// When the last new message of each node arrived. A retry or a heartbeat is not new.
+    progress: BTreeMap<usize, Duration>,
+}
 
 impl Waits {
+    pub fn made_progress(&mut self, at: Duration, node: usize) {
+        self.progress.insert(node, at);
+    }
+
     pub fn delivered(&mut self, at: Duration, link: Link, id: u64, body: &Body) {
-        let requests = self.0.entry(link).or_default();
+        let requests = self.requests.entry(link).or_default();
         if requests.len() < REQUESTS_MAX {
             requests.push_back(Request {
                 id,
@@ -39,7 +47,7 @@ impl Waits {
     }
 
     pub fn answered(&mut self, link: Link, id: u64) {
-        let Some(requests) = self.0.get_mut(&link) else {
+        let Some(requests) = self.requests.get_mut(&link) else {
             return;
         };
         match requests.iter().position(|request| request.id == id) {
@@ -51,13 +59,13 @@ impl Waits {
     }
 
     pub fn forget(&mut self, node: usize) {
-        self.0.retain(|link, _| !link.contains(&node));
+        self.requests.retain(|link, _| !link.contains(&node));
     }
 
     /// Returns the shortest cycle of nodes in which each waits for the next.
     pub fn finding(&self, run: &Ended<'_>) -> Option<Finding> {
         let oldest = self
-            .0
+            .requests
             .iter()
             .filter_map(|(link, requests)| Some((*link, requests.front()?)));
         let mut waits: BTreeMap<Link, &Request> = oldest
@@ -67,7 +75,13 @@ impl Waits {
             return None;
         }
         let stuck = stuck_nodes(run);
-        waits.retain(|[from, _], _| stuck.contains(from));
+        // A node that keeps sending new messages is not blocked, whatever became of its earlier requests.
+        let is_blocked = |node: &usize| {
+            self.progress
+                .get(node)
+                .is_none_or(|at| *at + WAIT_MIN <= run.at)
+        };
+        waits.retain(|[from, _], _| stuck.contains(from) && is_blocked(from));
         let cycles = stuck
             .iter()
             .filter_map(|&node| shortest_cycle(&waits, node));

@@ -7,7 +7,10 @@ mod consensus;
 mod deadlock;
 mod faults;
 mod offsets;
+mod reads;
+mod replicas;
 mod retries;
+mod txn;
 mod writes;
 
 #[cfg(test)]
@@ -15,11 +18,22 @@ mod tests;
 
 use std::time::Duration;
 
-use super::WarningKind;
+use super::warnings::Warnings;
+use super::{Warning, WarningKind};
 use crate::history::History;
 use crate::net::{Body, EndpointId, FaultCounts, Net, Role};
 use crate::trace::{FaultInterval, fault_intervals};
 use crate::workload::Settings;
+pub(super) use replicas::{Key, Store};
+
+/// Returns the warnings that a history alone shows, for a run that Eddy did not observe.
+pub fn audit_history(workload: &str, history: &History, settings: &Settings) -> Vec<Warning> {
+    let run = Ended::new(history, settings, FaultCounts::default(), history.end());
+    let mut warnings = Warnings::default();
+    warnings.add_findings(reads::findings(workload, history, settings));
+    warnings.add_findings(writes::findings(&run));
+    warnings.into_list(&settings.nodes)
+}
 
 /// A warning of the audit.
 #[derive(Debug, PartialEq, Eq)]
@@ -118,7 +132,11 @@ impl Audit {
                 }
             }
             Route::Peers { .. } => {}
-            Route::Request { client, node } => self.offsets.requested(at, client, node, body),
+            Route::Request { client, node } => {
+                self.retries
+                    .requested(at, Id::find(body, MSG_ID).as_ref(), body);
+                self.offsets.requested(at, client, node, body);
+            }
             Route::Reply { node, client } => {
                 self.retries.replied_to_client(node, body);
                 self.offsets.replied(at, client, body);
@@ -133,7 +151,9 @@ impl Audit {
             && !body.contains(IN_REPLY_TO)
         {
             let id = Id::find(body, MSG_ID);
-            self.retries.delivered(at, [from, to], id.as_ref(), body);
+            if self.retries.delivered(at, [from, to], id.as_ref(), body) == 1 {
+                self.waits.made_progress(at, from);
+            }
             if let Some(id) = id {
                 self.waits.delivered(at, [from, to], id.value, body);
             }
@@ -152,9 +172,31 @@ impl Audit {
     }
 
     /// Returns the findings that hold however the run ends.
-    pub fn violations(&self, nodes: &[String]) -> Vec<Finding> {
-        let consensus = self.consensus.findings(nodes);
-        consensus.chain(self.offsets.findings(nodes)).collect()
+    pub fn violations(
+        &self,
+        workload: &str,
+        history: &History,
+        settings: &Settings,
+    ) -> Vec<Finding> {
+        self.consensus
+            .findings(&settings.nodes)
+            .chain(self.offsets.findings(&settings.nodes))
+            .chain(reads::findings(workload, history, settings))
+            .collect()
+    }
+
+    /// Returns the keys on which all nodes must agree in the end; `None` if the workload's checker sees to that.
+    pub fn written(
+        &self,
+        workload: &str,
+        history: &History,
+        settings: &Settings,
+    ) -> Option<(Store, Vec<Key>)> {
+        match workload {
+            "kafka" => Some((Store::Offsets, self.offsets.keys())),
+            "txn-rw-register" => Some((Store::Registers, replicas::registers(history, settings))),
+            _ => None,
+        }
     }
 
     /// Returns the findings about what never happened, which only a complete run can show.

@@ -1,16 +1,19 @@
 //! Messages that a node keeps sending until the run ends, although they arrive.
 //!
 //! Heartbeats and periodic gossip repeat too. A retry differs from them in one of two ways: it asks for a reply that
-//! never comes, or it piles up with other retries, whereas gossip replaces its previous content.
+//! never comes, or it piles up with other retries, whereas gossip replaces its previous content. Equal messages
+//! are not retries either if each one forwards another of several equal client requests.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::BuildHasher;
 use std::time::Duration;
 
 use foldhash::fast::FixedState;
+use serde_json::Value as Json;
 
 use super::{Ended, Finding, Id, Link, MSG_ID, WarningKind, quoted, seconds};
 use crate::net::Body;
+use crate::trace::scalars;
 
 /// The fewest deliveries of an endless retry. Duplication and slow replies explain two or three.
 const DELIVERIES_MIN: u32 = 5;
@@ -27,6 +30,9 @@ const PILE_MIN: usize = 16;
 
 /// The size of the table below which it is not pruned.
 const PRUNE_FROM: usize = 1024;
+
+/// The link under which the requests of all clients are counted.
+const FROM_CLIENTS: Link = [usize::MAX; 2];
 
 /// A link, and the hash of a body without its `msg_id`.
 type Content = (Link, u64);
@@ -53,7 +59,13 @@ pub(super) struct Retries {
 }
 
 impl Retries {
-    pub fn delivered(&mut self, at: Duration, link: Link, id: Option<&Id<'_>>, body: &Body) {
+    /// Counts the request of a client.
+    pub fn requested(&mut self, at: Duration, id: Option<&Id<'_>>, body: &Body) {
+        self.delivered(at, FROM_CLIENTS, id, body);
+    }
+
+    /// Counts a delivery, and returns how often the message has now arrived.
+    pub fn delivered(&mut self, at: Duration, link: Link, id: Option<&Id<'_>>, body: &Body) -> u32 {
         let content = (
             link,
             FixedState::default().hash_one(id.map_or([&**body, ""], |id| id.around)),
@@ -72,9 +84,10 @@ impl Retries {
         }
         deliveries.count += 1;
         deliveries.last = at;
-        if deliveries.count > 1 {
+        let count = deliveries.count;
+        if count > 1 {
             deliveries.body.get_or_insert_with(|| body.clone());
-            if let Some(id) = id.filter(|_| !deliveries.is_answered) {
+            if let Some(id) = id.filter(|_| !deliveries.is_answered && link != FROM_CLIENTS) {
                 self.open.insert((link, id.value), content);
             }
         }
@@ -85,6 +98,7 @@ impl Retries {
                 .retain(|_, content| self.seen.contains_key(content));
             self.size_after_pruning = self.seen.len();
         }
+        count
     }
 
     pub fn answered(&mut self, link: Link, id: u64) {
@@ -104,12 +118,20 @@ impl Retries {
     pub fn findings(&self, run: &Ended<'_>) -> Vec<Finding> {
         let nodes = &run.settings.nodes;
         let mut by_link: BTreeMap<Link, Vec<&Deliveries>> = BTreeMap::new();
-        for ((link, _), deliveries) in &self.seen {
+        let (requests, messages): (Vec<_>, Vec<_>) = self
+            .seen
+            .iter()
+            .partition(|((link, _), _)| *link == FROM_CLIENTS);
+        let requests: Vec<(Json, u32)> = requests
+            .iter()
+            .filter_map(|(_, request)| Some((request.json()?, request.count)))
+            .collect();
+        for ((link, _), deliveries) in messages {
             // A paused node receives messages and cannot answer them.
             let was_paused = run.faults.iter().any(|fault| {
                 fault.name == "pause" && fault.hits(&nodes[link[1]]) && fault.to >= deliveries.last
             });
-            if deliveries.lasts_until(run.at) && !was_paused {
+            if deliveries.lasts_until(run.at) && !was_paused && !deliveries.forwards(&requests) {
                 by_link.entry(*link).or_default().push(deliveries);
             }
         }
@@ -142,6 +164,26 @@ impl Retries {
 }
 
 impl Deliveries {
+    fn json(&self) -> Option<Json> {
+        serde_json::from_str(self.body.as_deref()?).ok()
+    }
+
+    /// Returns whether equal client requests, each given with its count, can account for most of the deliveries.
+    fn forwards(&self, requests: &[(Json, u32)]) -> bool {
+        let message = self.json().unwrap_or_default();
+        let content = payload(&message, &["msg_id"]);
+        let is_carried = |request: &Json| {
+            let mut data = payload(request, &["type", "msg_id"]);
+            // A request without data, such as a read of a set, can only be recognized by its type.
+            if data.is_empty() {
+                data.push(&request["type"]);
+            }
+            data.iter().all(|value| content.contains(value))
+        };
+        let carried = requests.iter().filter(|(request, _)| is_carried(request));
+        2 * carried.map(|(_, count)| count).sum::<u32>() >= self.count
+    }
+
     /// Returns whether the message was repeated often, and was still being repeated when the run ended.
     fn lasts_until(&self, end: Duration) -> bool {
         let duration = self.last.saturating_sub(self.first);
@@ -149,4 +191,14 @@ impl Deliveries {
             && duration >= DURATION_MIN
             && end.saturating_sub(self.last) <= 3 * duration / (self.count - 1)
     }
+}
+
+/// Returns the numbers and strings in all but some fields of a body.
+fn payload<'a>(body: &'a Json, ignored: &[&str]) -> Vec<&'a Json> {
+    body.as_object()
+        .into_iter()
+        .flatten()
+        .filter(|(name, _)| !ignored.contains(&name.as_str()))
+        .flat_map(|(_, value)| scalars(value))
+        .collect()
 }

@@ -44,7 +44,7 @@ fn of_states(states: &[(usize, &str)]) -> Vec<String> {
     for (second, (node, state)) in (0..).zip(states) {
         audit.state(secs(second), *node, state);
     }
-    texts(audit.violations(&settings(2).nodes))
+    texts(audit.violations("lin-kv", &History::default(), &settings(2)))
 }
 
 #[test]
@@ -124,7 +124,7 @@ fn listed_after(commits: &[i64], listed: &str) -> Vec<String> {
         r#""type":"list_committed_offsets","keys":["k"]"#.to_owned(),
         reply,
     );
-    texts(audit.violations(&settings(1).nodes))
+    texts(audit.violations("kafka", &History::default(), &settings(1)))
 }
 
 #[test]
@@ -227,7 +227,7 @@ fn writes_must_become_readable_on_their_node_and_on_others() {
     };
     assert_eq!(
         found(0, "nil"),
-        "unreadable-writes: no read on n0 ever saw a write of another transaction: n0 acknowledged the write of 7 to \
+        "unreadable-writes: no read on n0 ever saw a write of another transaction: n0 acknowledged the write of value 7 to \
          key 1 at 0.200 s, and a read on n0 at 0.400 s did not see it"
     );
     assert!(found(1, "nil").contains("no read on n1 ever saw a write from another node"));
@@ -262,4 +262,73 @@ fn partition_that_drops_nothing_is_reported_if_nodes_talk() {
         found.starts_with("untested-fault: no message was dropped by partition"),
         "{found}"
     );
+}
+
+#[test]
+fn node_that_keeps_forwarding_new_requests_is_not_deadlocked() {
+    let timeouts = "0 invoke add 1\n1 invoke add 2\n0 info add 1 :error :net-timeout\n1 info add 2 :error :net-timeout";
+    let mut audit = Audit::new(&settings(2));
+    for (second, (from, to)) in [(1, (0, 1)), (1, (1, 0)), (9, (0, 1))] {
+        let body = format!(r#"{{"element":{second},"msg_id":{second}}}"#);
+        audit.delivered(secs(second), Route::Peers { from, to }, &body.into());
+    }
+    assert_eq!(omissions(&audit, timeouts, secs(2), secs(10)), [""; 0]);
+}
+
+#[test]
+fn forwards_of_equal_client_requests_are_not_retries() {
+    let found = |requested_key: u64| {
+        let mut audit = Audit::new(&settings(2));
+        for id in 0..10 {
+            let request = format!(r#"{{"type":"read","key":{requested_key},"msg_id":{id}}}"#);
+            audit.sent(
+                secs(id),
+                Route::Request { client: 9, node: 0 },
+                &request.into(),
+            );
+            let forward = format!(r#"{{"type":"forward","op":{{"key":70}},"msg_id":{id}}}"#);
+            audit.delivered(secs(id), Route::Peers { from: 0, to: 1 }, &forward.into());
+        }
+        omissions(&audit, "", ms(1), secs(10)).len()
+    };
+    assert_eq!([found(70), found(71)], [0, 1]);
+}
+
+fn wrong_reads(workload: &str, text: &str) -> Vec<String> {
+    texts(reads::findings(workload, &history(text), &settings(2)))
+}
+
+#[test]
+fn element_that_no_client_added_is_reported() {
+    let found = |read: &str| {
+        let text = format!("0 invoke add 1\n1 invoke read nil\n1 ok read {read}");
+        wrong_reads("g-set", &text)
+    };
+    assert_eq!(
+        found("[0 1]"),
+        [
+            "unwritten-value: operation 2 on n1 at 0.020 s returned value 0, which no client had added"
+        ]
+    );
+    assert_eq!([found("[1]"), found("[1.0]")], [[""; 0]; 2]);
+}
+
+#[test]
+fn own_write_may_be_hidden_only_by_a_write_that_can_interleave() {
+    let is_reported = |other: &str, read: &str| {
+        let text = format!(
+            "{other}\n0 invoke txn [[:w 1 8] [:r 1 nil]]\n0 ok txn [[:w 1 8] [:r 1 {read}]]"
+        );
+        wrong_reads("txn-rw-register", &text)
+            .concat()
+            .starts_with("own-write-missed")
+    };
+    let earlier = "0 invoke txn [[:w 1 7]]\n0 ok txn [[:w 1 7]]";
+    let on_another_node = "1 invoke txn [[:w 1 7]]\n1 ok txn [[:w 1 7]]";
+    let concurrent = "2 invoke txn [[:w 1 7]]";
+    assert!(is_reported(earlier, "7"));
+    assert!(is_reported(concurrent, "nil"));
+    assert!(!is_reported(earlier, "8"));
+    assert!(!is_reported(on_another_node, "7"));
+    assert!(!is_reported(concurrent, "7"));
 }

@@ -5,9 +5,10 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::time::Duration;
 
+use super::txn::{returned, steps};
 use super::{Ended, Finding, WarningKind, seconds};
 use crate::edn::Value;
-use crate::history::{Kind, Operation, Process};
+use crate::history::{Kind, Process};
 use crate::sort::Sort;
 use crate::trace::FaultInterval;
 
@@ -40,7 +41,7 @@ impl Misses {
     fn add(&mut self, key: &Value, write: Write<'_>, reader: &str, read_at: Duration) {
         if self.count == 0 {
             self.first = format!(
-                "{} acknowledged the write of {} to key {} at {}, and a read on {reader} at {} did not see it",
+                "{} acknowledged the write of value {} to key {} at {}, and a read on {reader} at {} did not see it",
                 write.node,
                 write.value.words(),
                 key.words(),
@@ -63,33 +64,6 @@ struct Reader {
     remote: Misses,
     /// Reads that found a key empty long after it was written.
     overdue: Misses,
-}
-
-/// One read or write of a transaction.
-struct Step<'a> {
-    is_read: bool,
-    key: &'a Value,
-    value: &'a Value,
-}
-
-fn steps(transaction: &Operation) -> impl Iterator<Item = Step<'_>> + Clone {
-    let steps = transaction.value.as_seq().unwrap_or_default().iter();
-    steps.filter_map(|step| match step.as_seq()? {
-        [name, key, value] => Some(Step {
-            is_read: name.as_keyword()? == "r",
-            key,
-            value,
-        }),
-        _ => None,
-    })
-}
-
-/// Returns the values that a read returned: the elements of a list, or the value of a register.
-fn returned(value: &Value) -> &[Value] {
-    match value {
-        Value::Nil => &[],
-        _ => value.as_seq().unwrap_or(std::slice::from_ref(value)),
-    }
 }
 
 pub(super) fn findings(run: &Ended<'_>) -> Vec<Finding> {

@@ -1,0 +1,170 @@
+//! Reads that no correct node returns, although Maelstrom's checkers accept them: a value that nobody wrote, and a
+//! transaction that misses its own write.
+
+use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::txn::{Step, returned, steps};
+use super::{Finding, WarningKind, quoted, seconds};
+use crate::edn::Value;
+use crate::history::{History, Kind, Operation, Process};
+use crate::workload::Settings;
+
+/// Returns a finding for each kind of impossible read in a history of this workload.
+pub(super) fn findings(workload: &str, history: &History, settings: &Settings) -> Vec<Finding> {
+    let mut reads = Reads {
+        history,
+        settings,
+        found: BTreeMap::new(),
+    };
+    match workload {
+        "broadcast" | "g-set" => reads.check_set(),
+        "txn-rw-register" | "txn-list-append" => reads.check_transactions(),
+        _ => {}
+    }
+    reads.found.into_values().collect()
+}
+
+struct Reads<'a> {
+    history: &'a History,
+    settings: &'a Settings,
+    found: BTreeMap<WarningKind, Finding>,
+}
+
+impl<'a> Reads<'a> {
+    /// Checks the last read of each client. Sets only grow, and checking every read would take quadratic time.
+    fn check_set(&mut self) {
+        let clients = || self.history.clients();
+        let added: BTreeSet<Cow<'_, Value>> = clients()
+            .filter(|op| op.kind == Kind::Invoke && op.f != "read")
+            .map(|op| normalized(&op.value))
+            .collect();
+        let mut seen = BTreeSet::new();
+        let last_reads: Vec<&Operation> = clients()
+            .rev()
+            .filter(|op| op.kind == Kind::Ok && op.f == "read" && seen.insert(op.process))
+            .collect();
+        for read in last_reads {
+            let elements = read.value.as_seq().unwrap_or_default();
+            if let Some(element) = elements.iter().find(|it| !added.contains(&normalized(it))) {
+                self.report(WarningKind::UnwrittenValue, read, || {
+                    format!(
+                        "returned value {}, which no client had added",
+                        words(element)
+                    )
+                });
+            }
+        }
+    }
+
+    fn check_transactions(&mut self) {
+        // The invocation that requested each write, by key and value.
+        let mut writers: BTreeMap<(&Value, Cow<'_, Value>), &Operation> = BTreeMap::new();
+        for txn in self.history.clients().filter(|op| op.f == "txn") {
+            match txn.kind {
+                Kind::Invoke => {
+                    let writes = steps(txn).filter(|step| !step.is_read);
+                    writers.extend(writes.map(|step| ((step.key, normalized(step.value)), txn)));
+                }
+                Kind::Ok => self.check_transaction(txn, &writers),
+                _ => {}
+            }
+        }
+    }
+
+    fn check_transaction(
+        &mut self,
+        txn: &'a Operation,
+        writers: &BTreeMap<(&'a Value, Cow<'a, Value>), &'a Operation>,
+    ) {
+        let mut own_writes: BTreeMap<&Value, &Value> = BTreeMap::new();
+        for Step {
+            is_read,
+            key,
+            value,
+        } in steps(txn)
+        {
+            if !is_read {
+                own_writes.insert(key, value);
+                continue;
+            }
+            let values = returned(value);
+            let writer = |value: &'a Value| writers.get(&(key, normalized(value))).copied();
+            if let Some(unwritten) = values.iter().find(|value| writer(value).is_none()) {
+                self.report(WarningKind::UnwrittenValue, txn, || {
+                    format!(
+                        "read value {} from key {}, which no transaction had written",
+                        words(unwritten),
+                        words(key)
+                    )
+                });
+            } else if let Some(own) = own_writes.get(key)
+                && values
+                    .iter()
+                    .all(|value| normalized(value) != normalized(own))
+                && (value.as_seq().is_some()
+                    || !writer(value).is_some_and(|other| self.may_interleave(other, txn)))
+            {
+                self.report(WarningKind::OwnWriteMissed, txn, || {
+                    format!(
+                        "wrote value {} to key {}, and then read {} from that key",
+                        words(own),
+                        words(key),
+                        words(value)
+                    )
+                });
+            }
+        }
+    }
+
+    /// Returns whether a write that `other` requested may have been applied between two steps of `txn`, which read
+    /// uncommitted allows. A write from another node can arrive at any time.
+    fn may_interleave(&self, other: &Operation, txn: &Operation) -> bool {
+        let began = self.history.invocation(txn).unwrap_or(txn).index;
+        let had_ended = self
+            .history
+            .completion(other)
+            .is_some_and(|end| end.kind == Kind::Ok && end.index < began);
+        other.index != began && !(had_ended && self.node(other) == self.node(txn))
+    }
+
+    fn node(&self, operation: &Operation) -> Option<&'a str> {
+        match operation.process {
+            Process::Client(process) => self.settings.node_of(process),
+            Process::Nemesis => None,
+        }
+    }
+
+    /// Counts a wrong read. `what` says what the operation did, and is called only for the first of its kind.
+    fn report(&mut self, kind: WarningKind, operation: &Operation, what: impl FnOnce() -> String) {
+        let node = self.node(operation);
+        let first = || Finding {
+            kind,
+            node: None,
+            count: 0,
+            text: format!(
+                "operation {}{} at {} {}",
+                operation.index,
+                node.map_or_else(String::new, |node| format!(" on {node}")),
+                seconds(operation.time),
+                what()
+            ),
+        };
+        self.found.entry(kind).or_insert_with(first).count += 1;
+    }
+}
+
+/// Returns a whole number as an integer. Some JSON libraries write 7 back as `7.0`.
+fn normalized(value: &Value) -> Cow<'_, Value> {
+    match (value, value.as_number()) {
+        (Value::Float(_), Some(number)) if number.fract() == 0.0 => {
+            Cow::Owned((number as i64).into())
+        }
+        _ => Cow::Borrowed(value),
+    }
+}
+
+/// Returns a value as the node wrote it, so that `"7"` and `7` differ.
+fn words(value: &Value) -> String {
+    quoted(&value.to_plain_json().to_string())
+}

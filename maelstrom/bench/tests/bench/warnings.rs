@@ -1,0 +1,229 @@
+//! Broken nodes that pass Maelstrom's checkers, each of which must get a warning, and their correct twins.
+
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+use eddy_bench::check::Verdict;
+use eddy_bench::nemesis::{Fault, Partition};
+use eddy_bench::seed::Seed;
+use eddy_bench::simulation::{Load, Run, Simulation, WarningKind, secs};
+use eddy_bench::workload;
+use glomers::prelude::*;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Flaw {
+    None,
+    ReadsZeroForMissingKeys,
+    IgnoresOwnWrites,
+    NeverRetries,
+    KeepsLastArrival,
+    NeverReplicates,
+    PanicsInHandler,
+    PanicsInTask,
+}
+
+/// A value with its version: the time of the write, and its node.
+type Versioned = ((u64, String), i64);
+
+#[derive(Clone, Serialize, Deserialize)]
+#[serde(tag = "type", rename_all = "snake_case")]
+enum Request {
+    Txn {
+        txn: Vec<(String, i64, Option<i64>)>,
+    },
+    Send {
+        key: String,
+        msg: i64,
+    },
+    Poll {
+        offsets: BTreeMap<String, usize>,
+    },
+    CommitOffsets {
+        offsets: BTreeMap<String, i64>,
+    },
+    ListCommittedOffsets {
+        keys: Vec<String>,
+    },
+    Replicate {
+        writes: BTreeMap<String, Versioned>,
+    },
+}
+
+/// A last-writer-wins map, which holds either registers or committed offsets.
+struct Replica {
+    flaw: Flaw,
+    values: RefCell<BTreeMap<String, Versioned>>,
+    /// The messages of kafka. All nodes share them, so that only the committed offsets need replication.
+    logs: Rc<RefCell<BTreeMap<String, Vec<i64>>>>,
+}
+
+impl Replica {
+    fn get(&self, key: &str) -> Option<i64> {
+        self.values.borrow().get(key).map(|(_, value)| *value)
+    }
+
+    fn write(&self, writes: BTreeMap<String, i64>, cx: &Context) {
+        let mut values = self.values.borrow_mut();
+        let time = values.values().map(|((time, _), _)| time + 1).max();
+        let version = (time.unwrap_or(0), cx.id().to_string());
+        let writes: BTreeMap<String, Versioned> = writes
+            .into_iter()
+            .map(|(key, value)| (key, (version.clone(), value)))
+            .collect();
+        values.extend(writes.clone());
+        let message = Request::Replicate { writes };
+        for peer in cx.peers() {
+            match self.flaw {
+                Flaw::NeverReplicates => {}
+                Flaw::NeverRetries => cx.send(peer, &message),
+                _ => cx.deliver(peer, message.clone()),
+            }
+        }
+    }
+
+    fn execute(&self, txn: &mut [(String, i64, Option<i64>)], cx: &Context) {
+        let mut writes = BTreeMap::new();
+        for (function, key, value) in txn {
+            let key = key.to_string();
+            if function == "w" {
+                writes.extend(value.map(|value| (key, value)));
+                continue;
+            }
+            let own = writes
+                .get(&key)
+                .filter(|_| self.flaw != Flaw::IgnoresOwnWrites);
+            let default = (self.flaw == Flaw::ReadsZeroForMissingKeys).then_some(0);
+            *value = own.copied().or(self.get(&key)).or(default);
+        }
+        self.write(writes, cx);
+    }
+}
+
+impl Node for Replica {
+    type Request = Request;
+    type Reply = Value;
+
+    async fn handle(&self, request: Request, cx: &Context) -> Result<Value> {
+        assert!(self.flaw != Flaw::PanicsInHandler, "an invariant broke");
+        if self.flaw == Flaw::PanicsInTask {
+            cx.spawn(async { panic!("an invariant broke") });
+        }
+        Ok(match request {
+            Request::Txn { mut txn } => {
+                self.execute(&mut txn, cx);
+                json!({ "type": "txn_ok", "txn": txn })
+            }
+            Request::Send { key, msg } => {
+                let mut logs = self.logs.borrow_mut();
+                let log = logs.entry(key).or_default();
+                log.push(msg);
+                json!({ "type": "send_ok", "offset": log.len() - 1 })
+            }
+            Request::Poll { offsets } => {
+                let logs = self.logs.borrow();
+                let msgs: BTreeMap<&String, Vec<_>> = offsets
+                    .iter()
+                    .filter_map(|(key, &from)| {
+                        Some((key, logs.get(key)?.iter().enumerate().skip(from).collect()))
+                    })
+                    .collect();
+                json!({ "type": "poll_ok", "msgs": msgs })
+            }
+            Request::CommitOffsets { offsets } => {
+                self.write(offsets, cx);
+                json!({ "type": "commit_offsets_ok" })
+            }
+            Request::ListCommittedOffsets { keys } => {
+                let offsets: BTreeMap<&String, i64> = keys
+                    .iter()
+                    .filter_map(|key| Some((key, self.get(key)?)))
+                    .collect();
+                json!({ "type": "list_committed_offsets_ok", "offsets": offsets })
+            }
+            Request::Replicate { writes } => {
+                let mut values = self.values.borrow_mut();
+                for (key, new) in writes {
+                    if self.flaw == Flaw::KeepsLastArrival || values.get(&key) < Some(&new) {
+                        values.insert(key, new);
+                    }
+                }
+                json!({ "type": "replicate_ok" })
+            }
+        })
+    }
+}
+
+fn cluster(flaw: Flaw) -> Simulation {
+    let logs = Rc::default();
+    Simulation::new(Seed(1)).nodes(2, move |_: &Context| Replica {
+        flaw,
+        values: RefCell::default(),
+        logs: Rc::clone(&logs),
+    })
+}
+
+/// Runs transactions with a partition that lasts until the end.
+fn transactions(simulation: Simulation) -> Run {
+    let load = Load::of(workload::TxnRwRegister).consistency_model("read-committed");
+    simulation
+        .nemesis(Partition::one().between(secs(1), secs(9)))
+        .run(load.rate(100.0).time_limit(secs(3)))
+}
+
+fn bugs(run: &Run) -> Vec<WarningKind> {
+    let kinds = run.warnings().iter().map(|warning| warning.kind);
+    kinds.filter(|kind| kind.proves_bug()).collect()
+}
+
+#[test]
+fn broken_transactions_are_valid_and_get_their_warning() {
+    for (flaw, kind) in [
+        (Flaw::None, None),
+        (
+            Flaw::ReadsZeroForMissingKeys,
+            Some(WarningKind::UnwrittenValue),
+        ),
+        (Flaw::IgnoresOwnWrites, Some(WarningKind::OwnWriteMissed)),
+        (Flaw::NeverRetries, Some(WarningKind::DivergedReplicas)),
+        (Flaw::KeepsLastArrival, Some(WarningKind::DivergedReplicas)),
+    ] {
+        let run = transactions(cluster(flaw).check_convergence());
+        assert!(run.net().dropped > 0);
+        assert_eq!(run.verdict(), Verdict::Valid, "{kind:?}");
+        assert_eq!(bugs(&run), kind.as_slice());
+    }
+}
+
+#[test]
+fn convergence_check_changes_neither_history_nor_message_counts() {
+    let plain = transactions(cluster(Flaw::NeverRetries));
+    let checked = transactions(cluster(Flaw::NeverRetries).check_convergence());
+    assert!(plain.history().iter().eq(checked.history().iter()));
+    assert_eq!(plain.journal().all(), checked.journal().all());
+}
+
+#[test]
+fn committed_offset_must_reach_the_other_node() {
+    let bugs_of = |flaw| {
+        let load = Load::of(workload::Kafka).rate(100.0).time_limit(secs(3));
+        bugs(&cluster(flaw).check_convergence().run(load))
+    };
+    assert_eq!(
+        bugs_of(Flaw::NeverReplicates),
+        [WarningKind::UnreplicatedOffset]
+    );
+    assert_eq!(bugs_of(Flaw::None), []);
+    assert_eq!(bugs_of(Flaw::KeepsLastArrival), []);
+}
+
+#[test]
+fn panic_that_the_runtime_survives_aborts_the_run() {
+    for flaw in [Flaw::PanicsInHandler, Flaw::PanicsInTask] {
+        let run = transactions(cluster(flaw));
+        let failure = run.failure().expect("the run aborts").to_string();
+        assert!(
+            failure.contains("panicked at") && failure.ends_with("an invariant broke"),
+            "{failure}"
+        );
+    }
+}
