@@ -7,9 +7,8 @@ use std::task::Poll;
 use std::time::Duration;
 
 use anyhow::{Result, anyhow, bail};
-use eddy_bench::host::{Event, Host, SaidState};
+use eddy_bench::host::{Event, Host, StderrLine};
 use eddy_bench::seed::Seed;
-use eddy_bench::trace::NodeState;
 use serde::{Deserialize, Serialize};
 
 /// How often nodes may act without letting time pass. Nodes that need more answer each other endlessly.
@@ -80,7 +79,7 @@ pub(super) struct Elsewhere {
     is_asking: bool,
     events: VecDeque<Event>,
     wake: Option<Duration>,
-    states: Vec<SaidState>,
+    stderr: Vec<StderrLine>,
     /// How often nodes acted at this moment.
     turns: u32,
 }
@@ -96,7 +95,7 @@ impl Elsewhere {
             is_asking: false,
             events: VecDeque::new(),
             wake: None,
-            states: Vec::new(),
+            stderr: Vec::new(),
             turns: 0,
         }
     }
@@ -125,14 +124,9 @@ impl Elsewhere {
     fn take(&mut self, acted: Acted) {
         self.is_asking = false;
         self.wake = acted.wake.map(Duration::from_micros);
-        for (node, line) in acted.log {
-            let state = NodeState::in_log_line(&line);
-            self.states.extend(state.map(|state| SaidState {
-                node,
-                at: self.now,
-                state: state.to_owned(),
-            }));
-        }
+        let at = self.now;
+        let log = acted.log.into_iter();
+        self.stderr.extend(log.map(|(node, text)| StderrLine { node, at, text }));
         let lines = acted.lines.into_iter();
         self.events
             .extend(lines.map(|(node, line)| Event::Line { node, line }));
@@ -218,7 +212,7 @@ impl Host for Elsewhere {
         self.news.push((node, NodeEvent::Clock(offset_ms)));
     }
 
-    fn take_states(&mut self) -> Vec<SaidState> {
-        std::mem::take(&mut self.states)
+    fn take_stderr(&mut self) -> Vec<StderrLine> {
+        std::mem::take(&mut self.stderr)
     }
 }

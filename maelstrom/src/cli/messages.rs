@@ -1,4 +1,4 @@
-//! `eddy messages`: the messages of a past run, filtered.
+//! `eddy messages`: the messages of a past run and the log lines of its nodes, filtered.
 
 use std::iter;
 use std::path::{Path, PathBuf};
@@ -9,12 +9,14 @@ use serde_json::json;
 
 use eddy_bench::stderr::say;
 use eddy_bench::terminal::print_lines;
-use eddy_bench::trace::NodeState;
+use eddy_bench::trace::{LogLine, NodeState};
 
 use super::console::stale_link;
 use super::usage;
 use crate::net::Fate;
-use crate::report::{MESSAGES_FILE, MessageRow, MessageTable, read_states, read_table};
+use crate::report::{
+    MESSAGES_FILE, MessageRow, MessageTable, RunDirectory, read_states, read_table,
+};
 
 #[derive(Args)]
 pub(super) struct MessagesOptions {
@@ -22,7 +24,7 @@ pub(super) struct MessagesOptions {
     #[arg(value_name = "DIR", default_value = "store/latest")]
     run: PathBuf,
 
-    /// Only messages from or to this node, service or client
+    /// Only messages from or to this node, service or client, and its log lines
     #[arg(short, long, value_name = "NAME")]
     node: Vec<String>,
 
@@ -39,7 +41,7 @@ pub(super) struct MessagesOptions {
     #[arg(short, long, value_name = "INDEX")]
     operation: Option<usize>,
 
-    /// Only messages whose body contains this text
+    /// Only messages and log lines that contain this text
     #[arg(long, value_name = "TEXT")]
     text: Option<String>,
 
@@ -54,6 +56,14 @@ pub(super) struct MessagesOptions {
     /// Print at most this many messages
     #[arg(long, value_name = "N")]
     limit: Option<usize>,
+
+    /// Also print the nodes' log lines [default, except with --type, --fate, --operation or --json]
+    #[arg(long, conflicts_with = "no_logs")]
+    logs: bool,
+
+    /// Leave out the nodes' log lines
+    #[arg(long)]
+    no_logs: bool,
 
     /// Also print the states that nodes reported, in time order
     #[arg(long)]
@@ -86,37 +96,103 @@ pub(super) fn run(options: &MessagesOptions) -> Result<u8> {
             "warning: {path} is truncated, so later messages are missing"
         ));
     }
-    let mut rows = (table.rows.iter())
-        .filter(|row| options.accepts(&table, row))
-        .take(options.limit.unwrap_or(usize::MAX))
-        .peekable();
-    let mut states = options.read_states(&path)?.into_iter().peekable();
-    print_lines(iter::from_fn(|| {
-        let is_due = |state: &NodeState| match rows.peek() {
-            Some(row) => state.at_us <= row.sent_us,
-            None => options.limit.is_none(),
-        };
-        if let Some(state) = states.next_if(is_due) {
-            return Some(state_line(&state, options.json));
-        }
-        let line = if options.json { json_line } else { text_line };
-        rows.next().map(|row| line(&table, row))
-    }));
+    let directory = path.parent().unwrap_or(Path::new(""));
+    let (log, states) = (
+        options.read_log(directory)?,
+        options.read_states(directory)?,
+    );
+    print_lines(
+        options
+            .entries(&table, &log, &states)
+            .map(|entry| match (entry, options.json) {
+                (Entry::Message(row), false) => text_line(&table, row),
+                (Entry::Message(row), true) => json_line(&table, row),
+                (Entry::Log(line), is_json) => log_line(line, is_json),
+                (Entry::State(state), is_json) => state_line(state, is_json),
+            }),
+    );
     Ok(0)
 }
 
+/// What a line of the output shows.
+enum Entry<'a> {
+    Message(&'a MessageRow),
+    Log(&'a LogLine),
+    State(&'a NodeState),
+}
+
 impl MessagesOptions {
-    /// Returns what the chosen nodes said in the chosen time, if it is to be printed.
-    fn read_states(&self, messages: &Path) -> Result<Vec<NodeState>> {
-        let mut states = match messages.parent() {
-            Some(directory) if self.states => read_states(directory)?,
-            _ => Vec::new(),
+    /// Returns the chosen messages, with the log lines and states among them in order of time.
+    fn entries<'a>(
+        &'a self,
+        table: &'a MessageTable,
+        log: &'a [LogLine],
+        states: &'a [NodeState],
+    ) -> impl Iterator<Item = Entry<'a>> {
+        let mut rows = table
+            .rows
+            .iter()
+            .filter(|row| self.accepts(table, row))
+            .peekable();
+        let (mut log, mut states) = (log.iter().peekable(), states.iter().peekable());
+        let mut remaining = self.limit.unwrap_or(usize::MAX);
+        iter::from_fn(move || {
+            if remaining == 0 {
+                return None;
+            }
+            let row = rows.peek();
+            let line = log
+                .peek()
+                .filter(|line| row.is_none_or(|row| line.next_message <= row.id));
+            let next_us = line.map(|line| line.at_us).or(row.map(|row| row.sent_us));
+            if let Some(state) = states.next_if(|state| next_us.is_none_or(|at| state.at_us <= at))
+            {
+                Some(Entry::State(state))
+            } else if line.is_some() {
+                log.next().map(Entry::Log)
+            } else {
+                remaining -= 1;
+                rows.next().map(Entry::Message)
+            }
+        })
+    }
+
+    /// Returns the chosen log lines.
+    fn read_log(&self, directory: &Path) -> Result<Vec<LogLine>> {
+        // A log line has no type, fate or operation, and scripts that read JSON expect only messages.
+        let wants_messages_only =
+            self.json || !self.kind.is_empty() || !self.fate.is_empty() || self.operation.is_some();
+        if self.no_logs || (wants_messages_only && !self.logs) {
+            return Ok(Vec::new());
+        }
+        let mut log = RunDirectory::open(directory).node_log()?;
+        if log.is_truncated {
+            say("warning: logs.jsonl is truncated, so later log lines are only in node-logs/");
+        } else if self.logs && log.lines.is_empty() {
+            say(
+                "warning: this run has no log lines with times; node-logs/ has whatever its nodes wrote to stderr",
+            );
+        }
+        let text = self.text.as_deref().unwrap_or_default();
+        log.lines
+            .retain(|line| self.is_chosen(&line.node, line.at_us) && line.text.contains(text));
+        Ok(log.lines)
+    }
+
+    /// Returns the chosen states.
+    fn read_states(&self, directory: &Path) -> Result<Vec<NodeState>> {
+        let mut states = if self.states {
+            read_states(directory)?
+        } else {
+            Vec::new()
         };
-        states.retain(|state| {
-            let is_chosen = self.node.is_empty() || self.node.contains(&state.node);
-            is_chosen && self.is_in_time(state.at_us)
-        });
+        states.retain(|state| self.is_chosen(&state.node, state.at_us));
         Ok(states)
+    }
+
+    /// Returns whether the options choose what this node wrote at this time.
+    fn is_chosen(&self, node: &String, at_us: i64) -> bool {
+        (self.node.is_empty() || self.node.contains(node)) && self.is_in_time(at_us)
     }
 
     fn accepts(&self, table: &MessageTable, row: &MessageRow) -> bool {
@@ -168,6 +244,22 @@ fn text_line(table: &MessageTable, row: &MessageRow) -> String {
         seconds(row.sent_us),
         table.body(row)
     )
+}
+
+fn log_line(line: &LogLine, is_json: bool) -> String {
+    let LogLine {
+        at_us, node, text, ..
+    } = line;
+    if is_json {
+        json!({ "node": node, "at_us": at_us, "log": text }).to_string()
+    } else {
+        format!(
+            "{:>7} {:>11.6} s {:>12}  {node}: {text}",
+            "",
+            seconds(*at_us),
+            "log"
+        )
+    }
 }
 
 fn state_line(state: &NodeState, is_json: bool) -> String {
@@ -242,6 +334,31 @@ mod tests {
         assert_eq!(ids("--text value\":7"), [2]);
         assert_eq!(ids("--from 0.5 --to 2"), [0; 0]);
         assert_eq!(ids("--from 0.5 --to 2.1"), [2]);
+    }
+
+    #[test]
+    fn log_lines_are_merged_by_the_number_of_the_next_message() {
+        let table = MessageTable::read(LOG.as_bytes()).unwrap();
+        let log =
+            [(1204, 2, "reading"), (2_000_000, 3, "sent")].map(|(at_us, next_message, text)| {
+                LogLine {
+                    at_us,
+                    next_message,
+                    node: "n1".to_owned(),
+                    text: text.to_owned(),
+                }
+            });
+        let printed = |arguments: &str| -> Vec<String> {
+            let options = CommandLine::parse_from(arguments.split(' ')).options;
+            let entries = options.entries(&table, &log, &[]).map(|entry| match entry {
+                Entry::Message(row) => row.id.to_string(),
+                Entry::Log(line) => line.text.clone(),
+                Entry::State(state) => state.state.clone(),
+            });
+            entries.collect()
+        };
+        assert_eq!(printed("messages"), ["1", "reading", "2", "sent"]);
+        assert_eq!(printed("messages --limit 1"), ["1"]);
     }
 
     #[test]

@@ -2,7 +2,7 @@
 
 mod unsuccessful;
 
-use eddy_bench::store::value_at;
+use eddy_bench::store::{LOGS_FILE, value_at};
 use eddy_bench::story::Story;
 use eddy_bench::trace::{latencies, rounded};
 use maud::{Markup, PreEscaped, html};
@@ -24,7 +24,7 @@ const STYLE: &str = "#tip { position: fixed; z-index: 3; margin: 0; padding: .2r
 const MAX_FURTHER: usize = 5;
 
 /// The files that may be in the directory, with their descriptions.
-const FILES: [(&str, &str); 10] = [
+const FILES: [(&str, &str); 11] = [
     (
         MESSAGES_FILE,
         "every message, as lines of JSON; eddy messages prints and filters them",
@@ -36,6 +36,7 @@ const FILES: [(&str, &str); 10] = [
     ("history.jsonl", "every operation, as lines of JSON"),
     ("eddy.log", "the log of the run"),
     ("node-logs", "what each node wrote to stderr"),
+    (LOGS_FILE, "the same lines with their times, as JSON"),
     ("independent", "history and results of each key"),
     ("elle", "the anomalies of transactions, explained"),
 ];
@@ -70,6 +71,7 @@ pub(super) fn page(
             }
         }
         @if let Some(command) = summary.command { pre title="The command that repeats the run" { (command) } }
+        @if let Some(results) = results { (log_excerpt(results, &material.links)) }
         (why(summary, results, &material.links))
         @if let Some(results) = results {
             (further(results, summary.history))
@@ -112,6 +114,23 @@ fn why(summary: &RunSummary<'_>, results: Option<&Results>, links: &Links<'_>) -
                         dd { (term.meaning) " " span.quiet { (term.mistake) } }
                     }
                 }
+            }
+        }
+    }
+}
+
+/// Shows the last lines that the nodes involved in the failure logged.
+fn log_excerpt(results: &Results, links: &Links<'_>) -> Markup {
+    html! {
+        @if !results.log_excerpt().is_empty() {
+            h2 { "Last log lines of the nodes involved" }
+            pre.why {
+                @for line in results.log_excerpt() {
+                    (format!("{:>8.3} s  {}: {}\n", line.at_us as f64 / 1e6, line.node, line.text))
+                }
+            }
+            @if links.has_messages() {
+                p.quiet { "The " a href="messages.html" { "player" } " shows all log lines among the messages." }
             }
         }
     }

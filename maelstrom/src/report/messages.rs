@@ -4,7 +4,7 @@
 //! the bar of time, and the messages over time; it needs only a browser.
 
 use eddy_bench::recording::{Material, Recording};
-use eddy_bench::trace::NodeState;
+use eddy_bench::trace::{Log, NodeState};
 use maud::{Markup, PreEscaped, html};
 
 use super::modules::{self, Module};
@@ -15,9 +15,9 @@ const STYLE: &str = include_str!("assets/player/player.css");
 /// The elements of the page, which its modules fill.
 const ELEMENTS: &str = include_str!("assets/player/player.html");
 
-const MODULES: [Module; 25] = files! {
+const MODULES: [Module; 26] = files! {
     "assets/player": "address.js" "arrows.js" "clock.js" "contradiction.js" "details.js" "filter.js" "keys.js" "known.js" "lanes.js"
-        "legend.js" "load.js" "marks.js" "messages.js" "notes.js" "page.js" "playback.js" "player.js" "scene.js" "selection.js"
+        "legend.js" "load.js" "log.js" "marks.js" "messages.js" "notes.js" "page.js" "playback.js" "player.js" "scene.js" "selection.js"
         "span.js" "steering.js" "surface.js" "timebar.js" "units.js" "unpack.js";
 };
 
@@ -40,8 +40,11 @@ pub(crate) fn player_page(
 }
 
 /// Returns the page of a run's messages.
-pub(super) fn page(shown: &Material<'_, '_>, states: &[NodeState]) -> String {
-    let [columns, bodies] = Recording::new(shown).with_states(states).packed();
+pub(super) fn page(shown: &Material<'_, '_>, states: &[NodeState], log: &Log) -> String {
+    let [columns, bodies] = Recording::new(shown)
+        .with_states(states)
+        .with_log(log)
+        .packed();
     let data = html! {
         script #data type="application/octet-stream" { (PreEscaped(columns)) }
         script #bodies type="application/octet-stream" { (PreEscaped(bodies)) }

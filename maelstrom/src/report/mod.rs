@@ -108,9 +108,15 @@ pub fn draw(
         anomalies: anomalies.unwrap_or_default(),
     };
     let states = read_states(directory).unwrap_or_else(|error| {
-        warnings.push(format!("what nodes said cannot be read: {error:#}"));
+        warnings.push(format!("the nodes' states cannot be read: {error:#}"));
         Vec::new()
     });
+    let log = RunDirectory::open(directory)
+        .node_log()
+        .unwrap_or_else(|error| {
+            warnings.push(format!("the nodes' logs cannot be read: {error:#}"));
+            Default::default()
+        });
     let save = |name: &str, text: &str| {
         let path = directory.join(name);
         fs::write(&path, text).with_context(|| format!("{}", path.display()))
@@ -137,7 +143,7 @@ pub fn draw(
                 contradictions: &wrong,
                 logs: &node_logs(directory),
             };
-            save("messages.html", &messages::page(&shown, &states))
+            save("messages.html", &messages::page(&shown, &states, &log))
         });
         let (timeline, plots) = of_operations.join().expect("drawing does not panic");
         (timeline, player.unwrap_or(Ok(())), plots)
@@ -195,6 +201,8 @@ pub fn explain(
         results.tell_story(summary.history, whole);
         // Drawing warns if they cannot be read.
         results.show_states(&read_states(directory).unwrap_or_default());
+        let log = RunDirectory::open(directory).node_log();
+        results.quote_log(summary.history, &log.unwrap_or_default());
         // Without a cause, Eddy could not follow the values, or a replay refuted what their paths suggest.
         let has_cause = results
             .story()

@@ -14,7 +14,7 @@ use crate::report::{LineStream, MESSAGES_FILE, RunDirectory};
 use crate::spec::{TestSpec, Verbosity};
 use crate::steering::{Command, ScheduledCommand};
 use eddy_bench::runner::Observer;
-use eddy_bench::trace::NodeState;
+use eddy_bench::trace::{LogLine, NodeState};
 
 /// The file in a run's directory with the commands that it followed.
 pub const SCHEDULE_FILE: &str = "schedule.jsonl";
@@ -42,6 +42,8 @@ pub struct Recorder {
     directory: PathBuf,
     /// `None` until a node says its state.
     states: Option<Result<LineStream<NodeState>>>,
+    /// `None` until a node logs a line.
+    node_log: Option<Result<LineStream<LogLine>>>,
     /// Tells those who watch the run.
     reporter: Option<Reporter>,
 }
@@ -77,6 +79,7 @@ impl Recorder {
             commands: commands.and_then(|file| created(unwritten, file)),
             directory: directory.path().to_owned(),
             states: None,
+            node_log: None,
             reporter,
         }
     }
@@ -93,6 +96,7 @@ impl Recorder {
             self.history.map(LineStream::finish),
             self.commands.map(LineStream::finish),
             self.states.map(|states| states?.finish()),
+            self.node_log.map(|lines| lines?.finish()),
         ];
         for written in written.into_iter().flatten() {
             note(unwritten, written);
@@ -124,6 +128,14 @@ impl Observer for Recorder {
             states.push(state.clone());
         }
         self.others().for_each(|other| other.state(state));
+    }
+
+    fn log_line(&mut self, line: &LogLine) {
+        let directory = &self.directory;
+        let stream = || RunDirectory::open(directory).node_log_stream();
+        if let Ok(lines) = self.node_log.get_or_insert_with(stream) {
+            lines.push(line.clone());
+        }
     }
 
     fn milestone(&mut self, text: &str) {

@@ -180,6 +180,7 @@ impl Summary<'_> {
                 .chain(story.replay_summary())
         });
         let mut lines: Vec<String> = told.map(|line| shortened(&line)).collect();
+        lines.extend(self.results.log_lines());
         let reasons = self.results.reasons().unwrap_or_default();
         lines.extend(reasons.lines().map(shortened));
         if lines.len() > room {

@@ -35,6 +35,15 @@ pub const RECORDED_STATES: Limit = Limit::Count(500_000);
 /// The total size of the states in `states.jsonl`.
 pub const RECORDED_STATE_BYTES: Limit = Limit::Bytes(64 * MIB);
 
+/// The number of lines in `logs.jsonl`. Maelstrom's Go library logs two lines per message.
+pub const RECORDED_LOG_LINES: Limit = Limit::Count(500_000);
+
+/// The total size of the lines in `logs.jsonl`.
+pub const RECORDED_LOG_BYTES: Limit = Limit::Bytes(64 * MIB);
+
+/// The number of characters that `logs.jsonl` keeps of a line.
+pub const RECORDED_LOG_LINE_CHARS: Limit = Limit::Count(1_000);
+
 /// The size of `eddy.log` without the results at its end. Only logged messages and operations can fill it.
 pub const RUN_LOG_BYTES: Limit = Limit::Bytes(256 * MIB);
 
@@ -119,6 +128,9 @@ impl Quota {
 
     /// The quota of `states.jsonl`.
     pub const STATES: Quota = Quota::new(RECORDED_STATES.get(), RECORDED_STATE_BYTES.get());
+
+    /// The quota of `logs.jsonl`.
+    pub const LOG: Quota = Quota::new(RECORDED_LOG_LINES.get(), RECORDED_LOG_BYTES.get());
 
     pub const fn new(entries: u64, bytes: u64) -> Quota {
         Quota { entries, bytes }

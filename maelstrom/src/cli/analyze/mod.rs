@@ -20,7 +20,7 @@ use crate::results::stored_warnings;
 use crate::run::Summary;
 use crate::spec::Output;
 use eddy_bench::stderr::say;
-use eddy_bench::store::STATES_FILE;
+use eddy_bench::store::{LOGS_FILE, STATES_FILE};
 
 #[derive(Args)]
 pub(super) struct AnalyzeOptions {
@@ -146,10 +146,10 @@ pub(super) fn run(options: &AnalyzeOptions, bench: &Workbench) -> Result<u8> {
     Ok(results.verdict().exit_code())
 }
 
-/// Copies the run's messages and states beside the reports, which show them. Returns why that failed, if it did.
+/// Copies the run's messages, states and log lines beside the reports, which show them. Returns why that failed, if it did.
 fn copy_records(run: Option<&RunDirectory>, reports: &RunDirectory) -> Vec<String> {
     let files = run.into_iter().flat_map(|run| {
-        [MESSAGES_FILE, STATES_FILE].map(|name| (run.file(name), reports.file(name)))
+        [MESSAGES_FILE, STATES_FILE, LOGS_FILE].map(|name| (run.file(name), reports.file(name)))
     });
     // The reports may be written into the run's own directory.
     let missing = files.filter(|(from, to)| from.is_file() && !to.exists());

@@ -16,6 +16,7 @@ mod detect;
 mod draft;
 mod experiment;
 mod fields;
+mod logs;
 mod phrases;
 mod render;
 mod results;

@@ -16,7 +16,9 @@ use crate::check::Results;
 use crate::explanation::{Event, Explanation};
 use crate::history::{History, Operation};
 use crate::text::floor_char_boundary;
-use crate::trace::{FaultInterval, MessageRow, MessageTable, NodeState, fault_intervals, role};
+use crate::trace::{
+    FaultInterval, Log, LogLine, MessageRow, MessageTable, NodeState, fault_intervals, role,
+};
 
 use columns::{MessageColumns, fates};
 pub use columns::{OperationColumns, operation_columns};
@@ -30,6 +32,12 @@ const MAX_BODIES_BYTES: usize = 40 << 20;
 
 /// The maximum size of one body, in bytes. Bodies are shorter if there are very many.
 const MAX_BODY_BYTES: usize = 4000;
+
+/// The maximum number of log lines on the page. An official broadcast test of a Go node that floods logs about as many.
+const MAX_LOG_LINES: usize = 200_000;
+
+/// The maximum size of those lines together, in bytes before compression.
+const MAX_LOG_BYTES: usize = 20 << 20;
 
 /// What a recording is made of.
 pub struct Material<'a, 'm> {
@@ -122,6 +130,12 @@ pub struct Columns<'a> {
     end: i64,
     #[serde(skip_serializing_if = "Option::is_none")]
     states: Option<Vec<Json>>,
+    /// The log lines: time, next message, node and text.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    lines: Vec<Json>,
+    /// Whether there are log lines that the page does not hold.
+    #[serde(rename = "hasMoreLines", skip_serializing_if = "std::ops::Not::not")]
+    has_more_lines: bool,
 }
 
 impl<'a> Recording<'a> {
@@ -175,6 +189,8 @@ impl<'a> Recording<'a> {
             hidden: table.rows.len() - rows.len(),
             end: end.as_micros() as i64,
             states: None,
+            lines: Vec::new(),
+            has_more_lines: false,
         };
         let budget = MAX_BODIES_BYTES / rows.len().max(1);
         let bytes_max = budget.clamp(80, MAX_BODY_BYTES);
@@ -220,6 +236,25 @@ impl<'a> Recording<'a> {
     /// Returns the columns and the bodies in the form in which a page holds them.
     pub fn packed(&self) -> [String; 2] {
         [pack::json(&self.columns), pack::lines(&self.bodies)]
+    }
+
+    /// Adds the log lines from the first message on the page onwards, as far as they fit.
+    pub fn with_log(mut self, log: &Log) -> Recording<'a> {
+        let first = self.columns.messages.rows.first().map_or(0, |row| row.id);
+        let mut bytes = 0;
+        let fits = |line: &&LogLine| {
+            bytes += line.text.len();
+            bytes <= MAX_LOG_BYTES
+        };
+        self.columns.lines = (log.lines.iter())
+            .filter(|line| line.next_message >= first)
+            .take_while(fits)
+            .take(MAX_LOG_LINES)
+            .map(|line| json!([line.at_us, line.next_message, line.node, line.text]))
+            .collect();
+        self.columns.has_more_lines =
+            log.is_truncated || self.columns.lines.len() < log.lines.len();
+        self
     }
 
     /// Adds what nodes said of their state, up to the same size as the bodies.

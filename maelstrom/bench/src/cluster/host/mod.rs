@@ -80,15 +80,15 @@ pub struct RecentOutput {
     pub stderr: Vec<String>,
 }
 
-/// What a node said of its state, in a line `state {…}` of its log.
+/// A line that a node wrote to stderr.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct SaidState {
+pub struct StderrLine {
     /// The node's number.
     pub node: usize,
     /// The time on the clock of the host.
     pub at: Duration,
-    /// The state, a JSON object.
-    pub state: String,
+    /// The line, without its line break.
+    pub text: String,
 }
 
 /// An environment that runs nodes.
@@ -157,8 +157,8 @@ pub trait Host {
         RecentOutput::default()
     }
 
-    /// Returns what nodes said of their state since the last call, in the order of time.
-    fn take_states(&mut self) -> Vec<SaidState> {
+    /// Returns the lines that nodes wrote to stderr since the last call, in the order of time.
+    fn take_stderr(&mut self) -> Vec<StderrLine> {
         Vec::new()
     }
 

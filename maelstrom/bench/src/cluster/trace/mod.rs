@@ -1,17 +1,20 @@
-//! What a run did, as explanations, pages and pictures read it: its messages as a [`MessageTable`], and
-//! its faults as [intervals](fault_intervals), and what its nodes said of their [state](NodeState). The fourth part,
-//! the operations, is the [history](crate::history) itself.
+//! The record of a run, as explanations, pages and pictures read it: its [messages](MessageTable), its
+//! [faults](fault_intervals), and the [states](NodeState) and [logs](Log) of its nodes. The operations are in the
+//! [history](crate::history).
 
 mod events;
 mod faults;
 mod latencies;
+mod log;
 mod messages;
 mod states;
+mod versioned;
 
 pub use crate::text::{counted, cut_off, floor_char_boundary, rounded, shortened};
 pub use events::MessageEvent;
 pub use faults::{COLOURS, FaultInterval, Faults, fault_intervals};
 pub use latencies::{Timing, latencies, sort, timings};
+pub use log::{Log, LogLine};
 pub(crate) use messages::scalars;
 pub use messages::{EndpointRole, MessageRow, MessageTable, role};
 pub(crate) use states::LEADING;

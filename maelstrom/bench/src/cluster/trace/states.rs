@@ -9,12 +9,13 @@
 
 use std::io::BufRead;
 
-use anyhow::{Context, Result, bail};
+use anyhow::Result;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::value::RawValue;
 
-use crate::limits::{Quota, read_record_line};
+use super::versioned;
+use crate::limits::Quota;
 
 /// The version of the format that this file writes.
 const VERSION: u64 = 1;
@@ -34,11 +35,6 @@ pub struct NodeState {
 }
 
 #[derive(Deserialize)]
-struct Header {
-    version: u64,
-}
-
-#[derive(Deserialize)]
 struct Line<'a>(i64, String, #[serde(borrow)] &'a RawValue);
 
 impl NodeState {
@@ -51,7 +47,7 @@ impl NodeState {
 
     /// Returns the first line of the file.
     pub fn header() -> String {
-        format!("{{\"version\":{VERSION}}}")
+        versioned::header(VERSION)
     }
 
     /// Appends the line of this state, without the line break.
@@ -66,33 +62,17 @@ impl NodeState {
     /// # Errors
     ///
     /// The file cannot be read, or it has the format of a later version.
-    pub fn read_all(mut file: impl BufRead) -> Result<Vec<NodeState>> {
-        let mut line = String::new();
+    pub fn read_all(file: impl BufRead) -> Result<Vec<NodeState>> {
         let mut states = Vec::new();
-        let mut number = 0;
-        let mut quota = Quota::STATES;
-        while !quota.is_used_up()
-            && read_record_line(&mut file, &mut line).context("reading the states")?
-        {
-            number += 1;
-            let read = match number {
-                1 => serde_json::from_str(&line).map(|Header { version }| {
-                    (version > VERSION).then(|| format!("its version is {version}"))
-                }),
-                _ => serde_json::from_str(&line).map(|Line(at_us, node, state)| {
-                    let state = state.get().to_owned();
-                    quota.admit(state.len());
-                    states.push(NodeState { at_us, node, state });
-                    None
-                }),
-            };
-            match read {
-                Ok(None) => {}
-                Ok(Some(later)) => bail!("this Eddy reads states of version {VERSION}: {later}"),
-                Err(_) if !line.ends_with('\n') => break,
-                Err(error) => return Err(error).with_context(|| format!("line {number}")),
-            }
-        }
+        versioned::read(file, "states", VERSION, Quota::STATES, |line| {
+            let Line(at_us, node, state) = serde_json::from_str(line)?;
+            states.push(NodeState {
+                at_us,
+                node,
+                state: state.get().to_owned(),
+            });
+            Ok(state.get().len())
+        })?;
         Ok(states)
     }
 }

@@ -20,6 +20,7 @@ use crate::edn::{InOrder, Value};
 use crate::history::History;
 use crate::sort::Sort;
 use crate::store::anomalies;
+use crate::trace::LogLine;
 use crate::workload::{Settings, Workload};
 
 /// The keys of results in the order of upstream. Others come before the workload, and the verdict is last.
@@ -40,6 +41,8 @@ pub struct Results {
     pub(crate) explained: Option<Explanation>,
     /// Whether replays tested the explanation, so that the records alone would give a worse one.
     pub(crate) is_explanation_tested: bool,
+    /// The last lines that the nodes involved in a failure logged before it.
+    pub(crate) log_excerpt: Vec<LogLine>,
     /// The names of the clients, if messages show them.
     clients: Clients,
     /// The figures beside the targets that others set for this test, in lines.
@@ -75,6 +78,7 @@ pub fn check(
         further: Vec::new(),
         explained: None,
         is_explanation_tested: false,
+        log_excerpt: Vec::new(),
         clients: Clients::new(),
         targets: Vec::new(),
         settings: settings.clone(),
@@ -145,6 +149,12 @@ impl Results {
     #[doc(hidden)]
     pub fn story(&self) -> Option<&Explanation> {
         self.explained.as_ref()
+    }
+
+    /// Returns the last lines that the nodes involved in a failure logged before it, in order of time.
+    #[doc(hidden)]
+    pub fn log_excerpt(&self) -> &[LogLine] {
+        &self.log_excerpt
     }
 
     /// The verdict of the run: the worst of all.

@@ -19,6 +19,7 @@ mod outcome;
 mod past;
 mod phases;
 mod plan;
+mod stderr;
 mod steered;
 mod truncation;
 mod warnings;
@@ -43,18 +44,17 @@ use crate::edn::Value;
 use crate::generator::{Generator, Pinned, Threads};
 use crate::history::{History, Kind, Operation, Process};
 use crate::host::{Event, Host, Interrupted};
-use crate::limits::Quota;
 use crate::nemesis::{FaultContext, FaultRecord, Nemesis, crash};
 use crate::net::{Body, EndpointId, Message, Net, Role};
 use crate::seed::ChaCha8Rng;
 use crate::service::{self, Service};
 use crate::steering::Command;
-use crate::trace::NodeState;
 use crate::workload::{FinalPhase, Phases, Rules};
 
 use audit::{Audit, Ended, Route};
 use calls::Calls;
 use handling::Handling;
+use stderr::Stderr;
 use steered::Steered;
 use warnings::Warnings;
 use workers::Worker;
@@ -122,11 +122,7 @@ struct Run<'a> {
     /// The generator of the current phase.
     generator: Option<Box<dyn Generator>>,
     history: History,
-    /// What nodes said of their state, if the plan keeps it.
-    states: Vec<NodeState>,
-    state_quota: Quota,
-    /// The number of states that did not fit into the quota.
-    omitted_states: u64,
+    stderr: Stderr,
     /// Host time at which history time begins.
     origin: Duration,
     next_client: usize,
@@ -191,9 +187,7 @@ impl<'a> Run<'a> {
             is_under_way: false,
             generator: None,
             history: History::default(),
-            states: Vec::new(),
-            state_quota: Quota::STATES,
-            omitted_states: 0,
+            stderr: Stderr::default(),
             origin: Duration::ZERO,
             next_client: 0,
             warnings: Warnings::default(),
@@ -262,7 +256,7 @@ impl<'a> Run<'a> {
     /// Takes everything that was recorded out of the run.
     fn finish(&mut self, failure: Option<anyhow::Error>) -> Outcome {
         let ended_at = self.now();
-        self.note_states();
+        self.take_stderr(true);
         self.warn_of_truncation();
         let nodes = &self.plan.settings.nodes;
         for (node, name) in nodes.iter().enumerate() {
@@ -308,7 +302,8 @@ impl<'a> Run<'a> {
         Outcome {
             history: take(&mut self.history),
             journal,
-            states: take(&mut self.states),
+            states: take(&mut self.stderr.states),
+            log: take(&mut self.stderr.log),
             fault_counts,
             kills: self.kills,
             pauses: self.pauses,
@@ -352,9 +347,7 @@ impl<'a> Run<'a> {
         let until = earliest(until, self.net.next_wake());
         let until = earliest(until, self.next_expiry());
         let event = poll_fn(|_| self.host.poll_wait(until)).await;
-        if self.is_under_way {
-            self.note_states();
-        }
+        self.take_stderr(self.is_under_way);
         let event = match event {
             Err(error) if error.is::<Interrupted>() && self.is_interactive() => {
                 self.host.continue_after_interrupt();
@@ -379,29 +372,6 @@ impl<'a> Run<'a> {
             Event::Exited { node, report } => Err(self.node_ended(node, &report)),
             Event::Crash { node } => self.with_faults(|_, cx| crash(node, cx)),
             Event::TimeReached | Event::Woken => Ok(()),
-        }
-    }
-
-    /// Takes what nodes said of their state. What they say while they are set up waits until the history has begun,
-    /// since times are relative to that.
-    fn note_states(&mut self) {
-        for said in self.host.take_states() {
-            let [at, origin] = [said.at, self.origin].map(|time| time.as_micros() as i64);
-            self.audit
-                .state(said.at.saturating_sub(self.origin), said.node, &said.state);
-            if !self.state_quota.admit(said.state.len()) {
-                self.omitted_states += 1;
-                continue;
-            }
-            let state = NodeState {
-                at_us: at - origin,
-                node: self.plan.settings.nodes[said.node].clone(),
-                state: said.state,
-            };
-            self.observer.state(&state);
-            if self.plan.keeps_states {
-                self.states.push(state);
-            }
         }
     }
 

@@ -6,7 +6,7 @@ use super::Warning;
 use crate::decisions::DecisionCounts;
 use crate::history::History;
 use crate::net::{FaultCounts, Journal};
-use crate::trace::NodeState;
+use crate::trace::{Log, NodeState};
 
 /// Everything that was observed in a run.
 #[derive(Debug)]
@@ -17,6 +17,8 @@ pub struct Outcome {
     pub journal: Journal,
     /// What nodes said of their state, if the plan keeps it.
     pub states: Vec<NodeState>,
+    /// What nodes logged, if the plan keeps it.
+    pub log: Log,
     /// How many messages the faults of the network affected.
     pub fault_counts: FaultCounts,
     /// How many times a node was killed.

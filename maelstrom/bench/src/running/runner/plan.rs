@@ -13,7 +13,7 @@ use crate::net::{Faults, InFlight, Latency, MessageLog, Recording};
 use crate::seed::Seed;
 use crate::service::ServiceOptions;
 use crate::steering::{Command, Steering};
-use crate::trace::NodeState;
+use crate::trace::{LogLine, NodeState};
 use crate::workload::{AnyWorkload, Settings};
 
 /// What to do in a run.
@@ -60,6 +60,8 @@ pub struct Plan {
     pub message_log: Option<MessageLog>,
     /// Whether what nodes say of their state is kept in the outcome. The observer sees it in any case.
     pub keeps_states: bool,
+    /// Whether the log lines of nodes are kept in the outcome. The observer sees them in any case.
+    pub keeps_log: bool,
     /// Whether the nodes are asked after the run if they agree on what was written, where the history cannot show it.
     pub checks_convergence: bool,
     /// Whether the observer sees every message that is sent.
@@ -92,6 +94,7 @@ impl Plan {
             recording: Recording::First(0),
             message_log: None,
             keeps_states: false,
+            keeps_log: false,
             checks_convergence: true,
             log_sent: false,
             log_received: false,
@@ -109,6 +112,9 @@ pub trait Observer {
 
     /// A node said its state.
     fn state(&mut self, _state: &NodeState) {}
+
+    /// A node wrote any other line to stderr.
+    fn log_line(&mut self, _line: &LogLine) {}
 
     /// The run reached a step, such as `Running test`.
     fn milestone(&mut self, _text: &str) {}

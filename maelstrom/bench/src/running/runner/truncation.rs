@@ -16,14 +16,14 @@ impl Run<'_> {
                 "{MESSAGES_FILE} reached its limit of {RECORDED_MESSAGES} messages or {RECORDED_MESSAGE_BYTES}"
             ));
         }
-        if self.omitted_states > 0 {
+        if self.stderr.omitted_states > 0 {
             full.push(format!(
                 "{STATES_FILE} reached its limit of {RECORDED_STATES} states or {RECORDED_STATE_BYTES}"
             ));
         }
         if !full.is_empty() {
             let text = full.join("; ") + ". The verdict and the metrics cover the whole run";
-            let count = messages + self.omitted_states;
+            let count = messages + self.stderr.omitted_states;
             self.warnings
                 .add_many(WarningKind::TruncatedRecord, None, count, &text);
         }

@@ -31,13 +31,13 @@ use jiff::Zoned;
 
 use crate::check::Results;
 use crate::history::{History, Operation};
-use crate::trace::NodeState;
+use crate::trace::{LogLine, NodeState};
 
 pub(crate) use entry::anomalies;
 pub use entry::{RunEntry, stable_latency, value_at};
 pub use links::is_copied_link;
 pub(crate) use pages::draw;
-pub use pages::{DrawPages, MESSAGES_FILE, RunSummary, STATES_FILE};
+pub use pages::{DrawPages, LOGS_FILE, MESSAGES_FILE, RunSummary, STATES_FILE};
 pub use record::RunRecord;
 pub use results::RunResults;
 pub use stream::LineStream;
@@ -63,6 +63,7 @@ const FAILURE: &str = "failure.txt";
 /// | `history.edn` | every operation | during the run |
 /// | `messages.jsonl` | every message | during the run |
 /// | `states.jsonl` | what nodes said of their state, if any did | during the run |
+/// | `logs.jsonl` | the other lines on stderr with their times, if there are any | during the run |
 /// | `history.jsonl`, `history.txt` | the same in other forms | after the run |
 /// | `failure.txt` | why the run broke off | after a run that broke off |
 /// | `results.edn`, `results.json` | the verdict and everything behind it | after the analysis |
@@ -196,13 +197,28 @@ impl RunDirectory {
     ///
     /// The file cannot be created.
     pub fn state_stream(&self) -> Result<LineStream<NodeState>> {
-        let is_begun = Cell::new(false);
-        LineStream::create(&self.file(STATES_FILE), move |state: &NodeState, line| {
-            if !is_begun.replace(true) {
-                *line += &NodeState::header();
-                line.push('\n');
-            }
-            state.write_line(line);
+        self.versioned_stream(STATES_FILE, NodeState::header(), NodeState::write_line)
+    }
+
+    /// Returns a stream that writes the log lines of nodes to `logs.jsonl`.
+    ///
+    /// # Errors
+    ///
+    /// The file cannot be created.
+    pub fn node_log_stream(&self) -> Result<LineStream<LogLine>> {
+        self.versioned_stream(LOGS_FILE, LogLine::header(), LogLine::write_line)
+    }
+
+    fn versioned_stream<T: Send + 'static>(
+        &self,
+        name: &str,
+        header: String,
+        write_line: fn(&T, &mut String),
+    ) -> Result<LineStream<T>> {
+        let header = Cell::new(header + "\n");
+        LineStream::create(&self.file(name), move |item: &T, line| {
+            *line += &header.take();
+            write_line(item, line);
         })
     }
 

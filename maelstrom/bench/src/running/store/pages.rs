@@ -17,6 +17,9 @@ pub const MESSAGES_FILE: &str = "messages.jsonl";
 /// [`NodeState`](crate::trace::NodeState).
 pub const STATES_FILE: &str = "states.jsonl";
 
+/// The name of the file to which a run writes the [log lines](crate::trace::LogLine) of its nodes, with their times.
+pub const LOGS_FILE: &str = "logs.jsonl";
+
 /// A finished run, as reports describe it.
 pub struct RunSummary<'a> {
     /// The workload.

@@ -7,12 +7,14 @@ use std::path::Path;
 use anyhow::{Context, Result, bail};
 
 use super::{
-    FAILURE, LOG, LOG_UPSTREAM, RECORD, RunDirectory, RunRecord, RunState, files, upstream,
-    value_at,
+    FAILURE, LOG, LOG_UPSTREAM, LOGS_FILE, RECORD, RunDirectory, RunRecord, RunState, files,
+    upstream, value_at,
 };
 use crate::edn::{self, Value};
 use crate::history::{self, History};
 use crate::limits::STORED_FILE_BYTES;
+use crate::runner::{Warning, WarningKind};
+use crate::trace::Log;
 
 /// The files that may hold the history.
 const HISTORIES: [&str; 3] = ["history.edn", "history.edn.gz", "history.jsonl"];
@@ -61,6 +63,42 @@ impl RunDirectory {
              store/latest",
             self.path.display()
         )
+    }
+
+    /// Returns what the nodes logged, with times. It is empty for runs of Maelstrom and of earlier versions.
+    ///
+    /// # Errors
+    ///
+    /// `logs.jsonl` exists and cannot be read; the error names it.
+    pub fn node_log(&self) -> Result<Log> {
+        let path = self.file(LOGS_FILE);
+        if !path.is_file() {
+            return Ok(Log::default());
+        }
+        File::open(&path)
+            .map_err(Into::into)
+            .and_then(|file| Log::read(BufReader::new(file)))
+            .with_context(|| path.display().to_string())
+    }
+
+    /// Returns the warnings that the run stored. For a run of Maelstrom, these are the errors in its log after which it
+    /// ignored a node.
+    pub fn warnings(&self) -> Vec<Warning> {
+        if !self.file(RECORD).is_file() {
+            return upstream::warnings(&self.file(LOG_UPSTREAM));
+        }
+        let results = self.results_json().unwrap_or_default();
+        let stored = results["warnings"].as_array().into_iter().flatten();
+        stored
+            .filter_map(|warning| {
+                Some(Warning {
+                    kind: WarningKind::from_name(warning["kind"].as_str()?)?,
+                    node: warning["node"].as_str().map(str::to_owned),
+                    count: warning["count"].as_u64()?,
+                    first: warning["first"].as_str()?.to_owned(),
+                })
+            })
+            .collect()
     }
 
     /// Returns whether the run has a history, be it empty.

@@ -46,6 +46,7 @@ impl RunResults<'_> {
     /// | `interrupted` | whether the user ended the run before its time |
     /// | `explanation` | `text`, and `findings` with `anomaly`, `text` and `operations` (indices in the history); `null` if there is nothing to explain |
     /// | `story` | what went wrong: `anomaly`, `headline`, `cause` (its kind, or `null`), `replay` (what replays showed, or `null`), and `events` with `time-ms`, `place`, `text`, and the record that shows each as `operation` (index in the history), `message` (number in `messages.jsonl`) or `fault` (index in the history); `null` without an anomaly |
+    /// | `node-logs` | the last lines that the nodes involved in a failure logged before it: `time-ms`, `node` and `text` of each |
     /// | `seed`, `options`, `command` | what was run; `null` if it is not known |
     /// | `figures` | numbers by name, with the names that suites use in their JSON |
     /// | `latencies` | milliseconds of operations that ended ok: `all`, and each function |
@@ -68,6 +69,7 @@ impl RunResults<'_> {
                 "story",
                 json!(self.results.story().map(Explanation::to_json)),
             ),
+            ("node-logs", self.node_logs()),
             ("seed", json!(record.map(|record| record.seed))),
             ("options", json!(record)),
             (
@@ -83,6 +85,13 @@ impl RunResults<'_> {
             json[key] = value;
         }
         json
+    }
+
+    fn node_logs(&self) -> Json {
+        let lines = self.results.log_excerpt().iter();
+        lines
+            .map(|line| json!({ "time-ms": line.at_us as f64 / 1000.0, "node": line.node, "text": line.text }))
+            .collect()
     }
 
     fn warnings(&self) -> Json {

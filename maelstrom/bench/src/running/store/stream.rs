@@ -56,6 +56,19 @@ impl<T: Send + 'static> LineStream<T> {
         let _ = self.items.send(item);
     }
 
+    /// Writes these items, and closes the file.
+    ///
+    /// # Errors
+    ///
+    /// Those of [`finish`](Self::finish).
+    pub(crate) fn write_all(self, items: &[T]) -> Result<()>
+    where
+        T: Clone,
+    {
+        items.iter().for_each(|item| self.push(item.clone()));
+        self.finish()
+    }
+
     /// Writes the remaining items, and closes the file.
     ///
     /// # Errors

@@ -5,13 +5,14 @@
 
 use std::collections::BTreeMap;
 use std::fs::File;
-use std::io::{Read, Seek, SeekFrom};
+use std::io::{BufRead, BufReader, Read, Seek, SeekFrom};
 use std::path::Path;
 use std::time::Duration;
 
 use super::RunRecord;
 use crate::edn::{self, Value};
-use crate::text::counted;
+use crate::runner::{Warning, WarningKind};
+use crate::text::{counted, cut_off};
 
 /// The part of a log that is searched for the options, and the part that is searched for a failure. Operations fill
 /// the rest.
@@ -20,6 +21,9 @@ const SEARCHED_BYTES: u64 = 256 * 1024;
 /// Maelstrom takes no lock, so a run counts as running while its log is this recent. The log is silent for 10 s
 /// before the final reads, and for the length of the analysis.
 const LONGEST_SILENCE: Duration = Duration::from_secs(60);
+
+/// The number of characters that a warning quotes of an error, which contains a whole message.
+const ERROR_CHARS_MAX: usize = 160;
 
 /// The workload's own options.
 const WORKLOAD_OPTIONS: [&str; 4] = [
@@ -77,12 +81,60 @@ pub(super) fn failure(log: &Path) -> Option<String> {
     let is_reason = |line: &&str| !line.trim_start().starts_with("at ");
     let reason: Vec<&str> = lines.take_while(is_reason).collect();
     let reason = reason.join("\n");
-    // The text of an exception begins with its class.
-    let text = match reason.split_once(": ") {
-        Some((class, text)) if class.contains('.') && !class.contains(' ') => text,
-        _ => &reason,
-    };
+    let text = without_class(&reason);
     Some(text.trim_end().to_owned()).filter(|text| !text.is_empty())
+}
+
+/// Returns a warning for each node that Maelstrom stopped reading, which it does after one bad line on stdout.
+pub(super) fn warnings(log: &Path) -> Vec<Warning> {
+    let lines = File::open(log)
+        .into_iter()
+        .flat_map(|file| BufReader::new(file).split(b'\n').map_while(Result::ok));
+    ignored_nodes(lines.map(|line| String::from_utf8_lossy(&line).into_owned()))
+}
+
+fn ignored_nodes(lines: impl Iterator<Item = String>) -> Vec<Warning> {
+    let mut warnings: Vec<Warning> = Vec::new();
+    let mut previous = String::new();
+    for line in lines {
+        // Maelstrom logs `[n1 stdout] maelstrom.process: Error!`, and the exception on the next line.
+        let thread = previous
+            .split_once(" stdout]")
+            .filter(|(_, rest)| rest.contains("Error!"));
+        let node = thread.and_then(|(before, _)| Some(before.rsplit_once('[')?.1));
+        if let Some(node) = node
+            && warnings
+                .iter()
+                .all(|known| known.node.as_deref() != Some(node))
+        {
+            let error = without_class(&line).trim_start_matches("Assert failed: ");
+            let kind = match error {
+                _ if error.starts_with("Invalid source") => WarningKind::UnknownSource,
+                _ if !error.starts_with("Invalid dest") => WarningKind::MalformedLine,
+                _ if error.contains(":dest \"c") => WarningKind::ReplyToGoneClient,
+                _ => WarningKind::UnknownDestination,
+            };
+            warnings.push(Warning {
+                kind,
+                node: Some(node.to_owned()),
+                count: 1,
+                first: format!(
+                    "Maelstrom ignored all output of {node} after this error: {}",
+                    cut_off(error, ERROR_CHARS_MAX)
+                ),
+            });
+        }
+        previous = line;
+    }
+    warnings
+}
+
+/// Returns the text of a Java exception without the class that begins it.
+fn without_class(exception: &str) -> &str {
+    match exception.split_once(": ") {
+        Some((class, text)) if class.contains('.') && !class.contains(' ') => text,
+        _ => exception,
+    }
 }
 
 /// Returns whether Maelstrom has recently written to this log.
@@ -174,4 +226,25 @@ fn describe(record: &RunRecord) -> String {
         record.latency_dist.as_deref().unwrap_or("constant"),
         record.faults_in_words().unwrap_or("no faults".to_owned()),
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn error_in_the_reader_of_stdout_is_one_warning_per_node() {
+        let error = "2026-01-01 10:00:00,000{GMT}\tWARN\t[n1 stdout] maelstrom.process: Error!\n\
+                     java.lang.AssertionError: Assert failed: Invalid dest for message {:src \"n1\", :dest \"c9\"}\n";
+        let log = format!("INFO\t[n0 stderr] maelstrom.process: Error!\nfine\n{error}{error}");
+        let warnings = ignored_nodes(log.lines().map(str::to_owned));
+        let [warning] = &warnings[..] else {
+            panic!("{warnings:?}");
+        };
+        assert_eq!(
+            warning.to_string(),
+            "n1: 1 message to a client that is gone: Maelstrom ignored all output of n1 after this error: Invalid \
+             dest for message {:src \"n1\", :dest \"c9\"}"
+        );
+    }
 }

@@ -56,10 +56,11 @@ impl Started {
         }
     }
 
-    /// Makes the plan log all its messages in memory.
+    /// Makes the plan keep all messages and log lines in memory.
     pub(super) fn log_messages(&mut self, plan: &mut Plan) {
         let log = self.messages.insert(TextLog::default());
         plan.message_log = Some(MessageLog::new(log.clone()));
+        plan.keeps_log = true;
     }
 
     /// Checks the outcome of a run that took this much virtual time.
@@ -317,12 +318,12 @@ impl Run {
             std::fs::write(directory.file(store::MESSAGES_FILE), &*messages.borrow())?;
         }
         if !self.states().is_empty() {
-            let mut lines = NodeState::header();
-            for state in self.states() {
-                lines.push('\n');
-                state.write_line(&mut lines);
-            }
-            std::fs::write(directory.file(store::STATES_FILE), lines + "\n")?;
+            directory.state_stream()?.write_all(self.states())?;
+        }
+        if !self.outcome.log.lines.is_empty() {
+            directory
+                .node_log_stream()?
+                .write_all(&self.outcome.log.lines)?;
         }
         let history = self.history();
         let mut results = self.results.clone();
@@ -336,6 +337,7 @@ impl Run {
         if !has_pages {
             results.tell_story(history, Some(&self.message_table()));
             results.show_states(self.states());
+            results.quote_log(history, &self.outcome.log);
         }
         let page = match has_pages {
             true => directory.file("index.html"),

@@ -65,8 +65,11 @@ pub(super) fn smallest(
 ) -> Option<Smallest> {
     let Shrunk { reduction, trials } = search_scenario(run, budget, scenario)?;
     let command = format!("EDDY_SHRUNK='{reduction}' {replay}");
-    let smallest = trial::explained(&reduction, scenario)?;
+    let mut smallest = trial::explained(&reduction, scenario)?;
     let explanation = super::explain::tell(&smallest);
+    smallest
+        .results
+        .quote_log(&smallest.outcome.history, &smallest.outcome.log);
     Some(Smallest {
         trials,
         description: smallest.description().to_owned(),
@@ -74,6 +77,7 @@ pub(super) fn smallest(
             .into_iter()
             .chain(explanation.lines())
             .chain(explanation.replay_summary())
+            .chain(smallest.results.log_lines())
             .collect(),
         page: Some(trial::write_page(&smallest, &command)),
         command,

@@ -1,6 +1,7 @@
 // The details of what is selected: a message, a node, a link or an operation.
 
 import { element } from '../cluster/dom.js';
+import { firstIndex } from '../cluster/order.js';
 import { stopOf } from '../cluster/spots.js';
 import { isLost } from '../cluster/traffic.js';
 import { brief, clientOf, count, milliseconds, seconds, wordsOf } from './units.js';
@@ -21,6 +22,8 @@ const LOSSES = {
 /** The maximum number of facts, and of values to follow, that are listed. */
 const FACTS_MAX = 60;
 const VALUES_MAX = 8;
+/** The number of log lines that the details of a node show. */
+const LINES_MAX = 5;
 
 /**
  * @param {string} text
@@ -85,6 +88,7 @@ export function nodeDetails(player, name) {
     element('h2', { textContent: name }),
     ...stopped.map((fault) => element('p', { className: 'fault', textContent: `${fault.name}: ${fault.place}, until ${seconds(fault.to)}` })),
     ...saidBy(player, name),
+    ...loggedBy(player, name),
     facts.length && role === 'node' && !learner.values ? element('h3', { textContent: 'Latest replies to clients' }) : null,
     facts.length ? element('dl', {}, ...facts.slice(0, FACTS_MAX).flatMap((fact) => [
       element('dt', { textContent: fact.name, className: fact.isWrong ? 'lost' : '' }), element('dd', { textContent: fact.value.slice(0, 400) }),
@@ -93,6 +97,19 @@ export function nodeDetails(player, name) {
     element('p', { className: 'row-of-buttons' }, button('Only its messages', () => player.filter.set({ node: name })),
       data.logs.includes(name) ? element('a', { className: 'button', href: `node-logs/${encodeURIComponent(name)}.log`, textContent: 'Its log' }) : null),
   ];
+}
+
+/**
+ * Returns the last lines that a node logged up to this moment.
+ * @param {Player} player
+ * @param {string} name
+ */
+function loggedBy({ filter: { log }, clock }, name) {
+  const lines = [];
+  for (let i = firstIndex(log.length, (at) => log[at].sent > clock.now) - 1; i >= 0 && lines.length < LINES_MAX; i--) {
+    if (log[i].node === name) lines.unshift(`${seconds(log[i].sent)}  ${log[i].text}`);
+  }
+  return lines.length ? [element('h3', { textContent: 'Last log lines' }), element('pre', { textContent: lines.join('\n') })] : [];
 }
 
 /**

@@ -1,10 +1,12 @@
-// Which messages are shown: by node, type, fate, key, operation and text.
+// Which messages and log lines are shown: by node, type, fate, key, operation and text.
 
 import { by, element } from '../cluster/dom.js';
+import { merged } from './log.js';
 import { count } from './units.js';
 
 /** @typedef {import('../cluster/recording.js').Message} Message */
 /** @typedef {import('../cluster/recording.js').Recording} Recording */
+/** @typedef {import('./log.js').LogLine} LogLine */
 
 /** The controls, by what they filter. */
 const FIELDS = ['node', 'kind', 'fate', 'key', 'op', 'text'];
@@ -12,17 +14,22 @@ const FIELDS = ['node', 'kind', 'fate', 'key', 'op', 'text'];
 export class Filter {
   /**
    * @param {Recording} recording
-   * @param {string} hidden  a note on messages that the page does not hold
+   * @param {LogLine[]} log
+   * @param {string} hidden  a note on what the page does not hold
    * @param {() => void} onChange
    */
-  constructor(recording, hidden, onChange) {
+  constructor(recording, log, hidden, onChange) {
     this.recording = recording;
+    this.log = log;
     this.hidden = hidden;
     this.onChange = onChange;
     /** The messages that are shown. @type {Message[]} */
     this.found = recording.messages;
+    /** The same with the log lines among them. @type {(Message | LogLine)[]} */
+    this.listed = this.found;
     this.fillAll();
-    for (const name of FIELDS) this.control(name).addEventListener('input', () => this.apply());
+    by('log-choice').hidden = !log.length;
+    for (const name of [...FIELDS, 'log']) this.control(name).addEventListener('input', () => this.apply());
     this.apply();
   }
 
@@ -80,6 +87,10 @@ export class Filter {
       (!text || message.body.includes(text)) &&
       (!keyed || keyed.test(message.body));
     this.found = this.isOn ? messages.filter(this.shows) : messages;
+    // A log line has no type, fate, key or operation, so a filter by one of these hides all lines.
+    const showsLog = /** @type {HTMLInputElement} */ (by('log')).checked && !(kind || fate || key || op);
+    const lines = showsLog ? this.log.filter((line) => (!node || line.node === node) && line.text.includes(text)) : [];
+    this.listed = merged(this.found, lines);
     const all = count(messages.length);
     by('count').textContent = `${this.isOn ? `${count(this.found.length)} of ${all}` : all} messages${this.hidden}`;
     this.onChange();

@@ -67,6 +67,8 @@ import { sums } from './unpack.js';
  * @property {Finding[]} findings
  * @property {number} end
  * @property {[number, string, unknown][]} [states]  what nodes say of themselves: when, who and what; runs of earlier versions have none
+ * @property {[number, number, string, string][]} [lines]  what nodes logged; see `log.js`
+ * @property {boolean} [hasMoreLines]  whether nodes logged more than the page holds
  * @property {string[]} logs  the nodes with a log beside the page
  * @property {number} hidden  the number of messages that the page does not hold
  */

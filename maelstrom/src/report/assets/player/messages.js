@@ -1,4 +1,5 @@
-// The exact list of messages. Only the rows in view are elements, however long the list is.
+// The exact list of messages, with the log lines of nodes among them.
+// Only the rows in view are elements, however long the list is.
 
 import { by, element } from '../cluster/dom.js';
 import { firstIndex } from '../cluster/order.js';
@@ -6,6 +7,7 @@ import { isLost } from '../cluster/traffic.js';
 import { brief, seconds } from './units.js';
 
 /** @typedef {import('../cluster/recording.js').Message} Message */
+/** @typedef {import('./log.js').LogLine} LogLine */
 
 /** The height of a row, in pixels. */
 const ROW = 30;
@@ -13,47 +15,57 @@ const ROW = 30;
 const HEIGHT_MAX = 15e6;
 
 export class MessageList {
-  /** @param {(message: Message) => void} onSelect */
-  constructor(onSelect) {
+  /**
+   * @param {(message: Message) => void} onMessage
+   * @param {(line: LogLine) => void} onLine
+   */
+  constructor(onMessage, onLine) {
     this.host = by('list');
     this.rows = by('rows');
-    /** @type {Message[]} */
-    this.messages = [];
+    /** @type {(Message | LogLine)[]} */
+    this.entries = [];
     /** @type {Message | null} */
     this.selected = null;
     this.now = 0;
     this.host.addEventListener('scroll', () => this.draw());
     this.host.addEventListener('keydown', (event) => {
       const step = { ArrowDown: 1, ArrowUp: -1, PageDown: 10, PageUp: -10 }[event.key];
-      if (!step || !this.messages.length) return;
+      if (!step || !this.entries.length) return;
       event.preventDefault();
       event.stopPropagation();
-      const at = this.selected ? this.messages.indexOf(this.selected) : this.until - (step > 0 ? 1 : 0);
-      onSelect(this.messages[Math.min(this.messages.length - 1, Math.max(0, at + step))]);
+      const at = this.selected ? this.entries.indexOf(this.selected) : this.until - (step > 0 ? 1 : 0);
+      // Only messages can be selected, so the keys skip log lines.
+      let next = Math.min(this.entries.length - 1, Math.max(0, at + step));
+      while (this.entries[next] && 'text' in this.entries[next]) next += Math.sign(step);
+      const entry = this.entries[next];
+      if (entry && !('text' in entry)) onMessage(entry);
     });
     this.rows.addEventListener('click', (event) => {
       const row = /** @type {HTMLElement} */ (event.target).closest('[data-row]');
-      if (row) onSelect(this.messages[Number(row.getAttribute('data-row'))]);
+      if (!row) return;
+      const entry = this.entries[Number(row.getAttribute('data-row'))];
+      if ('text' in entry) onLine(entry);
+      else onMessage(entry);
     });
   }
 
-  /** The number of messages sent up to now. */
+  /** The number of entries up to now. */
   get until() {
-    return firstIndex(this.messages.length, (i) => this.messages[i].sent > this.now);
+    return firstIndex(this.entries.length, (i) => this.entries[i].sent > this.now);
   }
 
   /**
    * Shows a list at a time.
-   * @param {Message[]} messages
+   * @param {(Message | LogLine)[]} entries
    * @param {number} now
    * @param {Message | null} selected
    */
-  show(messages, now, selected) {
-    Object.assign(this, { messages, now, selected });
-    const height = Math.min(HEIGHT_MAX, messages.length * ROW);
-    this.pitch = height / Math.max(1, messages.length);
+  show(entries, now, selected) {
+    Object.assign(this, { entries, now, selected });
+    const height = Math.min(HEIGHT_MAX, entries.length * ROW);
+    this.pitch = height / Math.max(1, entries.length);
     this.rows.style.height = `${height}px`;
-    const place = selected ? messages.indexOf(selected) : -1;
+    const place = selected ? entries.indexOf(selected) : -1;
     const row = place < 0 ? this.until - 1 : place;
     const top = row * this.pitch;
     const { scrollTop, clientHeight } = this.host;
@@ -62,15 +74,15 @@ export class MessageList {
   }
 
   draw() {
-    const { messages, pitch = ROW } = this;
+    const { entries, pitch = ROW } = this;
     const first = Math.max(0, Math.floor(this.host.scrollTop / pitch) - 2);
-    const last = Math.min(messages.length, first + Math.ceil(this.host.clientHeight / ROW) + 4);
+    const last = Math.min(entries.length, first + Math.ceil(this.host.clientHeight / ROW) + 4);
     const until = this.until;
     /** @type {Node[]} */
     const rows = [];
     for (let i = first; i < last; i++) rows.push(this.row(i, first, i >= until));
     this.rows.replaceChildren(...rows);
-    if (!messages.length) this.rows.append(element('p', { className: 'quiet', textContent: 'No message matches.' }));
+    if (!entries.length) this.rows.append(element('p', { className: 'quiet', textContent: 'No message matches.' }));
   }
 
   /**
@@ -79,16 +91,44 @@ export class MessageList {
    * @param {boolean} isFuture
    */
   row(place, first, isFuture) {
-    const message = this.messages[place];
-    const lost = isLost(message);
-    const row = element('div', { className: `row${lost ? ' lost' : ''}${isFuture ? ' future' : ''}`, role: 'option' },
-      element('span', { textContent: seconds(message.sent).slice(0, -2) }),
-      element('span', { textContent: `${message.from} → ${message.to}${lost ? ' ✕' : ''}` }),
-      message.name?.word ? element('span', {}, message.name.word)
-        : element('span', {}, `${message.type} `, element('b', { textContent: brief(message.body, 60) })));
+    const entry = this.entries[place];
+    const row = element('div', { className: `row${isFuture ? ' future' : ''}`, role: 'option' },
+      element('span', { textContent: seconds(entry.sent).slice(0, -2) }));
+    if ('text' in entry) fillLogRow(row, entry);
+    else fillMessageRow(row, entry);
     row.dataset.row = String(place);
-    row.ariaSelected = String(message === this.selected);
+    row.ariaSelected = String(entry === this.selected);
     row.style.top = `${first * (this.pitch ?? ROW) + (place - first) * ROW}px`;
     return row;
   }
+}
+
+/**
+ * @param {HTMLElement} row
+ * @param {Message} message
+ */
+function fillMessageRow(row, message) {
+  const lost = isLost(message);
+  row.classList.toggle('lost', lost);
+  row.append(element('span', { textContent: `${message.from} → ${message.to}${lost ? ' ✕' : ''}` }),
+    message.name?.word ? element('span', {}, message.name.word)
+      : element('span', {}, `${message.type} `, element('b', { textContent: brief(message.body, 60) })));
+}
+
+/**
+ * @param {HTMLElement} row
+ * @param {LogLine} line
+ */
+function fillLogRow(row, { node, text }) {
+  row.classList.add('logged');
+  row.title = text;
+  row.append(element('span', {}, element('b', { textContent: `${node}: ` }), withoutTimestamp(text)));
+}
+
+/**
+ * Drops the date and time that Go's `log` puts before every line. They would fill the row, which has the run's time.
+ * @param {string} text
+ */
+function withoutTimestamp(text) {
+  return text.replace(/^\d{4}\/\d\d\/\d\d \d\d:\d\d:\d\d(\.\d+)? /, '');
 }

@@ -11,6 +11,7 @@ import { Filter } from './filter.js';
 import { listenToKeys } from './keys.js';
 import { Known } from './known.js';
 import { recordingOf } from './load.js';
+import { logOf } from './log.js';
 import { Playback } from './playback.js';
 import { Scene } from './scene.js';
 import { Selection } from './selection.js';
@@ -41,7 +42,7 @@ export class Player {
     this.selection = new Selection(this);
     this.scene = new Scene(this);
     this.wrong = new Contradictions(this);
-    this.filter = new Filter(recording, data.hidden ? `; ${count(data.hidden)} more are not on this page: eddy messages prints them` : '', () => this.redraw());
+    this.filter = new Filter(recording, logOf(data.lines), omitted(data), () => this.redraw());
     /** What else changes with the part of the run that is in view. */
     this.onSpan = () => {};
     by('clear').onclick = () => this.clear();
@@ -120,4 +121,13 @@ export class Player {
     this.filter.apply();
     this.selection.write();
   }
+}
+
+/**
+ * Returns a note on the messages and log lines that the page does not hold.
+ * @param {RunData} data
+ */
+function omitted({ hidden, hasMoreLines }) {
+  if (hidden) return `; ${count(hidden)} more are not on this page: eddy messages prints them`;
+  return hasMoreLines ? '; later log lines are only in node-logs/' : '';
 }

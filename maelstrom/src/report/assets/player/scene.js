@@ -38,7 +38,10 @@ export class Scene {
     });
     this.board = new Board(by('states'), recording, choose.onNode);
     this.lanes = new Lanes(recording, span, { ...choose, onOperation: (operation) => selection.select({ operation }) });
-    this.list = new MessageList((message) => selection.goToMessage(message));
+    this.list = new MessageList((message) => selection.goToMessage(message), (line) => {
+      playback.seek(line.sent);
+      selection.select({ node: line.node });
+    });
     this.legend = new Legend(recording, () => player.redraw());
     by('view').onclick = () => this.toggleView();
   }
@@ -88,7 +91,7 @@ export class Scene {
     this.textsAt = at;
     this.board.show(clock.now);
     this.legend.draw();
-    this.list.show(this.player.filter.found, clock.now, selection.message ?? null);
+    this.list.show(this.player.filter.listed, clock.now, selection.message ?? null);
     if (selection.node) selection.write();
     const { stride } = this.cluster;
     by('stride').textContent = stride > 1 ? `1 dot = ${stride} messages` : '';

@@ -17,11 +17,10 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 
-use super::{RecentOutput, SaidState, file_names};
+use super::{RecentOutput, StderrLine, file_names};
 use crate::limits::{BACKLOG_BYTES, LINE_BYTES, Quota, STDERR_LINE_BYTES};
 use crate::stderr::say;
 use crate::text::cut_off;
-use crate::trace::NodeState;
 use lines::Lines;
 use log::{NodeLog, remember};
 
@@ -35,10 +34,10 @@ pub(super) struct Outputs {
     pub(super) echoes_stderr: bool,
     /// The total size of all lines that have not ended yet.
     unfinished_bytes: usize,
-    /// The states that the runner has not taken yet.
-    states: Vec<SaidState>,
-    /// Bounds `states`: the runner takes none until every node has answered `init`.
-    state_quota: Quota,
+    /// The lines of stderr that the runner has not taken yet.
+    untaken: Vec<StderrLine>,
+    /// Bounds `untaken`: a supervised node can write any amount before the runner gets its turn.
+    untaken_quota: Quota,
 }
 
 /// The output of one node.
@@ -82,8 +81,8 @@ impl Outputs {
             nodes: nodes.collect::<Result<_>>()?,
             echoes_stderr: false,
             unfinished_bytes: 0,
-            states: Vec::new(),
-            state_quota: Quota::STATES,
+            untaken: Vec::new(),
+            untaken_quota: Quota::STATES,
         })
     }
 
@@ -153,15 +152,15 @@ impl Outputs {
         self.log(node, line.as_slice(), at);
     }
 
-    /// Returns whether there are states to [take](Outputs::take_states).
-    pub(super) fn has_states(&self) -> bool {
-        !self.states.is_empty()
+    /// Returns whether there are lines to [take](Outputs::take_stderr).
+    pub(super) fn has_stderr(&self) -> bool {
+        !self.untaken.is_empty()
     }
 
-    /// Implements [`Host::take_states`](super::Host::take_states).
-    pub(super) fn take_states(&mut self) -> Vec<SaidState> {
-        self.state_quota = Quota::STATES;
-        std::mem::take(&mut self.states)
+    /// Implements [`Host::take_stderr`](super::Host::take_stderr).
+    pub(super) fn take_stderr(&mut self) -> Vec<StderrLine> {
+        self.untaken_quota = Quota::STATES;
+        std::mem::take(&mut self.untaken)
     }
 
     /// Implements [`Host::recent_output`](super::Host::recent_output).
@@ -224,11 +223,9 @@ impl Outputs {
             if self.echoes_stderr {
                 say(format_args!("{name}: {line}"));
             }
-            if let Some(state) = NodeState::in_log_line(line)
-                && self.state_quota.admit(state.len())
-            {
-                let state = state.to_owned();
-                self.states.push(SaidState { node, at, state });
+            if self.untaken_quota.admit(line.len()) {
+                let text = line.clone();
+                self.untaken.push(StderrLine { node, at, text });
             }
         }
     }

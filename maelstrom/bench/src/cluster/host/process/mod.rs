@@ -21,7 +21,7 @@ use rustix::event::{PollFd, PollFlags, Timespec};
 use rustix::process::{Resource, Signal};
 
 use super::output::Outputs;
-use super::{Event, Host, Interrupted, RecentOutput, SaidState, file_names};
+use super::{Event, Host, Interrupted, RecentOutput, StderrLine, file_names};
 use crate::clock::Clock;
 use crate::limits::BACKLOG_BYTES;
 use child::{Chunk, Pipe, Process};
@@ -263,7 +263,7 @@ impl ProcessHost {
             (Pipe::Stderr, Chunk::Bytes(bytes)) => self.outputs.stderr(node, bytes, now)?,
             (Pipe::Stderr, Chunk::End) => self.outputs.end_stderr(node, now),
         }
-        if pipe == Pipe::Stderr && self.outputs.has_states() {
+        if pipe == Pipe::Stderr && self.outputs.has_stderr() {
             self.events.push_back(Event::Woken);
         }
         Ok(matches!(chunk, Chunk::Bytes(_)))
@@ -426,8 +426,8 @@ impl Host for ProcessHost {
         self.outputs.recent(node)
     }
 
-    fn take_states(&mut self) -> Vec<SaidState> {
-        self.outputs.take_states()
+    fn take_stderr(&mut self) -> Vec<StderrLine> {
+        self.outputs.take_stderr()
     }
 
     fn stack_traces(&self, node: usize) -> Option<(u64, String)> {

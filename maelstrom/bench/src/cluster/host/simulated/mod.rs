@@ -31,9 +31,8 @@ use tokio::sync::mpsc;
 use tokio::task::LocalSet;
 use tokio::time::Instant;
 
-use super::{Event, Host, SaidState};
+use super::{Event, Host, StderrLine};
 use crate::seed::Seed;
-use crate::trace::NodeState;
 use gate::{Gate, Gated, Instants, MAX_POLLS};
 use heartbeat::Heartbeat;
 use idleness::Idleness;
@@ -99,10 +98,10 @@ pub struct SimulatedHost {
     unread_bytes: usize,
     /// Prints what nodes log.
     verbose: bool,
-    /// What nodes said of their state since time last passed, with tokio's time.
-    saying: Rc<RefCell<Vec<SaidState>>>,
+    /// What nodes logged since time last passed, with tokio's time.
+    logging: Rc<RefCell<Vec<StderrLine>>>,
     /// The same from before, with the exact time.
-    said: Vec<SaidState>,
+    logged: Vec<StderrLine>,
 }
 
 /// A running node.
@@ -145,8 +144,8 @@ impl SimulatedHost {
             lines_at_once: vec![0; names.len()],
             unread_bytes: 0,
             verbose: false,
-            saying: Rc::default(),
-            said: Vec::new(),
+            logging: Rc::default(),
+            logged: Vec::new(),
         })
     }
 
@@ -162,13 +161,13 @@ impl SimulatedHost {
         self
     }
 
-    /// Gives what nodes said just now the exact time, which is a little before tokio's.
-    fn note_states(&mut self) {
+    /// Gives what nodes logged just now the exact time, which is a little before tokio's.
+    fn note_stderr(&mut self) {
         let now = self.now;
-        let mut saying = self.saying.borrow_mut();
-        self.said.extend(saying.drain(..).map(|said| SaidState {
-            at: said.at.min(now),
-            ..said
+        let mut logging = self.logging.borrow_mut();
+        self.logged.extend(logging.drain(..).map(|line| StderrLine {
+            at: line.at.min(now),
+            ..line
         }));
     }
 
@@ -225,7 +224,7 @@ impl SimulatedHost {
                     return Ok(Event::TimeReached);
                 }
                 None => {
-                    self.note_states();
+                    self.note_stderr();
                     self.instants.advance();
                     let output = self.pass_time(until);
                     let now = self.tokio_now();
@@ -310,7 +309,7 @@ impl Host for SimulatedHost {
         };
         let (origin, offset) = (self.origin, self.clock_offsets_ms[node].clone());
         let (name, verbose) = (self.names[node].clone(), self.verbose);
-        let saying = self.saying.clone();
+        let logging = self.logging.clone();
         let seams = Seams {
             wall_clock: Rc::new(move || {
                 let (right, offset_ms) = (EPOCH + origin.elapsed(), offset.get());
@@ -323,13 +322,13 @@ impl Host for SimulatedHost {
             }),
             seed: self.seed.derive(&number.to_string()).0,
             log: Rc::new(move |line| {
-                if let Some(state) = NodeState::in_log_line(line) {
-                    saying.borrow_mut().push(SaidState {
+                logging
+                    .borrow_mut()
+                    .extend(line.lines().map(|text| StderrLine {
                         node,
                         at: origin.elapsed(),
-                        state: state.to_owned(),
-                    });
-                }
+                        text: text.to_owned(),
+                    }));
                 if verbose {
                     eprintln!("{:>9.3} s  {name}: {line}", origin.elapsed().as_secs_f64());
                 }
@@ -412,8 +411,8 @@ impl Host for SimulatedHost {
         self.clock_offsets_ms[node].set(offset_ms);
     }
 
-    fn take_states(&mut self) -> Vec<SaidState> {
-        self.note_states();
-        std::mem::take(&mut self.said)
+    fn take_stderr(&mut self) -> Vec<StderrLine> {
+        self.note_stderr();
+        std::mem::take(&mut self.logged)
     }
 }

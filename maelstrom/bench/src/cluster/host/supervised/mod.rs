@@ -16,7 +16,7 @@ use eddy_supervisor::{Error, Guest, Supervisor};
 use super::output::Outputs;
 use super::process::{SHELL_HINT, node_command, raise_file_limit};
 use super::{
-    Command, Event, Host, Interrupted, Interrupts, RecentOutput, SaidState, Scratch, file_names,
+    Command, Event, Host, Interrupted, Interrupts, RecentOutput, Scratch, StderrLine, file_names,
 };
 use crate::limits::{BACKLOG_BYTES, Limit};
 use crate::seed::Seed;
@@ -331,8 +331,8 @@ impl Host for SupervisedHost {
         self.outputs.recent(node)
     }
 
-    fn take_states(&mut self) -> Vec<SaidState> {
-        self.outputs.take_states()
+    fn take_stderr(&mut self) -> Vec<StderrLine> {
+        self.outputs.take_stderr()
     }
 
     fn stack_traces(&self, node: usize) -> Option<(u64, String)> {

@@ -1,0 +1,186 @@
+//! The last lines that the nodes involved in a failure logged before it.
+
+use std::time::Duration;
+
+use super::Record;
+use crate::check::stats::NEVER_OK;
+use crate::check::{Results, Verdict};
+use crate::history::{History, Kind, Operation, Process};
+use crate::sort::Sort;
+use crate::text::cut_off;
+use crate::trace::{Log, LogLine};
+
+/// The most nodes that are quoted. With [`LINES_PER_NODE`], the excerpt fits on one screen with the explanation.
+const NODES_MAX: usize = 3;
+
+const LINES_PER_NODE: usize = 3;
+
+/// The number of characters that the console shows of a line.
+const LINE_CHARS_MAX: usize = 160;
+
+impl Results {
+    /// Adds the last lines that each node involved in the failure logged before its part in it. Call it after the
+    /// explanation was derived.
+    #[doc(hidden)]
+    pub fn quote_log(&mut self, history: &History, log: &Log) {
+        let mut positions: Vec<usize> = Vec::new();
+        for (node, at) in self.involved(history) {
+            let end = log
+                .lines
+                .partition_point(|line| line.at_us <= at.as_micros() as i64);
+            // The lines that led up to this moment are missing.
+            if end == log.lines.len() && log.is_truncated {
+                continue;
+            }
+            let own = (0..end).rev().filter(|&position| {
+                let line = &log.lines[position];
+                line.node == node && !line.text.trim().is_empty() && !repeats_message(&line.text)
+            });
+            positions.extend(own.take(LINES_PER_NODE));
+        }
+        positions.order();
+        self.log_excerpt = positions
+            .into_iter()
+            .map(|at| log.lines[at].clone())
+            .collect();
+    }
+
+    /// Returns the [excerpt](Results::log_excerpt) under a heading, in the columns of the explanation's events. It is
+    /// empty if the nodes logged nothing.
+    #[doc(hidden)]
+    pub fn log_lines(&self) -> Vec<String> {
+        let heading = self
+            .log_excerpt
+            .first()
+            .map(|_| "Last log lines of the nodes involved:".to_owned());
+        let lines = self.log_excerpt.iter().map(
+            |LogLine {
+                 at_us, node, text, ..
+             }| {
+                format!(
+                    "{:>8.3} s  {node}: {}",
+                    *at_us as f64 / 1e6,
+                    cut_off(text, LINE_CHARS_MAX)
+                )
+            },
+        );
+        heading.into_iter().chain(lines).collect()
+    }
+
+    /// Returns the nodes that take part in the failure, each with the time of its last part. The node whose answer was
+    /// wrong comes first.
+    fn involved(&self, history: &History) -> Vec<(String, Duration)> {
+        let nodes = &self.settings().nodes;
+        let end_of =
+            |operation: &Operation| history.completion(operation).unwrap_or(operation).time;
+        let part = |operation: &Operation| match operation.process {
+            Process::Client(process) => {
+                Some((self.settings().node_of(process)?, end_of(operation)))
+            }
+            Process::Nemesis => None,
+        };
+        let parts: Vec<(&str, Duration)> = if let Some(explanation) = &self.explained {
+            let events = explanation.events.iter();
+            events
+                .filter(|event| nodes.contains(&event.place))
+                .map(|event| match event.record {
+                    Record::Operation(index) => {
+                        (&*event.place, history.get(index).map_or(event.at, end_of))
+                    }
+                    Record::Message(_) | Record::Fault(_) => (&*event.place, event.at),
+                })
+                .collect()
+        } else if self.verdict() == Verdict::Valid || self.is_interrupted() {
+            Vec::new()
+        } else {
+            // Without an anomaly, a run fails because operations did not succeed.
+            let first_failure = history.clients().find(|op| {
+                matches!(op.kind, Kind::Fail | Kind::Info) && !NEVER_OK.contains(&&*op.f)
+            });
+            first_failure.and_then(part).into_iter().collect()
+        };
+        let mut involved: Vec<(String, Duration)> = Vec::new();
+        for (node, at) in parts.into_iter().rev() {
+            if involved.len() < NODES_MAX && involved.iter().all(|(known, _)| known != node) {
+                involved.push((node.to_owned(), at));
+            }
+        }
+        involved
+    }
+}
+
+/// Returns whether a line is a copy of a message. Maelstrom's libraries log every message, which would crowd out the
+/// lines that the node's author wrote.
+fn repeats_message(line: &str) -> bool {
+    line.contains('{')
+        && ["src", "dest", "body"]
+            .iter()
+            .all(|field| line.contains(field))
+}
+
+#[cfg(test)]
+mod tests {
+    use eddy_judge::notation::history;
+
+    use super::*;
+    use crate::check::check;
+    use crate::workload::{GSet, Settings};
+
+    /// Returns the excerpt of a run on three nodes, whose history has an entry every 10 ms.
+    fn excerpt(operations: &str, lines: &[(i64, &str, &str)], is_truncated: bool) -> Vec<String> {
+        let history = history(operations);
+        let settings = Settings::new(&GSet, ["n0", "n1", "n2"].map(str::to_owned).to_vec());
+        let mut results = check(&history, &GSet, &settings, None);
+        results.tell_story(&history, None);
+        let lines = lines.iter().map(|&(at_ms, node, text)| LogLine {
+            at_us: 1000 * at_ms,
+            next_message: 0,
+            node: node.to_owned(),
+            text: text.to_owned(),
+        });
+        let log = Log {
+            lines: lines.collect(),
+            is_truncated,
+        };
+        results.quote_log(&history, &log);
+        results.log_lines()
+    }
+
+    const LOST: &str = "0 invoke add 7\n0 ok add 7\n1 invoke read nil\n1 ok read []";
+
+    #[test]
+    fn each_involved_node_is_quoted_up_to_its_last_event() {
+        let lines = [
+            (5, "n0", "stored 7"),
+            (6, "n0", r#"Sent {"src":"n0","dest":"c1","body":{}}"#),
+            (7, "n2", "not involved"),
+            (15, "n0", "after its part"),
+            (25, "n1", "nothing to show"),
+        ];
+        assert_eq!(
+            excerpt(LOST, &lines, false),
+            [
+                "Last log lines of the nodes involved:",
+                "   0.005 s  n0: stored 7",
+                "   0.025 s  n1: nothing to show",
+            ]
+        );
+    }
+
+    #[test]
+    fn valid_run_and_truncated_log_are_not_quoted() {
+        let lines = [(5, "n0", "stored 7")];
+        assert_eq!(excerpt(&LOST.replace("[]", "[7]"), &lines, false), [""; 0]);
+        assert_eq!(excerpt(LOST, &lines, true), [""; 0]);
+    }
+
+    #[test]
+    fn run_without_an_anomaly_quotes_the_node_of_the_first_failed_operation() {
+        let timeout = "1 invoke add 7\n1 info add 7 :error :net-timeout";
+        let lines = [(1, "n0", "idle"), (2, "n1", "waiting for the lock")];
+        assert_eq!(
+            excerpt(timeout, &lines, false)[1..],
+            ["   0.002 s  n1: waiting for the lock"]
+        );
+    }
+}

@@ -1,0 +1,98 @@
+//! The lines that nodes wrote to stderr, with their times, as `logs.jsonl` keeps them.
+//!
+//! ```text
+//! {"version":1}
+//! [1204,57,"n1","starting an election"]
+//! ```
+//!
+//! After the version, each line has the fields of a [`LogLine`] in their order.
+
+use std::io::BufRead;
+
+use anyhow::Result;
+use serde_json::json;
+
+use super::versioned;
+use crate::limits::Quota;
+
+/// The version of the format that this file writes.
+const VERSION: u64 = 1;
+
+/// A line that a node wrote to stderr. `state` lines are recorded as a [`NodeState`](super::NodeState) instead.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct LogLine {
+    /// The time, in microseconds since the history began. It is negative while nodes start.
+    pub at_us: i64,
+    /// The number of the next message that was sent. It orders the line among messages with the same time.
+    pub next_message: u64,
+    /// The name of the node.
+    pub node: String,
+    /// The line without its line break, shortened if it is very long.
+    pub text: String,
+}
+
+impl LogLine {
+    /// Returns the first line of the file.
+    pub fn header() -> String {
+        versioned::header(VERSION)
+    }
+
+    /// Appends this line as the file has it, without the line break.
+    pub fn write_line(&self, line: &mut String) {
+        *line += &json!([self.at_us, self.next_message, self.node, self.text]).to_string();
+    }
+}
+
+/// The log lines of all nodes of a run.
+#[derive(Clone, Debug, Default)]
+pub struct Log {
+    /// The lines in order of time.
+    pub lines: Vec<LogLine>,
+    /// Whether the record reached its limit, so that later lines are only in `node-logs/`.
+    pub is_truncated: bool,
+}
+
+impl Log {
+    /// Reads `logs.jsonl`. An incomplete last line, as a killed run leaves it, is ignored.
+    ///
+    /// # Errors
+    ///
+    /// The file cannot be read, or it has the format of a later version.
+    pub fn read(file: impl BufRead) -> Result<Log> {
+        let mut lines = Vec::new();
+        let quota = versioned::read(file, "logs", VERSION, Quota::LOG, |line| {
+            let (at_us, next_message, node, text): (_, _, _, String) = serde_json::from_str(line)?;
+            let bytes = text.len();
+            lines.push(LogLine {
+                at_us,
+                next_message,
+                node,
+                text,
+            });
+            Ok(bytes)
+        })?;
+        Ok(Log {
+            lines,
+            is_truncated: quota.is_used_up(),
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn written_lines_are_read_up_to_an_incomplete_one() {
+        let line = LogLine {
+            at_us: -5,
+            next_message: 3,
+            node: "n1".to_owned(),
+            text: "got \"x\"\t\u{1b}[0m".to_owned(),
+        };
+        let mut text = LogLine::header() + "\n";
+        line.write_line(&mut text);
+        let log = Log::read(format!("{text}\n[7,4,\"n0\",\"go").as_bytes()).unwrap();
+        assert_eq!((log.lines, log.is_truncated), (vec![line], false));
+    }
+}

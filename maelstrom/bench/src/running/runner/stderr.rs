@@ -1,0 +1,102 @@
+//! Records what nodes write to stderr: their states and their log lines.
+
+use super::Run;
+use crate::host::StderrLine;
+use crate::limits::{Quota, RECORDED_LOG_LINE_CHARS};
+use crate::text::cut_off;
+use crate::trace::{Log, LogLine, NodeState};
+
+/// The part of a run's record that comes from stderr.
+pub(super) struct Stderr {
+    /// The states, if the plan keeps them.
+    pub states: Vec<NodeState>,
+    /// The number of states that did not fit into the quota.
+    pub omitted_states: u64,
+    state_quota: Quota,
+    /// The log lines, if the plan keeps them.
+    pub log: Log,
+    log_quota: Quota,
+    /// The lines that wait for the history to begin, since times are relative to that. Each has the number of the next
+    /// message.
+    early: Vec<(StderrLine, u64)>,
+    early_quota: Quota,
+}
+
+impl Default for Stderr {
+    fn default() -> Stderr {
+        Stderr {
+            states: Vec::new(),
+            omitted_states: 0,
+            state_quota: Quota::STATES,
+            log: Log::default(),
+            log_quota: Quota::LOG,
+            early: Vec::new(),
+            early_quota: Quota::STATES,
+        }
+    }
+}
+
+impl Run<'_> {
+    /// Takes the new lines from the host. They are recorded once the origin of the history is known.
+    pub(super) fn take_stderr(&mut self, is_origin_known: bool) {
+        let next_message = self.net.next_id();
+        let lines = self
+            .host
+            .take_stderr()
+            .into_iter()
+            .map(|line| (line, next_message));
+        let Stderr {
+            early, early_quota, ..
+        } = &mut self.stderr;
+        if !is_origin_known {
+            return early.extend(lines.filter(|(line, _)| early_quota.admit(line.text.len())));
+        }
+        for (line, next_message) in std::mem::take(early).into_iter().chain(lines) {
+            match NodeState::in_log_line(&line.text) {
+                Some(state) => self.record_state(&line, state),
+                None => self.record_log_line(&line, next_message),
+            }
+        }
+    }
+
+    fn record_state(&mut self, line: &StderrLine, state: &str) {
+        self.audit
+            .state(line.at.saturating_sub(self.origin), line.node, state);
+        if !self.stderr.state_quota.admit(state.len()) {
+            self.stderr.omitted_states += 1;
+            return;
+        }
+        let state = NodeState {
+            at_us: self.micros(line),
+            node: self.plan.settings.nodes[line.node].clone(),
+            state: state.to_owned(),
+        };
+        self.observer.state(&state);
+        if self.plan.keeps_states {
+            self.stderr.states.push(state);
+        }
+    }
+
+    fn record_log_line(&mut self, line: &StderrLine, next_message: u64) {
+        let text = cut_off(&line.text, RECORDED_LOG_LINE_CHARS.get() as usize);
+        if !self.stderr.log_quota.admit(text.len()) {
+            self.stderr.log.is_truncated = true;
+            return;
+        }
+        let line = LogLine {
+            at_us: self.micros(line),
+            next_message,
+            node: self.plan.settings.nodes[line.node].clone(),
+            text,
+        };
+        self.observer.log_line(&line);
+        if self.plan.keeps_log {
+            self.stderr.log.lines.push(line);
+        }
+    }
+
+    /// Returns the time of a line in microseconds since the history began.
+    fn micros(&self, line: &StderrLine) -> i64 {
+        line.at.as_micros() as i64 - self.origin.as_micros() as i64
+    }
+}
