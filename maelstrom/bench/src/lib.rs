@@ -39,6 +39,7 @@ pub use running::{check, workload};
 #[doc(hidden)]
 pub use running::{metrics, runner, store};
 
+use analysis::values;
 #[doc(hidden)]
 pub use analysis::{drawing, explanation, recording, traffic};
 

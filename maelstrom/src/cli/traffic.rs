@@ -13,7 +13,9 @@ use serde_json::json;
 use super::console::print;
 use super::usage;
 use crate::check::Verdict;
-use crate::report::{MESSAGES_FILE, MessageTable, RunDirectory, RunEntry, RunRecord, read_table};
+use crate::report::{
+    MESSAGES_FILE, MessageTable, RunDirectory, RunEntry, RunRecord, RunState, read_table,
+};
 use crate::results::Figure;
 use crate::spec::{Conditions, official_tests};
 use crate::table::{aligned, wrapped};
@@ -52,26 +54,52 @@ pub(super) fn run(options: &TrafficOptions) -> Result<u8> {
             options.run.display()
         )));
     };
-    let table = messages(&options.run).map_err(usage)?;
+    let table = messages(&options.run, &record).map_err(usage)?;
     let operations = directory.history()?.pairs().count();
     let traffic = Traffic::of(&table, &record.workload, operations);
-    let advice = advise(&traffic, &record.workload, latency_limit_ms(&record));
+    let problem = problem(&directory);
+    let advice =
+        advise(&traffic, &record.workload, latency_limit_ms(&record)).filter(|_| problem.is_none());
     print(&if options.json {
-        format!("{:#}", json!({ "traffic": traffic, "advice": advice }))
+        format!(
+            "{:#}",
+            json!({ "traffic": traffic, "advice": advice, "problem": problem })
+        )
     } else {
         let is_invalid = RunEntry::read(&directory).verdict == Some(Verdict::Invalid);
-        report(&record, &traffic, advice.as_ref(), is_invalid)
+        let conclusion = problem.map_or_else(
+            || next_step(&record.workload, advice.as_ref(), is_invalid),
+            |text| wrapped(&text, ""),
+        );
+        report(&record, &traffic, conclusion)
     });
     Ok(0)
 }
 
+/// Returns what kept the nodes from running to the end of the test. The traffic says nothing about their design then.
+fn problem(directory: &RunDirectory) -> Option<String> {
+    if let RunState::BrokeOff(reason) = directory.state() {
+        let first_line = reason.lines().next().unwrap_or_default();
+        return Some(format!(
+            "Fix this first, because it aborted the run: {first_line}"
+        ));
+    }
+    // Eddy keeps reading a node after a bad line, but Maelstrom does not.
+    let is_maelstrom = !directory.file(MESSAGES_FILE).is_file();
+    let ignored = is_maelstrom
+        .then(|| directory.warnings())?
+        .into_iter()
+        .next()?;
+    Some(format!("Fix this first. {}", ignored.first))
+}
+
 /// Reads the messages of a run of Eddy or of Maelstrom.
-fn messages(run: &Path) -> Result<MessageTable> {
+fn messages(run: &Path, record: &RunRecord) -> Result<MessageTable> {
     let (log, journal) = (run.join(MESSAGES_FILE), run.join(NET_JOURNAL));
     if log.is_file() {
         read_table(&log)
     } else if journal.is_dir() {
-        read_net_journal(&journal)
+        read_net_journal(&journal, !record.faults.is_empty())
     } else {
         bail!(
             "{} has no messages: expected Eddy's {MESSAGES_FILE} or Maelstrom's {NET_JOURNAL}",
@@ -90,42 +118,42 @@ fn latency_limit_ms(record: &RunRecord) -> Option<f64> {
         .reduce(f64::min)
 }
 
-fn report(
-    record: &RunRecord,
-    traffic: &Traffic,
-    advice: Option<&Advice>,
-    is_invalid: bool,
-) -> String {
+fn report(record: &RunRecord, traffic: &Traffic, conclusion: String) -> String {
     let mut parts = vec![wrapped(&record.description, "")];
     if traffic.messages == 0 {
         parts.push("The servers sent each other no messages.".to_owned());
-        return parts.join("\n\n");
+    } else {
+        parts.extend([aligned(&types(traffic)), aligned(&facts(traffic))]);
     }
-    parts.extend([aligned(&types(traffic)), aligned(&facts(traffic))]);
     let slowest = traffic
         .values
         .as_ref()
         .and_then(|spread| spread.slowest.as_ref());
     parts.extend(slowest.map(path));
     parts.extend(caveats(traffic).iter().map(|caveat| wrapped(caveat, "")));
-    if is_invalid {
-        parts.push(wrapped(INVALID, ""));
-    }
-    let workload = &record.workload;
-    parts.push(advice.map_or(
-        "No step of a lesson addresses a large cost of this run.".to_owned(),
-        |advice| {
-            let Advice {
-                finding,
-                remedy,
-                step,
-            } = advice;
+    parts.push(conclusion);
+    let parts: Vec<&str> = parts.iter().map(|part| part.trim_end()).collect();
+    parts.join("\n\n")
+}
+
+fn next_step(workload: &str, advice: Option<&Advice>, is_invalid: bool) -> String {
+    let invalid = is_invalid.then(|| wrapped(INVALID, "").trim_end().to_owned());
+    let advice = advice.map(
+        |Advice {
+             finding,
+             remedy,
+             step,
+         }| {
             let text = wrapped(&format!("{finding} {remedy}"), "");
             format!("{text}\nNext step: \"{step}\" in challenges/{workload}/README.md")
         },
-    ));
-    let parts: Vec<&str> = parts.iter().map(|part| part.trim_end()).collect();
-    parts.join("\n\n")
+    );
+    let parts: Vec<String> = invalid.into_iter().chain(advice).collect();
+    if parts.is_empty() {
+        "Eddy has no advice for this run: no avoidable cost stands out.".to_owned()
+    } else {
+        parts.join("\n\n")
+    }
 }
 
 fn percent(part: usize, whole: usize) -> String {

@@ -15,10 +15,10 @@ use eddy_bench::recording::base64;
 pub(crate) type Module = (&'static str, &'static str);
 
 /// The modules that every page can import: the cluster as a picture, and what its nodes know.
-const SHARED: [Module; 21] = files! {
+const SHARED: [Module; 20] = files! {
     "assets/cluster": "board.js" "cluster.js" "dom.js" "election.js" "grid.js" "layout.js" "names.js" "order.js" "pointer.js" "recording.js"
         "routes.js" "sides.js" "spots.js" "states.js" "takeover.js" "traffic.js";
-    "assets/knowledge": "answers.js" "fields.js" "knowledge.js" "tokens.js" "values.js";
+    "assets/knowledge": "answers.js" "knowledge.js" "tokens.js" "values.js";
 };
 
 /// The style sheet of the cluster as a picture.

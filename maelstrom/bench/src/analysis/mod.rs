@@ -4,3 +4,4 @@ pub mod drawing;
 pub mod explanation;
 pub mod recording;
 pub mod traffic;
+pub(crate) mod values;

@@ -15,7 +15,6 @@ mod cause;
 mod detect;
 mod draft;
 mod experiment;
-mod fields;
 mod logs;
 mod phrases;
 mod render;
@@ -32,8 +31,8 @@ pub use crate::check::explanation::picture::{
     Cell, Grid, GridRow, Mark, Part, Picture, Shape, Timeline, Tone, Transaction,
 };
 pub use crate::check::explanation::{Event, Evidence, Explanation, Record};
+pub use crate::values::{Facts, ValueFields, element, entry};
 pub use experiment::Replay;
-pub use fields::{Facts, ValueFields, element, entry};
 pub use phrases::value_in_words;
 pub use spread::{Receipt, Spread};
 
@@ -139,7 +138,7 @@ impl Explanation {
 /// Describes the way of each value from node to node in a line, and why it did not reach the others. Values
 /// that reached every node, or whose way the messages do not show, are left out.
 pub fn paths(history: &History, table: &MessageTable, values: &[Value]) -> Vec<String> {
-    let values: Vec<String> = values.iter().filter_map(fields::element).collect();
+    let values: Vec<String> = values.iter().filter_map(element).collect();
     let learn = || ValueFields::learn(history, table, Facts::Elements, &values);
     let fields = (!values.is_empty()).then(learn).flatten();
     let Some(fields) = fields.filter(ValueFields::are_known) else {

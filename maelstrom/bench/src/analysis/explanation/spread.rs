@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use super::phrases::list;
 use crate::sort::Sort;
 use crate::trace::{EndpointRole, MessageTable, role};
+use crate::values::ValueFields;
 
 /// The maximum number of steps that a description lists.
 const STEPS_MAX: usize = 6;
@@ -27,13 +28,20 @@ pub struct Spread<'a> {
     pub missing: Vec<usize>,
 }
 
+impl<'a> ValueFields<'a> {
+    /// Returns how one of the values spread that [`learn`](ValueFields::learn) was called with.
+    pub fn spread(&self, value: &str) -> Option<Spread<'a>> {
+        Some(Spread::new(
+            self.table,
+            self.givers(value)?,
+            &self.rows_with(value),
+        ))
+    }
+}
+
 impl<'a> Spread<'a> {
     /// Follows the messages of these rows, which carry the value.
-    pub(super) fn new(
-        table: &'a MessageTable,
-        givers: &BTreeMap<usize, i64>,
-        rows: &[usize],
-    ) -> Spread<'a> {
+    fn new(table: &'a MessageTable, givers: &BTreeMap<usize, i64>, rows: &[usize]) -> Spread<'a> {
         let given = givers.iter().map(|(&node, &at_us)| (node, at_us, None));
         let brought = rows.iter().filter_map(|&row| {
             let message = &table.rows[row];

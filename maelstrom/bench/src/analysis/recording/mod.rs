@@ -19,6 +19,7 @@ use crate::text::floor_char_boundary;
 use crate::trace::{
     FaultInterval, Log, LogLine, MessageRow, MessageTable, NodeState, fault_intervals, role,
 };
+use crate::values::ValueFields;
 
 use columns::{MessageColumns, fates};
 pub use columns::{OperationColumns, operation_columns};
@@ -38,6 +39,9 @@ const MAX_LOG_LINES: usize = 200_000;
 
 /// The maximum size of those lines together, in bytes before compression.
 const MAX_LOG_BYTES: usize = 20 << 20;
+
+/// The size of the first bodies in which the fields with values are looked for. The book does this after every command.
+const MAX_SEARCHED_BYTES: usize = 512 << 10;
 
 /// What a recording is made of.
 pub struct Material<'a, 'm> {
@@ -126,6 +130,9 @@ pub struct Columns<'a> {
     faults: Vec<Json>,
     findings: Vec<Json>,
     logs: Vec<String>,
+    /// The names of the fields in which nodes send each other the values of a set.
+    #[serde(rename = "valueFields", skip_serializing_if = "BTreeSet::is_empty")]
+    value_fields: BTreeSet<String>,
     hidden: usize,
     end: i64,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -186,6 +193,7 @@ impl<'a> Recording<'a> {
             faults: faults.iter().map(fault_with_cuts).collect(),
             findings: contradictions.iter().map(Contradiction::to_json).collect(),
             logs: logs.to_vec(),
+            value_fields: value_fields(workload, table),
             hidden: table.rows.len() - rows.len(),
             end: end.as_micros() as i64,
             states: None,
@@ -272,6 +280,23 @@ impl<'a> Recording<'a> {
         self.columns.states = Some(column.collect());
         self
     }
+}
+
+/// Returns the names of the fields in which nodes send each other the values of a set.
+fn value_fields(workload: &str, table: &MessageTable) -> BTreeSet<String> {
+    if !["broadcast", "g-set"].contains(&workload) {
+        return BTreeSet::new();
+    }
+    let mut bytes = 0;
+    let fits = |row: &&MessageRow| {
+        bytes += table.body(row).len();
+        bytes <= MAX_SEARCHED_BYTES && !table.is_cut_off(row)
+    };
+    let end = table.rows.iter().take_while(fits).count();
+    ValueFields::of_set(table, end).map_or_else(BTreeSet::new, |mut fields| {
+        fields.confirm(&fields.sightings(end));
+        fields.names()
+    })
 }
 
 /// Returns the rows that the page shows: all, or those around a time, or the last ones.

@@ -63,29 +63,34 @@ fn broadcast(traffic: &Traffic, max_latency_ms: Option<f64>) -> Option<Advice> {
     let Some(spread) = &traffic.values else {
         return acknowledgements(traffic.share(traffic.replies));
     };
+    if spread.incomplete > 0 && traffic.dropped > 0 {
+        // A node that retries and still loses values has a bug that no step is about.
+        return (!spread.has_retries).then(|| lost_values(traffic, spread));
+    }
     let slowest = spread.slowest.as_ref();
     let waste = largest_waste(traffic, spread);
     // A detour around a partition says nothing about the topology.
     let undisturbed = slowest.filter(|_| traffic.dropped == 0);
     let too_long = || long_path(undisturbed?, max_latency_ms?);
-    lost_values(traffic, spread).or_else(|| match waste {
+    match waste {
         Some(waste) if waste.step == "star" => Some(waste),
-        waste => too_long().or(waste).or_else(|| double_wait(undisturbed?)),
-    })
+        waste => too_long()
+            .or_else(|| wait_at_every_hop(undisturbed?))
+            .or(waste)
+            .or_else(|| double_wait(undisturbed?)),
+    }
 }
 
-fn lost_values(traffic: &Traffic, spread: &Spread) -> Option<Advice> {
-    (spread.incomplete > 0 && traffic.dropped > 0).then(|| {
-        let finding = format!(
-            "The network dropped {} messages, and {} of {} values never reached every node.",
-            traffic.dropped, spread.incomplete, spread.values
-        );
-        Advice::new(
-            "retry",
-            finding,
-            "Retry each message until it is acknowledged.",
-        )
-    })
+fn lost_values(traffic: &Traffic, spread: &Spread) -> Advice {
+    let finding = format!(
+        "The network dropped {} messages, and {} of {} values never reached every node.",
+        traffic.dropped, spread.incomplete, spread.values
+    );
+    Advice::new(
+        "retry",
+        finding,
+        "Retry each message until it is acknowledged.",
+    )
 }
 
 fn long_path(path: &Path, limit_ms: f64) -> Option<Advice> {
@@ -96,6 +101,19 @@ fn long_path(path: &Path, limit_ms: f64) -> Option<Advice> {
             path.network_ms()
         );
         let remedy = "Use a shallower tree. In a star, every path has at most two hops.";
+        Advice::new("star", finding, remedy)
+    })
+}
+
+fn wait_at_every_hop(path: &Path) -> Option<Advice> {
+    (path.hops.len() > STAR_HOPS && path.waiting_ms() > path.network_ms()).then(|| {
+        let finding = format!(
+            "The slowest value needs {} hops, and waits at nodes for {:.0} of its {:.0} ms.",
+            path.hops.len(),
+            path.waiting_ms(),
+            path.waiting_ms() + path.network_ms()
+        );
+        let remedy = "Every hop adds a wait for the next batch, so use a shallower tree, such as a star, or send more often.";
         Advice::new("star", finding, remedy)
     })
 }
@@ -122,8 +140,19 @@ fn largest_waste(traffic: &Traffic, spread: &Spread) -> Option<Advice> {
         spent_on(costs.empty, "exchanges that carry no value"),
         "Send a batch only when a value is waiting for that neighbour.",
     );
-    let mut candidates = vec![(costs.resent, resent), (costs.empty, empty)];
+    let mut candidates = vec![(costs.empty, empty)];
     let is_batched = spread.per_message() >= BATCHED_VALUES_MIN;
+    if is_batched && traffic.share(traffic.needless_retries) < NOTABLE_SHARE / 2.0 {
+        // Periodic gossip has no timeout to tune, and its old values cost no message while a new one travels with them.
+        let finding = spent_on(
+            costs.repeated,
+            "batches whose values the same sender has all delivered before",
+        );
+        let remedy = "Send a neighbour only the values that it has not acknowledged, and nothing if there are none.";
+        candidates.push((costs.repeated, Advice::new("batches", finding, remedy)));
+    } else {
+        candidates.push((costs.resent, resent));
+    }
     if is_batched {
         // A batch is sent with or without the values that its receiver knows. Only fewer links save messages.
         candidates.push((costs.spare_links, many_links(spread)));

@@ -1,11 +1,11 @@
 //! Where the messages between servers go: what can be measured without knowing the protocol of the nodes.
 
 mod advice;
-mod fields;
 mod net_journal;
 mod spread;
 #[cfg(test)]
 mod tests;
+mod values;
 
 use std::collections::BTreeMap;
 
@@ -14,6 +14,7 @@ use serde_json::{Map, Value as Json};
 
 use crate::sort::Sort;
 use crate::trace::{EndpointRole, MessageRow, MessageTable, role};
+use crate::values::is_reply;
 
 pub use advice::{Advice, advise};
 pub use net_journal::{NET_JOURNAL, read_net_journal};
@@ -77,6 +78,8 @@ pub struct NodeCount {
 
 /// A message between servers.
 struct Message<'a> {
+    /// The position of the row in the table.
+    number: usize,
     row: &'a MessageRow,
     kind: &'a str,
     is_reply: bool,
@@ -89,8 +92,14 @@ impl Traffic {
         let messages: Vec<Message<'_>> = table
             .rows
             .iter()
-            .filter(|row| ![roles[row.src], roles[row.dest]].contains(&EndpointRole::Client))
-            .map(|row| Message::of(table, row))
+            .enumerate()
+            .filter(|(_, row)| ![roles[row.src], roles[row.dest]].contains(&EndpointRole::Client))
+            .map(|(number, row)| Message {
+                number,
+                row,
+                kind: &table.kinds[row.kind],
+                is_reply: is_reply(table, row),
+            })
             .collect();
         let count = |is_counted: &dyn Fn(&Message<'_>) -> bool| {
             messages
@@ -134,25 +143,6 @@ impl Traffic {
     /// Returns `count` divided by the number of operations.
     pub fn per_op(&self, count: usize) -> f64 {
         count as f64 / self.operations.max(1) as f64
-    }
-}
-
-impl<'a> Message<'a> {
-    fn of(table: &'a MessageTable, row: &'a MessageRow) -> Message<'a> {
-        let kind = table.kinds[row.kind].as_str();
-        // Many nodes acknowledge without `in_reply_to`, with a type such as `gossip_ok` or `ack`.
-        let last_word = kind.rsplit(['_', '-']).next().unwrap_or_default();
-        let body = table.body(row);
-        let answers = body.contains("\"in_reply_to\"") && {
-            let id = fields(table, row).remove("in_reply_to");
-            // Go writes 0 or null for a field that is not set.
-            id.is_some_and(|id| !id.is_null() && id != 0)
-        };
-        Message {
-            row,
-            kind,
-            is_reply: answers || ["ok", "ack"].contains(&last_word),
-        }
     }
 }
 

@@ -4,8 +4,8 @@ use foldhash::{HashMap, HashSet};
 use serde::Serialize;
 use std::collections::hash_map::Entry;
 
-use super::fields::{Observed, values_in};
-use super::{Message, nodes};
+use super::values::Values;
+use super::{Message, is_dropped, nodes};
 use crate::sort::Sort;
 use crate::trace::{MessageRow, MessageTable};
 
@@ -43,6 +43,9 @@ pub struct Spread {
     pub tree_links: usize,
     /// The path of the value that took longest to reach its last node.
     pub slowest: Option<Path>,
+    /// Whether a node sent a value over a link again after a message with it was dropped there.
+    #[serde(skip)]
+    pub(super) has_retries: bool,
     /// What the messages were spent on.
     #[serde(skip)]
     pub(super) costs: Costs,
@@ -64,6 +67,8 @@ pub(super) struct Costs {
     pub duplicates: f64,
     /// Messages with values that had already come from the same node.
     pub resent: f64,
+    /// Messages whose values had all come from the same node already. `resent` includes them.
+    pub repeated: f64,
     /// Messages without any value.
     pub empty: f64,
     /// Messages with any values on the links that a spanning tree would save, which are all but the busiest.
@@ -122,12 +127,12 @@ impl Spread {
         messages: &[Message<'_>],
         workload: &str,
     ) -> Result<Option<Spread>, Untraceable> {
-        let observed = Observed::of(table, workload);
-        let Some(observed) = observed.filter(|it| !it.origins.is_empty() && !messages.is_empty())
-        else {
+        if !["broadcast", "g-set"].contains(&workload) || messages.is_empty() {
+            return Ok(None);
+        }
+        let Some(observed) = Values::of(table, messages)? else {
             return Ok(None);
         };
-        let values = values_in(table, messages, &observed)?;
         let origins = &observed.origins;
         let mut receipts: Receipts<'_> = origins
             .iter()
@@ -138,7 +143,7 @@ impl Spread {
             .collect();
         let nodes = nodes(table);
         let tree_links = 2 * nodes.len().saturating_sub(1);
-        let mut spread = Spread::deliver(messages, &values, tree_links, &mut receipts);
+        let mut spread = Spread::deliver(messages, &observed.carried, tree_links, &mut receipts);
 
         let has = |node: usize, value: i64| {
             receipts.contains_key(&(node, value)) || observed.was_seen(node, value)
@@ -146,6 +151,7 @@ impl Spread {
         let is_incomplete = |&&value: &&i64| nodes.iter().any(|&node| !has(node, value));
         let times = || origins.values().map(|origin| origin.at_us);
         let span_us = times().max().unwrap_or(0) - times().min().unwrap_or(0);
+        spread.has_retries = has_retries(messages, &observed.carried);
         spread.values = origins.len();
         spread.per_second = (origins.len() - 1) as f64 * 1e6 / span_us.max(1) as f64;
         spread.incomplete = origins.keys().filter(is_incomplete).count();
@@ -189,6 +195,12 @@ impl Spread {
             spread.carriers += 1;
             *by_link.entry((row.src, row.dest)).or_default() += 1;
             spread.deliveries += values.len();
+            if values
+                .iter()
+                .all(|&value| delivered.contains(&(row.src, row.dest, value)))
+            {
+                spread.costs.repeated += 1.0;
+            }
             let part = 1.0 / values.len() as f64;
             for &value in values {
                 if !delivered.insert((row.src, row.dest, value)) {
@@ -230,12 +242,28 @@ impl Costs {
         for wasted in [
             &mut self.duplicates,
             &mut self.resent,
+            &mut self.repeated,
             &mut self.empty,
             &mut self.spare_links,
         ] {
             *wasted *= 1.0 + per_request;
         }
     }
+}
+
+fn has_retries(messages: &[Message<'_>], carried: &[Vec<i64>]) -> bool {
+    let mut dropped = HashSet::default();
+    messages
+        .iter()
+        .zip(carried)
+        .any(|(Message { row, .. }, values)| {
+            let mut sent = values.iter().map(|&value| (row.src, row.dest, value));
+            if is_dropped(row) {
+                !sent.all(|it| dropped.insert(it))
+            } else {
+                sent.any(|it| dropped.contains(&it))
+            }
+        })
 }
 
 /// Follows a value back from a node to its origin. Returns `None` if a node sent the value before any message shows

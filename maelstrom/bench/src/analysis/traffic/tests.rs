@@ -172,7 +172,12 @@ fn batches_are_advised_by_what_they_still_waste() {
         step(&batches(|batch| 10 * batch, false), None),
         Some("timed")
     );
-    assert_eq!(step(&batches(|_| 0, true), None), Some("retry"));
+}
+
+#[test]
+fn periodic_gossip_of_all_values_is_not_advised_to_retry() {
+    assert_eq!(step(&batches(|_| 0, true), None), Some("rounds"));
+    assert_eq!(step(&batches(|_| 0, false), None), Some("timed"));
 }
 
 /// Gives each of five nodes two values per round. `batches_of` takes a node and the round's first value, and returns
@@ -247,13 +252,15 @@ fn zero_that_go_omits_from_a_message_is_not_lost() {
 }
 
 #[test]
-fn value_that_a_partition_loses_outweighs_every_cost() {
+fn lost_value_is_advised_to_retry_unless_the_node_retries() {
     let mut log = flood(&LINE, gossip);
     log.add(9500, "n0", VALUES);
     log.send(9500, ["n0", "n1"], gossip(VALUES), None);
     let traffic = log.traffic("broadcast");
     assert_eq!(traffic.values.as_ref().unwrap().incomplete, 1);
     assert_eq!(step(&traffic, None), Some("retry"));
+    log.send(9600, ["n0", "n1"], gossip(VALUES), None);
+    assert_eq!(step(&log.traffic("broadcast"), None), None);
 }
 
 #[test]

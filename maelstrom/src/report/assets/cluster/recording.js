@@ -82,6 +82,8 @@ export class Recording {
     this.kinds = new Set();
     /** What nodes say of themselves. */
     this.states = new States();
+    /** The fields in which nodes send each other the values of a set. @type {Set<string>} */
+    this.valueFields = new Set();
     /** The time of the last event. */
     this.end = 0;
     /** Counts changes of the endpoints and links. */

@@ -57,28 +57,19 @@ export class Learner {
       const message = messages[next];
       this.last = message.id;
       if (message.ended === Infinity) this.waiting.push(message);
-      else if (this.take(message)) return false;
+      else this.take(message);
       if (next % BATCH === 0 && performance.now() > until) return false;
     }
-    return !(this.values?.rest() && this.restart());
+    return true;
   }
 
-  /**
-   * Takes a message. Returns whether learning begins again.
-   * @param {Message} message
-   */
+  /** @param {Message} message */
   take(message) {
     this.recording.nameOf(message);
     const isService = this.recording.endpoints.get(message.from)?.role === 'service'
       || this.recording.endpoints.get(message.to)?.role === 'service';
     if (isService || !this.values) this.answers.take(message);
-    return !isService && this.values !== null && this.values.take(message) && this.restart();
-  }
-
-  restart() {
-    this.last = -Infinity;
-    this.waiting = [];
-    return true;
+    else this.values.take(message);
   }
 
   /**

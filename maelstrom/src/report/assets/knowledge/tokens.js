@@ -11,7 +11,7 @@ const ENVELOPE = new Set(['type', 'msg_id', 'in_reply_to']);
  * @param {string} body
  * @param {(field: string, value: string) => void} see
  */
-export function eachScalar(body, see) {
+function eachScalar(body, see) {
   let field = '';
   for (const [token, name, colon] of body.matchAll(TOKEN)) {
     if (colon) field = name;

@@ -1,13 +1,15 @@
 // What nodes know of a set that grows: broadcast and g-set. A node has a value from when a message with it arrives, or
 // a read shows it, until a read that should show it does not.
 
-import { CLIENT_FIELDS, valueFields } from './fields.js';
 import { isWhole, scalarsIn } from './tokens.js';
 
 /** @typedef {import('../cluster/recording.js').Message} Message */
 /** @typedef {import('../cluster/recording.js').Recording} Recording */
 /** @typedef {import('../cluster/cluster.js').Knowledge} Knowledge */
 /** @typedef {import('./knowledge.js').Fact} Fact */
+
+/** The fields that hold values in the requests and replies of clients. */
+const CLIENT_FIELDS = new Set(['message', 'messages', 'element', 'value']);
 
 /** The time after which a value that a node does not have counts as lacking, in microseconds. */
 const GRACE = 1e6;
@@ -24,60 +26,23 @@ export class Values {
   /** @param {Recording} recording */
   constructor(recording) {
     this.recording = recording;
-    /** The number of exchanged messages when the fields were last looked for. */
-    this.searched = 0;
-    /** The fields in which nodes send each other values. @type {Set<string>} */
-    this.fields = new Set();
-    this.reset(this.fields);
-  }
-
-  /** @param {Set<string>} fields */
-  reset(fields) {
-    this.fields = fields;
     /** @type {Map<string, Value>} */
     this.values = new Map();
-    /** When each value was first sent by a client. @type {Map<string, number>} */
-    this.given = new Map();
-    /** @type {Message[]} */
-    this.reads = [];
-    /** @type {Message[]} */
-    this.exchanged = [];
-    /** The number of exchanged messages at which the fields are looked for again. */
-    this.nextSearch = Math.max(50, 4 * this.searched);
+    /** The values that clients sent. @type {Set<string>} */
+    this.given = new Set();
   }
 
   /**
-   * Takes a message that has ended. Returns whether everything must be taken again, since the fields with values are
-   * known better now.
+   * Takes a message that has ended.
    * @param {Message} message
    */
   take(message) {
     if (message.type === 'broadcast' || message.type === 'add') this.takeGiven(message);
-    if (message.fate !== 'received') return false;
-    const isFromNode = this.isNode(message.from);
-    if (isFromNode && message.type === 'read_ok') this.takeRead(message);
-    else if (isFromNode && this.isNode(message.to)) {
-      this.exchanged.push(message);
-      for (const value of scalarsIn(message.body, this.fields)) {
-        if (this.given.has(value)) this.gain(message.to, value, message.ended);
-      }
+    if (message.fate !== 'received' || !this.isNode(message.from)) return;
+    if (message.type === 'read_ok') this.takeRead(message);
+    else if (this.isNode(message.to)) {
+      for (const value of this.carriedBy(message)) this.gain(message.to, value, message.ended);
     }
-    return this.exchanged.length === this.nextSearch && this.searchFields();
-  }
-
-  /** Looks for the fields with values again. Returns whether there are others than before. */
-  searchFields() {
-    const fields = valueFields(this.exchanged, this.reads, this.given);
-    this.searched = this.exchanged.length;
-    this.nextSearch = 4 * this.searched;
-    if (fields.size === this.fields.size && [...fields].every((field) => this.fields.has(field))) return false;
-    this.reset(fields);
-    return true;
-  }
-
-  /** Says that no more messages are there for now. Returns as `take` does. */
-  rest() {
-    return this.exchanged.length > this.searched * 1.2 && this.searchFields();
   }
 
   /** @param {string} name */
@@ -89,14 +54,13 @@ export class Values {
   takeGiven(message) {
     if (this.isNode(message.from)) return;
     for (const value of scalarsIn(message.body, CLIENT_FIELDS)) {
-      if (!this.given.has(value)) this.given.set(value, message.sent);
+      this.given.add(value);
       if (message.fate === 'received') this.gain(message.to, value, message.ended);
     }
   }
 
   /** @param {Message} read */
   takeRead(read) {
-    this.reads.push(read);
     const shown = new Set(scalarsIn(read.body, CLIENT_FIELDS));
     for (const value of shown) this.gain(read.from, value, read.sent);
     if (!isWhole(read.body)) return;
@@ -194,7 +158,7 @@ export class Values {
    */
   carriedBy(message) {
     const isClients = !this.isNode(message.from) || !this.isNode(message.to);
-    return scalarsIn(message.body, isClients ? CLIENT_FIELDS : this.fields).filter((value) => this.given.has(value));
+    return scalarsIn(message.body, isClients ? CLIENT_FIELDS : this.recording.valueFields).filter((value) => this.given.has(value));
   }
 
   /**

@@ -13,6 +13,7 @@ import { Learner } from '../knowledge/knowledge.js';
 function learned(messages, workload) {
   const recording = new Recording();
   recording.add({ messages: messages.sort((a, b) => a.sent - b.sent).map((message, id) => ({ ...message, id })) });
+  recording.valueFields = new Set(['items']);
   const learner = new Learner(workload, recording);
   while (!learner.learn(1000));
   return learner;
@@ -29,7 +30,7 @@ function message(sent, from, to, body, ended = sent + 1000) {
   return { id: 0, sent, ended, from, to, type: String(body.type), fate: 'received', body: JSON.stringify(body) };
 }
 
-test('values are found in any protocol between nodes, and counters are not taken for them', () => {
+test('a node has a value once a message with it in one of the recorded fields arrives', () => {
   const messages = [];
   for (let value = 0; value < 200; value++) {
     const at = value * 10_000;
@@ -40,7 +41,6 @@ test('values are found in any protocol between nodes, and counters are not taken
     if (value % 5 === 4) messages.push(message(at + 6000, 'n1', 'c1', { type: 'read_ok', messages: shown, in_reply_to: value }));
   }
   const learner = learned(messages, 'broadcast');
-  assert.deepEqual([...(learner.values?.fields ?? [])], ['items']);
   assert.equal(learner.at(1_003_000).get('n0')?.text, '101 of 101');
   assert.equal(learner.at(1_003_000).get('n1')?.text, '100 of 101');
   assert.equal(learner.at(1_003_000, '100').get('n1')?.text, 'not yet');

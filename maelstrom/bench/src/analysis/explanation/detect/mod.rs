@@ -13,9 +13,9 @@ mod set;
 use super::anomaly::{Anomaly, Symptom};
 use super::case::Case;
 use super::cause::Cause;
-use super::fields::{Facts, ValueFields, element};
 use crate::net::Fate;
 use crate::sort::Sort;
+use crate::values::{Facts, ValueFields, element};
 
 /// With up to this many dropped messages or faults, as in a shrunk run, each is a suspect that a replay can test.
 const SUSPECTS_MAX: usize = 2;

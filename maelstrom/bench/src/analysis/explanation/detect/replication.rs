@@ -8,9 +8,9 @@ use crate::edn::Value;
 use crate::explanation::anomaly::Unaware;
 use crate::explanation::case::{Case, time};
 use crate::explanation::cause::{Cause, Decision, Row};
-use crate::explanation::fields::{Facts, ValueFields, entry};
 use crate::history::Operation;
 use crate::trace::{EndpointRole, role};
+use crate::values::{Facts, ValueFields, entry};
 
 pub(super) fn causes(case: &Case<'_>, unaware: Unaware<'_>) -> Vec<Option<Cause>> {
     let both = [unaware.first, unaware.second];

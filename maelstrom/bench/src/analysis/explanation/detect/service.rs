@@ -6,9 +6,9 @@ use crate::edn::Value;
 use crate::explanation::access::Access;
 use crate::explanation::case::Case;
 use crate::explanation::cause::Cause;
-use crate::explanation::fields::scalars;
 use crate::history::Operation;
 use crate::trace::{EndpointRole, MessageRow, MessageTable, role};
+use crate::values::scalars;
 
 /// Returns the last access of a node that was answered when it sent a request, if that was a read.
 fn read_before<'x>(

@@ -9,10 +9,10 @@ use crate::edn::Value;
 use crate::explanation::anomaly::Missing;
 use crate::explanation::case::{Case, Sighting, time};
 use crate::explanation::cause::{Cause, Row, Way};
-use crate::explanation::fields::{ValueFields, element};
 use crate::explanation::spread::Spread;
 use crate::history::Kind;
 use crate::trace::{EndpointRole, MessageRow, MessageTable, role};
+use crate::values::{ValueFields, element};
 
 /// Returns whether the fields account for every followed element that a node shows in its last read. If they do not,
 /// elements also travel in a form that Eddy cannot read, such as ranges, and the absence of a message proves nothing.

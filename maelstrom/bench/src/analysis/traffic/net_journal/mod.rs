@@ -20,8 +20,8 @@ use fressian::{Reader, Truncated};
 /// The name of the directory in a run.
 pub const NET_JOURNAL: &str = "net-journal";
 
-/// Maelstrom does not record drops. A message that has not arrived after this time counts as dropped, and a younger one
-/// as still in flight when the run ended.
+/// Maelstrom does not record drops. In a run with partitions, a message that has not arrived after this time counts as
+/// dropped, and a younger one as still in flight when the run ended.
 const IN_FLIGHT_MAX_US: i64 = 2_000_000;
 
 #[derive(Deserialize)]
@@ -52,7 +52,7 @@ struct Message {
 /// # Errors
 ///
 /// A file cannot be read or has another format. The error names it.
-pub fn read_net_journal(directory: &Path) -> Result<MessageTable> {
+pub fn read_net_journal(directory: &Path, has_partitions: bool) -> Result<MessageTable> {
     let mut events = Vec::new();
     for entry in fs::read_dir(directory).with_context(|| directory.display().to_string())? {
         let file = entry?.path();
@@ -66,7 +66,7 @@ pub fn read_net_journal(directory: &Path) -> Result<MessageTable> {
             events.extend(read.with_context(|| format!("Maelstrom's journal {}", file.display()))?);
         }
     }
-    table_of(events)
+    table_of(events, has_partitions)
 }
 
 fn read_events(bytes: &[u8]) -> Result<Vec<Event>> {
@@ -82,7 +82,7 @@ fn read_events(bytes: &[u8]) -> Result<Vec<Event>> {
 }
 
 /// Translates events into the lines of Eddy's message log, in which messages are numbered in the order of sending.
-fn table_of(mut events: Vec<Event>) -> Result<MessageTable> {
+fn table_of(mut events: Vec<Event>, has_partitions: bool) -> Result<MessageTable> {
     events.order_by_key(|event| event.id);
     let mut table = MessageTable::default();
     let mut numbers = foldhash::HashMap::default();
@@ -115,7 +115,7 @@ fn table_of(mut events: Vec<Event>) -> Result<MessageTable> {
         table.add(&line.to_string())?;
     }
     for row in &mut table.rows {
-        if row.fate.is_none() && end_us - row.sent_us > IN_FLIGHT_MAX_US {
+        if has_partitions && row.fate.is_none() && end_us - row.sent_us > IN_FLIGHT_MAX_US {
             (row.fate, row.ended_us) = (Some(Fate::Partitioned), Some(row.sent_us));
         }
     }
@@ -131,7 +131,7 @@ mod tests {
 
     #[test]
     fn journal_becomes_a_table_with_bodies_replies_and_drops() {
-        let table = table_of(read_events(JOURNAL).unwrap()).unwrap();
+        let table = table_of(read_events(JOURNAL).unwrap(), true).unwrap();
         let [request, dropped, reply] = &table.rows[..] else {
             panic!("{:?}", table.rows);
         };
@@ -150,6 +150,12 @@ mod tests {
             "rest": { "7": true, "text": "longer than seven bytes", "ratio": 0.5, "none": null },
         });
         assert_eq!(Json::Object(table.data(request)), data);
+    }
+
+    #[test]
+    fn run_without_partitions_drops_nothing() {
+        let table = table_of(read_events(JOURNAL).unwrap(), false).unwrap();
+        assert_eq!(table.rows[1].fate, None);
     }
 
     #[test]

@@ -1,23 +1,30 @@
-//! The fields of messages that hold values of the workload.
+//! Finds the clients' values in the messages of an unknown protocol, for explanations, `eddy traffic` and the player.
 //!
-//! Node programs choose the format of their messages, and the same number may be a value in one field and
-//! a counter or a duration in another. So each field is tested against the record: it holds values if no
-//! node ever sent one in it that neither a client nor another message had brought to that node before.
+//! The same number may be a value in one field and a counter or a duration in another. So each field is tested against
+//! the record. It can hold values if no node ever sent one in it that neither a client nor another message had brought
+//! to that node before. Explanations use all such fields, because they must not overlook a message. Counting needs
+//! certainty, so [`reads`] narrows them down to the fields that the clients' reads confirm.
+
+mod reads;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value as Json;
 
-use super::spread::Spread;
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
-use crate::trace::{EndpointRole, MessageTable, role};
+use crate::trace::{EndpointRole, MessageRow, MessageTable, role};
+pub(super) use reads::{Sightings, is_reply};
 
 /// The number of messages of each type from which the contents of a field are sampled.
 const SAMPLED_MESSAGES: usize = 40;
 
 /// The number of other values that show in which fields values travel, if those in question do not.
 const REFERENCE_VALUES: usize = 6;
+
+/// The number of values that are followed to find all fields of a set. A field with 5% of the values is found 96% of
+/// the time.
+const SET_SAMPLE: usize = 64;
 
 /// The maximum length of an array that may be an entry of a store, such as `["w", 3, 7]`.
 const TUPLE_MAX: usize = 5;
@@ -52,7 +59,7 @@ pub fn element(value: &Value) -> Option<String> {
 type Field = (usize, String);
 
 /// The nodes that clients sent a value to, with the time at which it arrived, in microseconds.
-type Givers = BTreeMap<usize, i64>;
+pub(super) type Givers = BTreeMap<usize, i64>;
 
 /// The rows and fields in which values occur, in the order of sending.
 type Occurrences = BTreeMap<String, Vec<(usize, Field)>>;
@@ -60,7 +67,7 @@ type Occurrences = BTreeMap<String, Vec<(usize, Field)>>;
 /// The fields that hold values, and where in the messages between servers some values occur.
 pub struct ValueFields<'a> {
     facts: Facts,
-    table: &'a MessageTable,
+    pub(super) table: &'a MessageTable,
     /// Every value that clients sent, as text.
     given: BTreeMap<String, Givers>,
     /// The rows and fields in which the followed values occur, in the order of sending.
@@ -81,9 +88,29 @@ impl<'a> ValueFields<'a> {
         facts: Facts,
         values: &[String],
     ) -> Option<ValueFields<'a>> {
-        let traffic =
-            (0..table.rows.len()).filter(|&row| table.is_between_servers(&table.rows[row]));
-        let traffic: Vec<usize> = traffic.collect();
+        let given = given(history, table, facts, table.rows.len());
+        ValueFields::learn_until(table, table.rows.len(), facts, given, values)
+    }
+
+    /// Finds the fields that hold the elements of a set, in the rows before `end`; `None` as for
+    /// [`learn`](ValueFields::learn). It needs no history.
+    pub(super) fn of_set(table: &'a MessageTable, end: usize) -> Option<ValueFields<'a>> {
+        let given = given(&History::default(), table, Facts::Elements, end);
+        let step = given.len().div_ceil(SET_SAMPLE).max(1);
+        let sample: Vec<String> = given.keys().step_by(step).cloned().collect();
+        ValueFields::learn_until(table, end, Facts::Elements, given, &sample)
+    }
+
+    fn learn_until(
+        table: &'a MessageTable,
+        end: usize,
+        facts: Facts,
+        given: BTreeMap<String, Givers>,
+        values: &[String],
+    ) -> Option<ValueFields<'a>> {
+        let traffic: Vec<usize> = (0..end)
+            .filter(|&row| table.is_between_servers(&table.rows[row]))
+            .collect();
         let is_cut_off = |&row: &usize| table.is_cut_off(&table.rows[row]);
         if traffic.iter().any(is_cut_off) {
             return None;
@@ -91,7 +118,7 @@ impl<'a> ValueFields<'a> {
         let mut fields = ValueFields {
             facts,
             table,
-            given: given(history, table, facts),
+            given,
             occurrences: BTreeMap::new(),
             followed: BTreeSet::new(),
             trusted: BTreeSet::new(),
@@ -122,10 +149,39 @@ impl<'a> ValueFields<'a> {
         self.followed.iter()
     }
 
-    /// Returns how one of the values spread that [`learn`](ValueFields::learn) was called with.
-    pub fn spread(&self, value: &str) -> Option<Spread<'a>> {
-        let givers = self.given.get(value)?;
-        Some(Spread::new(self.table, givers, &self.rows_with(value)))
+    /// Returns the nodes that clients sent a value to, each with the time at which it arrived.
+    pub(super) fn givers(&self, value: &str) -> Option<&Givers> {
+        self.given.get(value)
+    }
+
+    /// Returns every value that clients sent, with the nodes that received it.
+    pub(super) fn given(&self) -> &BTreeMap<String, Givers> {
+        &self.given
+    }
+
+    /// Returns the values that a message between servers carries.
+    pub(super) fn carried_by(&self, row: usize) -> impl Iterator<Item = String> {
+        self.values(row)
+            .into_iter()
+            .filter(|(field, text)| self.trusted.contains(field) && self.given.contains_key(text))
+            .map(|(_, text)| text)
+    }
+
+    /// Returns the innermost names of the fields that hold values, such as `seen` for `.batches[].seen[]`.
+    pub(super) fn names(&self) -> BTreeSet<String> {
+        let mut names = BTreeSet::new();
+        for (_, path) in self
+            .trusted
+            .iter()
+            .filter(|(_, path)| !path.ends_with("{}"))
+        {
+            let mut steps = path.rsplit('.').map(|step| step.trim_end_matches("[]"));
+            match steps.find(|step| step.parse::<usize>().is_err()) {
+                Some("*") => names.extend(self.table.endpoints.iter().cloned()),
+                name => names.extend(name.map(str::to_owned)),
+            }
+        }
+        names
     }
 
     /// Returns the rows of the messages between servers that carry one of these values, in the order of
@@ -227,10 +283,19 @@ impl<'a> ValueFields<'a> {
                     if is_element {
                         found.push((format!("{path}{{}}"), name.clone()));
                     }
-                    // The entries of a map from values to something are one field.
-                    let is_value = self.given.contains_key(name);
-                    let step = if is_value { "*" } else { name };
+                    // The entries of a map from values or nodes to something are one field.
+                    let is_key =
+                        self.given.contains_key(name) || self.table.endpoints.contains(name);
+                    let step = if is_key { "*" } else { name };
                     self.collect(value, &format!("{path}.{step}"), found);
+                }
+            }
+            // A short list within a list is a tuple, whose positions are different fields.
+            Json::Array(items)
+                if is_element && path.ends_with("[]") && items.len() <= TUPLE_MAX =>
+            {
+                for (position, item) in items.iter().enumerate() {
+                    self.collect(item, &format!("{path}.{position}"), found);
                 }
             }
             Json::Array(items) => {
@@ -282,7 +347,8 @@ fn entries_in(value: &Json, path: &str) -> Vec<(String, String)> {
 /// Returns a number or a text as text: as the name of an entry both look the same.
 fn text(value: &Json) -> Option<String> {
     match value {
-        Json::Number(number) => Some(number.to_string()),
+        // Some JSON libraries write 7 back as `7.0`.
+        Json::Number(number) => Some(number.to_string().trim_end_matches(".0").to_owned()),
         Json::String(text) => Some(text.clone()),
         _ => None,
     }
@@ -307,19 +373,41 @@ fn added(facts: Facts, request: &Operation) -> Vec<String> {
     one.into_iter().collect()
 }
 
-/// Returns the values that clients sent, with the nodes that received them.
-fn given(history: &History, table: &MessageTable, facts: Facts) -> BTreeMap<String, Givers> {
+/// Returns the element that a client's request adds to a set, for messages that name no operation.
+fn added_by_message(table: &MessageTable, row: &MessageRow) -> Option<String> {
+    let field = match &*table.kinds[row.kind] {
+        "broadcast" => "message",
+        "add" => "element",
+        _ => return None,
+    };
+    text(table.data(row).get(field)?)
+}
+
+/// Returns the values that clients sent in the rows before `end`, with the nodes that received them.
+fn given(
+    history: &History,
+    table: &MessageTable,
+    facts: Facts,
+    end: usize,
+) -> BTreeMap<String, Givers> {
     let mut given: BTreeMap<String, Givers> = BTreeMap::new();
-    for row in &table.rows {
+    for row in &table.rows[..end] {
         let is_request = role(&table.endpoints[row.src]) == EndpointRole::Client;
-        let operation = row.operation.and_then(|index| history.get(index));
-        let request = operation.filter(|op| is_request && op.kind == Kind::Invoke);
-        if let Some((request, at)) = request.zip(row.received_us) {
-            for value in added(facts, request) {
-                let first = given.entry(value).or_default().entry(row.dest);
-                let first = first.or_insert(at);
-                *first = at.min(*first);
-            }
+        let Some(at) = row.received_us.filter(|_| is_request) else {
+            continue;
+        };
+        let values = match row.operation.and_then(|index| history.get(index)) {
+            Some(request) if request.kind == Kind::Invoke => added(facts, request),
+            None if facts == Facts::Elements => Vec::from_iter(added_by_message(table, row)),
+            _ => Vec::new(),
+        };
+        for value in values {
+            let first = given
+                .entry(value)
+                .or_default()
+                .entry(row.dest)
+                .or_insert(at);
+            *first = at.min(*first);
         }
     }
     given
