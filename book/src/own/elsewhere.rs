@@ -126,7 +126,8 @@ impl Elsewhere {
         self.wake = acted.wake.map(Duration::from_micros);
         let at = self.now;
         let log = acted.log.into_iter();
-        self.stderr.extend(log.map(|(node, text)| StderrLine { node, at, text }));
+        self.stderr
+            .extend(log.map(|(node, text)| StderrLine { node, at, text }));
         let lines = acted.lines.into_iter();
         self.events
             .extend(lines.map(|(node, line)| Event::Line { node, line }));

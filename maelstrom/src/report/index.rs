@@ -1,6 +1,7 @@
 //! The first page of a run: the verdict and its reason, the figures, and links to everything else.
 
 mod unsuccessful;
+mod warnings;
 
 use eddy_bench::store::{LOGS_FILE, value_at};
 use eddy_bench::story::Story;
@@ -16,6 +17,8 @@ use crate::history::History;
 /// The styles that this page adds to the style sheet.
 const STYLE: &str = "#tip { position: fixed; z-index: 3; margin: 0; padding: .2rem .6rem; font-size: 12px;
   pointer-events: none; background: var(--panel); border: 1px solid var(--line); border-radius: 4px; }
+.bugs { padding: .1rem 1rem; border-left: 4px solid var(--wrong); background: var(--wrong-wash); }
+.bugs h2 { margin: .6rem 0 0; } .warnings { padding-left: 1.2rem; overflow-wrap: anywhere; }
 .about { margin: .8rem 0 0; }
 .meaning { display: grid; grid-template-columns: repeat(auto-fit, minmax(17rem, 1fr)); gap: 0 2.5rem; }
 .meaning h2 { font-size: 1rem; margin: .4rem 0 0; } .meaning p { margin: .1rem 0 .6rem; }";
@@ -52,7 +55,11 @@ pub(super) fn page(
     let verdict = results
         .filter(|_| summary.failure.is_none())
         .map(Results::verdict);
-    let name = verdict.map_or("broke off", Verdict::name);
+    let name = match verdict {
+        None => "aborted",
+        Some(Verdict::Valid) if warnings::prove_bug(summary.warnings) => page::VALID_WITH_BUG,
+        Some(verdict) => verdict.name(),
+    };
     let story = results.and_then(Results::story);
     let content = html! {
         @match story {
@@ -70,12 +77,14 @@ pub(super) fn page(
                 p.quiet { (summary.description) }
             }
         }
-        @if let Some(command) = summary.command { pre title="The command that repeats the run" { (command) } }
+        (warnings::bugs(summary.warnings))
+        @if let Some(command) = summary.command { pre title="The command that replays the run" { (command) } }
         @if let Some(results) = results { (log_excerpt(results, &material.links)) }
         (why(summary, results, &material.links))
         @if let Some(results) = results {
             (further(results, summary.history))
         }
+        (warnings::others(summary.warnings, &results.map_or_else(Vec::new, Results::remarks)))
         (unsuccessful::table(summary.history))
         @if let Some(results) = results { (figures(results, summary.history)) }
         h2 { "Plots" }
@@ -144,7 +153,7 @@ fn meaning(workload: &str, anomaly: &str) -> Markup {
                 div { h2 { "What must not happen" } p { (term.meaning) } }
                 div { h2 { "The usual mistake" } p { (term.mistake) } }
                 div {
-                    h2 { "Read on" }
+                    h2 { "Learn more" }
                     p { a href={ "anomalies.html#" (id) } { (term.name()) " with an example" } }
                 }
             }
@@ -203,7 +212,7 @@ fn figures(results: &Results, history: &History) -> Markup {
         ("worst realtime lag (s)", "workload worst-realtime-lag lag"),
     ];
     html! {
-        h2 { "Figures" }
+        h2 { "Metrics" }
         div.scroll { table {
             tr {
                 th { "operation" } th.n { "count" } th.n { "ok" } th.n { "fail" } th.n { "info" }

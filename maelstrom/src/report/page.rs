@@ -63,10 +63,14 @@ pub(super) fn encoded(name: &str) -> String {
     name.bytes().map(encode).collect()
 }
 
+/// The badge of a valid run with a warning that proves a bug.
+pub(super) const VALID_WITH_BUG: &str = "valid, but has a bug";
+
 /// Returns how a run ended, in its colour.
 pub(super) fn badge(end: &str) -> Markup {
     let class = match end {
         "valid" | "invalid" | "unknown" | "running" => end,
+        VALID_WITH_BUG => "invalid",
         _ => "broke-off",
     };
     html! { span class={ "verdict " (class) } { (end) } }

@@ -156,6 +156,7 @@ impl Judged {
         let (history, results) = (&finished.history, &mut finished.results);
         let summary = RunSummary {
             journal: Some(&journal),
+            warnings: &finished.warnings,
             ..RunSummary::of(&finished.record, history)
         };
         let missing = thread::scope(|scope| {

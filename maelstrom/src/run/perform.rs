@@ -258,6 +258,7 @@ fn write_aborted(
     let summary = RunSummary {
         journal: Some(&outcome.journal),
         failure: Some(failure),
+        warnings: &outcome.warnings,
         ..RunSummary::of(record, &outcome.history)
     };
     let _ = report::write(directory.path(), &summary, None);

@@ -288,6 +288,7 @@ mod tests {
             history: &history,
             journal: None,
             failure: None,
+            warnings: &[],
         };
         let summary = Summary {
             run: &run,

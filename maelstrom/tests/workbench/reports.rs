@@ -125,6 +125,7 @@ fn unwritable_report_is_a_warning_and_leaves_the_verdict() {
         history: &history,
         journal: None,
         failure: None,
+        warnings: &[],
     };
     let nowhere = Path::new("/nonexistent/directory");
     let warnings = internal::write(nowhere, &summary, Some(&mut results));
@@ -150,12 +151,13 @@ fn broken_off_run_has_pages_with_the_reason() {
         history: run.history(),
         journal: Some(run.journal()),
         failure: Some(&failure),
+        warnings: &[],
     };
     let warnings = internal::write(directory.path(), &summary, None);
     assert_eq!(warnings, [""; 0]);
     let page = fs::read_to_string(directory.path().join("index.html")).unwrap();
     assert!(
-        page.contains("broke off") && page.contains("&gt; crashed"),
+        page.contains("aborted") && page.contains("&gt; crashed"),
         "{page}"
     );
     assert!(!page.contains("results.edn"), "there are no results");

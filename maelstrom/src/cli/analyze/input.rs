@@ -2,9 +2,12 @@
 
 use std::path::{Path, PathBuf};
 
+use eddy_bench::runner::{Warning, audit_history};
+
 use super::AnalyzeOptions;
 use crate::Workbench;
 use crate::cli::console::no_store;
+use crate::history::History;
 use crate::report::{RunDirectory, RunRecord, RunState, find_runs};
 use crate::results::first_statement;
 use crate::workload::{AnyWorkload, Settings};
@@ -89,6 +92,17 @@ impl Input {
             workload,
             settings,
         })
+    }
+
+    /// Returns the warnings that the run stored, and those of other kinds that its history shows.
+    pub fn warnings(&self, history: &History) -> Vec<Warning> {
+        let stored = self
+            .run
+            .as_ref()
+            .map_or_else(Vec::new, RunDirectory::warnings);
+        let mut found = audit_history(self.workload.name(), history, &self.settings);
+        found.retain(|warning| stored.iter().all(|known| known.kind != warning.kind));
+        [stored, found].concat()
     }
 
     /// Returns what is judged, in one line.
@@ -184,10 +198,10 @@ fn workload(
 fn warning_of(run: &RunDirectory) -> Option<String> {
     match run.state() {
         RunState::Finished => None,
-        RunState::Running => Some("the run still goes on; this is what it saw until now".to_owned()),
+        RunState::Running => Some("the run is still in progress, so its history is incomplete".to_owned()),
         RunState::BrokeOff(reason) => {
             let first = reason.lines().next().unwrap_or_default();
-            Some(format!("the run broke off: {first}"))
+            Some(format!("the run was aborted: {first}"))
         }
         RunState::Died => Some(
             "the program that performed the run ended without results, so the history ends where it \

@@ -85,6 +85,7 @@ pub(super) fn run(options: &AnalyzeOptions, bench: &Workbench) -> Result<u8> {
     }
     let directory = input.run.as_ref().map(RunDirectory::path);
     let record = input.record.as_ref();
+    let warnings = input.warnings(&history);
     let summary = RunSummary {
         workload: input.workload.name(),
         description: &input.description(),
@@ -92,6 +93,7 @@ pub(super) fn run(options: &AnalyzeOptions, bench: &Workbench) -> Result<u8> {
         history: &history,
         journal: None,
         failure: None,
+        warnings: &warnings,
     };
     let reports = options
         .report

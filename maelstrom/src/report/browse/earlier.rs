@@ -50,5 +50,9 @@ fn draw(run: &RunDirectory, name: &str) -> Result<String> {
         contradictions: &wrong,
         logs: &node_logs(run.path()),
     };
-    Ok(messages::page(&shown, &read_states(run.path())?))
+    Ok(messages::page(
+        &shown,
+        &read_states(run.path())?,
+        &run.node_log()?,
+    ))
 }

@@ -81,6 +81,7 @@ impl Reports {
             history,
             journal: run.map(Run::journal),
             failure: None,
+            warnings: &[],
         };
         let warnings = internal::write(directory.path(), &summary, Some(&mut results));
         Reports {

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use super::Record;
+use crate::check::references::{Part, parts};
 use crate::check::stats::NEVER_OK;
 use crate::check::{Results, Verdict};
 use crate::history::{History, Kind, Operation, Process};
@@ -79,15 +80,29 @@ impl Results {
             }
             Process::Nemesis => None,
         };
-        let parts: Vec<(&str, Duration)> = if let Some(explanation) = &self.explained {
-            let events = explanation.events.iter();
+        let roles: Vec<(&str, Duration)> = if let Some(explanation) = &self.explained {
+            // The headline names the nodes that matter. Others only appear for comparison.
+            let headline = explanation.headline();
+            let named: Vec<&String> = nodes
+                .iter()
+                .filter(|node| parts(&headline).contains(&Part::Word(node)))
+                .collect();
+            let matters = |place: &String| {
+                if named.is_empty() {
+                    nodes.contains(place)
+                } else {
+                    named.contains(&place)
+                }
+            };
+            let events = explanation
+                .events
+                .iter()
+                .filter(|event| matters(&event.place));
             events
-                .filter(|event| nodes.contains(&event.place))
-                .map(|event| match event.record {
-                    Record::Operation(index) => {
-                        (&*event.place, history.get(index).map_or(event.at, end_of))
-                    }
-                    Record::Message(_) | Record::Fault(_) => (&*event.place, event.at),
+                .filter_map(|event| match event.record {
+                    Record::Operation(index) => Some((&*event.place, end_of(history.get(index)?))),
+                    Record::Message(_) => Some((&*event.place, event.at)),
+                    Record::Fault(_) => None,
                 })
                 .collect()
         } else if self.verdict() == Verdict::Valid || self.is_interrupted() {
@@ -100,7 +115,7 @@ impl Results {
             first_failure.and_then(part).into_iter().collect()
         };
         let mut involved: Vec<(String, Duration)> = Vec::new();
-        for (node, at) in parts.into_iter().rev() {
+        for (node, at) in roles.into_iter().rev() {
             if involved.len() < NODES_MAX && involved.iter().all(|(known, _)| known != node) {
                 involved.push((node.to_owned(), at));
             }

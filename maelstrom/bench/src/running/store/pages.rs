@@ -9,6 +9,7 @@ use super::RunRecord;
 use crate::check::Results;
 use crate::history::History;
 use crate::net::Journal;
+use crate::runner::Warning;
 
 /// The name of the file to which a run writes its messages.
 pub const MESSAGES_FILE: &str = "messages.jsonl";
@@ -34,6 +35,8 @@ pub struct RunSummary<'a> {
     pub journal: Option<&'a Journal>,
     /// The reason why the run broke off, if it did.
     pub failure: Option<&'a anyhow::Error>,
+    /// What the user should know whatever the verdict is.
+    pub warnings: &'a [Warning],
 }
 
 impl<'a> RunSummary<'a> {
@@ -46,6 +49,7 @@ impl<'a> RunSummary<'a> {
             history,
             journal: None,
             failure: None,
+            warnings: &[],
         }
     }
 }

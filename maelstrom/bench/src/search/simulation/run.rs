@@ -330,6 +330,7 @@ impl Run {
         let summary = RunSummary {
             journal: Some(self.journal()),
             failure: self.failure(),
+            warnings: self.warnings(),
             ..RunSummary::of(&record, history)
         };
         let (warnings, has_pages) = store::draw(directory.path(), &summary, &mut results);

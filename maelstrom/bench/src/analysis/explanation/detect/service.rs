@@ -7,8 +7,7 @@ use crate::explanation::access::Access;
 use crate::explanation::case::Case;
 use crate::explanation::cause::Cause;
 use crate::history::Operation;
-use crate::trace::{EndpointRole, MessageRow, MessageTable, role};
-use crate::values::scalars;
+use crate::trace::{EndpointRole, MessageRow, MessageTable, role, scalars};
 
 /// Returns the last access of a node that was answered when it sent a request, if that was a read.
 fn read_before<'x>(

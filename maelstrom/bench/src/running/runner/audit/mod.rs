@@ -8,9 +8,8 @@ mod deadlock;
 mod faults;
 mod offsets;
 mod reads;
-mod replicas;
 mod retries;
-mod txn;
+pub(super) mod txn;
 mod writes;
 
 #[cfg(test)]
@@ -24,7 +23,6 @@ use crate::history::History;
 use crate::net::{Body, EndpointId, FaultCounts, Net, Role};
 use crate::trace::{FaultInterval, fault_intervals};
 use crate::workload::Settings;
-pub(super) use replicas::{Key, Store};
 
 /// Returns the warnings that a history alone shows, for a run that Eddy did not observe.
 pub fn audit_history(workload: &str, history: &History, settings: &Settings) -> Vec<Warning> {
@@ -185,20 +183,6 @@ impl Audit {
             .collect()
     }
 
-    /// Returns the keys on which all nodes must agree in the end; `None` if the workload's checker sees to that.
-    pub fn written(
-        &self,
-        workload: &str,
-        history: &History,
-        settings: &Settings,
-    ) -> Option<(Store, Vec<Key>)> {
-        match workload {
-            "kafka" => Some((Store::Offsets, self.offsets.keys())),
-            "txn-rw-register" => Some((Store::Registers, replicas::registers(history, settings))),
-            _ => None,
-        }
-    }
-
     /// Returns the findings about what never happened, which only a complete run can show.
     pub fn omissions(&self, run: &Ended<'_>) -> Vec<Finding> {
         let mut findings = writes::findings(run);
@@ -251,6 +235,6 @@ fn seconds(at: Duration) -> String {
 }
 
 /// Returns the start of a message body or a log entry, short enough for a one-line warning.
-fn quoted(text: &str) -> String {
+pub(super) fn quoted(text: &str) -> String {
     crate::text::shortened(text, 70)
 }

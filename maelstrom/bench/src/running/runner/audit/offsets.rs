@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use serde::Deserialize;
 
-use super::replicas::{Key, Write};
 use super::{Finding, WarningKind, seconds};
 use crate::net::Body;
 use crate::workload::Settings;
@@ -177,26 +176,6 @@ impl Offsets {
         for commit in self.commits.values_mut().flatten() {
             commit.node = commit.node.filter(|asked| *asked != node);
         }
-    }
-
-    /// Returns the keys for which a commit was acknowledged.
-    pub fn keys(&self) -> Vec<Key> {
-        let write = |commit: &Commit| {
-            Some(Write {
-                node: commit.node?,
-                value: commit.offset,
-                is_acknowledged: commit.acknowledged.is_some(),
-            })
-        };
-        self.commits
-            .iter()
-            .filter_map(|(key, commits)| {
-                Key::new(
-                    key.as_str().into(),
-                    commits.iter().filter_map(write).collect(),
-                )
-            })
-            .collect()
     }
 
     pub fn findings(&self, nodes: &[String]) -> impl Iterator<Item = Finding> {

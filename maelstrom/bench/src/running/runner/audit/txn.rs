@@ -4,13 +4,13 @@ use crate::edn::Value;
 use crate::history::Operation;
 
 /// One read or write of a transaction.
-pub(super) struct Step<'a> {
+pub struct Step<'a> {
     pub is_read: bool,
     pub key: &'a Value,
     pub value: &'a Value,
 }
 
-pub(super) fn steps(transaction: &Operation) -> impl Iterator<Item = Step<'_>> + Clone {
+pub fn steps(transaction: &Operation) -> impl Iterator<Item = Step<'_>> + Clone {
     let steps = transaction.value.as_seq().unwrap_or_default().iter();
     steps.filter_map(|step| match step.as_seq()? {
         [name, key, value] => Some(Step {

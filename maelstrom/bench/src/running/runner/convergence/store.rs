@@ -1,20 +1,18 @@
-//! Whether the nodes agree on what was written, once the run is over.
-//!
-//! The kafka and txn-rw-register workloads retire a key within about a second and never read it again on every node. So
-//! their histories cannot show a write that was never replicated, and the runner has to ask.
+//! The keys that clients wrote: how to read them, and whether the nodes agree on them.
 
 use std::collections::BTreeMap;
 
 use serde_json::{Value as Json, json};
 
-use super::txn::steps;
-use super::{Finding, WarningKind, quoted};
 use crate::history::{History, Kind, Process};
+use crate::runner::WarningKind;
+use crate::runner::audit::txn::steps;
+use crate::runner::audit::{Finding, quoted};
 use crate::workload::Settings;
 
 /// What clients wrote to.
 #[derive(Clone, Copy)]
-pub(in crate::running::runner) enum Store {
+pub(super) enum Store {
     /// The registers of transactions.
     Registers,
     /// The committed offsets of kafka.
@@ -22,10 +20,10 @@ pub(in crate::running::runner) enum Store {
 }
 
 /// A key with at least one acknowledged write.
-pub(in crate::running::runner) struct Key {
-    pub(super) name: Json,
+pub(super) struct Key {
+    pub name: Json,
     /// Every write that a client requested.
-    pub(super) writes: Vec<Write>,
+    pub writes: Vec<Write>,
 }
 
 pub(super) struct Write {
@@ -36,18 +34,9 @@ pub(super) struct Write {
 
 impl Key {
     /// Returns `None` unless one of the writes was acknowledged.
-    pub(super) fn new(name: Json, writes: Vec<Write>) -> Option<Key> {
+    fn new(name: Json, writes: Vec<Write>) -> Option<Key> {
         let is_written = writes.iter().any(|write| write.is_acknowledged);
         is_written.then_some(Key { name, writes })
-    }
-
-    /// Returns whether a value was written on this node and on no other.
-    fn is_local(&self, node: usize, value: &Json) -> bool {
-        let mut writes = self
-            .writes
-            .iter()
-            .filter(|write| is_same(&write.value.into(), value));
-        writes.clone().next().is_some() && writes.all(|write| write.node == node)
     }
 }
 
@@ -120,38 +109,46 @@ impl Store {
             .name
             .as_str()
             .map_or_else(|| key.name.to_string(), str::to_owned);
-        let noun = match self {
-            Store::Registers => "value",
-            Store::Offsets => "offset",
-        };
-        if let Some(lacking) = values.iter().position(|value| value.is_null()) {
-            let write = key.writes.iter().rfind(|write| write.is_acknowledged)?;
-            return Some(format!(
-                "{} had no {noun} for key {name}, although {} had acknowledged {noun} {}",
-                nodes[lacking], nodes[write.node], write.value
-            ));
-        }
-        // Concurrent commits of an offset have no defined order, so two nodes may end with each other's offset. But each
-        // can end with its own only if one of the two commits was never replicated.
-        let mut candidates = (0..values.len()).filter(|&node| match self {
-            Store::Registers => true,
-            Store::Offsets => key.is_local(node, values[node]),
-        });
-        let a = candidates.next()?;
-        let b = candidates.find(|&b| !is_same(values[a], values[b]))?;
-        let [a, b] = [a, b].map(|node| {
-            let origin = (0..nodes.len()).find(|&origin| key.is_local(origin, values[node]));
-            format!(
-                "{} had {noun} {}{}",
-                nodes[node],
-                quoted(&values[node].to_string()),
-                origin.map_or_else(String::new, |origin| format!(
-                    " (written on {})",
-                    nodes[origin]
+        let last = key.writes.iter().rfind(|write| write.is_acknowledged)?;
+        let (writer, written) = (&nodes[last.node], last.value);
+        match self {
+            Store::Offsets => {
+                let node = values
+                    .iter()
+                    .position(|value| value.as_f64() < Some(written as f64))?;
+                let listed = values[node]
+                    .as_f64()
+                    .map_or("no offset".to_owned(), |offset| format!("offset {offset}"));
+                Some(format!(
+                    "{} listed {listed} for key {name}, although {writer} had acknowledged the commit of offset {written}",
+                    nodes[node]
                 ))
-            )
-        });
-        Some(format!("{a} and {b} for key {name}"))
+            }
+            Store::Registers => {
+                if let Some(node) = values.iter().position(|value| value.is_null()) {
+                    return Some(format!(
+                        "{} had no value for key {name}, although {writer} had acknowledged the write of value {written}",
+                        nodes[node]
+                    ));
+                }
+                let other = values.iter().position(|value| !is_same(value, values[0]))?;
+                let [a, b] = [0, other].map(|node| {
+                    let origin = key
+                        .writes
+                        .iter()
+                        .find(|write| is_same(&write.value.into(), values[node]));
+                    let origin = origin.map_or_else(String::new, |write| {
+                        format!(" (written on {})", nodes[write.node])
+                    });
+                    format!(
+                        "{} had value {}{origin}",
+                        nodes[node],
+                        quoted(&values[node].to_string())
+                    )
+                });
+                Some(format!("{a} and {b} for key {name}"))
+            }
+        }
     }
 
     /// Returns the finding about keys on which the nodes disagreed this many seconds after the run.
