@@ -1,7 +1,7 @@
 //! Writes of transactions that never become readable. Weak consistency models allow a read to return nothing, so a
 //! node that stores or replicates nothing satisfies them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::Duration;
 
@@ -121,9 +121,10 @@ fn readers<'a>(run: &Ended<'a>) -> BTreeMap<&'a str, Reader> {
             continue;
         }
         let reader = readers.entry(node).or_default();
+        let written_keys: BTreeSet<&Value> = writes.clone().map(|write| write.key).collect();
         for read in steps(transaction).filter(|step| step.is_read) {
             // A transaction's own write may hide those of others.
-            if writes.clone().any(|write| write.key == read.key) {
+            if written_keys.contains(read.key) {
                 continue;
             }
             let values = returned(read.value);
