@@ -14,6 +14,7 @@ mod calls;
 mod check;
 mod echo;
 mod figures;
+mod first_run;
 mod histories;
 mod memory;
 mod processes;
@@ -32,7 +33,7 @@ use figures::Table;
 #[derive(Parser)]
 #[command(about = "Measures the runtime and the workbench")]
 struct Options {
-    /// What to measure [default: all but analyze, check, saturate and simulate, which take minutes]
+    /// What to measure [default: all but analyze, check, saturate, simulate and first-run, which take minutes]
     #[arg(value_enum)]
     parts: Vec<Part>,
 
@@ -94,6 +95,8 @@ enum Part {
     Saturate,
     /// eddy test --simulate on Go and Python nodes, beside real time
     Simulate,
+    /// make test-broadcast on a fresh clone, beside building only the node
+    FirstRun,
 }
 
 impl Part {
@@ -102,7 +105,7 @@ impl Part {
         match parts.is_empty() {
             true => !matches!(
                 self,
-                Part::Analyze | Part::Check | Part::Saturate | Part::Simulate
+                Part::Analyze | Part::Check | Part::Saturate | Part::Simulate | Part::FirstRun
             ),
             false => parts.contains(&self),
         }
@@ -142,6 +145,7 @@ fn measure(options: &Options) -> Result<bool> {
             Part::Processes => processes::measure(&mut table, options.rounds)?,
             Part::Simulated => simulated::measure(&mut table, options.rounds)?,
             Part::Simulate => simulate::measure(&mut table, options.rounds)?,
+            Part::FirstRun => first_run::measure(&mut table, options.rounds)?,
             Part::Memory => memory::measure(&mut table, options.messages)?,
             Part::Check => check::measure(options.rounds)?,
             Part::Saturate => {

@@ -1,0 +1,74 @@
+//! `make test-broadcast` on a fresh clone, beside building only the node on a fresh clone.
+
+use std::path::Path;
+use std::process::Command;
+use std::time::Instant;
+
+use anyhow::{Context, Result, ensure};
+
+use crate::figures::{Table, Target};
+
+const NODE: &str = "cargo build --release -p broadcast";
+const FIRST_RUN: &str = "make test-broadcast";
+
+/// Variables that would let a clone reuse another build, or choose another harness than a new user gets.
+const INHERITED: [&str; 6] = [
+    "CARGO_TARGET_DIR",
+    "RUSTC_WRAPPER",
+    "MAKEFLAGS",
+    "ARGS",
+    "BENCH",
+    "MAELSTROM",
+];
+
+/// Measures the last commit and adds its rows to the table. The crates' sources are already downloaded.
+///
+/// # Errors
+///
+/// This is not a Git checkout, or a command fails.
+pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
+    let (mut node, mut first_run) = (Vec::new(), Vec::new());
+    for _ in 0..rounds {
+        node.push(seconds_on_fresh_clone(NODE)?);
+        first_run.push(seconds_on_fresh_clone(FIRST_RUN)?);
+    }
+    let ratios: Vec<f64> = first_run
+        .iter()
+        .zip(&node)
+        .map(|(first_run, node)| first_run / node)
+        .collect();
+    table.row(NODE, "s", &node, Target::None);
+    table.row(FIRST_RUN, "s", &first_run, Target::None);
+    table.row("first run / node alone", "x", &ratios, Target::AtMost(2.5));
+    Ok(())
+}
+
+fn seconds_on_fresh_clone(command: &str) -> Result<f64> {
+    let clone = tempfile::tempdir().context("creating a temporary directory")?;
+    let checkout = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+    run(Command::new("git")
+        .arg("clone")
+        .arg(checkout)
+        .arg(clone.path()))?;
+    let mut shell = Command::new("sh");
+    shell.args(["-c", command]).current_dir(clone.path());
+    for variable in INHERITED {
+        shell.env_remove(variable);
+    }
+    let start = Instant::now();
+    run(&mut shell)?;
+    Ok(start.elapsed().as_secs_f64())
+}
+
+fn run(command: &mut Command) -> Result<()> {
+    let output = command
+        .output()
+        .with_context(|| format!("starting {command:?}"))?;
+    ensure!(
+        output.status.success(),
+        "{command:?} failed:\n{}{}",
+        String::from_utf8_lossy(&output.stdout),
+        String::from_utf8_lossy(&output.stderr)
+    );
+    Ok(())
+}
