@@ -2,8 +2,8 @@
 
 SHELL := /bin/bash
 CARGO ?= cargo
-BENCH ?= eddy
-REPEAT ?= 1
+BENCH ?=
+REPEAT ?=
 SEEDS ?= 200
 ARGS ?=
 SHARD ?=
@@ -11,7 +11,7 @@ RESULTS ?=
 
 EDDY := target/release/eddy
 SHARDED = EDDY_SHARD=$(SHARD) $(if $(RESULTS),EDDY_RESULTS=$(abspath $(RESULTS)))
-SUITE = $(EDDY) suite --bench $(BENCH) --repeat $(REPEAT)
+HARNESS = $(BENCH:%=--bench %)
 
 .DEFAULT_GOAL := help
 
@@ -25,59 +25,38 @@ help: ## Lists the targets
 	@sed -nE 's/^name = "(.*)"/\1/p' maelstrom/suites.toml | paste -sd ' ' - | fold -sw 76 | sed 's/^/  /'
 	@echo 'NAME of sim-NAME and check-NAME is a package in challenges/; check-NAME also takes eddy and glomers.'
 	@echo
-	@echo 'For test-NAME:  BENCH=eddy|simulated|maelstrom|both  REPEAT=10  ARGS="--seed 7 --nemesis partition"'
+	@echo 'For test-NAME:  BENCH=simulated|eddy|maelstrom|both  REPEAT=10  ARGS="--seed 7 --nemesis partition"'
 	@echo 'For sim:       SEEDS=1000, or SEED=7 for a single seed'
 	@echo '               SHARD=3/16 RESULTS=FILE for one of sixteen machines, see scripts/shards/'
 
-# A crate is compiled once more for its unit tests. The two large ones take a minute each with optimisation, and ten
-# seconds without.
-UNIT_TESTS := $(CARGO) test --locked --lib --bins --workspace --exclude eddy-bench --exclude eddy-judge
-UNIT_TESTS_OF_EDDY := $(CARGO) test --locked --lib -p eddy-bench -p eddy-judge \
-	--config profile.dev.package.eddy-bench.opt-level=0 --config profile.dev.package.eddy-judge.opt-level=0
 TESTS := $(CARGO) test --locked --workspace --test
-# Two jobs at a time, whose output does not mix. The make of macOS cannot keep it apart.
-SIDE_BY_SIDE := $(MAKE) --no-print-directory --jobs 2 $(if $(filter output-sync,$(.FEATURES)),--output-sync=target)
-
-# These test targets start processes and mostly wait, so they run beside all others.
-WAITING_TESTS := browser parity process project workbench
+RUN_TESTS := CARGO="$(CARGO)" scripts/run-tests
+# Parts of the names of the tests that need a browser, WebAssembly or a JavaScript linter. `make test` skips exactly
+# the tests that `make ci` runs.
+CI_TESTS := browser lints module_gives_the_same_run build_fails_for_an_unknown_step
 SKIPS := $(abspath target/skipped-tests.txt)
+LIST_SKIPS = scripts/list-skips $(SKIPS) $(if $(NO_SKIPS),--deny)
 
-# The lints compile the examples; misbehave is a node that tests start.
+test ci: export GLOMERS_SKIPS_FILE := $(SKIPS)
+# Eddy's tests start this node.
+test ci check-eddy: export TARGETS := --example misbehave
+
 .PHONY: test
-test: export GLOMERS_SKIPS_FILE := $(SKIPS)
-test: lint ## Checks format and lints, and runs all tests; with NO_SKIPS=1 a missing tool is a failure
+test: ## Runs the tests; with NO_SKIPS=1 a missing tool is a failure
 	@mkdir -p $(dir $(SKIPS)) && : > $(SKIPS)
-	@echo '== compiling the tests'
-	$(TESTS) '*' --no-run
-	$(CARGO) build --locked --workspace --example misbehave
-	$(UNIT_TESTS) --no-run
-	@echo '== tests'
-	@$(SIDE_BY_SIDE) tests-of-processes tests-in-simulation
-	$(UNIT_TESTS_OF_EDDY)
-	$(CARGO) test --locked --workspace --doc
-	@scripts/list-skips $(SKIPS) $(if $(NO_SKIPS),--deny)
+	@$(RUN_TESTS) --workspace -- $(CI_TESTS:%=--skip %)
+	@$(LIST_SKIPS)
 
-.PHONY: tests-of-processes tests-in-simulation
-tests-of-processes:
-	RUST_TEST_THREADS=4 $(CARGO) test --locked --workspace $(WAITING_TESTS:%=--test %)
-tests-in-simulation:
-	targets=$$(scripts/test-targets . $(WAITING_TESTS)) && $(CARGO) test --locked --workspace $$targets
-	$(UNIT_TESTS)
+.PHONY: ci
+ci: lint ## Checks format and lints, and runs the tests that need a browser or WebAssembly
+	@mkdir -p $(dir $(SKIPS)) && : > $(SKIPS)
+	@$(RUN_TESTS) --workspace -- $(CI_TESTS)
+	@$(LIST_SKIPS)
 
 check-%: ## Checks one package after an edit: format, lints and tests, such as check-broadcast
 	$(CARGO) fmt -p $* --check
 	$(CARGO) clippy -p $* --all-targets --locked -- -D warnings
-	$(CARGO) test -p $* --locked --no-run
-	@$(SIDE_BY_SIDE) tests-of-$* parity-of-$*
-
-# The comparison with real processes mostly waits, so it runs beside the other tests.
-HAS_PARITY = $(wildcard challenges/$*/tests/parity.rs)
-TEST_FILES = $(wildcard challenges/$*/tests/*.rs challenges/$*/tests/*/main.rs)
-OTHER_TESTS = $(filter-out parity,$(basename $(notdir $(TEST_FILES:/main.rs=))))
-tests-of-%:
-	$(CARGO) test -p $* --locked $(if $(HAS_PARITY),--lib $(OTHER_TESTS:%=--test %))
-parity-of-%:
-	@$(if $(HAS_PARITY),$(CARGO) test -p $* --locked --test parity,:)
+	@$(RUN_TESTS) -p $*
 
 .PHONY: examples
 examples: ## Runs the tests of examples/, which are projects of their own
@@ -106,14 +85,13 @@ build: ## Builds eddy and every challenge
 # everything. Only the programs that take part are compiled.
 test-%: ## Runs one challenge, such as test-broadcast or test-broadcast-3d; test-all runs all
 	@scripts/check-bench $(BENCH)
-	@echo '== compiling $*: up to three minutes the first time'
-	$(CARGO) build --release --locked $$(scripts/suite-packages $*)
-	$(SUITE) $* $(if $(ARGS),-- $(ARGS))
+	@CARGO="$(CARGO)" scripts/build-suite $*
+	@$(strip $(EDDY) suite $(HARNESS) $(REPEAT:%=--repeat %) $* $(if $(ARGS),-- $(ARGS)))
 
-# Unlike test-NAME, this simulates unless BENCH is given. With ARGS=--measure, our steps run too.
+# With ARGS=--measure, our steps run too.
 compare-%: ## Ranks the steps of a lesson with a chart, such as compare-broadcast; BIN=./mine adds yours
-	$(CARGO) build --release --locked $$(scripts/suite-packages $*)
-	$(EDDY) rank $* $(if $(filter-out file,$(origin BENCH)),--bench $(BENCH)) $(BIN:%=--bin %) $(ARGS)
+	@CARGO="$(CARGO)" scripts/build-suite $*
+	$(EDDY) rank $* $(HARNESS) $(BIN:%=--bin %) $(ARGS)
 
 # The chart is drawn by an eddy that has the new results compiled in, so it takes a second build.
 .PHONY: reference

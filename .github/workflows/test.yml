@@ -18,9 +18,11 @@ jobs:
       - run: scripts/book --module-only
       # One test needs a PID namespace, which Ubuntu allows only to root. On macOS the Linux-only tests are skipped.
       - run: make test
+      - run: make ci
         env: { BOOK_MODULE: "${{ github.workspace }}/target/wasm32-wasip1/book/glomers-book.wasm" }
       - run: make examples
       - run: make doc
+      - run: scripts/test-outside
   minimum-rust:
     runs-on: ubuntu-latest
     timeout-minutes: 30

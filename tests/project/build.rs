@@ -65,19 +65,104 @@ fn suite_builds_use_the_same_features_as_the_workspace() {
 }
 
 #[test]
-fn test_target_is_selected_whatever_its_name() {
-    let package = empty_directory("test-targets");
-    let manifest = "[package]\nname = 'sample'\nedition = '2024'\n[workspace]\n";
-    fs::write(package.join("Cargo.toml"), manifest).unwrap();
-    fs::create_dir(package.join("tests")).unwrap();
-    for name in ["paxos", "process", "process_pool", "wal"] {
-        fs::write(package.join(format!("tests/{name}.rs")), "").unwrap();
+fn unoptimized_build_leaves_the_crates_of_nodes_optimized() {
+    let settings = fs::read_to_string(root().join("scripts/unoptimized.toml")).unwrap();
+    let settings: toml::Table = toml::from_str(&settings).unwrap();
+    let unoptimized = settings["profile"]["release"]["package"]
+        .as_table()
+        .unwrap();
+    assert!(unoptimized.contains_key("eddy-bench"));
+    for line in crates_with_features("-p echo -p broadcast -p g-counter -p pn-counter -p g-set") {
+        let name = line.split(' ').next().unwrap();
+        assert!(!unoptimized.contains_key(name), "a node needs {name}");
     }
-    let output = script("test-targets").arg(&package).arg("process").output();
-    assert_eq!(
-        stdout(output.unwrap()),
-        "--test paxos\n--test process_pool\n--test wal\n"
-    );
+}
+
+#[test]
+fn every_failing_test_is_reported() {
+    let package = empty_directory("run tests");
+    let manifest = "[package]\nname = \"sample\"\nedition = '2024'\n[workspace]\n";
+    let lock = "version = 4\n[[package]]\nname = 'sample'\nversion = '0.0.0'\n";
+    fs::create_dir(package.join("src")).unwrap();
+    fs::create_dir(package.join("tests")).unwrap();
+    for (file, text) in [
+        ("Cargo.toml", manifest),
+        ("Cargo.lock", lock),
+        (
+            "src/lib.rs",
+            "//! ```\n//! panic!()\n//! ```\n#[test] fn unit() { panic!() }",
+        ),
+        (
+            "tests/aborts.rs",
+            "#[test] fn abort() { std::process::abort() }",
+        ),
+        (
+            "tests/wal.rs",
+            "#[test] fn sound() {} #[test] fn torn() { panic!() }",
+        ),
+    ] {
+        fs::write(package.join(file), text).unwrap();
+    }
+    let run = |filters: &[&str]| {
+        script("run-tests")
+            .args(["--workspace", "--"])
+            .args(filters)
+            .current_dir(&package)
+            .env_remove("TARGETS")
+            .env_remove("CARGO_TARGET_DIR")
+            .output()
+            .unwrap()
+    };
+    let all = run(&[]);
+    assert_eq!(all.status.code(), Some(1), "{all:?}");
+    let text = String::from_utf8(all.stdout).unwrap();
+    let (_, failed) = text.split_once("== failed tests\n").unwrap();
+    let expected = [
+        "  doc-tests: src/lib.rs - (line 1)",
+        "  src.lib: unit",
+        "  tests.aborts: the executable ended abnormally",
+        "  tests.wal: torn",
+    ];
+    assert_eq!(failed.lines().collect::<Vec<_>>(), expected);
+    assert!(stdout(run(&["sound"])).contains("1 passed"));
+}
+
+/// `test = false` saves building an empty executable, but would also hide a test that is added later.
+#[test]
+fn target_that_is_not_tested_has_no_tests() {
+    let metadata = Command::new(env!("CARGO"))
+        .args(["metadata", "--no-deps", "--format-version", "1"])
+        .current_dir(root())
+        .output();
+    let metadata: serde_json::Value = serde_json::from_str(&stdout(metadata.unwrap())).unwrap();
+    let packages = metadata["packages"].as_array().unwrap();
+    let untested: Vec<&Path> = packages
+        .iter()
+        .flat_map(|package| package["targets"].as_array().unwrap())
+        .filter(|target| {
+            target["test"] == false && ["lib", "bin"].iter().any(|kind| target["kind"][0] == *kind)
+        })
+        .map(|target| Path::new(target["src_path"].as_str().unwrap()))
+        .collect();
+    assert!(untested.len() > 10, "{untested:?}");
+    for source in untested {
+        let is_library = source.ends_with("lib.rs");
+        let searched = if is_library {
+            source.parent().unwrap()
+        } else {
+            source
+        };
+        let found = Command::new("grep")
+            .args(["-rlF", "#[test]"])
+            .arg(searched)
+            .output()
+            .unwrap();
+        assert_eq!(
+            String::from_utf8_lossy(&found.stdout),
+            "",
+            "these tests never run"
+        );
+    }
 }
 
 #[test]
