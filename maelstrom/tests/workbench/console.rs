@@ -133,10 +133,10 @@ fn suite_of_a_user_runs_with_its_targets() {
     assert_eq!([&rows[0]["met"], &rows[1]["met"]], [true, false]);
     let junit = std::fs::read_to_string(eddy.path("out.xml")).expect("JUnit is written");
     assert!(junit.contains("tests=\"2\" failures=\"1\""), "{junit}");
-    assert!(junit.contains("max ms is "), "{junit}");
+    assert!(junit.contains("the maximum latency is "), "{junit}");
 
     let alone = eddy.run("suite --file mine.toml mine --exact");
-    alone.expect(0, &["1 of 1: mine, "]);
+    alone.expect(0, &["1 of 1 met"]);
     eddy.run("suite --file mine.toml others")
         .expect(254, &["there are all, mine, mine-missed"]);
     eddy.run("suite broadcast --exact")

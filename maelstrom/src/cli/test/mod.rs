@@ -22,6 +22,7 @@ eddy test <CHALLENGE> --bin <FILE> [OPTIONS] [-- <ARGS>...]
 
 /// The end of `eddy test --help`.
 pub(super) const EXAMPLES: &str = "\
+Examples:
 A challenge (1 to 6c) or the name of a suite selects the official options, and answers whether it is solved:
   eddy test 3c --bin ./my-node
   eddy test 3c --bin ./my-node --watch
