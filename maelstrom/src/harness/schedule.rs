@@ -14,7 +14,7 @@ use super::Harness;
 use super::Storage;
 use super::job::Job;
 use super::seeds::progress_bar;
-use crate::results::{Bench, Load, RunResult, SuiteResult};
+use crate::results::{Bench, Ending, Load, RunResult, SuiteResult};
 use crate::run;
 use crate::seed::Seed;
 
@@ -136,8 +136,15 @@ impl Harness {
                             Storage::FirstAndFailed => round == 0,
                             Storage::Everything => true,
                         };
-                        let result =
-                            catch_unwind(AssertUnwindSafe(|| self.perform(job, seed, is_stored)));
+                        let result = catch_unwind(AssertUnwindSafe(|| {
+                            self.perform(job, seed, is_stored).map(|result| {
+                                if round == 0 {
+                                    double_checked(job, seed, result)
+                                } else {
+                                    result
+                                }
+                            })
+                        }));
                         // Nobody listens after another run has panicked.
                         let _ = sender.send(Ended {
                             job: index,
@@ -233,6 +240,24 @@ impl Running<'_> {
         runs.insert(round, result);
         // Later runs may have started already. Dropping them makes the result independent of the number of cores.
         runs.split_off(wanted);
+    }
+}
+
+/// Returns the result of a run, which says nothing about the program if it fails only in simulation.
+fn double_checked(job: &Job, seed: Seed, result: RunResult) -> RunResult {
+    if job.bench != Bench::Simulated {
+        return result;
+    }
+    match run::fails_only_in_simulation(&job.spec, seed, &result) {
+        Some(doubt) => RunResult {
+            ending: Ending::NotSimulated,
+            explanation: Some(format!(
+                "{doubt}\n{}",
+                result.explanation.unwrap_or_default()
+            )),
+            ..result
+        },
+        None => result,
     }
 }
 

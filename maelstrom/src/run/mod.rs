@@ -1,9 +1,11 @@
 //! One run of a node program: its console, its files in the store, its summary, and the search for a smaller one.
 
 pub mod as_maelstrom;
+mod changed_program;
 pub mod console;
 mod finished;
 mod perform;
+mod real_time_check;
 mod recorder;
 mod replay;
 mod result;
@@ -12,8 +14,10 @@ mod summary;
 mod unjudged;
 mod warnings;
 
+pub use changed_program::variation_that_still_fails;
 pub use finished::{Finished, Judged};
 pub use perform::{Audience, Crashed, judge_run, perform};
+pub use real_time_check::fails_only_in_simulation;
 pub use replay::WHY_REPLAYS_DIFFER;
 pub use result::{failed_run, in_memory, in_memory_with_replay, stored};
 pub use summary::{Summary, bug_line, verdict_line};

@@ -210,3 +210,77 @@ fn interrupted_scorecard_keeps_the_finished_rows() {
     assert_eq!(statuses, ["solved", "inconclusive"], "{card}");
     assert_eq!(output.status.code(), Some(255));
 }
+
+#[test]
+fn node_that_crashes_only_in_simulation_is_inconclusive() {
+    if !can_simulate() {
+        return;
+    }
+    let place = workplace();
+    let correct = read(&place, "maelstrom-echo");
+    let with = |check: &str| {
+        let program = correct.replace(
+            "import json, sys",
+            &format!("import json, sys, time\n{check}"),
+        );
+        fs::write(place.path().join("maelstrom-echo"), program).unwrap();
+        let card = json(&eddy(
+            &place,
+            "scorecard --only 1 --init-timeout 60 --json",
+            1,
+        ));
+        card["challenges"][0]["status"].clone()
+    };
+    // The virtual date is not today's.
+    let now = std::time::UNIX_EPOCH.elapsed().unwrap().as_secs();
+    assert_eq!(
+        with(&format!("assert abs(time.time() - {now}) < 600")),
+        "inconclusive"
+    );
+    assert_eq!(with("assert False"), "not solved");
+}
+
+#[test]
+fn seed_that_passes_after_a_change_is_tried_with_other_random_numbers() {
+    if !can_simulate() {
+        return;
+    }
+    let place = workplace();
+    // A shell script starts in a fraction of Python's time, and the search starts it 50 times.
+    let build = |bug: &str| {
+        let script = format!(
+            "#!/bin/sh\ncoin=$(($(od -An -N1 -tu1 /dev/urandom) % 2))\n{bug}\n\
+             exec '{}' node fixed-broadcast\n",
+            env!("CARGO_BIN_EXE_eddy")
+        );
+        fs::write(place.path().join("ids"), script).unwrap();
+    };
+    let replay = || {
+        let output = Command::new(env!("CARGO_BIN_EXE_eddy"))
+            .args("test -q --simulate -w broadcast --bin ids --node-count 1 --time-limit 1 --rate 20 --seed 1".split(' '))
+            .current_dir(place.path())
+            .output()
+            .unwrap();
+        (
+            output.status.success(),
+            String::from_utf8(output.stderr).unwrap(),
+        )
+    };
+    // One of these fails with seed 1. The other has the same bug, but passes with it.
+    let mut bugs = ["[ $coin = 0 ] && exit 3", "[ $coin != 0 ] && exit 3"];
+    build(bugs[0]);
+    if replay().0 {
+        bugs.reverse();
+        build(bugs[0]);
+        assert!(!replay().0);
+    }
+    build(bugs[1]);
+    let (has_passed, log) = replay();
+    assert!(
+        !has_passed && log.contains("has changed") && log.contains("--shrunk 0,v"),
+        "{log}"
+    );
+    build("");
+    let (has_passed, log) = replay();
+    assert!(has_passed && log.contains("probably gone"), "{log}");
+}

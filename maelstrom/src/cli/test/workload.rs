@@ -17,9 +17,12 @@ use crate::Workbench;
 use crate::check::Verdict;
 use crate::exit::{EXIT_CRASH, usage};
 use crate::harness::{run_seeds, store_failures};
-use crate::results::first_statement;
+use crate::results::{RunResult, first_statement};
 use crate::run::console::print;
-use crate::run::{Crashed, Finished, Judged, judge_run, shrink};
+use crate::run::{
+    Crashed, Finished, Judged, failed_run, fails_only_in_simulation, judge_run, shrink,
+    variation_that_still_fails,
+};
 use crate::seed::Seed;
 use crate::simulation::Shard;
 use crate::spec::{Output, TestOptions, TestSpec};
@@ -67,8 +70,15 @@ fn one_after_the_other(spec: &TestSpec, interrupts: &Interrupts, bench: &Workben
             "Eddy ended before this run had a verdict",
         ));
         report(&cases)?;
+        let is_replay = options.is_simulated() && options.seed.is_some();
+        let variation = is_replay
+            .then(|| variation_that_still_fails(spec, seed))
+            .transpose()?
+            .flatten();
+        let spec = variation.as_ref().unwrap_or(spec);
         let (case, code) = match judge_run(spec, seed, options.verbosity(), None) {
             Ok(judged) => {
+                mention_simulator(spec, seed, &judged.finished().to_result());
                 let finished = conclude(spec, seed, judged, interrupts, bench)?;
                 let result = finished.to_result();
                 if let Some(warnings) = &result.denied_warnings {
@@ -95,6 +105,7 @@ fn one_after_the_other(spec: &TestSpec, interrupts: &Interrupts, bench: &Workben
             }
             Err(failure) => {
                 say(format_args!("eddy: {failure:#}"));
+                mention_simulator(spec, seed, &failed_run(spec, seed, &failure));
                 if failure.is::<Crashed>() && options.shrink && options.is_simulated() {
                     shrink::exactly(spec, seed)?;
                 }
@@ -108,6 +119,17 @@ fn one_after_the_other(spec: &TestSpec, interrupts: &Interrupts, bench: &Workben
         }
     }
     Ok(Verdict::Valid.exit_code())
+}
+
+/// Says so if a run crashed or stalled only because it was simulated.
+fn mention_simulator(spec: &TestSpec, seed: Seed, result: &RunResult) {
+    if spec.options.is_simulated()
+        && let Some(doubt) = fails_only_in_simulation(spec, seed, result)
+    {
+        say(format_args!(
+            "INCONCLUSIVE: {doubt} Run the test without --simulate and --seeds."
+        ));
+    }
 }
 
 /// Writes the files of a run and prints its results, or with `--shrink` those of the smallest run that fails.
@@ -167,6 +189,12 @@ fn many_seeds(spec: &TestSpec, range: RangeInclusive<u64>, interrupts: &Interrup
     let count = shard.share_of((range.end() - range.start()).saturating_add(1));
     let mut results = run_seeds(spec, seeds, count)?;
     let (is_interrupted, wall_time) = (interrupts.arrived(), clock.elapsed());
+    if let Some(first) = results
+        .first()
+        .filter(|_| results.iter().all(RunResult::has_failed))
+    {
+        mention_simulator(spec, Seed(first.seed.unwrap_or_default()), first);
+    }
     let stored = store_failures(spec, &mut results);
 
     let mut cases: Vec<Case> = results.iter().map(Case::of_seed).collect();

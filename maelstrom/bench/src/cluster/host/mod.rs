@@ -24,10 +24,10 @@ pub use file_name::file_names;
 #[cfg(unix)]
 pub use process::{Command, Interrupts, ProcessHost, Waker, on_path, raise_file_limit};
 #[cfg(unix)]
-pub(crate) use scratch::Scratch;
+pub use scratch::Scratch;
 pub use simulated::{NodeFactory, SimulatedHost};
 #[cfg(unix)]
-pub use supervised::{CannotSimulate, SupervisedHost};
+pub use supervised::{CannotSimulate, SupervisedHost, TooManyMessages};
 
 /// An event outside of the run loop.
 #[derive(Debug)]

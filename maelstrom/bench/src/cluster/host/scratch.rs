@@ -10,7 +10,7 @@ use anyhow::{Context, Result};
 use crate::seed::Seed;
 
 /// A private temporary directory, which is removed when this is dropped. The paths of all of them have the same length.
-pub(crate) struct Scratch(PathBuf);
+pub struct Scratch(PathBuf);
 
 impl Scratch {
     /// Creates an empty directory.
@@ -18,7 +18,7 @@ impl Scratch {
     /// # Errors
     ///
     /// The directory for temporary files cannot be written.
-    pub(crate) fn create() -> Result<Scratch> {
+    pub fn create() -> Result<Scratch> {
         loop {
             let name = format!("eddy-{:08x}", Seed::from_entropy().0);
             let path = path::absolute(std::env::temp_dir().join(name))?;
@@ -34,7 +34,8 @@ impl Scratch {
         }
     }
 
-    pub(crate) fn path(&self) -> &Path {
+    /// Returns the absolute path of the directory.
+    pub fn path(&self) -> &Path {
         &self.0
     }
 }

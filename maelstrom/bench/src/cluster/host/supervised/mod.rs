@@ -18,11 +18,11 @@ use super::process::{SHELL_HINT, node_command, raise_file_limit};
 use super::{
     Command, Event, Host, Interrupted, Interrupts, RecentOutput, Scratch, StderrLine, file_names,
 };
-use crate::limits::{BACKLOG_BYTES, Limit};
+use crate::limits::BACKLOG_BYTES;
 use crate::seed::Seed;
 use process::{Process, start_time};
 
-pub use refusal::CannotSimulate;
+pub use refusal::{CannotSimulate, TooManyMessages};
 
 /// The most lines that a node may write to stdout in one virtual second. Computation takes no virtual time, so nothing
 /// else slows down a node that floods the network. No official test needs a twentieth of this.
@@ -173,11 +173,7 @@ impl SupervisedHost {
         node.count_lines(lines.len(), now)?;
         self.messages += lines.len() as u64;
         if let Some(limit) = self.message_limit.filter(|limit| self.messages > *limit) {
-            bail!(
-                "The nodes sent more than {} messages in the first {:.1} s, far more than the challenge allows.",
-                Limit::Count(limit),
-                now.as_secs_f64()
-            );
+            return Err(TooManyMessages { limit, at: now }.into());
         }
         let event = |line| Event::Line { node: number, line };
         self.events.extend(lines.into_iter().map(event).chain(exit));

@@ -1,10 +1,12 @@
 //! Why a program cannot run in virtual time, and what the user can do instead.
 
 use std::fmt;
+use std::time::Duration;
 
 use eddy_supervisor::Error;
 
 use crate::cluster::host::process::go_arch;
+use crate::support::limits::Limit;
 
 /// The error of a run that the simulator cannot perform. It says nothing about the correctness of the nodes.
 #[derive(Debug)]
@@ -52,6 +54,26 @@ impl fmt::Display for CannotSimulate {
 }
 
 impl std::error::Error for CannotSimulate {}
+
+/// The error of a run that was given up at its [limit on messages](super::SupervisedHost::limit_messages).
+#[derive(Debug)]
+pub struct TooManyMessages {
+    pub(super) limit: u64,
+    pub(super) at: Duration,
+}
+
+impl fmt::Display for TooManyMessages {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(
+            f,
+            "The nodes sent more than {} messages in the first {:.1} s, far more than the challenge allows.",
+            Limit::Count(self.limit),
+            self.at.as_secs_f64()
+        )
+    }
+}
+
+impl std::error::Error for TooManyMessages {}
 
 #[cfg(test)]
 mod tests {

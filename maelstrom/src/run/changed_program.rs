@@ -1,0 +1,107 @@
+//! Keeps a changed program from hiding a bug.
+//!
+//! A change as small as a debug print shifts the program's random numbers and the order of its threads, so a seed that
+//! failed may pass although the bug is still there.
+
+use std::ops::ControlFlow;
+use std::path::Path;
+use std::sync::Mutex;
+
+use anyhow::Result;
+use eddy_bench::host::{Interrupted, Interrupts};
+use eddy_bench::stderr::say;
+
+use super::in_memory;
+use crate::history::History;
+use crate::report::{RunDirectory, find_runs};
+use crate::results::StoredRun;
+use crate::seed::Seed;
+use crate::simulation::{Reduction, on_all_cores};
+use crate::spec::{TestSpec, command_line, stamp};
+
+/// The number of variations that are tried. A failure that one run in ten shows is then found 99 times in 100.
+const VARIATIONS: u64 = 50;
+
+/// The number of stored runs, the newest first, among which an earlier failure is looked for.
+const RUNS_SEARCHED: usize = 200;
+
+/// If the last build of the program failed with this seed and this build passes, says so, and tries the same requests
+/// and faults with other random numbers for the nodes. Returns the first such variation that fails.
+///
+/// # Errors
+///
+/// The user interrupted the search, or the program cannot be simulated.
+pub fn variation_that_still_fails(spec: &TestSpec, seed: Seed) -> Result<Option<TestSpec>> {
+    let Some(earlier) = earlier_failure(spec, seed) else {
+        return Ok(None);
+    };
+    if in_memory(spec, seed)?.flaw().is_some() {
+        return Ok(None);
+    }
+    say(format_args!(
+        "Seed {seed} now passes, but the program has changed since it failed in {earlier}.\n\
+         Any change can shift the nodes' random numbers and thread order, so Eddy tries the same requests and faults \
+         with {VARIATIONS} others."
+    ));
+    let failing = Mutex::new(Vec::new());
+    on_all_cores(1..=VARIATIONS, |number| {
+        match in_memory(&variation(spec, number), seed) {
+            Ok(result) if result.flaw().is_none() => ControlFlow::Continue(()),
+            _ => {
+                failing.lock().expect("a push does not panic").push(number);
+                ControlFlow::Break(())
+            }
+        }
+    });
+    if Interrupts::watch()?.arrived() {
+        return Err(Interrupted.into());
+    }
+    let first = failing
+        .into_inner()
+        .expect("a push does not panic")
+        .into_iter()
+        .min();
+    match first {
+        Some(number) => say(format_args!(
+            "The bug is still there: variation {number} fails. This is its run.\n"
+        )),
+        None => say("None of them fails, so the bug is probably gone.\n"),
+    }
+    Ok(first.map(|number| variation(spec, number)))
+}
+
+/// Returns the same test with other random numbers for the nodes. Variation 0 has those of the seed.
+fn variation(spec: &TestSpec, number: u64) -> TestSpec {
+    let reduction = Reduction {
+        variation: number,
+        ..spec.options.simulation.shrunk.clone().unwrap_or_default()
+    };
+    let mut varied = spec.clone();
+    varied.options.simulation.shrunk = Some(reduction).filter(|it| *it != Reduction::default());
+    varied
+}
+
+/// Returns the directory of the newest run of this seed, or of one of its variations, by another build of the program,
+/// if that run failed.
+fn earlier_failure(spec: &TestSpec, seed: Seed) -> Option<String> {
+    let mut commands = vec![command_line(spec, seed)];
+    commands.extend((0..=VARIATIONS).map(|number| command_line(&variation(spec, number), seed)));
+    let build = stamp(&spec.options);
+    let is_earlier = |directory: &RunDirectory| {
+        directory.record().ok().flatten().is_some_and(|record| {
+            record
+                .command
+                .is_some_and(|command| commands.contains(&command))
+                && record.program_stamp.is_some_and(|other| other != build)
+        })
+    };
+    let earlier = find_runs(Path::new("store"))
+        .iter()
+        .take(RUNS_SEARCHED)
+        .map(|path| RunDirectory::open(path))
+        .find(is_earlier)?;
+    StoredRun::read(&earlier, &History::default())
+        .result?
+        .flaw()?;
+    Some(earlier.path().display().to_string())
+}

@@ -1,0 +1,100 @@
+//! Tells a node that fails because of the simulator from one that is broken.
+
+use std::time::Duration;
+
+use anyhow::{Error, Result};
+use eddy_bench::host::{Command, ProcessHost, Scratch, TooManyMessages};
+
+use crate::check::Verdict;
+use crate::results::{Ending, RunResult};
+use crate::seed::Seed;
+use crate::simulation::{Run, WarningKind};
+use crate::spec::{RunPlan, TestSpec, ends_all_runs};
+
+/// The longest main phase of the check. Everyone whose node really is broken waits for it, and a node that the
+/// simulator cannot run fails at once.
+const TIME_LIMIT: Duration = Duration::from_secs(3);
+
+/// Returns a sentence that says so if the run crashed or stalled, and a short test shows that the program does that only
+/// in simulation.
+///
+/// One real-time run also passes if a real bug is rare. So the short test must first fail in simulation with two seeds.
+pub fn fails_only_in_simulation(spec: &TestSpec, seed: Seed, result: &RunResult) -> Option<String> {
+    let has_stalled = result.verdict() != Some(Verdict::Valid)
+        && result.warning(WarningKind::SilentNode).is_some();
+    let what = match result.ending {
+        Ending::Aborted => "aborts",
+        Ending::Checked(_) if has_stalled => "stalls",
+        Ending::Checked(_) | Ending::NotSimulated => return None,
+    };
+    let short = shortened(spec)?;
+    let fails_in_simulation = |seed| {
+        short
+            .simulate(seed)
+            .is_ok_and(|run| crashes_or_stalls(&run))
+    };
+    if ![seed, Seed(seed.0.wrapping_add(1))]
+        .into_iter()
+        .all(fails_in_simulation)
+    {
+        return None;
+    }
+    let run = in_real_time(&short, seed).ok()?;
+    let has_bug = run.warnings().iter().any(|it| it.kind.proves_bug());
+    (!crashes_or_stalls(&run) && run.verdict() != Verdict::Invalid && !has_bug).then(|| {
+        format!(
+            "The run {what} in simulation, but a real-time check of {} s passed, so the simulator may be the cause.",
+            short.options.time_limit
+        )
+    })
+}
+
+/// Returns the beginning of a test, or `None` if it cannot run in real time.
+fn shortened(spec: &TestSpec) -> Option<TestSpec> {
+    let simulation = &spec.options.simulation;
+    let is_simulated_only = |name: &String| {
+        spec.faults
+            .find(name)
+            .is_ok_and(|fault| fault.is_simulated_only)
+    };
+    if simulation.swarm
+        || simulation.shrunk.is_some()
+        || spec.options.faults().iter().any(is_simulated_only)
+    {
+        return None;
+    }
+    let mut short = spec.clone();
+    short.settings.time_limit = spec.settings.time_limit.min(TIME_LIMIT);
+    short.options.time_limit = short.settings.time_limit.as_secs();
+    let share = short
+        .settings
+        .time_limit
+        .div_duration_f64(spec.settings.time_limit);
+    short.message_limit = spec
+        .message_limit
+        .map(|limit| (share * limit as f64) as u64);
+    Some(short)
+}
+
+fn crashes_or_stalls(run: &Run) -> bool {
+    match run.failure() {
+        Some(failure) => !failure.is::<TooManyMessages>(),
+        None => run
+            .warnings()
+            .iter()
+            .any(|it| it.kind == WarningKind::SilentNode),
+    }
+}
+
+/// Performs a run in real time, without writing it to the store.
+fn in_real_time(spec: &TestSpec, seed: Seed) -> Result<Run> {
+    let run = RunPlan::new(spec, seed).map_err(Error::msg)?;
+    let command = Command::new(spec.options.program(), spec.options.node_args.clone())?;
+    let scratch = Scratch::create()?;
+    let host = ProcessHost::new(
+        command,
+        &spec.settings.nodes,
+        &scratch.path().join("node-logs"),
+    )?;
+    Run::perform(run.for_runner(), host, run.summary()).unless_failure(ends_all_runs)
+}
