@@ -1,5 +1,6 @@
 //! The bench as those who test nodes use it.
 
+mod anomalies;
 mod explore;
 mod layers;
 mod simulation;

@@ -8,16 +8,32 @@ use crate::check::{Contradiction, Figure, Finding, Verdict};
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
 
-/// What the names of anomalies mean: a paragraph for each, such as `lost: a job was acknowledged, and …`.
-pub(super) struct Meanings(pub &'static str);
+/// The reference of all anomalies. The file is a link to `docs/anomalies.md`, so that it is part of this package.
+const REFERENCE: &str = include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/anomalies.md"));
+
+/// The meanings of one workload's anomalies, as the reference states them.
+pub(super) struct Meanings {
+    workload: &'static str,
+}
 
 impl Meanings {
-    /// Adds an anomaly with what its name means and its examples; nothing if there are no examples.
+    pub const fn of(workload: &'static str) -> Meanings {
+        Meanings { workload }
+    }
+
+    /// Adds an anomaly with its meaning and its examples; nothing if there are no examples.
     pub fn add(&self, found: &mut Findings, anomaly: &str, examples: Vec<Example>) {
-        let mut meanings = self.0.split("\n\n");
-        let meaning = meanings.find_map(|text| text.strip_prefix(anomaly)?.strip_prefix(": "));
-        let meaning = meaning.expect("every anomaly has a meaning").trim_end();
-        found.add(anomaly, &meaning.replace('\n', " "), examples);
+        let meaning = self.meaning(anomaly).expect("every anomaly has a meaning");
+        found.add(anomaly, &meaning, examples);
+    }
+
+    /// Returns the first paragraph of an anomaly's section, worded to follow a colon.
+    fn meaning(&self, anomaly: &str) -> Option<String> {
+        let (_, rest) = REFERENCE.split_once(&format!(" [{}]\n", self.workload))?;
+        let group = rest.split("\n# ").next()?;
+        let (_, section) = group.split_once(&format!("\n## {anomaly}\n\n"))?;
+        let (first, rest) = section.split("\n\n").next()?.split_at_checked(1)?;
+        Some(first.to_lowercase() + &rest.replace('\n', " "))
     }
 
     /// Adds anomalies with their examples, in this order.

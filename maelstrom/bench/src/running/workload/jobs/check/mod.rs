@@ -31,7 +31,7 @@ use crate::workload::findings::{Meanings, Report, analysis_by_report, optional};
 /// The width of the intervals over which a worker's use is averaged in the chart.
 const CHART_STEP: Duration = Duration::from_millis(500);
 
-const MEANINGS: Meanings = Meanings(include_str!("findings.md"));
+const MEANINGS: Meanings = Meanings::of("jobs");
 
 /// What came of the jobs.
 #[derive(Clone, Debug)]
@@ -102,9 +102,15 @@ pub(super) fn check(history: &History, settings: &Settings) -> JobsAnalysis {
     let used = judged.used.iter();
     let used = used.map(|(node, used)| (Value::from(node.as_str()), Value::from(*used)));
     judged.report.further = vec![(Value::keyword("used"), Value::Map(used.collect()))];
+    let repeated = record
+        .executed
+        .values()
+        .filter(|workers| workers.values().sum::<u64>() > 1)
+        .count();
     judged.report.figures = vec![
         Figure::new("jobs", judged.slowdowns.len() as f64),
         Figure::new("unanswered", judged.unanswered() as f64),
+        Figure::new("repeated-jobs", repeated as f64),
         optional("slowdown-median", judged.slowdown(0.5)),
         optional("slowdown-p95", judged.slowdown(0.95)),
         optional("slowdown-p99", judged.slowdown(0.99)),

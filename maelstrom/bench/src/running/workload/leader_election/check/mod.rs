@@ -23,7 +23,7 @@ use crate::workload::findings::{Meanings, Report, analysis_by_report, optional};
 
 pub use tenures::Tenure;
 
-const MEANINGS: Meanings = Meanings(include_str!("findings.md"));
+const MEANINGS: Meanings = Meanings::of("leader-election");
 
 /// A reply to the question who leads.
 #[derive(Clone, Debug)]

@@ -34,7 +34,7 @@ use crate::trace::{fault_intervals, latencies};
 use crate::workload::Settings;
 use crate::workload::findings::{Meanings, Report, analysis_by_report, optional};
 
-const MEANINGS: Meanings = Meanings(include_str!("findings.md"));
+const MEANINGS: Meanings = Meanings::of("orders");
 
 /// What came of a shop.
 #[derive(Clone, Debug)]
