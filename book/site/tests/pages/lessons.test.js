@@ -104,6 +104,27 @@ test('a step with a fault starts just before the fault, and a variant says that 
     await page.locator('#now', { hasText: /^4\.9\d s$/ }).waitFor();
   }));
 
+test('a button that is pressed before the simulator has loaded runs when it has', () =>
+  withPage(
+    'challenges/unique-ids/index.html',
+    async (page) => {
+      await page.locator('html[data-shown]').waitFor();
+      assert.equal(await page.locator('html').getAttribute('data-pressed-early'), 'true');
+      assert.equal(await page.locator('#steps [aria-current]').textContent(), 'node-count');
+      assert.match(await page.locator('#summary').textContent(), /Scenario “restart”/);
+    },
+    {
+      // The simulator answers from a worker, so it cannot be ready when the page's scripts have just run.
+      before: (page) =>
+        page.addInitScript(() =>
+          addEventListener('DOMContentLoaded', () => {
+            document.documentElement.dataset.pressedEarly = `${!document.querySelector('#steps button')}`;
+            document.querySelector('h2 [data-step=node-count]').click();
+          }),
+        ),
+    },
+  ));
+
 test('a hint links to its scenario in the lesson', () =>
   withPage('challenges/kafka/own.html', async (page) => {
     const { href, label } = await page

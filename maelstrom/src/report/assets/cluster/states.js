@@ -119,7 +119,7 @@ export class States {
       if (has) return [node, { has: all ? has.length / all : 0, lacks: 0, text: `${has.length} of ${all}` }];
       const isSome = (/** @type {[string, string]} */ [, value]) => value !== 'none' && value !== '0';
       const line = lines.find(([name]) => name === 'value') ?? lines.find(isSome) ?? lines[0];
-      return [node, { has: 0, lacks: 0, text: line ? line.join(' ') : table ? `${table.rows.length} ${table.name}` : '' }];
+      return [node, { has: 0, lacks: 0, text: line ? line.join(' ') : table ? `${table.name}: ${table.rows.length}` : '' }];
     }));
   }
 
