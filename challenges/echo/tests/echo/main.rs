@@ -1,5 +1,9 @@
 //! The specification of echo, in simulation.
 
+mod lesson;
+mod process;
+mod transcript;
+
 use echo::Echo;
 use eddy::nemesis::{Fault, Kill, Partition, Pause, Target};
 use eddy::net::Latency;
