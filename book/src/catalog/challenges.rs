@@ -75,14 +75,14 @@ pub fn all() -> Vec<Challenge> {
         )
         .with_options(&[("consistency-models", "monotonic-atomic-view")]),
         challenge(
-            "pn-counter",
-            workload::PnCounter,
-            steps(CALM, |step: pn_counter::Strategy, cx| Ok(step.node(cx))),
-        ),
-        challenge(
             "g-set",
             workload::GSet,
             steps(CALM, |step: g_set::Strategy, cx| Ok(step.node(cx))),
+        ),
+        challenge(
+            "pn-counter",
+            workload::PnCounter,
+            steps(CALM, |step: pn_counter::Strategy, cx| Ok(step.node(cx))),
         ),
         challenge("lin-kv", workload::LinKv, registers()),
         challenge("raft", workload::LinKv, vec![replicated_register()]),

@@ -2,7 +2,8 @@
 
 use std::ops::Range;
 
-const KEYWORDS: [&str; 6] = ["fn", "struct", "enum", "trait", "const", "type"];
+/// `type` is left out, because a node has `type Request = Request;` beside its `enum Request`.
+const KEYWORDS: [&str; 5] = ["fn", "struct", "enum", "trait", "const"];
 
 /// Returns the item called `name`, with its doc comment and attributes, and without its outer indentation.
 ///

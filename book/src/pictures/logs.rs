@@ -1,5 +1,5 @@
-//! A picture of what a few nodes know at some moments: their logs, in which an entry is an outline until the node knows that it is
-//! safe, or the values that they have.
+//! A picture of the logs or values of a few nodes at some moments. An entry is drawn as an outline until its node knows that
+//! it is committed.
 
 use eddy_bench::simulation::Run;
 use eddy_bench::svg::{Svg, px};
@@ -51,7 +51,7 @@ struct State {
     /// The number of entries before those in `log`.
     #[serde(default)]
     before: usize,
-    /// The number of entries that are safe. Values without a log are as solid as they get.
+    /// The number of committed entries. Values without a log are always drawn solid.
     committed: Option<usize>,
 }
 
@@ -116,12 +116,8 @@ impl Logs {
 /// Explains the two forms of an entry.
 fn legend(svg: &mut Svg, y: f64) {
     let entries = [
-        ("entry", LEFT, "entry of the log"),
-        (
-            "safe",
-            LEFT + 180.0,
-            "the node knows that a majority has it",
-        ),
+        ("entry", LEFT, "log entry"),
+        ("safe", LEFT + 180.0, "the node knows that it is committed"),
     ];
     for (class, x, text) in entries {
         rect(svg, class, (x, y - 12.0), (26.0, 14.0));

@@ -1,10 +1,12 @@
-//! Step 1: a node by hand, with `serde_json` alone. **Wrong** for everything but `init` and `echo`: other requests get no reply.
+//! Step 1: a node written with `serde_json` alone.
+//!
+//! **Wrong** for requests other than `init` and `echo`, which get no reply.
 
 use std::io::{self, Write, stdin, stdout};
 
 use serde_json::{Value, json};
 
-/// Answers the lines of stdin on stdout.
+/// Reads one request per line from stdin, and writes each reply to stdout.
 ///
 /// # Errors
 ///
@@ -19,6 +21,7 @@ pub fn run() -> io::Result<()> {
     Ok(())
 }
 
+/// Returns the reply to a request, or `None` if its type is unknown.
 fn reply(request: &Value) -> Option<Value> {
     let body = &request["body"];
     let mut reply = match body["type"].as_str()? {

@@ -1,13 +1,13 @@
 //! Challenge 1: echo.
 //!
 //! The smallest node: an enum of requests, an enum of replies, and a handler. All of it is in this
-//! file; `main.rs` runs the node. [`by_hand`] is the step before: the same without the runtime.
+//! file; `main.rs` runs the node. [`by_hand`] is step 1, the same node without the runtime.
 
 pub mod by_hand;
 
 use glomers::prelude::*;
 
-/// A request of a client.
+/// A request from a client.
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Request {
@@ -22,7 +22,7 @@ pub enum Request {
 #[derive(Serialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum Reply {
-    /// Answers an `echo`.
+    /// The reply to `echo`.
     EchoOk {
         /// The value of the request.
         echo: Value,

@@ -1,4 +1,4 @@
-//! The node of all steps: it holds the set and answers clients at once.
+//! The node that all steps share. It holds a replica of the set, and replies to clients immediately.
 
 use std::collections::BTreeSet;
 use std::rc::Rc;
@@ -6,10 +6,10 @@ use std::rc::Rc;
 use glomers::prelude::*;
 use serde::de::DeserializeOwned;
 
-/// The size up to which people who watch a node see all elements.
+/// The largest set whose elements the node reports to the player and the book.
 const SHOWN_MAX: usize = 300;
 
-/// What a step decides: how elements reach the other nodes.
+/// A way to replicate elements to the other nodes.
 #[allow(
     async_fn_in_trait,
     reason = "nodes are single-threaded, so no bound is missing"
@@ -18,17 +18,17 @@ pub trait Step: 'static {
     /// A message from node to node, of type `gossip`.
     type Message: DeserializeOwned + 'static;
 
-    /// Tells the other nodes about an element that a client has added, now or later.
+    /// Sends a client's new element to the other nodes, now or later.
     fn tell(&self, element: i64, cx: &Context);
 
-    /// Returns the elements that a message from another node brings.
+    /// Returns the elements in a message from another node.
     fn elements(&self, message: Self::Message, cx: &Context) -> impl IntoIterator<Item = i64>;
 
     /// Runs concurrently with the handlers.
     async fn background(&self, _set: &Set, _cx: &Context) {}
 }
 
-/// The elements that a node knows, shared with the replies that are being written.
+/// A node's replica. It is copy-on-write, so that replies and messages can share it.
 #[derive(Default)]
 pub struct Set(RefCell<Rc<BTreeSet<i64>>>);
 
@@ -38,7 +38,7 @@ impl Set {
         Rc::make_mut(&mut self.0.borrow_mut()).insert(element)
     }
 
-    /// Returns the elements as they are now.
+    /// Returns a snapshot of the elements.
     pub fn now(&self) -> Rc<BTreeSet<i64>> {
         Rc::clone(&self.0.borrow())
     }
@@ -74,7 +74,7 @@ pub enum Reply {
     GossipOk {},
 }
 
-/// A node that passes elements on as a step decides.
+/// A node that replicates its set with a step.
 pub struct StepNode<S> {
     step: S,
     set: Set,
@@ -95,7 +95,7 @@ impl<S: Step> Node for StepNode<S> {
     async fn handle(&self, request: Self::Request, cx: &Context) -> Result<Reply> {
         let reply = match request {
             Request::Add { element } => {
-                // The other nodes have been told about an element that this node knows.
+                // An element that this node already has is being replicated already.
                 if self.set.insert(element) {
                     self.step.tell(element, cx);
                 }

@@ -37,7 +37,7 @@ pub struct Balancer {
     pub(crate) peers: RefCell<Vec<Peer>>,
     pub(crate) entry: RefCell<Entry>,
     policy: RefCell<Box<dyn Policy>>,
-    /// Jobs that clients sent to this node, of late.
+    /// Jobs that clients sent to this node, recently.
     arrivals: RefCell<Recent>,
     /// The highest number of a job by each sender, with the sender's incarnation.
     seen: RefCell<BTreeMap<usize, (Option<u64>, u64)>>,

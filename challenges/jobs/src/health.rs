@@ -44,7 +44,7 @@ impl Health {
         !self.is_out() && self.overdue == 0 && outstanding < self.window
     }
 
-    /// Whether the worker is taken for dead.
+    /// Whether the worker is suspected of having crashed.
     pub fn is_out(&self) -> bool {
         self.missed >= MISSED_ANSWERS_MAX
     }

@@ -25,7 +25,7 @@ use self::balancer::Balancer;
 use self::message::{Answer, Ask, Capacity, JobId, Outcome, Report, Run};
 use self::policy::Kind;
 
-/// The requests of the bench and of clients, and the messages between nodes.
+/// The requests of Eddy and of clients, and the messages between nodes.
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Request {

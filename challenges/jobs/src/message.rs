@@ -21,7 +21,7 @@ pub struct Capacity {
 pub struct Report {
     /// A number that a restart changes.
     pub incarnation: u64,
-    /// The worker's capacity; none before the bench has set it.
+    /// The worker's capacity; none before Eddy has set it.
     pub capacity: Option<Capacity>,
     /// Microseconds until each slot is free, in ascending order, with queued jobs placed.
     pub free_in_us: Vec<u64>,

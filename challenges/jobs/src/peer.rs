@@ -69,7 +69,7 @@ pub struct Peer {
     pub health: Health,
     /// Jobs that were sent there and not answered.
     pub outstanding: usize,
-    /// Jobs that it has chosen this node for, of late.
+    /// Jobs that it has chosen this node for, recently.
     pub received: Recent,
     incarnation: Option<u64>,
     capacity: Option<Capacity>,

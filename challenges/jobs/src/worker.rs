@@ -66,7 +66,7 @@ struct Queued {
 }
 
 impl Worker {
-    /// The capacity, once the bench has set it.
+    /// The capacity, once Eddy has set it.
     pub fn capacity(&self) -> Option<Capacity> {
         self.capacity.get()
     }
@@ -89,7 +89,7 @@ impl Worker {
         state.running.len() + state.queue.len()
     }
 
-    /// The jobs that run and those that are queued, for people who watch the node.
+    /// The jobs that run and those that are queued, for the player and the book.
     pub fn shown(&self) -> (Vec<JobId>, Vec<JobId>) {
         let state = self.state.borrow();
         let queued = state.queue.iter().map(|queued| queued.job.clone());

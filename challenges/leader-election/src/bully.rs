@@ -1,5 +1,5 @@
-//! Step 2, the Bully algorithm (Garcia-Molina, 1982): the highest id wins. **Wrong**: a coordinator that is cut off
-//! goes on beside its successor.
+//! Step 2, the Bully algorithm (Garcia-Molina, 1982): the highest id wins. **Wrong**: a partitioned coordinator
+//! keeps leading after its successor is elected.
 //!
 //! A node that suspects the coordinator sends ELECTION to all higher ids. If none of them answers
 //! OK in time, it becomes the coordinator and announces that to all lower ids. If one does, that
@@ -24,7 +24,7 @@ pub const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(400);
 /// a crash after about the same time.
 pub const SUSPECT_AFTER: Duration = Duration::from_millis(1000);
 
-/// The time without an OK after which a node considers all higher nodes dead.
+/// The time without an OK after which a node suspects all higher nodes.
 pub const OK_TIMEOUT: Duration = Duration::from_millis(250);
 
 /// The time after an OK within which a coordinator must announce itself; after that the node begins
@@ -175,12 +175,13 @@ impl Bully {
             tokio::select! {
                 biased;
                 () = self.changed.notified() => {}
-                () = sleep_until(until) => self.time_out(cx),
+                () = sleep_until(until) => self.on_timeout(cx),
             }
         }
     }
 
-    fn time_out(&self, cx: &Context) {
+    /// Acts when the current phase ends.
+    fn on_timeout(&self, cx: &Context) {
         let state = &mut *self.state.borrow_mut();
         match state.phase {
             Phase::Coordinating { term, .. } => {
@@ -208,6 +209,7 @@ impl Bully {
         }
     }
 
+    /// Becomes the coordinator, and announces that to all lower ids.
     fn declare(&self, state: &mut State, cx: &Context) {
         let term = term_without_disk(cx, state.highest_term);
         state.highest_term = term;

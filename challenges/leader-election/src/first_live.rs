@@ -1,9 +1,10 @@
-//! Steps 1 and 3: the first live node of a list that all nodes know leads. **Wrong**: nodes that hear from different
-//! nodes have different leaders.
+//! Steps 1 and 3: the first live node in the node list leads.
 //!
-//! Every node sends heartbeats to all others and considers every node live that it heard from
-//! recently. In step 3 a node that does not hear from a majority knows no leader. That is still **wrong**: a leader
-//! that hears a majority need not be heard by one.
+//! Every node sends heartbeats to all other nodes, and suspects those that it has not heard from recently. Step 1 is
+//! **wrong**: each side of a partition has its own first live node.
+//!
+//! In step 3, a node recognizes a leader only while it hears from a quorum. That is still **wrong**: in an asymmetric
+//! partition, a leader can hear a quorum that does not hear it.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -16,7 +17,7 @@ use crate::{Term, term_without_disk};
 /// The period of the heartbeats from every node to every other.
 pub const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(400);
 
-/// The time without a heartbeat after which a node considers another node dead.
+/// The time without a heartbeat after which a node suspects another node.
 pub const SUSPECT_AFTER: Duration = Duration::from_millis(1000);
 
 /// The message by which a node shows that it is alive.
@@ -38,8 +39,8 @@ pub struct FirstLive {
 }
 
 struct State {
-    /// The number of live nodes, with this one, without which it knows no leader.
-    live_min: usize,
+    /// The number of live nodes, including this one, that it needs to recognize a leader.
+    quorum: usize,
     /// The last heartbeat of every other node, and the time at which it arrived.
     heard: BTreeMap<NodeId, (Instant, Heartbeat)>,
     /// This node's term while it leads.
@@ -50,20 +51,20 @@ struct State {
 impl FirstLive {
     /// Creates a node that considers all others live at first.
     pub fn new(cx: &Context) -> Self {
-        Self::with_live_min(cx, 1)
+        Self::with_quorum(cx, 1)
     }
 
-    /// Creates a node that does the same, but knows no leader unless it hears from a majority.
+    /// Creates a node of step 3, which recognizes a leader only while it hears from a quorum.
     pub fn with_majority(cx: &Context) -> Self {
-        Self::with_live_min(cx, cx.nodes().len() / 2 + 1)
+        Self::with_quorum(cx, cx.nodes().len() / 2 + 1)
     }
 
-    fn with_live_min(cx: &Context, live_min: usize) -> Self {
+    fn with_quorum(cx: &Context, quorum: usize) -> Self {
         let heard = (Instant::now(), Heartbeat { term: None });
         let peers = cx.peers().iter().cloned();
         Self {
             state: RefCell::new(State {
-                live_min,
+                quorum,
                 heard: peers.map(|peer| (peer, heard)).collect(),
                 term: None,
                 highest_term: 0,
@@ -75,7 +76,7 @@ impl FirstLive {
     /// know that it leads, or too few are live.
     pub(crate) fn leader(&self, cx: &Context) -> Option<(NodeId, Term)> {
         let state = &mut *self.state.borrow_mut();
-        state.take_over_or_stop(cx);
+        state.take_over_or_step_down(cx);
         let leader = state.first_live(cx)?;
         let term = match state.heard.get(&leader) {
             Some((_, heartbeat)) => heartbeat.term,
@@ -98,7 +99,7 @@ impl FirstLive {
         loop {
             let term = {
                 let state = &mut *self.state.borrow_mut();
-                state.take_over_or_stop(cx);
+                state.take_over_or_step_down(cx);
                 state.term
             };
             let leader = self.leader(cx);
@@ -118,17 +119,18 @@ impl State {
         let now = Instant::now();
         let is_live = |node: &&NodeId| match self.heard.get(*node) {
             Some((heard_at, _)) => now < *heard_at + SUSPECT_AFTER,
+            // Only this node itself has no entry.
             None => true,
         };
         let live: Vec<&NodeId> = cx.nodes().iter().filter(is_live).collect();
-        if live.len() < self.live_min {
+        if live.len() < self.quorum {
             return None;
         }
         live.first().copied().cloned()
     }
 
-    /// Begins a term if this node is the first live one, and stops leading if it is not.
-    fn take_over_or_stop(&mut self, cx: &Context) {
+    /// Begins a term if this node is the first live one, and steps down if it is not.
+    fn take_over_or_step_down(&mut self, cx: &Context) {
         if self.first_live(cx).as_deref() != Some(cx.id()) {
             self.term = None;
         } else if self.term.is_none() {

@@ -1,14 +1,14 @@
-//! Four ways to choose a leader, each of which answers a failure of the one before. The README tells why;
-//! read the code in the same order:
+//! Four ways to choose a leader, each of which fixes a failure of the previous one. The README explains them.
+//! Read the code in the same order:
 //!
 //! 1. [`FirstLive`]: every node watches all others; the first live node of the list leads.
 //! 2. [`Bully`]: the highest id wins (Garcia-Molina, "Elections in a Distributed Computing System",
 //!    1982).
-//! 3. [`FirstLive::with_majority`]: the first live node leads if it hears from a majority.
-//! 4. [`Lease`]: a majority elects a leader for a bounded time. The default, and the only one that
+//! 3. [`FirstLive::with_majority`]: the first live node leads if it hears from a quorum.
+//! 4. [`Lease`]: a quorum elects a leader for a bounded time. The default, and the only one that
 //!    never has two leaders.
 //!
-//! All of them answer the same question: [`Request::Leader`].
+//! All of them serve the same request: [`Request::Leader`].
 
 pub mod bully;
 mod clock;
@@ -140,7 +140,7 @@ impl Node for LeaderElection {
     }
 }
 
-/// Says to people who watch this node which role it has, and who leads as far as it knows.
+/// Reports this node's role and the leader that it knows to the player and the book.
 fn show(cx: &Context, leader: Option<(NodeId, Term)>, term: Term, is_electing: bool) {
     cx.show(|| {
         let role = match &leader {
@@ -160,7 +160,7 @@ fn positions(cx: &Context) -> BTreeMap<NodeId, usize> {
 
 /// Returns a term that is higher than any that the node has seen, for algorithms that keep none on
 /// disk: the wall clock in milliseconds. It may repeat a term after a restart if the wall clock has
-/// stepped back.
+/// jumped backward.
 fn term_without_disk(cx: &Context, highest_seen: Term) -> Term {
     let wall_clock = cx.wall_clock().as_millis() as Term;
     wall_clock.max(highest_seen + 1)

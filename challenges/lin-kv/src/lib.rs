@@ -1,10 +1,10 @@
-//! A linearizable key-value store: clients cannot distinguish its copies from a single register for each key.
+//! A linearizable key-value store: clients cannot distinguish its replicas from a single register per key.
 //!
-//! The solution is built in steps, each of which answers a failure of the one before. The README tells why; read
+//! The solution is built in steps, each of which fixes a failure of the previous one. The README explains them. Read
 //! the code in the same order:
 //!
 //! 1. [`registers`], a store on one machine, and [`node`], which answers clients;
-//! 2. [`steps`], which decide who performs an operation, and when it is safe: `copies`, `primary`, `successor`,
+//! 2. [`steps`], which decide which node executes an operation, and when it may reply: `copies`, `primary`, `successor`,
 //!    `majority`, `small_raft`;
 //! 3. [`LinKv`], the solution, whose hard part is the crate [`raft`].
 

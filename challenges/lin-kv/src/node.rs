@@ -1,4 +1,4 @@
-//! The node of all steps but the last: it answers clients, and passes messages of other nodes on to its step.
+//! The node that the first five steps share. It parses requests, and passes operations and peer messages to its step.
 
 use glomers::Call;
 use glomers::prelude::*;
@@ -7,21 +7,21 @@ use serde::de::DeserializeOwned;
 
 use crate::registers::{Change, Registers};
 
-/// What a step decides: who performs an operation, and when its outcome is safe.
+/// A replication protocol: which node executes an operation, and when it may reply.
 #[allow(
     async_fn_in_trait,
     reason = "nodes are single-threaded, so no bound is missing"
 )]
 pub trait Step: 'static {
-    /// What nodes ask each other.
+    /// A request between nodes.
     type Message: Serialize + DeserializeOwned;
-    /// What they answer.
+    /// The reply to such a request.
     type Answer: Serialize + DeserializeOwned;
 
-    /// Performs an operation of a client. Returns the value that it reads, and null for a change.
+    /// Executes a client's operation. Returns the value of a read, and null for a change.
     async fn perform(&self, operation: &Operation, cx: &Context) -> Result<ExactJson>;
 
-    /// Answers a message of another node.
+    /// Handles a request from another node.
     fn receive(&self, message: Self::Message, cx: &Context) -> Self::Answer;
 
     /// Runs concurrently with the handlers.
@@ -39,7 +39,7 @@ pub enum Operation {
 }
 
 impl Operation {
-    /// Performs the operation on one copy of the registers.
+    /// Applies the operation to one replica of the registers.
     pub fn on(&self, registers: &mut Registers) -> Result<ExactJson> {
         match self {
             Self::Read(key) => Ok(registers.read(key)?),
@@ -50,7 +50,7 @@ impl Operation {
         }
     }
 
-    /// Names the operation in a few characters.
+    /// Returns a short label for pictures, such as `x=1`.
     pub fn word(&self) -> String {
         match self {
             Self::Read(key) => format!("{key}?"),
@@ -94,7 +94,7 @@ pub enum Reply<A> {
     PeerOk(A),
 }
 
-/// What an operation returned at the node that performed it.
+/// The result of a forwarded operation.
 #[derive(Serialize, Deserialize)]
 pub struct Outcome {
     value: ExactJson,
@@ -108,17 +108,17 @@ enum Sent<O, M> {
     Peer(M),
 }
 
-/// Lets another node perform an operation of this node's client.
+/// Forwards a client's operation to the primary or leader. An operation is forwarded only once, so it cannot loop.
 pub async fn forward(operation: &Operation, to: &str, cx: &Context) -> Result<ExactJson> {
     if cx.peers().iter().any(|peer| **peer == *cx.sender()) {
-        let text = "the nodes do not agree yet on the one that performs operations";
+        let text = "the nodes do not agree on a leader yet";
         return Err(Error::temporarily_unavailable(text));
     }
     let outcome: Outcome = cx.call(to, &Sent::<_, ()>::Forward(operation)).await?;
     Ok(outcome.value)
 }
 
-/// Sends a node a message of the step. Without an answer in time, the node is taken for dead.
+/// Sends a request to another node, and waits at most `within` for its reply.
 pub fn ask<A: DeserializeOwned>(
     node: &str,
     message: &impl Serialize,
@@ -128,12 +128,12 @@ pub fn ask<A: DeserializeOwned>(
     cx.call_within(within, node, &Sent::<(), _>::Peer(message))
 }
 
-/// Sends a node a message of the step until it is acknowledged.
+/// Sends a request to another node, and retries until it is acknowledged.
 pub fn deliver(node: &str, message: impl Serialize + 'static, cx: &Context) {
     cx.deliver(node, Sent::<(), _>::Peer(message));
 }
 
-/// A node that performs operations as a step decides.
+/// A node that replicates its store with a step.
 pub struct StepNode<S>(pub S);
 
 impl<S: Step> Node for StepNode<S> {

@@ -1,4 +1,4 @@
-//! The registers themselves: what a store on a single machine does.
+//! The state machine: a key-value store on a single machine.
 
 use std::collections::BTreeMap;
 
@@ -67,7 +67,7 @@ impl StateMachine for Registers {
 }
 
 impl Registers {
-    /// Names all values in a few characters each.
+    /// Returns a short label for each register, such as `x=1`.
     pub fn words(&self) -> Vec<String> {
         let words = self.0.iter().map(|(key, value)| format!("{key}={value}"));
         words.collect()

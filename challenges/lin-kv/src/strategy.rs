@@ -11,7 +11,7 @@ use crate::steps::primary::Primary;
 use crate::steps::small_raft::SmallRaft;
 use crate::steps::successor::Successor;
 
-/// Who performs operations, and when their outcome is safe: the steps of the lesson, in its order.
+/// How the store is replicated: the steps of the lesson, in order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Strategy {
     /// Each node serves requests from its own replica. Wrong: reads can be stale.

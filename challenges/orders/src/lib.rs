@@ -42,7 +42,7 @@ use crate::archive::Files;
 use crate::consensus::Groups;
 use crate::node::ShopNode;
 use crate::placement::Placement;
-use crate::primary::Copies;
+use crate::primary::PrimaryBackup;
 use crate::registration::Registration;
 use crate::replicas::Replicas;
 use crate::shop::{PaymentStatus, ShardId};
@@ -143,9 +143,9 @@ pub enum Reply {
         status: OrderStatus,
         payment: Option<String>,
     },
-    /// Pieces restocked minus pieces sold.
+    /// Items restocked minus items sold.
     StockOk { stock: u64 },
-    /// Number of accepted orders, and of the pieces they took.
+    /// Number of accepted orders, and of the items they took.
     StatisticsOk { orders: u64, sold: u64 },
     /// The sales are noted.
     SalesOk {},
@@ -185,7 +185,7 @@ pub struct Orders(Shop);
 
 enum Shop {
     OneNode(ShopNode<OneNode>),
-    PrimaryCopy(ShopNode<Copies>),
+    PrimaryCopy(ShopNode<PrimaryBackup>),
     Consensus(ShopNode<Groups>, Registration),
     /// The same, but shards sell parts of orders.
     InParts(ShopNode<Groups>, Registration),
@@ -251,7 +251,7 @@ impl Orders {
         members: BTreeMap<ShardId, Vec<NodeId>>,
         options: &Options,
     ) -> Self {
-        let copies = Copies::new(cx, step, members.clone());
+        let copies = PrimaryBackup::new(cx, step, members.clone());
         let node = ShopNode::new(cx, copies, members, options);
         Self(Shop::PrimaryCopy(node))
     }

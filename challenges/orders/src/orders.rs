@@ -1,16 +1,16 @@
-//! Orders across shards, from their first step to their last.
+//! Step 5, the solution: the coordinator of two-phase commit.
 //!
-//! The node that a client asks drives the order:
+//! The node that receives an order coordinates it:
 //!
-//! 1. *begin* at the home shard, and at the same time *reserve* at every product shard. If all products
-//!    are in one shard, the reservation is a sale, and the client is answered;
-//! 2. *settle* at every product shard: they sell, or they release if one of them refused. Then the
-//!    client is answered;
-//! 3. *decide* at the home shard, which ends the order.
+//! 1. It sends *begin* to the home shard and *reserve* to every product shard, in parallel. If all products are in one
+//!    shard, the reservation is a sale, and the client gets its reply now.
+//! 2. It sends *settle* to every product shard. They sell, or they release their reservations if any shard voted no.
+//!    Then the client gets its reply.
+//! 3. It sends *decide* to the home shard, which closes the order.
 //!
-//! After step 1 the decision is determined, because shards never change their answer to *reserve*.
-//! Steps are idempotent, and a shard that has done one of them keeps the order open until the last.
-//! If the driving node fails, the leader of any such shard repeats all steps.
+//! The decision is fixed after phase 1, because every vote is final. All commands are idempotent, and a shard
+//! keeps the order open until it has done its last part. If the coordinator crashes, the leader of any such shard runs
+//! all phases again.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -25,8 +25,8 @@ use crate::node::ShopNode;
 use crate::replicas::Replicas;
 use crate::shop::{Command, OrderForm, Output, ShardId};
 
-/// Period at which leaders look for open orders. An order that is open twice in a row is recovered.
-/// A shorter period would recover orders that are still on their way.
+/// The interval at which leaders scan for open orders. An order that is open in two consecutive scans is
+/// recovered. A shorter interval would recover orders whose coordinator is still working on them.
 const RECOVERY_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Maximum number of orders that a node recovers at the same time.
@@ -35,12 +35,12 @@ const MAX_RECOVERIES: usize = 100;
 /// The orders that a node recovers.
 #[derive(Debug, Default)]
 pub(crate) struct Recovery {
-    /// Orders that were open at the last look.
+    /// Orders that were open in the last scan.
     seen: RefCell<BTreeSet<String>>,
     running: RefCell<BTreeSet<String>>,
 }
 
-/// How far an order was brought.
+/// An order that all product shards have settled.
 struct Settled {
     accepted: bool,
     /// True if the home shard has recorded the decision.
@@ -48,20 +48,19 @@ struct Settled {
 }
 
 impl<R: Replicas> ShopNode<R> {
-    /// Brings an order so far that its client can be answered, and to its end after that. Returns
-    /// whether it is accepted.
+    /// Reserves and settles an order, and closes it in the background. Returns whether it is accepted.
     ///
     /// # Errors
     ///
     /// "Temporarily unavailable" if no shard has seen the order and none will. Otherwise a timeout:
-    /// shards that have seen the order bring it to its end.
+    /// shards that have seen the order finish it.
     pub(crate) async fn place(
         &self,
         cx: &Context,
         form: &Rc<OrderForm>,
         deadline: Instant,
     ) -> Result<bool> {
-        let settled = self.settle(cx, form, deadline).await?;
+        let settled = self.reserve_and_settle(cx, form, deadline).await?;
         let accepted = settled.accepted;
         if !settled.is_decided {
             let (node, form) = (self.clone(), Rc::clone(form));
@@ -73,7 +72,7 @@ impl<R: Replicas> ShopNode<R> {
         Ok(accepted)
     }
 
-    /// Brings an order to its end.
+    /// Runs all phases of an order.
     ///
     /// # Errors
     ///
@@ -84,12 +83,12 @@ impl<R: Replicas> ShopNode<R> {
         form: &Rc<OrderForm>,
         deadline: Instant,
     ) -> Result<()> {
-        let settled = self.settle(cx, form, deadline).await?;
+        let settled = self.reserve_and_settle(cx, form, deadline).await?;
         self.close(cx, form, &settled, deadline).await
     }
 
-    /// Steps 1 and 2.
-    async fn settle(
+    /// Collects the votes of all shards, and settles their reservations accordingly.
+    async fn reserve_and_settle(
         &self,
         cx: &Context,
         form: &Rc<OrderForm>,
@@ -100,6 +99,7 @@ impl<R: Replicas> ShopNode<R> {
             commands.push((shard, Command::Reserve(Rc::clone(form))));
         }
         let outputs = self.execute_all(cx, commands, deadline).await?;
+        // The home shard answers a retry of a finished order with its decision.
         let decision = |output: &Output| match output {
             Output::Decided(accepted) => Some(*accepted),
             _ => None,
@@ -110,7 +110,7 @@ impl<R: Replicas> ShopNode<R> {
                 is_decided: true,
             });
         }
-        let accepted = outputs.iter().all(|it| *it == Output::Reserved(true));
+        let accepted = outputs.iter().all(|vote| *vote == Output::Reserved(true));
         if form.spans_shards() {
             let settle = settle_all(form, accepted);
             let settled = self.execute_all(cx, settle, deadline).await;
@@ -122,7 +122,8 @@ impl<R: Replicas> ShopNode<R> {
         })
     }
 
-    /// Step 3. A shard that has sold all products of the order also learns that it is settled.
+    /// Records the decision at the home shard. If one shard has sold all products, it is told to close
+    /// the order too.
     async fn close(
         &self,
         cx: &Context,
@@ -131,9 +132,10 @@ impl<R: Replicas> ShopNode<R> {
         deadline: Instant,
     ) -> Result<()> {
         let accepted = settled.accepted;
-        let mut commands = match form.spans_shards() {
-            true => Vec::new(),
-            false => settle_all(form, accepted),
+        let mut commands = if form.spans_shards() {
+            Vec::new()
+        } else {
+            settle_all(form, accepted)
         };
         if !settled.is_decided {
             let order = form.order.clone();
@@ -175,12 +177,13 @@ impl<R: Replicas> ShopNode<R> {
         if errors.is_empty() {
             return Ok(outputs);
         }
-        Err(
-            match outputs.is_empty() && errors.iter().all(Error::is_definite) {
-                true => Error::temporarily_unavailable("no shard has a leader; nothing was done"),
-                false => Error::timeout("a shard has not answered in time"),
-            },
-        )
+        if outputs.is_empty() && errors.iter().all(Error::is_definite) {
+            Err(Error::temporarily_unavailable(
+                "no shard has a leader; nothing was done",
+            ))
+        } else {
+            Err(Error::timeout("a shard has not answered in time"))
+        }
     }
 
     /// Recovers open orders of the shards that this node leads.
@@ -190,7 +193,7 @@ impl<R: Replicas> ShopNode<R> {
             for form in self.recovery().due(self.replicas().open_orders(cx)) {
                 let node = self.clone();
                 cx.spawn_with(async move |cx| {
-                    // If this fails, the order is open at the next look, too.
+                    // If this fails, the order is open in the next scan too.
                     let _ = node.conclude(&cx, &form, node.deadline()).await;
                     node.recovery().running.borrow_mut().remove(&form.order);
                 });

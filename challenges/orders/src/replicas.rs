@@ -1,4 +1,4 @@
-//! The replicas of shards on one node, and what they can do, however they are kept alike.
+//! The replicas of shards on one node, behind one interface for all ways of replicating them.
 
 use std::rc::Rc;
 
@@ -46,7 +46,7 @@ pub(crate) trait Replicas: 'static {
     /// Notes that the leader of a shard has not answered a request.
     fn suspect_leader(&self, _shard: ShardId) {}
 
-    /// Returns the orders of shards that this node leads which are not brought to their end.
+    /// Returns the open orders of the shards that this node leads.
     fn open_orders(&self, cx: &Context) -> Vec<Rc<OrderForm>>;
 
     /// Runs the replicas, in the background of the node.

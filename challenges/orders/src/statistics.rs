@@ -23,7 +23,7 @@ const ROUND_INTERVAL: Duration = Duration::from_secs(1);
 pub struct Sales {
     /// Number of accepted orders.
     pub orders: u64,
-    /// Number of pieces.
+    /// Number of items.
     pub sold: u64,
 }
 

@@ -7,7 +7,7 @@ use raft::Disk;
 use crate::archive::Files;
 use crate::{Options, Orders};
 
-/// Who has the stock, and how orders are sold: the steps of the lesson, in its order.
+/// How the stock is replicated and orders commit: the steps of the lesson, in order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Strategy {
     /// One node holds the stock. The shop is unavailable if that node dies.

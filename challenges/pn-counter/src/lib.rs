@@ -1,10 +1,10 @@
 //! A counter that goes up and down without coordination.
 //!
-//! The solution is built in steps, each of which answers a failure of the one before. The README tells
-//! why; read the code in the same order:
+//! The solution is built in steps, each of which fixes a failure of the previous one. The README explains them. Read
+//! the code in the same order:
 //!
 //! 1. [`node`], which answers clients;
-//! 2. [`steps`], which say what nodes tell each other: `changes`, `retry`, `totals`, `merge`, `rounds`.
+//! 2. [`steps`], which decide what nodes send each other: `changes`, `retry`, `totals`, `merge`, `rounds`.
 //!
 //! The last step is the solution, [`PnCounter`]. The crate [`dissemination`] delivers its totals.
 

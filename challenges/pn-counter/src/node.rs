@@ -1,9 +1,9 @@
-//! The node of all steps: it answers clients at once.
+//! The node that all steps share. It replies to clients immediately.
 
 use glomers::prelude::*;
 use serde::de::DeserializeOwned;
 
-/// What a step decides: what nodes tell each other about the counter.
+/// A way to replicate the counter.
 #[allow(
     async_fn_in_trait,
     reason = "nodes are single-threaded, so no bound is missing"
@@ -12,16 +12,16 @@ pub trait Step: 'static {
     /// A message from node to node, of type `gossip`.
     type Message: DeserializeOwned + 'static;
 
-    /// Adds what a client has sent.
+    /// Applies a client's addition.
     fn add(&self, delta: i64, cx: &Context);
 
-    /// Takes a message from another node.
+    /// Handles a message from another node.
     fn receive(&self, message: Self::Message, cx: &Context);
 
     /// Returns the counter as this node knows it.
     fn value(&self) -> i64;
 
-    /// Returns what people who watch this node see.
+    /// Returns the state that the player and the book display.
     fn state(&self, _cx: &Context) -> Value {
         json!({ "value": self.value() })
     }
@@ -60,7 +60,7 @@ pub enum Reply {
     GossipOk {},
 }
 
-/// A node that counts as a step decides.
+/// A node that replicates its counter with a step.
 pub struct StepNode<S>(pub S);
 
 impl<S: Step> Node for StepNode<S> {

@@ -11,7 +11,7 @@ use crate::steps::retry::Retry;
 use crate::steps::totals::Totals;
 use crate::{PnCounter, ROUND};
 
-/// What nodes tell each other: the steps of the lesson, in its order.
+/// What nodes send each other: the steps of the lesson, in order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Strategy {
     /// Send each delta once. Wrong: a lost message loses the delta.

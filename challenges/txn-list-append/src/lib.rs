@@ -1,11 +1,11 @@
 //! Strictly serializable transactions over lists: each takes effect at one moment between its
 //! request and its reply.
 //!
-//! The solution is built in steps, each of which answers a failure of the one before. The README tells why; read
+//! The solution is built in steps, each of which fixes a failure of the previous one. The README explains them. Read
 //! the code in the same order:
 //!
 //! 1. [`lists`], the database on one machine, and [`node`], which answers clients;
-//! 2. [`steps`], which say where the lists are, and when a transaction takes effect: `keys`, `whole`, `root`;
+//! 2. [`steps`], which decide where the lists are stored and how transactions commit: `keys`, `whole`, `root`;
 //! 3. [`OnLog`], the solution, whose hard part is the crate [`raft`].
 
 pub mod lists;

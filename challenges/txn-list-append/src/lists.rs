@@ -66,8 +66,8 @@ impl StateMachine for Lists {
     type Command = Transaction;
     type Output = Transaction;
 
-    /// Executes the micro-operations in order. The log executes one transaction at a time, so no
-    /// other transaction comes in between.
+    /// Executes the micro-operations in order. Entries are applied one at a time, so transactions
+    /// never interleave.
     fn apply(&mut self, txn: &Transaction) -> Transaction {
         txn.iter().map(|op| self.execute(op)).collect()
     }

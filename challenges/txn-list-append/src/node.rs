@@ -4,7 +4,7 @@ use glomers::prelude::*;
 
 use crate::lists::Transaction;
 
-/// A request of a client.
+/// A request from a client.
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Request {
@@ -26,7 +26,7 @@ pub enum Reply {
     },
 }
 
-/// What a step decides: where the lists are, and when a transaction takes effect.
+/// A way to store the lists and commit transactions.
 #[allow(
     async_fn_in_trait,
     reason = "nodes are single-threaded, so no bound is missing"
@@ -36,7 +36,7 @@ pub trait Step: 'static {
     async fn execute(&self, txn: Transaction, cx: &Context) -> Result<Transaction>;
 }
 
-/// A node that executes transactions as a step decides, and remembers nothing.
+/// A stateless node that executes transactions with a step.
 pub struct StepNode<S>(pub S);
 
 impl<S: Step> Node for StepNode<S> {

@@ -9,7 +9,7 @@ use crate::steps::keys::Keys;
 use crate::steps::whole::Whole;
 use crate::{OnLog, OnRoot};
 
-/// Where the lists are, and when a transaction takes effect: the steps of the lesson, in its order.
+/// How lists are stored and transactions commit: the steps of the lesson, in order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Strategy {
     /// Store each list under its own key in lin-kv. Wrong: clients see partial transactions.

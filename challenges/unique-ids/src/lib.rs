@@ -1,10 +1,10 @@
-//! Challenge 2: ids that are unique without communication.
+//! Challenge 2: IDs that are unique without coordination.
 //!
-//! The solution is built in steps, each of which answers a failure of the one before. The README tells
-//! why; read the code in the same order:
+//! The solution is built in steps, each of which fixes a failure of the previous one. The README explains them. Read
+//! the code in the same order:
 //!
 //! 1. [`node`], which answers clients;
-//! 2. [`steps`], which say what an id consists of: `count`, `node_count`, `clock`, `timestamp`;
+//! 2. [`steps`], which build the IDs: `count`, `node_count`, `clock`, `timestamp`;
 //! 3. [`UniqueIds`], the solution.
 
 pub mod node;

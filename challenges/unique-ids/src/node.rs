@@ -2,11 +2,11 @@
 
 use glomers::prelude::*;
 
-/// A request of a client.
+/// A request from a client.
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Request {
-    /// Asks for a new id.
+    /// Asks for a new ID.
     Generate,
 }
 
@@ -14,20 +14,20 @@ pub enum Request {
 #[derive(Serialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum Reply {
-    /// Answers a `generate`.
+    /// The reply to `generate`.
     GenerateOk {
-        /// The id.
+        /// The ID.
         id: String,
     },
 }
 
-/// What a step decides: what an id consists of.
+/// A way to build IDs.
 pub trait Step: 'static {
-    /// Returns the next id.
+    /// Returns the next ID.
     fn generate(&self, cx: &Context) -> String;
 }
 
-/// A node that issues the ids of a step.
+/// A node that issues the IDs of a step.
 pub struct StepNode<S>(pub S);
 
 impl<S: Step> Node for StepNode<S> {

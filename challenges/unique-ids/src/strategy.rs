@@ -10,7 +10,7 @@ use crate::steps::count::Count;
 use crate::steps::node_count::NodeCount;
 use crate::steps::timestamp::Timestamp;
 
-/// What an id consists of: the steps of the lesson, in its order.
+/// How IDs are built: the steps of the lesson, in order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Strategy {
     /// A counter. Wrong: all nodes generate the same ids.
@@ -30,7 +30,7 @@ impl Strategy {
     ///
     /// # Errors
     ///
-    /// For [`Incarnation`](Self::Incarnation) those of [`UniqueIds::new`].
+    /// [`Incarnation`](Self::Incarnation) has the errors of [`UniqueIds::new`].
     pub fn node(self, cx: &Context) -> Result<AnyNode> {
         Ok(match self {
             Self::Count => AnyNode::new(StepNode(Count::default())),

@@ -1,4 +1,4 @@
-//! Challenge: @NAME@, in steps. The README tells how each follows from the failure of the one before.
+//! Challenge: @NAME@, in steps. The README explains how each step fixes a failure of the previous one.
 
 pub mod steps;
 
@@ -8,7 +8,7 @@ use glomers::{AnyNode, Context};
 /// The steps, in the order of the lesson. The last one is the solution.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Strategy {
-    /// Answer at once.
+    /// Reply immediately.
     First,
 }
 

@@ -1,4 +1,4 @@
-//! The steps of the lesson, one file each. They decide how a [`StepNode`](crate::node::StepNode) passes elements on.
+//! The steps of the lesson, one file each. They decide how a [`StepNode`](crate::node::StepNode) replicates elements.
 
 pub mod once;
 pub mod retry;

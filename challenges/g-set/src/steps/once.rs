@@ -1,4 +1,6 @@
-//! Step 1: send every element to all other nodes, once. **Wrong**: a lost message is a lost element.
+//! Step 1: send every element to all other nodes, once.
+//!
+//! **Wrong**: if a message is lost, its receiver never gets the element.
 
 use glomers::prelude::*;
 
@@ -12,7 +14,7 @@ pub struct Element {
     pub element: i64,
 }
 
-/// Sends each element by itself and does not look back.
+/// Sends each element in its own message, without retries.
 pub struct Once;
 
 impl Step for Once {

@@ -1,12 +1,14 @@
-//! Step 2: repeat every element until it is acknowledged. It may arrive twice, which does not change a set. But every
-//! element takes two messages for each other node.
+//! Step 2: an operation-based CRDT, which retries every element until it is acknowledged.
+//!
+//! An element may arrive twice, which is harmless because insertion is idempotent. Each element costs two messages per
+//! peer.
 
 use glomers::prelude::*;
 
 use crate::node::Step;
 use crate::steps::once::Element;
 
-/// Sends each element by itself, until it is acknowledged.
+/// Sends each element in its own message, until it is acknowledged.
 pub struct Retry;
 
 impl Step for Retry {

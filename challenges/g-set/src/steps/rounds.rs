@@ -1,17 +1,16 @@
-//! Step 4, the solution: send only the elements that the receiver lacks, over a star and in rounds.
+//! Step 4, the solution: a delta-state CRDT, which sends only the elements that the receiver lacks.
 //!
-//! The union of sets depends neither on their order nor on repetition. So a node adds the elements
-//! of its clients at once and sends them to the other nodes later, and all nodes end with the same
-//! set. This is a G-set, the simplest conflict-free replicated data type. The crate
-//! [`dissemination`] delivers the elements.
+//! Set union is commutative, associative and idempotent. A node can therefore insert its clients' elements immediately
+//! and replicate them later, and all replicas converge. The [`dissemination`] crate delivers the elements through a hub,
+//! in rounds.
 
 use dissemination::{Dissemination, Gossip, Windows};
 use glomers::prelude::*;
 
 use crate::node::{Set, Step, StepNode};
 
-/// The time between two rounds. At 100 ms per hop, half of all elements are known everywhere within
-/// a second even by the longest way round a partition; DESIGN.md derives it.
+/// The time between two rounds. At 100 ms per hop, the median element reaches all nodes within a
+/// second, even on the longest path around a partition. DESIGN.md derives the value.
 pub const ROUND: Duration = Duration::from_millis(400);
 
 /// One incarnation of a node that holds a set.
@@ -35,8 +34,8 @@ impl Step for Rounds {
     }
 
     fn elements(&self, gossip: Gossip<i64>, cx: &Context) -> impl IntoIterator<Item = i64> {
-        let news = self.0.handle(cx.sender(), gossip);
-        news.into_iter().map(|(_, element)| element)
+        let delta = self.0.handle(cx.sender(), gossip);
+        delta.into_iter().map(|(_, element)| element)
     }
 
     async fn background(&self, _: &Set, cx: &Context) {

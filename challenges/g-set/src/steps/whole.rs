@@ -1,5 +1,6 @@
-//! Step 3: send the whole set, again and again. No message needs an acknowledgement, since the next one says it all. But
-//! the messages grow with the set.
+//! Step 3: a state-based CRDT, which sends the whole set periodically (anti-entropy).
+//!
+//! No message needs an acknowledgement, because the next one includes it. But the messages grow with the set.
 
 use std::collections::BTreeSet;
 use std::rc::Rc;
@@ -19,7 +20,7 @@ pub struct Elements {
     pub elements: Rc<BTreeSet<i64>>,
 }
 
-/// Sends everything that the node knows.
+/// Sends the whole set to every peer.
 pub struct Whole;
 
 impl Step for Whole {

@@ -1,23 +1,22 @@
-//! `best`: jobs wait at their entry, the short ones first, until a slot is free.
+//! Step 4, `best`: jobs wait unassigned, short ones first, until a slot is free.
 //!
-//! - *Late binding*: a job that waits is bound to no worker, so no slot idles while jobs queue
-//!   elsewhere. A job leaves when a slot will be free as it arrives: sizes are known, so the node knows
-//!   when each slot ends. This is the idea of join-idle-queue, with the moment known in advance.
-//! - *Short first, with ageing*: jobs are ordered by arrival plus [`SLOWDOWN_LIMIT`] times their work.
-//! - *Room for short jobs*: a job cannot be interrupted, so long ones may not fill all slots.
-//! - *One place to wait*: a node that has no free slot passes its jobs to the node that places the
-//!   most, whose knowledge is freshest. That node is not elected: it is the one that clients use most.
+//! - *Late binding*: a waiting job is not assigned to a worker, so no slot idles while jobs queue elsewhere. Job sizes
+//!   tell the node when each slot will be free, and it sends a job so that it arrives just then.
+//! - *One queue*: a node without a free slot passes its jobs to the dispatcher. That is the node that places the most
+//!   jobs, so its information is freshest. It is not elected.
+//! - *Short jobs first*: jobs are ordered by a deadline, their arrival plus [`SLOWDOWN_LIMIT`] times their running time.
+//! - *Room for short jobs*: a job cannot be interrupted, so long jobs may occupy only [`LONG_SHARE`] of the slots.
 
 use std::time::Duration;
 
 use glomers::Random;
 use tokio::time::Instant;
 
-use super::{ARRIVE_EARLY, Choice, Job, Policy, Situation};
+use super::{ARRIVE_EARLY, Candidate, Choice, Job, Policy, Situation};
 use crate::message::Mode;
 
 /// A waiting job is due at this multiple of its work after its arrival. Measured at 70 and 90 % load:
-/// at 4, long jobs delay short ones as soon as work comes faster than it is done; without a limit it is
+/// at 4, long jobs delay short ones as soon as the cluster is overloaded; without a limit it is
 /// shortest job first, and long jobs starve for as long as that lasts.
 const SLOWDOWN_LIMIT: u32 = 32;
 
@@ -28,7 +27,7 @@ const LONG_UNITS: u64 = 10;
 /// than the share of work that long jobs are, these never catch up.
 const LONG_SHARE: f64 = 0.4;
 
-/// Orders jobs by their due times and sends each when a slot is free.
+/// Orders jobs by their deadlines and sends each when a slot is free.
 pub struct Best;
 
 impl Policy for Best {
@@ -36,7 +35,8 @@ impl Policy for Best {
         let Situation {
             now, me, workers, ..
         } = *situation;
-        let end = |worker: &&super::Candidate| {
+        // Choose the worker that would finish the job first. In a tie, prefer this node.
+        let end = |worker: &&Candidate| {
             let end = worker.start(now) + worker.service_time(job.units) + worker.one_way;
             (end, worker.position != me)
         };
@@ -52,7 +52,7 @@ impl Policy for Best {
     }
 
     fn due(&self, job: &Job) -> Instant {
-        // The speed of workers does not matter for the order; 5 ms per unit is the bench's default.
+        // Deadlines only order the queue, so they assume the workload's default of 5 ms per unit.
         let work = Duration::from_millis(5 * job.units);
         job.arrived_at + work * SLOWDOWN_LIMIT
     }
@@ -62,7 +62,8 @@ impl Policy for Best {
     }
 }
 
-/// Whether fewer slots than the share of long jobs are busy for as long as a long job at least.
+/// Returns whether another long job may start. A slot counts while it has more than
+/// [`LONG_UNITS`] of work left.
 fn has_room_for_long(situation: &Situation<'_>) -> bool {
     let slots: usize = situation.workers.iter().map(|w| w.free_at.len()).sum();
     let busy = situation.workers.iter().map(|worker| {

@@ -1,8 +1,7 @@
 //! `least-connections`: the worker with the fewest unanswered jobs of this node.
 //!
-//! The count includes what waits, so a worker that is slow or has long jobs gets fewer new ones. But
-//! a count is not work, a node counts only its own jobs, and it takes small workers for equal to large
-//! ones.
+//! The count includes queued jobs, so a worker that is slow or has long jobs gets fewer new ones. But it
+//! ignores job sizes, the jobs of other nodes, and the capacity of workers.
 
 use glomers::Random;
 

@@ -1,4 +1,4 @@
-//! `least-response-time`: the worker that answered fastest of late.
+//! `least-response-time`: the worker that answered fastest recently.
 //!
 //! The cost of a worker is the peak EWMA of its response times, as in Finagle and Linkerd, times the
 //! jobs that it would then have to answer. A slow answer counts at once and is forgotten slowly. Where

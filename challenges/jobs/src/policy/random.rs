@@ -1,7 +1,7 @@
-//! `random`: any worker.
+//! Step 1, `random`: any worker.
 //!
-//! It needs no state, and balances well where jobs are many, short and alike. It ignores both the
-//! load and the capacity of workers: a worker with fewer slots than its share is overloaded for good.
+//! It needs no state, and balances well if jobs are numerous, short and similar. It ignores the load and the capacity of
+//! workers, so a worker with too few slots stays overloaded.
 
 use glomers::Random;
 
@@ -12,6 +12,7 @@ pub struct Uniform;
 
 impl Policy for Uniform {
     fn place(&mut self, _: &Job, situation: &Situation<'_>, rng: &mut Random<'_>) -> Choice {
+        // All workers tie on the empty key, and `least` breaks ties at random.
         situation.least(rng, |_| ())
     }
 }

@@ -1,7 +1,7 @@
-//! `round-robin`: one worker after the other.
+//! Step 2, `round-robin`: each worker in turn.
 //!
-//! It spreads the *number* of jobs evenly, which is enough if jobs and workers are alike. Every node
-//! counts on its own, and neither sizes nor capacities matter.
+//! It spreads the *number* of jobs evenly, which is enough if jobs and workers are all alike. Every node keeps its own
+//! position in the rotation, and ignores sizes and capacities.
 
 use glomers::Random;
 

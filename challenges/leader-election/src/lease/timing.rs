@@ -2,8 +2,10 @@
 
 use std::time::Duration;
 
-/// The largest difference between the rates of two monotonic clocks that leases survive: 1 %. The
-/// crystals of ordinary machines differ by at most 0.02 %, and NTP adjusts rates by at most 0.05 %.
+/// The largest difference between the rates of two monotonic clocks that leases survive: 1%.
+///
+/// Ordinary crystals differ by at most 0.02%, and ntpd adjusts the rate by at most 0.05%. chrony may adjust it by 8.3%
+/// unless its `maxslewrate` is lowered.
 pub const CLOCK_RATE_ERROR: f64 = 0.01;
 
 /// The times of the protocol.
@@ -18,14 +20,14 @@ pub struct Timing {
     /// Period of renewals. Shorter costs messages; longer leaves less time for a round trip before
     /// the lease runs out.
     pub renew_interval: Duration,
-    /// Time after which the leader repeats a renewal to every voter that has not acknowledged it,
+    /// Time after which the leader retries a renewal to every voter that has not acknowledged it,
     /// if no majority has.
     pub retry_interval: Duration,
     /// Shortest time for which a candidate waits for a majority, and for which a voter gives way to
     /// a candidate. A random time of up to the same length is added.
     pub election_timeout: Duration,
     /// Time by which the candidacies of successive nodes are staggered. Longer than the time that a
-    /// message takes, so that only one node stands for election.
+    /// message takes, so that only one node becomes a candidate.
     pub stagger: Duration,
 }
 

@@ -1,5 +1,6 @@
-//! Step 1: a copy at every node, which tells the others of its changes. **Wrong**: a read can be older than one that
-//! another client has already had.
+//! Step 1: asynchronous replication. Every node has a replica, and sends its changes to the other nodes.
+//!
+//! **Wrong**: a node that has not received a change yet serves stale reads.
 
 use std::cell::RefCell;
 
@@ -9,7 +10,7 @@ use raft::ExactJson;
 use crate::node::{Operation, Step, deliver};
 use crate::registers::Registers;
 
-/// Performs each operation where it arrives.
+/// Applies each operation at the node that receives it.
 #[derive(Default)]
 pub struct Copies(RefCell<Registers>);
 
@@ -39,7 +40,7 @@ impl Step for Copies {
     }
 
     fn receive(&self, Copy { change }: Copy, _cx: &Context) -> Copied {
-        // What one copy allowed, another may refuse: they have already parted.
+        // A compare-and-set can fail here after it succeeded at the sender. The replicas have then diverged.
         let _ = change.on(&mut self.0.borrow_mut());
         Copied {}
     }

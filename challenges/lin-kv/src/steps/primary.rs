@@ -1,4 +1,6 @@
-//! Step 2: one node, the *primary*, performs all operations. So there is one truth, but it dies with its node.
+//! Step 2: one node, the *primary*, executes all operations.
+//!
+//! This is linearizable, but the store is unavailable while the primary is down, and its data is lost in a crash.
 
 use std::cell::RefCell;
 
@@ -8,11 +10,11 @@ use raft::ExactJson;
 use crate::node::{Operation, Step, forward};
 use crate::registers::Registers;
 
-/// Lets the first node perform every operation.
+/// Executes every operation at the first node.
 #[derive(Default)]
 pub struct Primary(RefCell<Registers>);
 
-/// Nodes say nothing to each other but what clients ask.
+/// This step has no messages of its own. Nodes only forward operations.
 #[derive(Serialize, Deserialize)]
 pub enum Nothing {}
 

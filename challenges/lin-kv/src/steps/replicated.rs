@@ -1,8 +1,7 @@
-//! Step 6: the package `raft`. What a node stores survives it, and a read needs no place in the log.
+//! Step 6, the solution: the [`raft`] crate, which persists its log and serves reads without log entries.
 //!
-//! The package gives every node the same commands in the same order, exactly once. This crate
-//! adds a store on one machine, and chooses a path for each request: a change enters the log, and a
-//! read asks how far the log must be applied.
+//! The crate applies the same commands in the same order on every node, exactly once. This file only chooses a path
+//! for each request: a change enters the log, and a read waits for a read index.
 
 use std::time::Duration;
 

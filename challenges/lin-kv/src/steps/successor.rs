@@ -1,12 +1,13 @@
-//! Step 3: every node has a copy of what the primary knows, and the next one takes over when the primary is silent.
-//! **Wrong**: a node that is cut off is silent, too, and then there are two.
+//! Steps 3 and 4: primary-backup replication. Every node has a replica, and the next node in the list takes over when
+//! the primary's heartbeats stop.
 //!
-//! The time of each primary has a number, its *view*. Views go round the list of nodes, so a view has only one primary.
-//! A node that knows a later view refuses everything from an earlier one.
+//! Each primary has a number, its *view*. Views rotate through the node list, so a view has only one primary. A node
+//! rejects messages from views before its own.
 //!
-//! Step 4 is the same program with one more demand: a majority has to answer. Two majorities share a node, and that node
-//! knows the later view. So there cannot be two primaries with a majority, and the later one learns all that the earlier one
-//! has acknowledged.
+//! Step 3 is **wrong**: a partitioned primary is silent too, so a partition causes split brain.
+//!
+//! Step 4 also requires replies from a quorum. Any two quorums share a node, and that node knows the later view. So only
+//! one primary can reach a quorum, and a new primary learns everything that its predecessor acknowledged.
 
 use std::cell::{Cell, RefCell};
 
@@ -18,28 +19,29 @@ use tokio::time::Instant;
 use crate::node::{Operation, Step, ask, forward};
 use crate::registers::Registers;
 
-/// The time between two signs of life of the primary.
-const HEARTBEAT: Duration = Duration::from_millis(100);
+/// The interval between the primary's heartbeats.
+const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(100);
 
-/// The time after which a node that does not answer is taken for dead.
+/// How long the primary waits for a backup before it continues without it.
 const REPLY_TIMEOUT: Duration = Duration::from_millis(300);
 
-/// The silence after which the next node takes over. The one after it waits twice as long, and so on.
-const SILENCE: Duration = Duration::from_millis(500);
+/// The time without a heartbeat after which the next node takes over. The one after it waits twice as long, and so on.
+const TAKEOVER_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// Lets one node after the other be the primary.
+/// A primary or a backup.
 pub struct Successor {
-    /// The number of other nodes that have to answer the primary.
-    answers_min: usize,
+    /// The number of other nodes that must reply to the primary.
+    required_replies: usize,
     /// The latest view that this node knows.
     view: Cell<u64>,
-    /// Whether this node is the primary, and knows what the last one knew.
+    /// Whether this node is the primary, and has recovered its predecessor's state.
     is_primary: Cell<bool>,
-    copy: RefCell<Copy>,
-    heard: Cell<Instant>,
+    replica: RefCell<Copy>,
+    /// When this node last heard from a primary.
+    last_heard: Cell<Instant>,
 }
 
-/// The registers as a primary had them.
+/// A replica of the registers. Of two replicas, the one with the greater view and version is later.
 #[derive(Clone, Default, Serialize, Deserialize)]
 pub struct Copy {
     view: u64,
@@ -48,74 +50,74 @@ pub struct Copy {
     registers: Registers,
 }
 
-/// What the primary says.
+/// A request from the primary.
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Message {
-    /// This is what I know.
+    /// The primary's state, which also serves as its heartbeat.
     Copy(Copy),
-    /// I take over; what do you know?
+    /// Starts a view, and asks for the receiver's replica.
     TakeOver {
         /// The view that begins.
         view: u64,
     },
 }
 
-/// What the others answer.
+/// A backup's reply.
 #[derive(Serialize, Deserialize)]
 pub struct Answer {
-    /// The latest view that the node knows. If it is later than that of the message, the message is refused.
+    /// The latest view that the node knows. If it is later than that of the message, the message was rejected.
     view: u64,
-    /// What the node knows, for a new primary.
+    /// The backup's replica, in a reply to `TakeOver`.
     copy: Option<Copy>,
 }
 
 impl Successor {
-    /// Creates a node of step 3, in which no one has to answer.
+    /// Creates a node of step 3, which needs no replies.
     pub fn alone() -> Self {
-        Self::with_answers(0)
+        Self::requiring(0)
     }
 
     /// Creates a node of step 4.
     pub fn with_majority(cx: &Context) -> Self {
-        // With the primary itself, these are more than half.
-        Self::with_answers(cx.nodes().len() / 2)
+        // With the primary itself, these are a quorum.
+        Self::requiring(cx.nodes().len() / 2)
     }
 
-    fn with_answers(answers_min: usize) -> Self {
+    fn requiring(required_replies: usize) -> Self {
         Self {
-            answers_min,
+            required_replies,
             view: Cell::default(),
             is_primary: Cell::default(),
-            copy: RefCell::default(),
-            heard: Cell::new(Instant::now()),
+            replica: RefCell::default(),
+            last_heard: Cell::new(Instant::now()),
         }
     }
 
-    /// Sends all others a message of this view, and waits until each has answered or is taken for dead. Returns the copies in
-    /// their answers.
-    async fn ask_all(&self, view: u64, message: &Message, cx: &Context) -> Result<Vec<Copy>> {
+    /// Sends a message to all other nodes, and waits until each has replied or timed out. Returns the
+    /// replicas in their replies.
+    async fn call_all(&self, view: u64, message: &Message, cx: &Context) -> Result<Vec<Copy>> {
         let peers = cx.peers().iter();
         let calls: Vec<_> = peers
             .map(|peer| ask::<Answer>(peer, message, REPLY_TIMEOUT, cx))
             .collect();
-        let mut answers = Vec::new();
+        let mut replies = Vec::new();
         for call in calls {
-            answers.extend(call.await);
+            replies.extend(call.await);
         }
-        let latest = answers.iter().map(|answer| answer.view).max();
+        let latest = replies.iter().map(|reply| reply.view).max();
         if let Some(latest) = latest.filter(|latest| *latest > view) {
-            self.enter(latest);
+            self.enter_view(latest);
             return Err(Error::timeout("another node has taken over"));
         }
-        if answers.len() < self.answers_min {
-            return Err(Error::timeout("too few nodes have answered"));
+        if replies.len() < self.required_replies {
+            return Err(Error::timeout("too few nodes have replied"));
         }
-        Ok(answers.into_iter().filter_map(|a| a.copy).collect())
+        Ok(replies.into_iter().filter_map(|reply| reply.copy).collect())
     }
 
-    /// Follows the primary of a view, unless this node knows a later one.
-    fn enter(&self, view: u64) {
+    /// Adopts a later view. A primary of an earlier view steps down.
+    fn enter_view(&self, view: u64) {
         if view > self.view.get() {
             self.view.set(view);
             self.is_primary.set(false);
@@ -128,30 +130,30 @@ impl Successor {
         while primary(view, cx) != cx.id() {
             view += 1;
         }
-        self.enter(view);
-        let Ok(copies) = self.ask_all(view, &Message::TakeOver { view }, cx).await else {
+        self.enter_view(view);
+        let Ok(replicas) = self.call_all(view, &Message::TakeOver { view }, cx).await else {
             return;
         };
         if self.view.get() > view {
             return;
         }
-        let mut copy = self.copy.borrow_mut();
-        for other in copies {
-            if (other.view, other.version) > (copy.view, copy.version) {
-                *copy = other;
+        let mut own = self.replica.borrow_mut();
+        for other in replicas {
+            if (other.view, other.version) > (own.view, own.version) {
+                *own = other;
             }
         }
-        copy.view = view;
+        own.view = view;
         self.is_primary.set(true);
     }
 
-    /// The silence after which it is this node's turn.
-    fn patience(&self, cx: &Context) -> Duration {
+    /// Returns how long this node waits for a heartbeat before it takes over.
+    fn takeover_timeout(&self, cx: &Context) -> Duration {
         let nodes = cx.nodes();
-        let place = nodes.iter().position(|node| **node == *cx.id());
-        let place = place.expect("a node is in the list of nodes");
-        let turns = (nodes.len() + place - self.view.get() as usize % nodes.len()) % nodes.len();
-        SILENCE * turns as u32
+        let position = nodes.iter().position(|node| **node == *cx.id());
+        let position = position.expect("a node is in the list of nodes");
+        let turns = (nodes.len() + position - self.view.get() as usize % nodes.len()) % nodes.len();
+        TAKEOVER_TIMEOUT * turns as u32
     }
 }
 
@@ -174,12 +176,12 @@ impl Step for Successor {
             return Err(Error::temporarily_unavailable("this node is taking over"));
         }
         let (outcome, copy) = {
-            let mut copy = self.copy.borrow_mut();
+            let mut copy = self.replica.borrow_mut();
             copy.version += 1;
             (operation.on(&mut copy.registers), copy.clone())
         };
-        // A read has to wait, too: only the others know whether this node is still the primary.
-        self.ask_all(view, &Message::Copy(copy), cx).await?;
+        // A read must wait too, because only the other nodes know whether this node is still the primary.
+        self.call_all(view, &Message::Copy(copy), cx).await?;
         outcome
     }
 
@@ -188,9 +190,9 @@ impl Step for Successor {
         let view = *view;
         let mut copy = None;
         if view >= self.view.get() {
-            self.enter(view);
-            self.heard.set(Instant::now());
-            let mut own = self.copy.borrow_mut();
+            self.enter_view(view);
+            self.last_heard.set(Instant::now());
+            let mut own = self.replica.borrow_mut();
             match message {
                 Message::Copy(new) if (new.view, new.version) > (own.view, own.version) => {
                     *own = new
@@ -208,10 +210,10 @@ impl Step for Successor {
     async fn background(&self, cx: &Context) {
         loop {
             if self.is_primary.get() {
-                let copy = self.copy.borrow().clone();
-                // If another node has taken over, this one knows it now.
-                let _ = self.ask_all(copy.view, &Message::Copy(copy), cx).await;
-            } else if self.heard.get().elapsed() >= self.patience(cx) {
+                let copy = self.replica.borrow().clone();
+                // A failed heartbeat needs no handling: `call_all` has adopted any later view.
+                let _ = self.call_all(copy.view, &Message::Copy(copy), cx).await;
+            } else if self.last_heard.get().elapsed() >= self.takeover_timeout(cx) {
                 self.take_over(cx).await;
             }
             cx.show(|| {
@@ -220,9 +222,9 @@ impl Step for Successor {
                 } else {
                     "backup"
                 };
-                json!({"role": role, "view": self.view.get(), "has": self.copy.borrow().registers.words()})
+                json!({"role": role, "view": self.view.get(), "has": self.replica.borrow().registers.words()})
             });
-            cx.sleep(HEARTBEAT).await;
+            cx.sleep(HEARTBEAT_INTERVAL).await;
         }
     }
 }

@@ -97,7 +97,8 @@ impl Group {
         self.wake(now);
     }
 
-    /// Proposes a command; `None` if this node does not lead the group.
+    /// Appends a command to the log. The receiver gets its output when the entry is applied.
+    /// Returns `None` if this node is not the leader.
     pub(super) fn propose(
         &mut self,
         now: Duration,

@@ -230,7 +230,7 @@ impl Groups {
         }
     }
 
-    /// Returns what people who watch this node see: its role in each shard, and the stock there.
+    /// Returns the state that the player and the book display: this node's role in each shard, and the stock there.
     fn shown(&self) -> Value {
         let groups = self.groups.borrow();
         let shards = groups.iter().map(|(shard, group)| {

@@ -1,7 +1,9 @@
-//! Primary copies without consensus: one replica of a shard, the primary, executes all commands, and the others follow.
+//! Primary-backup replication without consensus. One replica of a shard, the primary, executes all commands, and the
+//! backups follow.
 //!
-//! A [`Step`] says who is primary, and when a client learns an outcome. Both that there are take silence for death. Two nodes that do not hear each other may both be primary and sell the same pieces, and when they hear each other
-//! again, one copies the state of the other.
+//! A [`Step`] chooses the primary, and decides when the client gets its reply. Both steps assume that a silent node has
+//! crashed. A partition can therefore cause split brain, in which two primaries sell the same items. When it heals, one
+//! of them overwrites its state with the other's.
 
 mod replica;
 
@@ -24,10 +26,10 @@ use crate::shop::{Command, OrderForm, Output, Shard, ShardId};
 /// Period of the heartbeats from every node to every other.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(400);
 
-/// A node that is silent for this time is taken for dead: two heartbeats in a row are missing.
+/// A node that is silent for this time is suspected. It has then missed two heartbeats.
 const SUSPECT_AFTER: Duration = Duration::from_secs(1);
 
-/// Time that a replica has for the acknowledgement of a command before it counts as not active.
+/// How long the primary waits for a backup to acknowledge a command before it suspects that backup.
 const REPLICATION_TIMEOUT: Duration = Duration::from_millis(250);
 
 /// Time for which a replica waits for the state of the primary.
@@ -77,16 +79,17 @@ struct PrimaryOk {
     answer: Answer,
 }
 
-/// What a step decides: who is primary, and when a client learns the outcome of a command.
+/// Chooses the primary, and decides when a client learns the outcome of a command.
 pub(crate) trait Step: 'static {
     /// Returns the primary of a shard with these members, as far as this node knows.
-    fn primary(&self, copies: &Copies, members: &[NodeId], cx: &Context) -> Option<NodeId>;
+    fn primary(&self, replicas: &PrimaryBackup, members: &[NodeId], cx: &Context)
+    -> Option<NodeId>;
 
     /// Passes a command on to the other replicas, and its output to the client.
-    fn finish(&self, copies: &Copies, executed: Executed, cx: &Context);
+    fn finish(&self, replicas: &PrimaryBackup, executed: Executed, cx: &Context);
 
     /// Begins to take part in a cluster that may have run for a while.
-    fn join(&self, copies: &Copies, cx: &Context);
+    fn join(&self, replicas: &PrimaryBackup, cx: &Context);
 
     /// Handles a message of the Bully algorithm.
     fn receive_bully(&self, _cx: &Context, _message: bully::Message) {}
@@ -103,7 +106,7 @@ pub(crate) struct Executed {
 
 /// The replicas of a node.
 #[derive(Clone)]
-pub(crate) struct Copies(Rc<Inner>);
+pub(crate) struct PrimaryBackup(Rc<Inner>);
 
 struct Inner {
     step: Box<dyn Step>,
@@ -115,7 +118,7 @@ struct Inner {
     is_ready: Cell<bool>,
 }
 
-impl Copies {
+impl PrimaryBackup {
     /// Creates empty replicas of the shards whose members include this node.
     pub(crate) fn new(
         cx: &Context,
@@ -178,7 +181,7 @@ impl Copies {
             .is_some_and(|leader| *leader == *cx.id())
     }
 
-    /// Returns whether another node was heard from lately.
+    /// Returns whether another node was heard from recently.
     pub(crate) fn is_live(&self, node: &NodeId) -> bool {
         let heard = self.0.heard.borrow();
         heard
@@ -246,8 +249,8 @@ impl Copies {
         }
     }
 
-    /// Sends a command to the other live replicas, and waits until they have executed it. One that does not answer in time
-    /// is live no longer.
+    /// Sends a command to the other live replicas, and waits until they have executed it. A replica that does not
+    /// reply in time is suspected.
     pub(crate) async fn replicate(&self, cx: &Context, executed: &Executed) {
         let request = Outgoing::Primary(executed.command.clone());
         let live = self.others(cx, executed.shard);
@@ -268,7 +271,7 @@ impl Copies {
     }
 }
 
-impl Replicas for Copies {
+impl Replicas for PrimaryBackup {
     fn propose(
         &self,
         cx: &Context,

@@ -2,10 +2,10 @@
 //!
 //! It does no I/O and depends only on the commands. Every command carries the id of what it changes,
 //! and the outcome stays with that id, so that applying a command again changes nothing and returns
-//! the same outcome. A node may therefore repeat any command whose outcome it does not know.
+//! the same outcome. A node may therefore retry any command whose outcome it does not know.
 //!
-//! Outcomes are kept for all ids that ever were. A shard does not need those in memory that no command
-//! asks for: its owner may take them out and put them back, which changes no outcome.
+//! Outcomes are kept forever, but not all in memory. A shard's owner may evict a record, and must restore
+//! it before a command needs it.
 
 mod record;
 mod shard;
@@ -22,10 +22,10 @@ pub use shard::{Product, Shard};
 /// Number of a shard, from 0 on.
 pub type ShardId = u32;
 
-/// Pieces of each product. Every product occurs once.
+/// Items of each product. Every product occurs once.
 pub type Quantities = Box<[(String, u64)]>;
 
-/// An order, with its lines grouped by shard. Any node that has it can bring the order to its end.
+/// An order, with its lines grouped by shard. Any node that has it can finish the order.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OrderForm {
     /// Id of the order.
@@ -60,13 +60,13 @@ impl OrderForm {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Command {
-    /// Adds pieces of a product, once for each restock id.
+    /// Adds items of a product, once for each restock id.
     Restock {
         /// Id of the restock.
         restock: String,
         /// Product that arrives.
         product: String,
-        /// Number of pieces.
+        /// Number of items.
         quantity: u64,
     },
     /// Registers an order at its home shard, and reserves what it takes from that shard. An order
@@ -75,7 +75,7 @@ pub enum Command {
     /// Reserves an order's products of this shard, all or none. If the order has no products of
     /// other shards, they are sold at once.
     Reserve(Rc<OrderForm>),
-    /// Turns a reservation into a sale, or gives the pieces back.
+    /// Turns a reservation into a sale, or gives the items back.
     Settle {
         /// Id of the order.
         order: String,

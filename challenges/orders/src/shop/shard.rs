@@ -11,13 +11,13 @@ use super::{Command, Order, OrderForm, Output, PaymentStatus, Record, ShardId};
 /// A product: its stock and what was sold of it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Product {
-    /// Pieces restocked minus pieces sold.
+    /// Items restocked minus items sold.
     pub stock: u64,
-    /// Pieces of the stock that undecided orders hold.
+    /// Items of the stock that undecided orders hold.
     pub reserved: u64,
     /// Number of accepted orders.
     pub orders: u64,
-    /// Number of pieces sold.
+    /// Number of items sold.
     pub sold: u64,
 }
 
@@ -29,8 +29,8 @@ pub struct Shard {
     /// What is stored under the ids of requests, by key. The owner may take records out that no
     /// command needs ([`evict`](Self::evict)).
     records: BTreeMap<String, Record>,
-    /// Orders that are not brought to their end: at the home shard until they are decided, at
-    /// another shard until it has settled its part.
+    /// The open orders. An order is open at its home shard until it is decided, and at another shard
+    /// until that shard has settled its part.
     open: BTreeMap<String, Rc<OrderForm>>,
     /// Nodes that have joined, in the order in which they did. Empty in most shards.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -91,7 +91,7 @@ impl Shard {
         self.products.iter()
     }
 
-    /// Returns the stock of all products in a line, for people who watch a node.
+    /// Returns the stock of all products in one line, which the player and the book display.
     pub fn stock_line(&self) -> String {
         let stock = self.products.iter();
         let stock = stock.map(|(name, product)| format!("{name} {}", product.stock));
@@ -118,8 +118,8 @@ impl Shard {
         self.records.len()
     }
 
-    /// Returns the records in memory that may be taken out, with their keys: all but those of orders
-    /// that are not brought to their end.
+    /// Returns the records in memory that may be taken out, with their keys: all but those of open
+    /// orders.
     pub fn closed_records(&self) -> impl Iterator<Item = (&String, &Record)> {
         let is_open = |key: &str| order_of(key).is_some_and(|order| self.open.contains_key(order));
         self.records.iter().filter(move |(key, _)| !is_open(key))
@@ -135,16 +135,17 @@ impl Shard {
         self.records.insert(key, record);
     }
 
-    /// Returns an order that is not brought to its end, as far as this shard knows.
+    /// Returns an order if it is open at this shard.
     pub fn open_order(&self, order: &str) -> Option<&Rc<OrderForm>> {
         self.open.get(order)
     }
 
-    /// Returns all orders that are not brought to their end, as far as this shard knows.
+    /// Returns all orders that are open at this shard.
     pub fn open_orders(&self) -> impl Iterator<Item = &Rc<OrderForm>> {
         self.open.values()
     }
 
+    /// Registers an order at its home shard, which also reserves its own part, if it has one.
     fn begin(&mut self, form: &Rc<OrderForm>) -> Output {
         let order = self.order_mut(&form.order);
         if let Some(accepted) = order.accepted {
@@ -159,8 +160,10 @@ impl Shard {
         Output::Reserved(is_reserved)
     }
 
+    /// Reserves this shard's part of an order, all of it or nothing. Returns the shard's vote.
     fn reserve(&mut self, form: &Rc<OrderForm>) -> bool {
         if let Some(part) = self.part(&form.order) {
+            // This is a retry. It gets the same vote, unless the order has been rejected since.
             return matches!(part, Part::Reserved | Part::Sold);
         }
         let quantities = || form.part(self.id).into_iter().flatten();
@@ -178,18 +181,20 @@ impl Shard {
         }
         self.set_part(&form.order, Part::Reserved);
         if !form.spans_shards() {
-            self.release(form, true);
+            // No other shard votes, so the items can be sold at once.
+            self.end_reservation(form, true);
         }
-        // The home shard may not know the order yet, so this shard makes sure that it learns of it.
+        // Keep the whole order, so that this shard can finish it if the coordinator crashes.
         self.open.insert(form.order.clone(), Rc::clone(form));
         true
     }
 
+    /// Applies the decision on an order to this shard's reservation.
     fn settle(&mut self, order: &str, accepted: bool) {
         let form = self.open.get(order).cloned();
         match (self.part(order), &form) {
-            (Some(Part::Reserved), Some(form)) => self.release(form, accepted),
-            // The order is released before its reservation arrives, which must then be refused.
+            (Some(Part::Reserved), Some(form)) => self.end_reservation(form, accepted),
+            // The rejection has overtaken the request to reserve, which must now be refused.
             (None, _) if !accepted => self.set_part(order, Part::Released),
             _ => {}
         }
@@ -198,8 +203,8 @@ impl Shard {
         }
     }
 
-    /// Ends a reservation, by a sale or without one.
-    fn release(&mut self, form: &OrderForm, is_sale: bool) {
+    /// Sells the reserved items, or makes them available again.
+    fn end_reservation(&mut self, form: &OrderForm, is_sale: bool) {
         for (product, quantity) in form.part(self.id).into_iter().flatten() {
             let product = self.products.entry(product.clone()).or_default();
             product.reserved -= quantity;
@@ -209,10 +214,7 @@ impl Shard {
                 product.orders += 1;
             }
         }
-        let part = match is_sale {
-            true => Part::Sold,
-            false => Part::Released,
-        };
+        let part = if is_sale { Part::Sold } else { Part::Released };
         self.set_part(&form.order, part);
     }
 

@@ -1,5 +1,6 @@
-//! Step 2: the node with the highest id has the stock, and the others have copies. **Wrong**: the nodes on both sides of a
-//! partition take the others for dead, and sell the same pieces.
+//! Step 2: primary-backup replication. The live node with the highest ID is the primary.
+//!
+//! **Wrong**: each side of a partition suspects the other and has its own primary, so both sell the same items.
 
 use std::rc::Rc;
 
@@ -7,7 +8,7 @@ use glomers::prelude::*;
 use leader_election::Bully;
 use leader_election::bully::Message;
 
-use crate::primary::{Copies, Executed, Step};
+use crate::primary::{Executed, PrimaryBackup, Step};
 
 /// Follows the coordinator of the Bully algorithm.
 pub(crate) struct HighestId(Rc<Bully>);
@@ -19,25 +20,25 @@ impl HighestId {
 }
 
 impl Step for HighestId {
-    fn primary(&self, _: &Copies, _: &[NodeId], cx: &Context) -> Option<NodeId> {
+    fn primary(&self, _: &PrimaryBackup, _: &[NodeId], cx: &Context) -> Option<NodeId> {
         self.0.leader(cx).map(|(leader, _)| leader)
     }
 
-    fn finish(&self, copies: &Copies, executed: Executed, cx: &Context) {
-        let copies = copies.clone();
+    fn finish(&self, replicas: &PrimaryBackup, executed: Executed, cx: &Context) {
+        let replicas = replicas.clone();
         cx.spawn_with(async move |cx| {
-            copies.replicate(&cx, &executed).await;
-            // The client is answered once all live nodes have a copy. It may have given up.
+            replicas.replicate(&cx, &executed).await;
+            // All live backups have the command. The client may have timed out by now.
             let _ = executed.client.send(executed.output);
         });
     }
 
-    fn join(&self, copies: &Copies, cx: &Context) {
-        let (bully, copies) = (Rc::clone(&self.0), copies.clone());
+    fn join(&self, replicas: &PrimaryBackup, cx: &Context) {
+        let (bully, replicas) = (Rc::clone(&self.0), replicas.clone());
         cx.spawn_with(async move |cx| {
             // A restarted node has forgotten everything.
-            copies.copy_all(&cx).await;
-            copies.set_ready();
+            replicas.copy_all(&cx).await;
+            replicas.set_ready();
             bully.run(&cx).await;
         });
     }

@@ -1,8 +1,8 @@
-//! The steps of the lesson that lead to the solution, one file each.
+//! The steps that lead to the solution.
 //!
-//! All share the node that answers clients (`node`). The first two say where the stock is, and so do the Raft groups of the
-//! others (`consensus`). `parts` sells orders for products of several shards as one would at first, and `orders` as the solution
-//! does.
+//! All of them share the node in `node`. `one_node` and `bully` are steps 1 and 2, and `ring` is a variant of step 2.
+//! Steps 3 to 5 replicate their shards with the Raft groups in `consensus`. Step 3 has a single shard, step 4 splits
+//! orders with `parts`, and step 5 commits them with `orders`.
 
 pub(crate) mod bully;
 pub(crate) mod one_node;

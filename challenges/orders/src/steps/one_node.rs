@@ -1,5 +1,6 @@
-//! Step 1: the first node has the stock, and all others ask it. When it dies, the shop is closed, and a restarted node has
-//! forgotten everything.
+//! Step 1: the first node holds the stock, and the other nodes forward requests to it.
+//!
+//! That node is a single point of failure. The shop is unavailable while it is down, and a restart loses everything.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -17,7 +18,7 @@ const SHARD: ShardId = 0;
 /// The stock, on one node.
 pub(crate) struct OneNode {
     seller: NodeId,
-    /// What the shop has and has sold; `None` on all nodes but the seller.
+    /// The stock and the orders; `None` on all nodes but the seller.
     shard: Option<RefCell<Shard>>,
 }
 

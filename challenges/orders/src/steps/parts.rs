@@ -1,5 +1,6 @@
-//! Step 4: a log for each shard, and an order at each for what it takes from there. **Wrong**: when one shard has too little,
-//! the others have sold their part.
+//! Step 4: each shard has its own log, and sells its part of an order independently.
+//!
+//! **Wrong**: there is no atomic commit. If one shard lacks stock, the other shards have still sold their parts.
 
 use std::rc::Rc;
 
@@ -10,11 +11,11 @@ use crate::replicas::Replicas;
 use crate::shop::{Command, OrderForm, Output, Quantities, ShardId};
 
 impl<R: Replicas> ShopNode<R> {
-    /// Sells the parts of an order at their shards. Returns whether all were sold.
+    /// Sells the parts of an order at their shards. Returns whether all of them were sold.
     ///
     /// # Errors
     ///
-    /// "Temporarily unavailable" if no shard has seen its part and none will, otherwise a timeout.
+    /// "Temporarily unavailable" if no shard has received or will receive its part, otherwise a timeout.
     pub(crate) async fn sell_parts(&self, cx: &Context, form: &OrderForm) -> Result<bool> {
         let deadline = self.deadline();
         let sell = |(shard, quantities): &(ShardId, Quantities)| {

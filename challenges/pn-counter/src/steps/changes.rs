@@ -1,4 +1,6 @@
-//! Step 1: send every change to all other nodes, once. **Wrong**: a lost message is a lost change.
+//! Step 1: send every change to all other nodes, once.
+//!
+//! **Wrong**: if a message is lost, its receiver never gets the change.
 
 use glomers::prelude::*;
 
@@ -12,14 +14,14 @@ pub struct Change {
     pub delta: i64,
 }
 
-/// Sends each change by itself and does not look back.
+/// Sends each change in its own message, without retries.
 #[derive(Default)]
 pub struct Changes {
     value: Cell<i64>,
 }
 
 impl Changes {
-    pub(super) fn count(&self, delta: i64) {
+    pub(super) fn apply(&self, delta: i64) {
         self.value.set(self.value.get() + delta);
     }
 }
@@ -28,14 +30,14 @@ impl Step for Changes {
     type Message = Change;
 
     fn add(&self, delta: i64, cx: &Context) {
-        self.count(delta);
+        self.apply(delta);
         for peer in cx.peers() {
             cx.send(peer, &Change { delta });
         }
     }
 
     fn receive(&self, Change { delta }: Change, _: &Context) {
-        self.count(delta);
+        self.apply(delta);
     }
 
     fn value(&self) -> i64 {

@@ -1,5 +1,7 @@
-//! Step 4: give each start of a node a total of its own, and send all totals that are known. So the totals of killed
-//! nodes stay. But every message says everything, even if nothing has changed.
+//! Step 4: a state-based CRDT. Each incarnation of a node has its own versioned total, and nodes send all totals that
+//! they know, so the totals of crashed nodes survive.
+//!
+//! Every message holds the whole state, even if nothing has changed.
 
 use std::collections::BTreeMap;
 
@@ -12,24 +14,24 @@ use crate::steps::totals::PERIOD;
 #[derive(Deserialize, Serialize)]
 #[serde(tag = "type", rename = "gossip")]
 pub struct Known {
-    /// The number of changes and their sum, for each start of each node.
+    /// The version and the total of each incarnation. The version is the number of changes in the total.
     pub totals: BTreeMap<String, (u64, i64)>,
 }
 
-/// Knows the latest total of each start of each node.
+/// Knows the latest total of each incarnation of each node.
 pub struct Merge {
-    /// The name of this start.
-    name: String,
+    /// The random name of this incarnation.
+    incarnation: String,
     known: RefCell<Known>,
 }
 
 impl Merge {
     /// Creates a node that counts from zero under a new name.
     pub fn new(cx: &Context) -> Self {
-        let start: u32 = cx.rng().random();
+        let nonce: u32 = cx.rng().random();
         let totals = BTreeMap::new();
         Self {
-            name: format!("{} {start}", cx.id()),
+            incarnation: format!("{} {nonce}", cx.id()),
             known: RefCell::new(Known { totals }),
         }
     }
@@ -40,17 +42,19 @@ impl Step for Merge {
 
     fn add(&self, delta: i64, _: &Context) {
         let totals = &mut self.known.borrow_mut().totals;
-        let (count, total) = totals.entry(self.name.clone()).or_default();
-        *count += 1;
+        let (version, total) = totals.entry(self.incarnation.clone()).or_default();
+        *version += 1;
         *total += delta;
     }
 
     fn receive(&self, theirs: Known, _: &Context) {
         let ours = &mut self.known.borrow_mut().totals;
-        for (name, total) in theirs.totals {
-            // Of two pairs, the greater one has counted more changes.
-            let known = ours.entry(name).or_default();
-            *known = total.max(*known);
+        for (incarnation, (version, total)) in theirs.totals {
+            let (our_version, our_total) = ours.entry(incarnation).or_default();
+            if version > *our_version {
+                *our_version = version;
+                *our_total = total;
+            }
         }
     }
 

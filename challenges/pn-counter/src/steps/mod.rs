@@ -1,4 +1,4 @@
-//! The steps of the lesson, one file each. They decide what a [`StepNode`](crate::node::StepNode) tells the others.
+//! The steps of the lesson, one file each. They decide what a [`StepNode`](crate::node::StepNode) sends its peers.
 
 pub mod changes;
 pub mod merge;

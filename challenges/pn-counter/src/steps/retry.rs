@@ -1,12 +1,13 @@
-//! Step 2: repeat every change until it is acknowledged. **Wrong**: if only the acknowledgement was lost, the change
-//! counts twice.
+//! Step 2: retry every change until it is acknowledged.
+//!
+//! **Wrong**: addition is not idempotent, so a change counts twice if only its acknowledgement was lost.
 
 use glomers::prelude::*;
 
 use crate::node::Step;
 use crate::steps::changes::{Change, Changes};
 
-/// Sends each change by itself, until it is acknowledged.
+/// Sends each change in its own message, until it is acknowledged.
 #[derive(Default)]
 pub struct Retry(Changes);
 
@@ -14,7 +15,7 @@ impl Step for Retry {
     type Message = Change;
 
     fn add(&self, delta: i64, cx: &Context) {
-        self.0.count(delta);
+        self.0.apply(delta);
         for peer in cx.peers() {
             cx.deliver(peer, Change { delta });
         }

@@ -1,9 +1,8 @@
-//! Step 5, the solution: send only the totals that the receiver lacks, over a star and in rounds.
+//! Step 5, the solution: a delta-state CRDT, which sends only the totals that the receiver lacks.
 //!
-//! Each incarnation of each node has a total of its own: the sum of its clients' adds. The counter is
-//! the sum of all totals. Only that incarnation changes its total, so of two messages the later one
-//! alone is right, and it repairs the loss, repetition or reordering of earlier ones. This is a
-//! PN-counter, a conflict-free replicated data type. The crate [`dissemination`] delivers the totals.
+//! Each incarnation of each node has its own total, the sum of its clients' additions. The counter is the sum of all
+//! totals. A total has a single writer, so its latest version supersedes all others, and lost, duplicated or reordered
+//! messages do no harm. The [`dissemination`] crate delivers the totals through a hub, in rounds.
 
 use std::collections::BTreeMap;
 
@@ -14,8 +13,8 @@ use crate::node::{Step, StepNode};
 
 /// The sum of the adds of one incarnation of one node.
 ///
-/// The textbook keeps two sums, one of additions and one of subtractions, and merges each by its
-/// maximum. Here the origin numbers its totals, so the latest is known without that.
+/// The classic PN-Counter keeps two sums, one of additions and one of subtractions, and merges each by its
+/// maximum. Here the origin numbers its totals, which identifies the latest one.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Total(i64);
@@ -29,8 +28,8 @@ impl Item for Total {
     }
 }
 
-/// The time between two rounds. At 100 ms per hop, an add is known everywhere within 0.7 s, and half
-/// of them within a second even by the longest way round a partition; the design of g-set derives it.
+/// The time between two rounds. At 100 ms per hop, an addition reaches all nodes within 0.7 s. On the
+/// longest path around a partition, the median is under a second. g-set's DESIGN.md derives the value.
 pub const ROUND: Duration = Duration::from_millis(400);
 
 /// One incarnation of a node that counts.
@@ -42,7 +41,7 @@ impl PnCounter {
         StepNode(Rounds {
             own: Cell::new(0),
             others: RefCell::default(),
-            spread: Dissemination::new(cx, windows),
+            dissemination: Dissemination::new(cx, windows),
         })
     }
 }
@@ -52,7 +51,7 @@ pub struct Rounds {
     own: Cell<i64>,
     /// The latest totals of all other origins, this node's former incarnations included.
     others: RefCell<BTreeMap<Origin, Total>>,
-    spread: Dissemination<Total>,
+    dissemination: Dissemination<Total>,
 }
 
 impl Step for Rounds {
@@ -61,13 +60,13 @@ impl Step for Rounds {
     fn add(&self, delta: i64, _: &Context) {
         let total = self.own.get() + delta;
         if total != self.own.replace(total) {
-            self.spread.publish(Total(total));
+            self.dissemination.publish(Total(total));
         }
     }
 
     fn receive(&self, gossip: Gossip<Total>, cx: &Context) {
-        let news = self.spread.handle(cx.sender(), gossip);
-        self.others.borrow_mut().extend(news);
+        let delta = self.dissemination.handle(cx.sender(), gossip);
+        self.others.borrow_mut().extend(delta);
     }
 
     fn value(&self) -> i64 {
@@ -85,6 +84,6 @@ impl Step for Rounds {
     }
 
     async fn background(&self, cx: &Context) {
-        self.spread.run(cx).await;
+        self.dissemination.run(cx).await;
     }
 }

@@ -1,5 +1,7 @@
-//! Step 3: send the sum of the own clients' changes, again and again. A message that is lost or repeated does no harm,
-//! since the next one says it all. **Wrong** if a node restarts: its new total replaces the old one.
+//! Step 3: each node periodically sends the sum of its own clients' changes. A lost or duplicated message is harmless,
+//! because each total replaces the previous one.
+//!
+//! **Wrong** if a node restarts, because its new total overwrites the old one.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,6 @@
-//! Step 1: keep each list under a key of its own in lin-kv. **Wrong**: other clients see transactions that are half done.
+//! Step 1: store each list under its own key in lin-kv.
+//!
+//! **Wrong**: transactions are not atomic, so other clients can see half of one.
 
 use glomers::prelude::*;
 use raft::ExactJson;
@@ -6,7 +8,7 @@ use raft::ExactJson;
 use crate::lists::{Function, MicroOp, Transaction};
 use crate::node::Step;
 
-/// Performs the micro-operations of a transaction one after the other.
+/// Executes each micro-operation separately in lin-kv.
 pub struct Keys;
 
 impl Step for Keys {

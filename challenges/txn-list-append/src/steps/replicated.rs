@@ -1,7 +1,7 @@
 //! Step 4, the solution: a replicated log of transactions.
 //!
-//! The log is that of the crate [`raft`], which also carries the registers of `lin-kv`. A transaction is one entry, so this
-//! file only says which transactions need one.
+//! The [`raft`] crate replicates the log, as in the lin-kv lesson. A transaction is one entry, so this file only decides
+//! which transactions need one.
 
 use glomers::prelude::*;
 use raft::{Disk, Message, Options, Replica};
@@ -12,7 +12,7 @@ use crate::node::Reply;
 /// Default time after which a transaction fails. Maelstrom's clients wait for five seconds.
 pub const REQUEST_TIMEOUT: Duration = Duration::from_millis(4_500);
 
-/// A request of a client, or a message of another node.
+/// A request from a client, or a message from another node.
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Request {
@@ -45,7 +45,7 @@ impl Node for OnLog {
 
     async fn handle(&self, request: Request, cx: &Context) -> Result<Option<Reply>> {
         let txn = match request {
-            // A read-only transaction needs no entry, only a state that is confirmed as current.
+            // A read-only transaction needs no entry, only a read index.
             Request::Txn { txn } if lists::is_read_only(&txn) => {
                 self.0.read(|lists| lists.view(&txn)).await?
             }

@@ -1,4 +1,4 @@
-//! Step 3: an immutable tree in lin-kv, and a pointer to its root.
+//! Step 3: a persistent tree in lin-kv, updated by copy-on-write.
 //!
 //! A leaf holds the lists of some keys and never changes: a change writes a new leaf under a new
 //! name. The root, under the only key that changes, names the leaves. A transaction reads the root
@@ -6,7 +6,7 @@
 //! compare-and-set. At that moment it takes effect. If another node has swapped the root before, the
 //! transaction had no effect and is executed again on the new root.
 //!
-//! Leaves never change, so they can be cached without limit of time. A successful swap proves that
+//! Leaves never change, so they can be cached forever. A successful swap proves that
 //! the root *was* current, so transactions that end in a swap can start from a cached root.
 //! Transactions that arrive during a commit wait and are committed together by the next swap.
 
@@ -32,8 +32,8 @@ const LEAVES: usize = 64;
 /// The only key whose value changes.
 const ROOT: &str = "root";
 
-/// Number of swaps lost to other nodes in a row after which a batch fails.
-const MAX_RACES: u32 = 100;
+/// The number of consecutive conflicts after which a batch fails.
+const MAX_CONFLICTS: u32 = 100;
 
 /// Number of lists that the state of a node shows.
 const SHOWN_MAX: usize = 10;
@@ -52,7 +52,7 @@ pub struct OnRoot {
     /// Random number in the names of leaves, which makes them unique among restarts of this node.
     nonce: Cell<u64>,
     /// Number of names created so far.
-    named: Cell<u64>,
+    names_created: Cell<u64>,
 }
 
 struct Waiting {
@@ -82,17 +82,17 @@ impl Node for OnRoot {
             let txns: Vec<&Transaction> = batch.iter().map(|waiting| &waiting.txn).collect();
             let start = Instant::now();
             let outcome = self.commit(cx, &store, &txns).await;
-            let effort = start.elapsed();
+            let commit_time = start.elapsed();
             cx.show(|| self.state());
             for (i, waiting) in batch.into_iter().enumerate() {
                 let outcome = outcome.as_ref().map(|txns| txns[i].clone());
                 // The client may have given up.
                 let _ = waiting.client.send(outcome.map_err(Clone::clone));
             }
-            // The node that swapped the root knows the new one and would win every following race.
+            // The node that swapped the root has the new one cached, and would win every later conflict.
             // A pause gives other nodes a chance, and the next batch grows meanwhile.
             let others = cx.peers().len() as f64;
-            sleep(effort.mul_f64(others * cx.rng().random_range(0.0..2.0))).await;
+            sleep(commit_time.mul_f64(others * cx.rng().random_range(0.0..2.0))).await;
         }
     }
 }
@@ -106,10 +106,10 @@ impl OnRoot {
         txns: &[&Transaction],
     ) -> Result<Vec<Transaction>> {
         if txns.iter().all(|txn| is_read_only(txn)) {
-            // No swap follows that would prove that a cached root is current.
+            // Without a swap, nothing would detect that the cached root is stale.
             self.read_root(store).await?;
         }
-        for race in 0..MAX_RACES {
+        for conflicts in 0..MAX_CONFLICTS {
             let root = self.root.borrow().clone();
             let touched = txns.iter().copied().flatten().map(leaf_of);
             let mut leaves = self
@@ -130,14 +130,14 @@ impl OnRoot {
             match swapped {
                 Ok(()) => return Ok(done),
                 // Another node swapped the root first; the batch had no effect.
-                Err(e) if is_lost_race(&e) => {}
+                Err(e) if is_conflict(&e) => {}
                 Err(e) => return Err(e),
             }
-            sleep(Duration::from_millis(1) * race * cx.rng().random_range(0..4)).await;
+            sleep(Duration::from_millis(1) * conflicts * cx.rng().random_range(0..4)).await;
             self.read_root(store).await?;
         }
         Err(Error::txn_conflict(
-            "other nodes won every race; nothing was done",
+            "the transaction conflicted too often, and had no effect",
         ))
     }
 
@@ -215,7 +215,7 @@ impl OnRoot {
         Ok(())
     }
 
-    /// Returns the cached lists with the highest keys, which clients use last.
+    /// Returns the cached lists with the highest keys, which clients used most recently.
     fn state(&self) -> Value {
         let leaves = self.leaves.borrow();
         let mut lists: Vec<_> = leaves.values().flat_map(Lists::iter).collect();
@@ -225,8 +225,8 @@ impl OnRoot {
     }
 
     fn new_name(&self, node: &str) -> String {
-        self.named.set(self.named.get() + 1);
-        format!("{node}-{:x}-{}", self.nonce.get(), self.named.get())
+        self.names_created.set(self.names_created.get() + 1);
+        format!("{node}-{:x}-{}", self.nonce.get(), self.names_created.get())
     }
 }
 
@@ -245,7 +245,7 @@ fn leaf_of(MicroOp(_, key, _): &MicroOp) -> usize {
     (stable_hash(key.to_string().as_bytes()) % LEAVES as u64) as usize
 }
 
-fn is_lost_race(error: &Error) -> bool {
+fn is_conflict(error: &Error) -> bool {
     error.code == ErrorCode::PreconditionFailed
 }
 

@@ -1,5 +1,6 @@
-//! Step 2: keep all lists under one key, and replace them by compare-and-set. Each transaction moves the whole database,
-//! and all clients compete for the key.
+//! Step 2: optimistic concurrency control. All lists are under one key, which is replaced by compare-and-set.
+//!
+//! Each transaction transfers the whole database, and any two concurrent writers conflict.
 
 use glomers::prelude::*;
 use raft::StateMachine;

@@ -1,11 +1,12 @@
-//! Step 3: take the time instead of a count, since it goes on while a node is dead. **Wrong**: two requests within a
-//! millisecond get the same id.
+//! Step 3: the wall clock instead of a counter, because time advances while a node is down.
+//!
+//! **Wrong**: two requests in the same millisecond get the same ID.
 
 use glomers::prelude::*;
 
 use crate::node::Step;
 
-/// Issues the name of the node and the milliseconds of its clock.
+/// Issues the node's name and its wall clock in milliseconds.
 pub struct Clock;
 
 impl Step for Clock {

@@ -1,4 +1,6 @@
-//! Step 1: count. **Wrong**: all nodes issue the same ids.
+//! Step 1: a counter.
+//!
+//! **Wrong**: all nodes issue the same IDs.
 
 use glomers::prelude::*;
 

@@ -1,29 +1,30 @@
-//! Step 5, the solution: a random number for each start of a node, so that it need not know which ids it issued before.
+//! Step 5, the solution: each incarnation of a node picks a random number, so it need not know which IDs it issued
+//! before a restart.
 //!
-//! An id contains its time of issue and its issuer, which is a node and the random number of its
-//! incarnation. No two issuers are equal, and no issuer uses a timestamp twice, so all ids differ,
-//! and nodes send each other no messages. DESIGN.md derives the width of each part.
+//! An ID consists of a timestamp and an issuer, which is the node's index and that random number. Issuers differ, and no
+//! issuer uses a timestamp twice, so all IDs differ without any message between nodes. DESIGN.md derives the width of
+//! each part.
 
 use glomers::prelude::*;
 
 use crate::node::{Reply, Request};
 
 /// Bits for the count within a millisecond, for the node, and for its incarnation. With 48 bits of
-/// milliseconds, which last until the year 10889, an id has 128.
+/// milliseconds, which last until the year 10889, an ID has 128 bits.
 const COUNT_BITS: u32 = 16;
 const NODE_BITS: u32 = 16;
 const INCARNATION_BITS: u32 = 48;
 
-/// A node that issues ids.
+/// A node that issues IDs.
 pub struct UniqueIds {
-    /// The node's number and the random number of its incarnation.
+    /// The node's index and the random number of its incarnation.
     issuer: u64,
-    /// The timestamp of the last id: milliseconds since the Unix epoch, and a count within them.
+    /// The timestamp of the last ID: milliseconds since the Unix epoch, and a count within them.
     last: Cell<u64>,
 }
 
 impl UniqueIds {
-    /// Returns a node that has issued no id in this incarnation.
+    /// Returns a node that has issued no ID in this incarnation.
     ///
     /// # Errors
     ///
@@ -33,7 +34,7 @@ impl UniqueIds {
         let number = number
             .filter(|number| *number < 1 << NODE_BITS)
             .ok_or_else(|| Error::abort(format!("{} has no number among the nodes", cx.id())))?;
-        // A killed node loses its memory, and its clock may have stepped back since: only a random
+        // A crashed node has lost its memory, and its clock may have jumped backward. Only a random
         // number distinguishes its incarnations.
         let incarnation = cx.rng().random_range(0..1_u64 << INCARNATION_BITS);
         let issuer = (number as u64) << INCARNATION_BITS | incarnation;
@@ -43,17 +44,17 @@ impl UniqueIds {
         })
     }
 
-    /// Returns an id that no other issuer and no other call returns.
+    /// Returns an ID that is greater than all earlier IDs of this incarnation.
     fn generate(&self, wall_clock: Duration) -> String {
         let now = (wall_clock.as_millis() as u64) << COUNT_BITS;
-        // The timestamp increases when the clock stands still or steps back, and carries into the
-        // milliseconds when the count is used up.
+        // If the clock has not advanced, the count in the low bits increases. A count that overflows
+        // carries into the milliseconds.
         let timestamp = now.max(self.last.get() + 1);
         self.last.set(timestamp);
         format!("{timestamp:016x}{:016x}", self.issuer)
     }
 
-    /// Returns the random number of this incarnation, as it stands at the end of its ids.
+    /// Returns the random number of this incarnation, as it appears at the end of its IDs.
     fn incarnation(&self) -> String {
         format!("{:012x}", self.issuer & ((1 << INCARNATION_BITS) - 1))
     }

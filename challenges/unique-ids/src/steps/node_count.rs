@@ -1,4 +1,6 @@
-//! Step 2: put the node's name before the count. **Wrong** if a node restarts: it counts from one again.
+//! Step 2: the node's name and a counter.
+//!
+//! **Wrong** if a node restarts, because it counts from 1 again.
 
 use glomers::prelude::*;
 

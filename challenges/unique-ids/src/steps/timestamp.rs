@@ -1,11 +1,12 @@
-//! Step 4: never use a time twice, even if the clock stands still or steps back. **Wrong** if a node restarts and its
-//! clock has stepped back: it has forgotten which times it used.
+//! Step 4: a monotonic timestamp, which increases even if the clock stands still or jumps backward.
+//!
+//! **Wrong** if a node restarts after its clock has jumped backward, because the last timestamp was only in memory.
 
 use glomers::prelude::*;
 
 use crate::node::Step;
 
-/// Issues the name of the node and a time that always increases.
+/// Issues the node's name and a strictly increasing timestamp.
 #[derive(Default)]
 pub struct Timestamp {
     last: Cell<u128>,

@@ -1,7 +1,7 @@
 //! How a leader is elected: a pre-vote, then a vote.
 //!
-//! As in `raft`, a node first asks whether a majority would vote for it. No term changes by that, so
-//! a node that was cut off does not depose a working leader when it returns.
+//! As in `raft`, a node first asks whether a quorum would vote for it. No term changes by that, so
+//! a node that was partitioned away does not depose a working leader when it returns.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -13,7 +13,7 @@ use super::{Elector, Role};
 use crate::Term;
 use crate::lease::message::{Message, Packet};
 
-/// A node that stands for election.
+/// A node that is trying to be elected.
 #[derive(Debug)]
 pub(super) struct Candidate {
     /// The term in which it wants to lead.
@@ -44,7 +44,7 @@ impl Elector {
         self.deferred = false;
         self.stand(now, Stage::PreVote, self.term + 1);
         if was_ignored {
-            // The node is probably cut off from a majority. Once it is connected again it hears
+            // The node is probably partitioned from a quorum. Once it is connected again it hears
             // from a leader, if there is one, so it need not ask often.
             self.election_at += self.timing.election_timeout * 2;
         }
@@ -82,8 +82,8 @@ impl Elector {
         let requests = self.peers().into_iter();
         let requests = requests.map(|peer| (peer, Packet { term, message }));
         self.output.messages.extend(requests);
-        // A node without peers is a majority by itself.
-        if self.majority() == 1 {
+        // A node without peers is a quorum by itself.
+        if self.quorum() == 1 {
             match stage {
                 Stage::PreVote => self.ask_for_votes(now, term),
                 Stage::Vote => self.lead(now),
@@ -91,9 +91,9 @@ impl Elector {
         }
     }
 
-    /// Counts a supporter in this stage and term. Returns whether a majority supports this node.
+    /// Counts a supporter in this stage and term. Returns whether a quorum supports this node.
     fn is_supported_by(&mut self, from: &NodeId, stage: Stage, term: Term) -> bool {
-        let majority = self.majority();
+        let majority = self.quorum();
         match &mut self.role {
             Role::Candidate(candidate) if (candidate.stage, candidate.term) == (stage, term) => {
                 candidate.supporters.insert(from.clone());
@@ -103,8 +103,8 @@ impl Elector {
         }
     }
 
-    /// Begins to lead the current term. The lease begins with the first renewal that a majority
-    /// answers.
+    /// Begins to lead the current term. The lease begins with the first renewal that a quorum
+    /// acknowledges.
     fn lead(&mut self, now: Duration) {
         self.leader = Some(self.id.clone());
         self.last_leader = self.leader.clone();

@@ -1,7 +1,7 @@
 //! How a leader keeps its lease, and how it gives it up.
 //!
-//! A renewal carries the time at which it was sent, and the reply carries it back. A majority that
-//! answered renewals of time *t* or later promised, after *t*, to vote for no other node for longer
+//! A renewal carries the time at which it was sent, and the reply carries it back. A quorum that
+//! acknowledged renewals sent at time *t* or later promised, after *t*, to vote for no other node for longer
 //! than a lease. So the leader leads until *t* plus the lease, however late the replies come.
 
 use std::collections::BTreeMap;
@@ -19,10 +19,10 @@ pub(super) struct Leader {
     elected_at: Duration,
     /// When the current round of renewals began.
     round_at: Option<Duration>,
-    /// When the next renewals are sent: a new round, or a repetition.
+    /// When the next renewals are sent: a new round, or a retry.
     pub(super) renew_at: Duration,
-    /// The latest renewal that each voter has answered, by the time at which it was sent.
-    answered: BTreeMap<NodeId, Duration>,
+    /// The latest renewal that each voter has acknowledged, by the time at which it was sent.
+    acknowledged: BTreeMap<NodeId, Duration>,
 }
 
 impl Leader {
@@ -31,28 +31,30 @@ impl Leader {
             elected_at: now,
             round_at: None,
             renew_at: now,
-            answered: BTreeMap::new(),
+            acknowledged: BTreeMap::new(),
         }
     }
 
-    /// Returns the latest time such that this number of voters answered renewals sent then or
+    /// Returns the latest time such that this number of voters acknowledged renewals sent then or
     /// later.
-    fn answered_by(&self, voters: usize) -> Option<Duration> {
-        let mut latest: Vec<Duration> = self.answered.values().copied().collect();
+    fn acknowledged_since(&self, voters: usize) -> Option<Duration> {
+        let mut latest: Vec<Duration> = self.acknowledged.values().copied().collect();
         latest.sort_unstable_by(|a, b| b.cmp(a));
         latest.get(voters.checked_sub(1)?).copied()
     }
 }
 
 impl Elector {
-    /// Returns the time at which the lease ends; 0 before it has begun.
+    /// Returns the time at which the lease ends, or zero if there is no lease yet.
     pub(super) fn lease_until(&self, leader: &Leader) -> Duration {
-        // The leader itself is one of the majority.
-        match self.majority() - 1 {
-            0 => Duration::MAX,
-            voters => leader
-                .answered_by(voters)
-                .map_or(Duration::ZERO, |sent_at| sent_at + self.timing.lease),
+        // The leader itself is one member of the quorum.
+        let voters = self.quorum() - 1;
+        if voters == 0 {
+            return Duration::MAX;
+        }
+        match leader.acknowledged_since(voters) {
+            Some(sent_at) => sent_at + self.timing.lease,
+            None => Duration::ZERO,
         }
     }
 
@@ -62,28 +64,28 @@ impl Elector {
         self.lease_until(leader).max(first)
     }
 
-    /// Sends renewals: begins a round, or repeats those of the current round that were not answered
-    /// if a majority has not answered yet.
+    /// Sends renewals: begins a round, or retries the unacknowledged ones of the current round
+    /// if it has no quorum yet.
     ///
     /// All voters receive the first renewals of a round, so that all know the leader, but only as
-    /// many as the leader needs for a majority are asked to reply: those that answered last.
+    /// many as the leader needs for a quorum are asked to reply: those that replied last.
     pub(super) fn renew(&mut self, now: Duration) {
-        // Round to the precision of renewals, so that the times in their answers compare equal.
+        // Round to the precision of renewals, so that the times in their replies compare equal.
         let sent_at_micros = now.as_micros() as u64;
         let now = Duration::from_micros(sent_at_micros);
         let retry_at = now + self.timing.retry_interval;
         let peers = self.peers();
-        let needed = self.majority() - 1;
+        let needed = self.quorum() - 1;
         let Role::Leader(leader) = &mut self.role else {
             return;
         };
-        let unanswered = leader
+        let unacknowledged = leader
             .round_at
-            .filter(|&round_at| needed > 0 && leader.answered_by(needed) < Some(round_at));
+            .filter(|&round_at| needed > 0 && leader.acknowledged_since(needed) < Some(round_at));
         leader.renew_at = retry_at;
-        let renewals: Vec<(NodeId, bool)> = match unanswered {
+        let renewals: Vec<(NodeId, bool)> = match unacknowledged {
             Some(round_at) => {
-                let is_missing = |peer: &NodeId| leader.answered.get(peer) < Some(&round_at);
+                let is_missing = |peer: &NodeId| leader.acknowledged.get(peer) < Some(&round_at);
                 let missing = peers.into_iter().filter(is_missing);
                 missing.map(|peer| (peer, true)).collect()
             }
@@ -91,7 +93,7 @@ impl Elector {
                 let is_first = leader.round_at.replace(now).is_none();
                 let mut peers = peers;
                 // The sort is stable: with equal times the order of the list decides.
-                peers.sort_by_key(|peer| std::cmp::Reverse(leader.answered.get(peer).copied()));
+                peers.sort_by_key(|peer| std::cmp::Reverse(leader.acknowledged.get(peer).copied()));
                 let ranked = peers.into_iter().zip(1..);
                 ranked
                     .map(|(peer, rank)| (peer, is_first || rank <= needed))
@@ -108,7 +110,7 @@ impl Elector {
     }
 
     pub(super) fn renewed(&mut self, now: Duration, from: &NodeId, term: Term, sent_at: u64) {
-        let needed = self.majority() - 1;
+        let needed = self.quorum() - 1;
         let sent_at = Duration::from_micros(sent_at).min(now);
         let Role::Leader(leader) = &mut self.role else {
             return;
@@ -116,18 +118,18 @@ impl Elector {
         if term != self.term {
             return;
         }
-        let latest = leader.answered.entry(from.clone()).or_default();
+        let latest = leader.acknowledged.entry(from.clone()).or_default();
         *latest = sent_at.max(*latest);
-        // A majority has answered the round, so no renewal is repeated.
-        if leader.answered_by(needed) >= leader.round_at
+        // A quorum has acknowledged the round, so no renewal is retried.
+        if leader.acknowledged_since(needed) >= leader.round_at
             && let Some(round_at) = leader.round_at
         {
             leader.renew_at = round_at + self.timing.renew_interval;
         }
     }
 
-    /// Stops leading because no majority renewed the lease in time, and lets other nodes stand
-    /// first.
+    /// Stops leading because no quorum renewed the lease in time, and lets other nodes become
+    /// candidates first.
     pub(super) fn resign(&mut self, now: Duration) {
         self.role = Role::Follower;
         self.leader = None;

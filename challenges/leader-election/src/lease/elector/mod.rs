@@ -26,7 +26,7 @@ use super::message::{Message, Packet};
 use super::timing::Timing;
 use crate::Term;
 
-/// A node that votes, stands for election and leads.
+/// A node, which can be a voter, a candidate or the leader.
 pub struct Elector {
     id: NodeId,
     /// All nodes, in the same order on every node.
@@ -42,11 +42,11 @@ pub struct Elector {
     role: Role,
     /// The leader of `term`, once it has made itself known.
     leader: Option<NodeId>,
-    /// The leader of the latest term that had one: its successors in the list stand first.
+    /// The leader of the latest term that had one: its successors in the list become candidates first.
     last_leader: Option<NodeId>,
     /// The time before which the node votes for no node but the leader.
     promise_until: Duration,
-    /// The time at which the node stands for election, unless it leads.
+    /// The time at which the node starts an election, unless it leads.
     election_at: Duration,
     /// Whether the node has left the next election to a candidate that asked for a pre-vote.
     deferred: bool,
@@ -108,7 +108,7 @@ impl Elector {
     }
 
     /// Returns the leader and its term at this time, as far as the node knows. A node names itself
-    /// only while its lease lasts, and another node until it stands for election or enters a new
+    /// only while its lease lasts, and another node until it starts an election or enters a new
     /// term.
     pub fn leader(&self, now: Duration) -> Option<(NodeId, Term)> {
         let knows = match &self.role {
@@ -120,7 +120,7 @@ impl Elector {
         Some((leader, self.term))
     }
 
-    /// Returns whether the node stands for election.
+    /// Returns whether the node is a candidate.
     pub fn is_candidate(&self) -> bool {
         matches!(self.role, Role::Candidate(_))
     }
@@ -191,7 +191,7 @@ impl Elector {
         peers.cloned().collect()
     }
 
-    fn majority(&self) -> usize {
+    fn quorum(&self) -> usize {
         self.nodes.len() / 2 + 1
     }
 
@@ -213,13 +213,13 @@ impl Elector {
         }
     }
 
-    /// Returns the time at which the node stands for election if the leader's lease ends at `end`.
-    /// Nodes stand one after the other, in the order of the list, beginning after the last leader.
+    /// Returns the time at which the node starts an election if the leader's lease ends at `end`.
+    /// Nodes become candidates one after another, in the order of the list, beginning after the last leader.
     fn candidacy_after(&self, end: Duration) -> Duration {
         end + self.timing.stagger * (self.rank(&self.id) + 1)
     }
 
-    /// Returns the time at which the node stands for election after it gave way to another node or
+    /// Returns the time at which the node starts an election after it gave way to another node or
     /// failed to be elected.
     fn candidacy_later(&mut self, now: Duration) -> Duration {
         let least = self.timing.election_timeout;

@@ -1,4 +1,4 @@
-//! The part of a voter: it votes, follows a leader and keeps its promise to that leader.
+//! A voter grants votes, follows a leader, and keeps its promise to that leader.
 
 use std::time::Duration;
 
@@ -9,8 +9,7 @@ use crate::Term;
 use crate::lease::message::{Message, Packet};
 
 impl Elector {
-    /// Returns whether the node may vote for no other node, because of its promise to the leader or
-    /// because it leads.
+    /// Returns whether the node must not vote, because its promise or its own lease has not expired.
     fn is_bound(&self, now: Duration) -> bool {
         match &self.role {
             Role::Leader(leader) => now < self.lease_until(leader),
@@ -51,7 +50,7 @@ impl Elector {
         }
     }
 
-    /// Votes at most once in a term, and never while it is bound to a leader. A request that comes
+    /// Votes at most once in a term, and never while it is bound to a leader. A request that arrives
     /// while it is bound changes nothing, not even the node's term.
     pub(super) fn vote(&mut self, now: Duration, from: &NodeId, term: Term) {
         if term < self.term {
@@ -76,8 +75,9 @@ impl Elector {
     /// Follows the leader of a term and promises to vote for no other node. Returns false, without
     /// a promise, if the term is an earlier one.
     ///
-    /// A promise to the leader of an earlier term is no obstacle. A majority has elected the new
-    /// leader, so some voter of every lease of the old one was free to vote: the leases are over.
+    /// A promise to the leader of an earlier term does not prevent this. A quorum has elected the new
+    /// leader, and it intersects the quorum of every old lease. The shared voter was free to vote, so
+    /// those leases have expired.
     pub(super) fn follow(&mut self, now: Duration, leader: &NodeId, term: Term) -> bool {
         if term < self.term {
             self.send(leader, Message::Refused);

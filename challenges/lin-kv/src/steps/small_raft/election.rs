@@ -1,4 +1,4 @@
-//! How a node becomes leader: it asks all others for their votes, and needs those of a majority.
+//! Leader election: a candidate requests votes from all other nodes, and needs a quorum.
 
 use std::rc::Rc;
 
@@ -8,29 +8,29 @@ use tokio::time::Instant;
 use super::{Answer, End, Message, REPLY_TIMEOUT, Request, Role, Server};
 use crate::node::ask;
 
-/// The shortest time without a leader after which a node wants to be one. Each waits up to twice as long, so that one of them
-/// is usually first (§5.2).
+/// The shortest election timeout. Each node waits a random time of up to twice as long, which makes split votes
+/// unlikely (§5.2).
 const ELECTION_TIMEOUT: Duration = Duration::from_millis(500);
 
 impl Server {
-    /// Starts an election whenever there has been no leader for some time.
+    /// Starts an election whenever the election timeout passes without a message from a leader.
     pub(super) async fn watch_leader(self: &Rc<Self>, cx: &Context) {
         loop {
-            let patience = ELECTION_TIMEOUT.mul_f64(cx.rng().random_range(1.0..2.0));
-            while self.heard.get().elapsed() < patience {
-                cx.sleep(patience.saturating_sub(self.heard.get().elapsed()))
+            let timeout = ELECTION_TIMEOUT.mul_f64(cx.rng().random_range(1.0..2.0));
+            while self.last_heard.get().elapsed() < timeout {
+                cx.sleep(timeout.saturating_sub(self.last_heard.get().elapsed()))
                     .await;
             }
-            self.heard.set(Instant::now());
+            self.last_heard.set(Instant::now());
             if self.role.get() != Role::Leader {
-                self.stand_for_election(cx);
+                self.start_election(cx);
             }
         }
     }
 
-    fn stand_for_election(self: &Rc<Self>, cx: &Context) {
+    fn start_election(self: &Rc<Self>, cx: &Context) {
         let term = self.term.get() + 1;
-        self.observe(term);
+        self.observe_term(term);
         self.role.set(Role::Candidate);
         self.voted_for.replace(Some(cx.id().into()));
         self.votes.set(0);
@@ -40,12 +40,12 @@ impl Server {
             let (server, peer, request) = (Rc::clone(self), peer.clone(), request.clone());
             cx.spawn_with(async move |cx| {
                 let message = Message { term, request };
-                let answer = ask::<Answer>(&peer, &message, REPLY_TIMEOUT, &cx).await;
-                let Ok(answer) = answer else {
+                let reply = ask::<Answer>(&peer, &message, REPLY_TIMEOUT, &cx).await;
+                let Ok(reply) = reply else {
                     return;
                 };
-                server.observe(answer.term);
-                if answer.agrees && server.is(Role::Candidate, term) {
+                server.observe_term(reply.term);
+                if reply.success && server.is(Role::Candidate, term) {
                     server.count_vote(&cx);
                 }
             });
@@ -61,16 +61,17 @@ impl Server {
         }
     }
 
-    /// Decides whether a candidate gets this node's vote. There is one in each term, and only for a log that is at least as
-    /// up-to-date as this one. A majority has every committed entry, so a candidate without one does not win (§5.4.1).
+    /// Grants this node's one vote of the term, if the candidate's log is at least as up to date as
+    /// its own. A quorum has every committed entry, so a candidate that lacks one loses (§5.4.1).
     pub(super) fn vote(&self, candidate: &str, end: End) -> bool {
         let mut voted_for = self.voted_for.borrow_mut();
-        let is_free = voted_for.as_deref().is_none_or(|node| node == candidate);
-        let agrees = is_free && end >= self.end_at(self.log.borrow().len());
-        if agrees {
+        let can_vote = voted_for.as_deref().is_none_or(|node| node == candidate);
+        let is_up_to_date = end >= self.end_at(self.log.borrow().len());
+        let is_granted = can_vote && is_up_to_date;
+        if is_granted {
             *voted_for = Some(candidate.into());
-            self.heard.set(Instant::now());
+            self.last_heard.set(Instant::now());
         }
-        agrees
+        is_granted
     }
 }

@@ -1,9 +1,10 @@
-//! Step 5: a small Raft. Nodes elect a leader, and copy a *log* of operations instead of all registers. **It forgets**: a
-//! node that restarts has lost its log and its vote, so a majority that is killed one by one loses what it acknowledged.
+//! Step 5: a small Raft. The nodes elect a leader, which replicates a *log* of operations.
 //!
-//! Read it beside the paper (Ongaro and Ousterhout, *In Search of an Understandable Consensus Algorithm*), whose rules the
-//! comments name: here what a node knows and how it serves clients, in `election` how it becomes leader, in `replication` how
-//! the logs become equal and when an entry is safe.
+//! It has **no disk**. A restarted node has lost its log and its vote, so committed entries can be lost.
+//!
+//! The comments cite the sections of Ongaro and Ousterhout, *In Search of an Understandable Consensus Algorithm*. This
+//! file has a node's state and serves clients, `election` elects a leader, and `replication` replicates and commits
+//! entries. As in the paper, indexes start at 1, so an entry's index is the length of the log up to it.
 
 mod election;
 mod replication;
@@ -21,39 +22,39 @@ use tokio::time::Instant;
 use crate::node::{Operation, Step, forward};
 use crate::registers::Registers;
 
-/// The time after which a request between nodes is repeated.
+/// The time after which a request between nodes is retried.
 const REPLY_TIMEOUT: Duration = Duration::from_millis(300);
 
-/// The number of entries that people see, from the end of the log.
+/// The number of entries, from the end of the log, that the player and the book display.
 const SHOWN_ENTRIES: usize = 12;
 
 /// A node of the small Raft.
 pub struct SmallRaft(Rc<Server>);
 
-/// What a node knows.
+/// A node's state.
 struct Server {
     /// The number of nodes.
     nodes: usize,
     role: Cell<Role>,
-    /// The time of a leader has a number, its *term*. This is the latest that the node knows.
+    /// The latest term that this node has seen.
     term: Cell<u64>,
-    /// The node that got this one's vote in the term.
+    /// The candidate that this node voted for in the current term.
     voted_for: RefCell<Option<NodeId>>,
-    /// The number of votes that a candidate has in the term.
+    /// The number of votes that a candidate has in the current term.
     votes: Cell<usize>,
     leader: RefCell<Option<NodeId>>,
-    /// When the node last heard of a leader, or voted for one.
-    heard: Cell<Instant>,
+    /// When the node last heard from a leader, or granted a vote.
+    last_heard: Cell<Instant>,
     log: RefCell<Vec<Entry>>,
-    /// The number of entries that are safe. The registers are the result of just these.
-    committed: Cell<usize>,
+    /// The index of the last committed entry. Exactly the entries up to it have been applied to the registers.
+    commit_index: Cell<usize>,
     registers: RefCell<Registers>,
-    /// The clients of a leader, by the place of their operation in the log.
+    /// A leader's waiting clients, by the position of their entry in `log`.
     clients: RefCell<BTreeMap<usize, oneshot::Sender<Result<ExactJson>>>>,
-    /// The number of entries that each node is known to have, for a leader.
-    stored: RefCell<BTreeMap<NodeId, usize>>,
-    /// Wakes what copies the log when it has grown.
-    has_grown: Notify,
+    /// On a leader, the index up to which each follower's log is known to match its own.
+    match_index: RefCell<BTreeMap<NodeId, usize>>,
+    /// Wakes a leader's replication tasks when it appends an entry.
+    log_appended: Notify,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -71,48 +72,49 @@ pub struct Entry {
     operation: Operation,
 }
 
-/// The last entry's term and the number of entries, of a log or its beginning. A greater one is more up-to-date (§5.4.1).
+/// The last entry's term and index. The log with the greater `End` is more up to date (§5.4.1).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct End {
     term: u64,
     length: usize,
 }
 
-/// What a candidate or a leader says.
+/// A request from a candidate or a leader, with its term.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct Message {
     term: u64,
     request: Request,
 }
 
-/// What it asks for.
+/// Raft's two RPCs.
 #[derive(Clone, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum Request {
-    /// Vote for me; my log ends here.
+    /// RequestVote, with the end of the candidate's log.
     Vote(End),
-    /// Make your log equal to mine.
+    /// AppendEntries, which is also the heartbeat.
     Append(Append),
 }
 
-/// Entries of a leader's log, the place that they follow, and the number of those that are safe.
+/// A leader's request to append entries.
 #[derive(Clone, Serialize, Deserialize)]
 struct Append {
-    after: End,
+    /// The end of the leader's log before `entries`.
+    prev: End,
     entries: Vec<Entry>,
-    committed: usize,
+    commit_index: usize,
 }
 
-/// Whether a node agrees, the term that it is in, and the number of its entries.
+/// The reply to either RPC: the receiver's term, whether it accepted, and the length of its log.
 #[derive(Serialize, Deserialize)]
 pub struct Answer {
     term: u64,
-    agrees: bool,
+    success: bool,
     length: usize,
 }
 
 impl SmallRaft {
-    /// Creates a node that knows nothing.
+    /// Creates a follower with an empty log.
     pub fn new(cx: &Context) -> Self {
         Self(Rc::new(Server {
             nodes: cx.nodes().len(),
@@ -121,13 +123,13 @@ impl SmallRaft {
             voted_for: RefCell::default(),
             votes: Cell::default(),
             leader: RefCell::default(),
-            heard: Cell::new(Instant::now()),
+            last_heard: Cell::new(Instant::now()),
             log: RefCell::default(),
-            committed: Cell::default(),
+            commit_index: Cell::default(),
             registers: RefCell::default(),
             clients: RefCell::default(),
-            stored: RefCell::default(),
-            has_grown: Notify::new(),
+            match_index: RefCell::default(),
+            log_appended: Notify::new(),
         }))
     }
 }
@@ -153,16 +155,16 @@ impl Step for SmallRaft {
 
     fn receive(&self, message: Message, cx: &Context) -> Answer {
         let Self(server) = self;
-        server.observe(message.term);
-        let agrees = message.term == server.term.get()
+        server.observe_term(message.term);
+        let success = message.term == server.term.get()
             && match message.request {
                 Request::Vote(end) => server.vote(cx.sender(), end),
-                Request::Append(new) => server.append(cx.sender(), new),
+                Request::Append(request) => server.append(cx.sender(), request),
             };
         server.show(cx);
         Answer {
             term: server.term.get(),
-            agrees,
+            success,
             length: server.log.borrow().len(),
         }
     }
@@ -173,8 +175,8 @@ impl Step for SmallRaft {
 }
 
 impl Server {
-    /// Notes a term that another node is in. A later one ends this node's role (§5.1).
-    fn observe(&self, term: u64) {
+    /// Adopts a higher term and becomes a follower (§5.1).
+    fn observe_term(&self, term: u64) {
         if term > self.term.get() {
             self.term.set(term);
             self.role.set(Role::Follower);
@@ -188,7 +190,7 @@ impl Server {
         self.role.get() == role && self.term.get() == term
     }
 
-    /// Says what this node knows, to people who watch.
+    /// Reports this node's state to the player and the book.
     fn show(&self, cx: &Context) {
         cx.show(|| {
             let log = self.log.borrow();
@@ -199,7 +201,7 @@ impl Server {
                 "term": self.term.get(),
                 "log": entries.collect::<Vec<_>>(),
                 "before": before,
-                "committed": self.committed.get(),
+                "committed": self.commit_index.get(),
             })
         });
     }

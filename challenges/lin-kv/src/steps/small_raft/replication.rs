@@ -1,4 +1,4 @@
-//! How the logs become equal, and when an entry is safe.
+//! Log replication and commitment.
 
 use std::rc::Rc;
 
@@ -10,14 +10,14 @@ use tokio::time::{Instant, timeout};
 use super::{Answer, Append, End, Entry, Message, REPLY_TIMEOUT, Request, Role, Server};
 use crate::node::{Operation, ask};
 
-/// The time after which a leader without news says that it is still there.
-const HEARTBEAT: Duration = Duration::from_millis(100);
+/// The interval between the heartbeats of a leader that has no new entries.
+const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(100);
 
 impl Server {
-    /// Begins to copy this node's log to all others.
+    /// Starts one replication task per follower.
     pub(super) fn lead(self: &Rc<Self>, cx: &Context) {
         let term = self.term.get();
-        self.stored.borrow_mut().clear();
+        self.match_index.borrow_mut().clear();
         for follower in cx.peers() {
             let (server, follower) = (Rc::clone(self), follower.clone());
             cx.spawn_with(async move |cx| server.replicate(&follower, term, &cx).await);
@@ -25,7 +25,7 @@ impl Server {
         self.show(cx);
     }
 
-    /// Adds an operation to a leader's log. Its outcome follows when the entry is committed.
+    /// Appends an operation to a leader's log. The receiver gets its result when the entry is committed.
     pub(super) fn propose(&self, operation: Operation) -> oneshot::Receiver<Result<ExactJson>> {
         let (client, outcome) = oneshot::channel();
         let mut log = self.log.borrow_mut();
@@ -35,100 +35,103 @@ impl Server {
             operation,
         });
         drop(log);
-        self.has_grown.notify_waiters();
-        self.commit_what_a_majority_has();
+        self.log_appended.notify_waiters();
+        self.advance_commit_index();
         outcome
     }
 
-    /// Makes a follower's log equal to this one, for as long as this node leads in the term.
+    /// Replicates the log to one follower, for as long as this node leads in `term`.
     async fn replicate(&self, follower: &NodeId, term: u64, cx: &Context) {
-        // The entries that the follower probably has. If it has fewer or others, it says so, and the leader goes back.
-        let mut equal = self.log.borrow().len();
+        // A guess at how much of the log the follower has. Each rejection lowers it.
+        let mut prev_index = self.log.borrow().len();
         while self.is(Role::Leader, term) {
-            let entries = self.log.borrow()[equal..].to_vec();
-            let end = equal + entries.len();
+            let entries = self.log.borrow()[prev_index..].to_vec();
+            let end = prev_index + entries.len();
             let request = Request::Append(Append {
-                after: self.end_at(equal),
+                prev: self.end_at(prev_index),
                 entries,
-                committed: self.committed.get(),
+                commit_index: self.commit_index.get(),
             });
             let message = Message { term, request };
-            let answer = ask::<Answer>(follower, &message, REPLY_TIMEOUT, cx).await;
-            // Other messages were handled during the wait. If this node was deposed, the answer is about a log that it may no
-            // longer have, and must not count towards a commit.
+            let reply = ask::<Answer>(follower, &message, REPLY_TIMEOUT, cx).await;
+            // This node may have been deposed while it waited. Its log may then have changed, so
+            // the reply must not count towards a commit.
             if !self.is(Role::Leader, term) {
                 return;
             }
-            match answer {
-                Ok(answer) if answer.term > term => self.observe(answer.term),
-                Ok(answer) if answer.agrees => {
-                    equal = end;
-                    self.stored.borrow_mut().insert(follower.clone(), equal);
-                    self.commit_what_a_majority_has();
+            match reply {
+                Ok(reply) if reply.term > term => self.observe_term(reply.term),
+                Ok(reply) if reply.success => {
+                    prev_index = end;
+                    self.match_index
+                        .borrow_mut()
+                        .insert(follower.clone(), prev_index);
+                    self.advance_commit_index();
                     self.show(cx);
                 }
-                Ok(answer) => equal = answer.length.min(equal.saturating_sub(1)),
-                // Nothing is known, so the same entries follow again.
+                // The consistency check failed.
+                Ok(reply) => prev_index = reply.length.min(prev_index.saturating_sub(1)),
+                // The request or its reply was lost, so the same entries are retried.
                 Err(_) => {}
             }
-            if equal == self.log.borrow().len() {
-                let _ = timeout(HEARTBEAT, self.has_grown.notified()).await;
+            if prev_index == self.log.borrow().len() {
+                let _ = timeout(HEARTBEAT_INTERVAL, self.log_appended.notified()).await;
             }
         }
     }
 
-    /// Takes a leader's entries, if this log is equal to the leader's up to the place that they follow (§5.3).
-    pub(super) fn append(&self, leader: &str, new: Append) -> bool {
-        let after = new.after;
+    /// Appends a leader's entries, if this log has the entry that precedes them (§5.3).
+    pub(super) fn append(&self, leader: &str, request: Append) -> bool {
+        let prev = request.prev;
         self.role.set(Role::Follower);
         self.leader.replace(Some(leader.into()));
-        self.heard.set(Instant::now());
-        if after.length > self.log.borrow().len() || after != self.end_at(after.length) {
+        self.last_heard.set(Instant::now());
+        if prev.length > self.log.borrow().len() || prev != self.end_at(prev.length) {
             return false;
         }
-        let end = after.length + new.entries.len();
-        for (place, entry) in (after.length..).zip(new.entries) {
+        let end = prev.length + request.entries.len();
+        for (position, entry) in (prev.length..).zip(request.entries) {
             let mut log = self.log.borrow_mut();
-            // Only entries that differ are removed, with all that follow them: the message may be an old one.
-            if log.get(place).is_some_and(|own| own.term != entry.term) {
-                log.truncate(place);
-                self.clients.borrow_mut().split_off(&place);
+            // Truncate only at a conflict. A delayed request must not remove newer entries.
+            if log.get(position).is_some_and(|own| own.term != entry.term) {
+                log.truncate(position);
+                self.clients.borrow_mut().split_off(&position);
             }
-            if place == log.len() {
+            if position == log.len() {
                 log.push(entry);
             }
         }
-        self.commit(new.committed.min(end));
+        self.commit_and_apply(request.commit_index.min(end));
         true
     }
 
-    /// An entry is safe when a majority has it. That holds for entries of the leader's own term, and with one of them for all
-    /// before it (§5.4.2, Figure 8).
-    fn commit_what_a_majority_has(&self) {
-        let mut lengths: Vec<usize> = self.stored.borrow().values().copied().collect();
+    /// Commits the last entry that a quorum has, if it is from this leader's term (§5.4.2).
+    fn advance_commit_index(&self) {
+        let mut lengths: Vec<usize> = self.match_index.borrow().values().copied().collect();
         lengths.push(self.log.borrow().len());
         lengths.sort_unstable_by(|one, other| other.cmp(one));
-        if let Some(&safe) = lengths.get(self.nodes / 2)
-            && self.end_at(safe).term == self.term.get()
+        // In descending order, the middle length is the greatest that a quorum has reached.
+        if let Some(&index) = lengths.get(self.nodes / 2)
+            && self.end_at(index).term == self.term.get()
         {
-            self.commit(safe);
+            self.commit_and_apply(index);
         }
     }
 
-    /// Performs the entries up to this one, in the order of the log, and answers their clients.
-    fn commit(&self, end: usize) {
+    /// Commits and applies the entries up to index `end`, and replies to their clients.
+    fn commit_and_apply(&self, end: usize) {
         let log = self.log.borrow();
-        for place in self.committed.get()..end {
-            let outcome = log[place].operation.on(&mut self.registers.borrow_mut());
-            if let Some(client) = self.clients.borrow_mut().remove(&place) {
+        for position in self.commit_index.get()..end {
+            let outcome = log[position].operation.on(&mut self.registers.borrow_mut());
+            if let Some(client) = self.clients.borrow_mut().remove(&position) {
                 // The client may have given up.
                 let _ = client.send(outcome);
             }
-            self.committed.set(place + 1);
+            self.commit_index.set(position + 1);
         }
     }
 
-    /// Describes the first entries of the log, up to this number.
+    /// Returns the end of the first `length` entries of the log.
     pub(super) fn end_at(&self, length: usize) -> End {
         let last = length
             .checked_sub(1)
