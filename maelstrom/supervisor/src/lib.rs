@@ -37,8 +37,12 @@ use std::time::Duration;
 
 pub use error::{Error, Unavailable};
 
-/// The wall clock of every guest at virtual time zero, as time since the Unix epoch.
-pub const WALL_CLOCK_ORIGIN: Duration = Duration::from_secs(1_800_000_000);
+/// The wall clock of every guest at virtual time zero, as time since the Unix epoch: 28 May 2026.
+///
+/// The date is in the past, so a tool that deletes old files, as Go does in its build cache, finds
+/// none that are older than in real time. It is recent, because ID generators count from a recent
+/// epoch of their own.
+pub const WALL_CLOCK_ORIGIN: Duration = Duration::from_secs(1_780_000_000);
 
 /// Checks that programs can be supervised on this machine.
 ///

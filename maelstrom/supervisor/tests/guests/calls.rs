@@ -90,5 +90,5 @@ fn named_pipe_is_opened_from_either_end_first() {
 #[test]
 fn pipeline_with_a_slow_reader_loses_nothing() {
     let script = "seq 100000 | (sleep 60; wc -l); yes | head -n 1; date +%s";
-    assert_eq!(output(shell(script), 1), "100000\ny\n1800000060\n");
+    assert_eq!(output(shell(script), 1), "100000\ny\n1780000060\n");
 }

@@ -36,10 +36,10 @@ fn input_larger_than_the_pipe_arrives() {
 #[test]
 fn clock_offset_moves_the_wall_clock_back() {
     let mut guest = start(shell("date +%s; read line; date +%s"), 0);
-    assert_eq!(finish(&mut guest).unwrap(), "1800000000\n");
+    assert_eq!(finish(&mut guest).unwrap(), "1780000000\n");
     guest.set_clock_offset(-5000);
     guest.write_stdin(b"\n");
-    assert_eq!(finish(&mut guest).unwrap(), "1799999995\n");
+    assert_eq!(finish(&mut guest).unwrap(), "1779999995\n");
 }
 
 #[test]
@@ -133,4 +133,12 @@ fn supervisors_on_several_threads_agree() {
             scope.spawn(|| assert_eq!(replay(), expected));
         }
     });
+}
+
+#[test]
+fn new_file_does_not_look_old() {
+    let file = Path::new(env!("CARGO_TARGET_TMPDIR")).join("new-file");
+    std::fs::write(&file, "new").unwrap();
+    let script = format!("find {file:?} -mmin +60; echo searched");
+    assert_eq!(output(shell(&script), 0), "searched\n");
 }
