@@ -1,6 +1,7 @@
 //! The platforms without a supervisor. The types have no values, so only `new` can be called.
 
 use std::env::consts::{ARCH, OS};
+use std::path::Path;
 use std::process::{Command, ExitStatus};
 use std::time::Duration;
 
@@ -9,12 +10,16 @@ use crate::{Error, Unavailable};
 pub enum Supervisor {}
 
 impl Supervisor {
-    pub fn new() -> Result<Supervisor, Error> {
+    pub fn new(_: Duration) -> Result<Supervisor, Error> {
         Err(Error::Unavailable(match OS {
             "linux" => Unavailable::Architecture(ARCH),
             "" => Unavailable::OperatingSystem(ARCH),
             _ => Unavailable::OperatingSystem(OS),
         }))
+    }
+
+    pub fn mount(&self, _: &Path, _: &Path) -> Result<(), Error> {
+        match *self {}
     }
 
     pub fn start(&self, _: Command, _: u64, _: Duration) -> Result<Guest, Error> {
@@ -30,6 +35,10 @@ impl Guest {
     }
 
     pub fn unread_stdin(&self) -> usize {
+        match *self {}
+    }
+
+    pub fn has_read_stdin(&self) -> bool {
         match *self {}
     }
 

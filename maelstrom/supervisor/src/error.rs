@@ -46,7 +46,7 @@ pub enum Error {
 pub enum Unavailable {
     /// The operating system, named here, is not Linux.
     OperatingSystem(&'static str),
-    /// The processor architecture, named here, is not x86-64.
+    /// The processor architecture, named here, is neither x86-64 nor aarch64.
     Architecture(&'static str),
     /// The kernel lacks a facility, or a security policy denies it.
     Denied {
@@ -92,7 +92,7 @@ impl fmt::Display for Unavailable {
             }
             Unavailable::Architecture(name) => write!(
                 f,
-                "simulating a program needs an x86-64 processor, and this is {name}"
+                "simulating a program needs an x86-64 or aarch64 processor, and this is {name}"
             ),
             Unavailable::Denied { facility, source } => write!(
                 f,

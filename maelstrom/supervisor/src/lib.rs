@@ -18,20 +18,27 @@
 //! # Ok::<(), eddy_supervisor::Error>(())
 //! ```
 //!
-//! The crate compiles for every target, but works only on x86-64 Linux. It is not a security
-//! sandbox. Its README describes the design and the limits.
+//! The crate compiles for every target, but works only on Linux, on x86-64 and aarch64. It is not a
+//! security sandbox. Its README describes the design and the limits.
 
 mod error;
 #[cfg_attr(
-    all(target_os = "linux", target_arch = "x86_64"),
+    all(
+        target_os = "linux",
+        any(target_arch = "x86_64", target_arch = "aarch64")
+    ),
     path = "linux/mod.rs"
 )]
 #[cfg_attr(
-    not(all(target_os = "linux", target_arch = "x86_64")),
+    not(all(
+        target_os = "linux",
+        any(target_arch = "x86_64", target_arch = "aarch64")
+    )),
     path = "elsewhere.rs"
 )]
 mod platform;
 
+use std::path::Path;
 use std::process::{Command, ExitStatus};
 use std::time::Duration;
 
@@ -43,6 +50,10 @@ pub use error::{Error, Unavailable};
 /// none that are older than in real time. It is recent, because ID generators count from a recent
 /// epoch of their own.
 pub const WALL_CLOCK_ORIGIN: Duration = Duration::from_secs(1_780_000_000);
+
+/// The CPU time without a stop after which a thread spins. Compiling a node in a wrapper script
+/// stops far more often. CPU time does not grow faster on a loaded machine.
+const MAX_COMPUTATION: Duration = Duration::from_secs(4);
 
 /// Checks that programs can be supervised on this machine.
 ///
@@ -69,9 +80,32 @@ impl Supervisor {
     ///
     /// # Errors
     ///
-    /// [`Error::Unavailable`] on any platform but x86-64 Linux.
+    /// [`Error::Unavailable`] on any platform but Linux on x86-64 or aarch64.
     pub fn new() -> Result<Supervisor, Error> {
-        platform::Supervisor::new().map(Supervisor)
+        Supervisor::with_max_computation(MAX_COMPUTATION)
+    }
+
+    /// Returns a supervisor whose guests may compute for `cpu_time` without a stop, instead of 4 s.
+    /// The other limits of [`Error::Spin`] and [`Error::Busy`] change in proportion.
+    ///
+    /// # Errors
+    ///
+    /// Those of [`new`](Supervisor::new).
+    pub fn with_max_computation(cpu_time: Duration) -> Result<Supervisor, Error> {
+        platform::Supervisor::new(cpu_time).map(Supervisor)
+    }
+
+    /// Lets this supervisor's guests reach `directory` by the path `name`, such as `/data`, which has
+    /// one component and need not exist.
+    ///
+    /// Nothing in the directory depends on where it is or on when the guests run. Its files have
+    /// virtual timestamps, and are listed in the same order on every file system.
+    ///
+    /// # Errors
+    ///
+    /// [`Error::System`] if the directory cannot be read.
+    pub fn mount(&self, directory: &Path, name: &Path) -> Result<(), Error> {
+        self.0.mount(directory, name)
     }
 
     /// Starts a program at the virtual time `now`, stopped before its first instruction.
@@ -102,6 +136,11 @@ impl Guest {
     /// Returns how many bytes of input are buffered because the guest's pipe has not taken them yet.
     pub fn unread_stdin(&self) -> usize {
         self.0.unread_stdin()
+    }
+
+    /// Returns whether the guest has read all its input.
+    pub fn has_read_stdin(&self) -> bool {
+        self.0.has_read_stdin()
     }
 
     /// Returns the virtual time at which the guest has to run next, which may be in the past.

@@ -10,23 +10,26 @@ use super::guest::Guest;
 use super::watchdog::cpu_time;
 use crate::Error;
 
+// These are multiples of the CPU time that a thread may use without a stop, which is normally 4 s.
+
 /// The CPU time that a guest may use in one virtual second. A program that needs this much is far
 /// from keeping up in real time too. A higher limit would only delay the error.
-const MAX_PER_SECOND: Duration = Duration::from_secs(8);
+const MAX_PER_SECOND: f64 = 2.0;
 
 /// The same while a guest starts, because a runtime may load or compile the program. The start ends
 /// with the first output, or after one virtual second.
-const MAX_AT_START: Duration = Duration::from_secs(60);
+const MAX_AT_START: f64 = 15.0;
 
 /// The real time after which counting starts. Reading the CPU time is slow, and nearly all virtual
 /// seconds are over sooner.
-const UNCOUNTED: Duration = Duration::from_millis(500);
+const UNCOUNTED: f64 = 0.125;
 
 /// The account of the current virtual second.
 pub struct Budget {
     /// The virtual time at which the second ends.
     end: Duration,
     limit: Duration,
+    is_starting: bool,
     /// The real time at which the CPU time is read next.
     next_reading: Instant,
     /// The CPU time of the guest when counting started.
@@ -35,15 +38,20 @@ pub struct Budget {
 
 impl Budget {
     /// Returns the budget of a guest that starts at the virtual time `now`.
-    pub fn at_start(now: Duration) -> Budget {
-        Budget::new(now, MAX_AT_START)
+    pub fn at_start(now: Duration, max_computation: Duration) -> Budget {
+        Budget {
+            limit: max_computation.mul_f64(MAX_AT_START),
+            is_starting: true,
+            ..Budget::new(now, max_computation)
+        }
     }
 
-    fn new(now: Duration, limit: Duration) -> Budget {
+    fn new(now: Duration, max_computation: Duration) -> Budget {
         Budget {
             end: now + Duration::from_secs(1),
-            limit,
-            next_reading: real_now() + UNCOUNTED,
+            limit: max_computation.mul_f64(MAX_PER_SECOND),
+            is_starting: false,
+            next_reading: real_now() + max_computation.mul_f64(UNCOUNTED),
             baseline: None,
         }
     }
@@ -52,10 +60,9 @@ impl Budget {
 impl Guest {
     /// Fails if the guest has used up the CPU time of the current virtual second.
     pub(super) fn check_budget(&mut self) -> Result<(), Error> {
-        let has_started =
-            self.budget.limit == MAX_AT_START && !self.streams.outputs[0].bytes.is_empty();
+        let has_started = self.budget.is_starting && !self.streams.outputs[0].bytes.is_empty();
         if has_started || self.clock.now() >= self.budget.end {
-            self.budget = Budget::new(self.clock.now(), MAX_PER_SECOND);
+            self.budget = Budget::new(self.clock.now(), self.shared.max_computation);
         }
         if real_now() < self.budget.next_reading {
             return Ok(());

@@ -107,6 +107,11 @@ impl Clock {
         Duration::from_nanos(reading as u64)
     }
 
+    /// Returns the wall clock without advancing it.
+    pub fn wall(&self) -> Duration {
+        Duration::from_nanos(self.memory.load(WALL) as u64)
+    }
+
     /// Returns whether the guest has used up its reads, and grants new ones if so.
     pub fn take_spinning(&self) -> bool {
         let is_spinning = self.memory.load(READS_LEFT) < 0;

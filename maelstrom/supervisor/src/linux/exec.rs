@@ -32,10 +32,14 @@ impl Guest {
         let path = path_for_guest(self.clock.memory.file()) + "\0";
         let mut injector = Injector::new(tracee)?;
         // The stack below the stack pointer is unused so far.
-        let path_address = injector.saved.stack_pointer() - 256;
+        let stack = injector.saved.stack_pointer();
+        let path_address = stack - 256;
         tracee.write(path_address, path.as_bytes())?;
         let file = injector
-            .call(Sysno::open, &[path_address, libc::O_RDWR as u64])?
+            .call(
+                Sysno::openat,
+                &[libc::AT_FDCWD as u64, path_address, libc::O_RDWR as u64],
+            )?
             .map_err(failed("share its clock through /proc"))?;
         tracee.write(path_address, &vec![0; path.len()])?;
         let protection = (libc::PROT_READ | libc::PROT_WRITE | libc::PROT_EXEC) as u64;
@@ -50,27 +54,33 @@ impl Guest {
         injector.call(Sysno::close, &[file])??;
         injector.finish()?;
 
-        let vector = std::fs::read(format!("/proc/{}/auxv", tracee.0))?;
-        for entry in vector.as_chunks::<8>().0.chunks_exact(2) {
-            let value = u64::from_ne_bytes(entry[1]);
-            match u64::from_ne_bytes(entry[0]) {
+        let mut entry = auxiliary_vector(tracee, stack)?;
+        loop {
+            let [key, value] = tracee.read_words(entry)?;
+            match key {
+                libc::AT_NULL => return Ok(()),
                 libc::AT_RANDOM => {
                     tracee.write_words(value, [self.entropy.next_u64(), self.entropy.next_u64()])?
+                }
+                libc::AT_HWCAP2 => {
+                    tracee.write_words(entry, [key, value & !arch::HIDDEN_HWCAP2])?
                 }
                 libc::AT_SYSINFO_EHDR => redirect_vdso(tracee, value)?,
                 _ => {}
             }
+            entry += 16;
         }
-        Ok(())
     }
 
-    /// Makes system calls and `rdtsc` stop the first process. Its descendants inherit both.
+    /// Makes system calls and reads of the processor's counter stop the first process. Its
+    /// descendants inherit both.
     pub(super) fn install_traps(&mut self, tracee: Tracee, filter: Filter) -> Result<(), Abort> {
         let mut injector = Injector::new(tracee)?;
         let trap_counter = [libc::PR_SET_TSC as u64, libc::PR_TSC_SIGSEGV as u64];
-        injector
-            .call(Sysno::prctl, &trap_counter)?
-            .map_err(denied("prctl(PR_SET_TSC)"))?;
+        let trapped = injector.call(Sysno::prctl, &trap_counter)?;
+        if arch::CAN_ALWAYS_TRAP_COUNTER {
+            trapped.map_err(denied("prctl(PR_SET_TSC)"))?;
+        }
         injector
             .call(
                 Sysno::prctl,
@@ -87,9 +97,10 @@ impl Guest {
     pub(super) fn map_code(&mut self, id: Id) -> Handled {
         let (tracee, arguments) = self.call_of(id);
         let [_, length, _, flags, number, offset] = arguments;
-        if flags as i32 & libc::MAP_ANONYMOUS != 0 {
+        let is_file = flags as i32 & libc::MAP_ANONYMOUS == 0;
+        let Some(replacement) = arch::RANDOM_FUNCTION.filter(|_| is_file) else {
             return Ok(Outcome::PROCEED);
-        }
+        };
         let link = format!("/proc/{}/fd/{}", tracee.0, number as i32);
         let function = std::fs::read_link(&link)
             .is_ok_and(|path| path.to_string_lossy().contains("/libstdc++"))
@@ -101,10 +112,21 @@ impl Guest {
         };
         let address = self.perform(id, Sysno::mmap, &arguments)?;
         if address > 0 {
-            tracee.patch(address as u64 + function - offset, &arch::RANDOM_FUNCTION)?;
+            tracee.patch(address as u64 + function - offset, replacement)?;
         }
         Ok(Outcome::returning(address))
     }
+}
+
+/// Returns the address of the auxiliary vector of a new program. It follows the number of arguments,
+/// the arguments and the environment on the `stack`. Both lists end with a null pointer.
+fn auxiliary_vector(tracee: Tracee, stack: u64) -> io::Result<u64> {
+    let [arguments] = tracee.read_words(stack)?;
+    let mut address = stack + 8 * (arguments + 2);
+    while tracee.read_words(address)? != [0] {
+        address += 8;
+    }
+    Ok(address + 8)
 }
 
 /// Returns the position of an exported function in the shared library at `path`.
@@ -201,7 +223,8 @@ impl Injector {
     fn finish(self) -> io::Result<()> {
         self.tracee
             .patch(self.saved.instruction_pointer(), &self.code)?;
-        self.tracee.set_registers(self.saved)?;
+        self.tracee
+            .set_registers(self.saved.returning(self.saved.result()))?;
         self.deferred
             .iter()
             .try_for_each(|signal| self.tracee.signal(*signal))

@@ -1,7 +1,7 @@
 //! The seccomp filter: the system calls that go to the kernel without a stop.
 //!
-//! These calls do not wait, and do not reveal time, randomness or real ids. Every other call stops,
-//! so a call that nobody has thought about is reported instead of being performed.
+//! These calls do not wait, and do not reveal time, randomness, real IDs or real paths. Every other
+//! call stops, so a call that nobody has thought about is not performed.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -14,7 +14,7 @@ use seccompiler::{
 };
 use syscalls::Sysno::{self, *};
 
-use super::arch::{SECCOMP_ARCH, SHARED_ADDRESS};
+use super::arch::{self, FSTATAT, SECCOMP_ARCH, SHARED_ADDRESS};
 use super::clock::SCRATCH;
 use super::kernel::tracee::Tracee;
 
@@ -25,22 +25,17 @@ const UNTRACED: &[Sysno] = &[
     munlockall, mbind, get_mempolicy, set_mempolicy, membarrier, memfd_create, pkey_alloc,
     pkey_free, pkey_mprotect, shmget, shmat, shmdt, shmctl,
     // Descriptors
-    close, close_range, dup, dup2, dup3, pipe, pipe2, ioctl, eventfd, eventfd2, epoll_create,
-    epoll_create1, epoll_ctl, inotify_init, inotify_init1, inotify_add_watch, inotify_rm_watch,
+    close, close_range, dup, dup3, eventfd2, epoll_create1, epoll_ctl, inotify_init1,
+    inotify_rm_watch,
     // Files
-    creat, lseek, pread64, preadv, pwrite64, pwritev, stat, lstat, fstat, newfstatat, statx, statfs,
-    fstatfs, access, faccessat, faccessat2, getdents, getdents64, getcwd, chdir, fchdir, readlink,
-    readlinkat, rename, renameat, renameat2, mkdir, mkdirat, rmdir, link, linkat, symlink,
-    symlinkat, unlink, unlinkat, mknod, mknodat, chmod, fchmod, fchmodat, fchmodat2, chown, fchown,
-    lchown, fchownat, umask, truncate, ftruncate, fallocate, fadvise64, readahead, utime, utimes,
-    utimensat, futimesat, getxattr, lgetxattr, fgetxattr, listxattr, llistxattr, flistxattr,
-    setxattr, lsetxattr, fsetxattr, removexattr, lremovexattr, fremovexattr,
+    lseek, pread64, preadv, fstatfs, fchdir, fchmod, fchown, umask, fadvise64, readahead, fgetxattr,
+    flistxattr, fsetxattr, fremovexattr,
     // Sockets
-    socket, socketpair, bind, shutdown, getsockname, getpeername, getsockopt, setsockopt,
+    socket, socketpair, shutdown, getpeername, getsockopt, setsockopt,
     // Signals
     rt_sigaction, rt_sigprocmask, rt_sigpending, rt_sigreturn, sigaltstack, restart_syscall,
     // Attributes of the process
-    arch_prctl, set_robust_list, uname, getrlimit, setrlimit, capget, getuid, geteuid, getgid,
+    set_robust_list, uname, getrlimit, setrlimit, capget, getuid, geteuid, getgid,
     getegid, getresuid, getresgid, getgroups, setuid, setgid, setreuid, setregid, setresuid,
     setresgid, setgroups, sched_get_priority_min, sched_get_priority_max, clock_getres, exit_group,
 ];
@@ -91,6 +86,9 @@ fn compile(filter: Filter) -> Result<BpfProgram, BackendError> {
     let mut harmless_fcntl = vec![
         argument(1, Ne, libc::F_SETLKW)?,
         argument(1, Ne, libc::F_OFD_SETLKW)?,
+        argument(1, Ne, libc::F_GETPIPE_SZ)?,
+        argument(1, Ne, libc::F_SETPIPE_SZ)?,
+        argument(1, Ne, libc::F_SETFL)?,
     ];
     let mut conditional = vec![
         // A short write to a standard stream is atomic, so the watchdog can interrupt it without a
@@ -102,6 +100,19 @@ fn compile(filter: Filter) -> Result<BpfProgram, BackendError> {
         (
             mmap,
             vec![argument(2, MaskedEq(libc::PROT_EXEC as u64), 0)?],
+        ),
+        (
+            ioctl,
+            vec![
+                argument(1, Ne, libc::FIONREAD as i32)?,
+                argument(1, Ne, libc::FIONBIO as i32)?,
+            ],
+        ),
+        // Java asks for the status of its input before each read.
+        (fstat, vec![argument(0, Le, 2)?]),
+        (
+            FSTATAT,
+            vec![argument(0, Le, 2)?, argument(3, Eq, libc::AT_EMPTY_PATH)?],
         ),
         (prctl, vec![argument(0, Ne, libc::PR_SET_DUMPABLE)?]),
         (prlimit64, vec![argument(0, Eq, 0)?]),
@@ -116,6 +127,7 @@ fn compile(filter: Filter) -> Result<BpfProgram, BackendError> {
 
     let mut rules: BTreeMap<i64, Vec<SeccompRule>> = UNTRACED
         .iter()
+        .chain(arch::UNTRACED)
         .map(|call| (call.id().into(), Vec::new()))
         .collect();
     for (call, conditions) in conditional {

@@ -14,16 +14,21 @@ use super::calls::timers::Timers;
 use super::clock::Clock;
 use super::descriptor::Descriptor;
 use super::filter::Filter;
-use super::go::poller::Poller;
+use super::go::{self, poller::Poller};
 use super::kernel::spawn::spawn_traced;
 use super::kernel::tracee::Tracee;
+use super::mounts::Inode;
 use super::streams::Streams;
 use super::thread::{Abort, Id, Process, Thread};
 use super::{Shared, denied, failed};
 use crate::Error;
 
-/// The virtual id of the first process's parent.
-pub const OUTSIDE: Id = 1;
+/// The virtual ID of the first process's parent. It is not 1, which would tell the process that its
+/// parent has died.
+pub const OUTSIDE: Id = FIRST_IDS.start - 1;
+
+/// The virtual ID of the process that adopts orphans.
+pub const INIT: Id = 1;
 
 /// The range of the first virtual id. Real ids end at 2²², so a virtual id that reaches the kernel
 /// never names another process.
@@ -53,6 +58,8 @@ pub struct Guest {
     /// The number of consecutive runs that ended in a suspension.
     pub(super) suspensions: u32,
     pub(super) has_listened: bool,
+    /// The ports to which the guest believes that its sockets are bound.
+    pub(super) ports: BTreeMap<Inode, u16>,
     pub(super) exit_status: Option<ExitStatus>,
     pub(super) refused: BTreeSet<&'static str>,
     pub(super) stops: u64,
@@ -65,12 +72,13 @@ impl Guest {
         seed: u64,
         now: Duration,
     ) -> Result<Guest, Error> {
+        go::use_one_core(&mut command);
         let mut entropy = Xoshiro256PlusPlus::seed_from_u64(seed);
         let id = entropy.random_range(FIRST_IDS);
         let mut guest = Guest {
+            budget: Budget::at_start(now, shared.max_computation),
             shared,
             clock: Clock::new(now).map_err(failed("create shared memory"))?,
-            budget: Budget::at_start(now),
             streams: Streams::connect(&mut command).map_err(failed("create pipes"))?,
             threads: BTreeMap::new(),
             processes: BTreeMap::new(),
@@ -85,6 +93,7 @@ impl Guest {
             next_timeout: None,
             suspensions: 0,
             has_listened: false,
+            ports: BTreeMap::new(),
             exit_status: None,
             refused: BTreeSet::new(),
             stops: 0,
@@ -124,6 +133,10 @@ impl Guest {
 
     pub fn unread_stdin(&self) -> usize {
         self.streams.input.len()
+    }
+
+    pub fn has_read_stdin(&self) -> bool {
+        self.streams.is_stdin_empty()
     }
 
     pub fn next_wake(&self) -> Option<Duration> {
@@ -194,9 +207,7 @@ impl Guest {
         self.exit_status = exit_status;
         self.timers = Timers::default();
         self.due = None;
-        for output in &mut self.streams.outputs {
-            output.drain();
-        }
+        self.streams.drain();
     }
 
     pub(super) fn thread(&mut self, id: Id) -> &mut Thread {

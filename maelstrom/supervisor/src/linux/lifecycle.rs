@@ -8,7 +8,7 @@ use std::time::Duration;
 use rustix::process::{Pid, PidfdFlags};
 use syscalls::Sysno;
 
-use super::guest::{Guest, OUTSIDE};
+use super::guest::{Guest, INIT};
 use super::kernel::tracee::{Stop, Tracee};
 use super::thread::{Abort, Event, Handled, Id, Outcome, Process, Resume, Thread, Wait};
 use super::unsupported;
@@ -32,20 +32,16 @@ impl Guest {
             group,
             status: None,
             examined_calls: BTreeSet::new(),
+            has_new_signal: false,
         };
         self.processes.insert(id, process);
         Ok(())
     }
 
-    /// Handles `clone`, `fork` and `vfork`.
-    pub(super) fn clone_thread(&mut self, id: Id, call: Sysno) -> Handled {
+    /// Handles `clone`.
+    pub(super) fn clone_thread(&mut self, id: Id) -> Handled {
         let (tracee, [flags, _, parent_word, child_word, ..]) = self.call_of(id);
-        let flags = match call {
-            Sysno::clone => flags as i32,
-            Sysno::vfork => libc::CLONE_VFORK,
-            _ => 0,
-        };
-        let has = |flag: i32| flags & flag != 0;
+        let has = |flag: i32| flags as i32 & flag != 0;
         if has(libc::CLONE_UNTRACED | libc::CLONE_PARENT | libc::CLONE_NEWPID) {
             return Err(unsupported(format!("clone with the flags {flags:#x}")).into());
         }
@@ -87,11 +83,15 @@ impl Guest {
     }
 
     /// Handles `execve` and `execveat`.
-    pub(super) fn execute(&mut self, id: Id) -> Handled {
+    pub(super) fn execute(&mut self, id: Id, call: Sysno) -> Handled {
         let Thread {
-            tracee, process, ..
+            tracee,
+            process,
+            registers,
+            ..
         } = *self.thread(id);
         let leader = self.processes[&process].leader;
+        tracee.set_registers(registers.calling(call, &self.translate(id, call)?.arguments))?;
         tracee.resume_to_call(0)?;
         let stop = if self.threads_of(process).len() == 1 {
             self.next_stop(tracee)?
@@ -99,7 +99,7 @@ impl Guest {
             self.await_threaded_exec(process, tracee)?
         };
         if stop != Stop::Exec {
-            return Ok(Outcome::PROCEED);
+            return Ok(Outcome::returning(tracee.registers()?.result()));
         }
         // The thread is now the only one, and has the id of the process.
         self.threads.retain(|_, thread| thread.process != process);
@@ -122,13 +122,11 @@ impl Guest {
             .map(|id| self.threads[id].tracee)
             .collect();
         loop {
-            let mut is_alive = false;
             for tracee in &tracees {
                 // An error means that the thread is gone, or has taken over the leader's id.
                 let Ok(stop) = tracee.try_wait() else {
                     continue;
                 };
-                is_alive = true;
                 match stop {
                     Some(Stop::Exec) => return Ok(Stop::Exec),
                     Some(Stop::Call) if *tracee == caller => return Ok(Stop::Call),
@@ -137,7 +135,8 @@ impl Guest {
                     _ => {}
                 }
             }
-            if !is_alive {
+            // Only reaping the leader shows that the process has ended.
+            if self.processes[&process].status.is_some() {
                 return Err(Abort::Exiting);
             }
             std::thread::sleep(EXEC_POLL);
@@ -195,14 +194,14 @@ impl Guest {
             .retain(|_, child| child.parent != process || child.status.is_none());
         for child in self.processes.values_mut() {
             if child.parent == process {
-                child.parent = OUTSIDE;
+                child.parent = INIT;
             }
         }
 
         let Some(parent) = self.processes.get(&process).map(|ended| ended.parent) else {
             return;
         };
-        if parent == OUTSIDE {
+        if !self.processes.contains_key(&parent) {
             self.processes.remove(&process);
         }
         self.note_signal(parent);

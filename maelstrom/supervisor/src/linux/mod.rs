@@ -1,4 +1,4 @@
-//! The supervisor for x86-64 Linux.
+//! The supervisor for Linux on x86-64 and aarch64.
 //!
 //! Only `arch` and `kernel` contain `unsafe` code.
 
@@ -15,12 +15,15 @@ mod guest;
 #[allow(unsafe_code)]
 mod kernel;
 mod lifecycle;
+mod mounts;
 mod scheduler;
 mod streams;
 mod thread;
 mod watchdog;
 
+use std::cell::RefCell;
 use std::io;
+use std::path::Path;
 use std::process::Command;
 use std::rc::Rc;
 use std::time::Duration;
@@ -28,22 +31,37 @@ use std::time::Duration;
 use crate::{Error, Unavailable};
 pub use guest::Guest;
 use kernel::cpu::Pin;
+use mounts::Mounts;
 use watchdog::Watchdog;
 
 /// What a supervisor shares with its guests. `Rc` keeps them on the thread that traces them.
 struct Shared {
     watchdog: Watchdog,
+    max_computation: Duration,
+    mounts: RefCell<Mounts>,
     _pin: Pin,
 }
 
 pub struct Supervisor(Rc<Shared>);
 
 impl Supervisor {
-    pub fn new() -> Result<Supervisor, Error> {
+    pub fn new(max_computation: Duration) -> Result<Supervisor, Error> {
         // The watchdog starts first, so that it does not inherit the pin.
-        let watchdog = Watchdog::start().map_err(failed("start its watchdog"))?;
+        let watchdog = Watchdog::start(max_computation).map_err(failed("start its watchdog"))?;
         let _pin = Pin::to_least_used_core().map_err(failed("pin its thread to a core"))?;
-        Ok(Supervisor(Rc::new(Shared { watchdog, _pin })))
+        Ok(Supervisor(Rc::new(Shared {
+            watchdog,
+            max_computation,
+            mounts: RefCell::default(),
+            _pin,
+        })))
+    }
+
+    pub fn mount(&self, directory: &Path, name: &Path) -> Result<(), Error> {
+        let mut mounts = self.0.mounts.borrow_mut();
+        mounts
+            .add(directory, name)
+            .map_err(failed("read a directory"))
     }
 
     pub fn start(&self, command: Command, seed: u64, now: Duration) -> Result<Guest, Error> {

@@ -38,6 +38,19 @@ const FREE_POLLS: u32 = 64;
 /// The longest wait of a busy loop. A longer wait would delay the loop's timers noticeably.
 const MAX_BUSY_WAIT: Duration = Duration::from_millis(1);
 
+/// The result with which an interrupted call asks the kernel to fail or restart it.
+const ERESTARTSYS: i64 = 512;
+
+/// The state of one thread's turn.
+struct Turn {
+    /// Whether the turn ends at the thread's next write to a standard stream.
+    preempts: bool,
+    /// Whether the thread has filled an output pipe. The pipes are then drained before each write.
+    floods: bool,
+    /// The bytes of output that were buffered when the turn began.
+    buffered: usize,
+}
+
 impl Thread {
     /// Returns whether the thread has polled or yielded too often without waiting.
     pub(super) fn is_in_busy_loop(&self) -> bool {
@@ -95,6 +108,15 @@ impl Guest {
             };
             runnable.extend(resume.map(|resume| (*id, resume)));
         }
+        // Linux gives a process's signal to its first thread if it can, and Python relies on that.
+        // The kernel hands it to whichever thread runs next.
+        for (id, process) in &mut self.processes {
+            if std::mem::take(&mut process.has_new_signal)
+                && let Some(leader) = runnable.iter().find(|(thread, _)| thread == id)
+            {
+                return Ok(vec![*leader]);
+            }
+        }
         Ok(runnable)
     }
 
@@ -137,8 +159,13 @@ impl Guest {
         if thread.signals == Pending::Blocked {
             thread.signals = Pending::Possible;
         }
+        let mut turn = Turn {
+            preempts,
+            floods: false,
+            buffered: self.streams.buffered(),
+        };
         loop {
-            match self.step(id, resume, preempts) {
+            match self.step(id, resume, &mut turn) {
                 Ok(Outcome::Continue(next)) => resume = next,
                 Err(Abort::Errno(errno)) => resume = Resume::error(errno),
                 Ok(Outcome::Yield(next)) => break self.thread(id).state = State::Ready(next),
@@ -148,13 +175,14 @@ impl Guest {
                 Err(Abort::Fatal(error)) => return Err(error),
             }
         }
+        self.apply_recorded_wakes(process);
         Ok(())
     }
 
     /// Continues a thread, and handles its next stop.
-    fn step(&mut self, id: Id, resume: Resume, preempts: bool) -> Handled {
+    fn step(&mut self, id: Id, resume: Resume, turn: &mut Turn) -> Handled {
         let thread = self.thread(id);
-        let (tracee, registers) = (thread.tracee, thread.registers);
+        let (tracee, process, registers) = (thread.tracee, thread.process, thread.registers);
         match resume {
             Resume::Proceed => {}
             Resume::Return(result) => tracee.set_registers(registers.returning(result))?,
@@ -163,8 +191,16 @@ impl Guest {
             Resume::InterruptSleep { end, address } => {
                 return self.interrupt_sleep(id, end, address);
             }
-            Resume::InterruptChildWait => return self.interrupt_child_wait(id),
-            Resume::FinishSelect => return self.finish_select(id),
+            Resume::Interrupt => {
+                // The guest's own call could block, or name a virtual ID, so a harmless one runs.
+                self.perform(id, Sysno::getuid, &[])?;
+                return Ok(Outcome::Continue(Resume::InterruptPerformed));
+            }
+            Resume::InterruptPerformed => {
+                tracee.set_registers(registers.with_result(-ERESTARTSYS))?
+            }
+            Resume::FinishSelect { end } => return self.finish_select(id, end),
+            Resume::InterruptSelect { end } => return self.interrupt_select(id, end),
             Resume::FinishClone(child) => {
                 self.finish_call(tracee)?;
                 return Ok(Outcome::returning(child));
@@ -172,16 +208,18 @@ impl Guest {
         }
         let mut signal = 0;
         loop {
-            if preempts || self.poller.as_ref().is_some_and(Poller::needs_every_call) {
+            if turn.preempts
+                || turn.floods
+                || self.poller.as_ref().is_some_and(Poller::needs_every_call)
+            {
                 tracee.resume_to_call(signal)?;
             } else {
                 tracee.resume(signal)?;
             }
             signal = 0;
-            let stop = self.next_stop(tracee)?;
-            self.apply_recorded_wakes(id);
-            match stop {
+            match self.next_stop(tracee)? {
                 Stop::Seccomp => {
+                    self.apply_recorded_wakes(process);
                     let registers = tracee.registers()?;
                     if self.guard_stdin(id, registers)? {
                         return Ok(Outcome::Continue(Resume::Restart));
@@ -189,26 +227,32 @@ impl Guest {
                     self.thread(id).registers = registers;
                     return self.handle_call(id);
                 }
-                Stop::Call => {
+                Stop::Call if tracee.is_entering_call()? => {
                     let registers = tracee.registers()?;
-                    if !registers.is_entering_call() {
-                        continue;
-                    }
                     if self.guard_stdin(id, registers)? {
                         return Ok(Outcome::Continue(Resume::Restart));
                     }
-                    if preempts
-                        && registers.call() == Some(Sysno::write)
+                    if registers.call() == Some(Sysno::write)
                         && matches!(registers.arguments()[0], 1 | 2)
+                        && self.ends_at_write(turn)
                     {
                         return Ok(Outcome::Yield(Resume::Proceed));
                     }
                 }
-                Stop::Signal(libc::SIGSTOP) => return self.handle_alarm(id),
+                Stop::Signal(libc::SIGSTOP) => return self.handle_alarm(id, turn),
                 Stop::Signal(number) => signal = self.signal_to_deliver(id, number)?,
                 _ => {}
             }
         }
+    }
+
+    /// Returns whether a turn ends before a write to a standard stream. That does not depend on the
+    /// size of the pipes, because they are full long before [`MAX_OUTPUT`].
+    fn ends_at_write(&mut self, turn: &Turn) -> bool {
+        if turn.floods {
+            self.streams.drain();
+        }
+        turn.preempts || self.streams.buffered() - turn.buffered > MAX_OUTPUT
     }
 
     /// Waits for a resumed thread to stop.
@@ -225,7 +269,7 @@ impl Guest {
     }
 
     /// Handles a `SIGSTOP` from the watchdog.
-    fn handle_alarm(&mut self, id: Id) -> Handled {
+    fn handle_alarm(&mut self, id: Id, turn: &mut Turn) -> Handled {
         let registers = self.thread(id).tracee.registers()?;
         match self.shared.watchdog.take_alarm() {
             Some(Alarm::Spin(cpu_time)) => Err(Error::Spin { cpu_time }.into()),
@@ -238,6 +282,11 @@ impl Guest {
                 // The kernel restarts the write when the thread continues.
                 self.thread(id).registers = registers;
                 let pipe = self.descriptor(id, registers.arguments()[0])?;
+                if let Some(output) = self.streams.output_of(&pipe) {
+                    output.drain();
+                    turn.floods = true;
+                    return Ok(Outcome::PROCEED);
+                }
                 let event = Event::Files(vec![(pipe, PollFlags::OUT)]);
                 Ok(Outcome::Wait(Wait::new(event, Resume::Proceed)))
             }

@@ -1,4 +1,7 @@
 //! The pipes of a guest's standard streams.
+//!
+//! Standard input has the size of all the guest's pipes. The two outputs are as large as the kernel
+//! makes them, which is faster. A guest cannot tell, because a full output is drained at once.
 
 use std::collections::VecDeque;
 use std::io::{self, ErrorKind, PipeReader, PipeWriter, Write};
@@ -9,6 +12,7 @@ use rustix::buffer::spare_capacity;
 use rustix::fs::Stat;
 
 use super::descriptor::Descriptor;
+use super::kernel::pipe;
 
 /// The default capacity of a pipe in bytes, so that one read empties it.
 const PIPE_CAPACITY: usize = 64 * 1024;
@@ -31,6 +35,7 @@ impl Streams {
     /// Connects the streams of `command` to new pipes.
     pub fn connect(command: &mut Command) -> io::Result<Streams> {
         let (guest_stdin, stdin) = io::pipe()?;
+        pipe::shrink(stdin.as_fd());
         let (stdout, guest_stdout) = io::pipe()?;
         let (stderr, guest_stderr) = io::pipe()?;
         command
@@ -58,6 +63,16 @@ impl Streams {
             // The guest has closed its standard input.
             Err(_) => self.input.clear(),
         }
+    }
+
+    /// Returns whether no input is waiting, either here or in the pipe.
+    pub fn is_stdin_empty(&self) -> bool {
+        self.input.is_empty() && rustix::io::ioctl_fionread(&self.stdin) == Ok(0)
+    }
+
+    /// Empties the pipes of both outputs.
+    pub fn drain(&mut self) {
+        self.outputs.iter_mut().for_each(Output::drain);
     }
 
     /// Returns the output whose pipe `file` writes to.

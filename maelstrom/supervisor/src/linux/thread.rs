@@ -12,6 +12,7 @@ use super::arch::Registers;
 use super::clock::Deadline;
 use super::descriptor::Descriptor;
 use super::kernel::tracee::Tracee;
+use super::mounts::Inode;
 use crate::Error;
 
 /// A virtual thread or process id, as the guest sees it.
@@ -27,6 +28,8 @@ pub struct Process {
     pub status: Option<ExitStatus>,
     /// The addresses of the system calls that were checked for a shortcut.
     pub examined_calls: BTreeSet<u64>,
+    /// Whether a signal was sent to the process since the scheduler last chose a thread.
+    pub has_new_signal: bool,
 }
 
 pub struct Thread {
@@ -109,10 +112,14 @@ pub enum Resume {
     Restart,
     /// A sleep fails with `EINTR`, and stores the time until its `end` at `address`.
     InterruptSleep { end: Duration, address: u64 },
-    /// A wait for a child is interrupted by a signal.
-    InterruptChildWait,
-    /// A `select` reports the descriptors that are ready now.
-    FinishSelect,
+    /// The call is not performed. A signal makes it fail or restart, as the signal's handler asks.
+    Interrupt,
+    /// The same for a call that the kernel has performed already, without success.
+    InterruptPerformed,
+    /// A `select` reports the descriptors that are ready now, and the time until its `end`.
+    FinishSelect { end: Option<Duration> },
+    /// The kernel interrupts a `select`, which then stores the time until its `end`.
+    InterruptSelect { end: Duration },
     /// The kernel completes a `clone`, whose result is replaced by this virtual id.
     FinishClone(Id),
 }
@@ -187,8 +194,7 @@ pub enum Event {
 }
 
 pub struct FifoEnd {
-    /// The device and inode numbers.
-    pub inode: (u64, u64),
+    pub inode: Inode,
     pub is_writer: bool,
 }
 

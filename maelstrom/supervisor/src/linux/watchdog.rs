@@ -13,13 +13,10 @@ use syscalls::Sysno;
 
 use super::kernel::tracee::{Stop, Tracee};
 
-/// The CPU time without a stop after which a thread spins. Compiling a node in a wrapper script
-/// stops far more often. CPU time does not grow faster on a loaded machine.
-const MAX_COMPUTATION: Duration = Duration::from_secs(4);
-
-/// The CPU time at one virtual instant after which a guest spins, even though it stops. It
-/// includes the supervisor's time, which dominates in a loop of system calls.
-const MAX_INSTANT: Duration = Duration::from_secs(8);
+/// The CPU time at one virtual instant after which a guest spins even though it stops, as a multiple
+/// of the limit without a stop. It includes the supervisor's time, which dominates in a loop of
+/// system calls.
+const MAX_INSTANT: u32 = 2;
 
 /// The real time for which a thread may sleep in one system call.
 const MAX_BLOCKED: Duration = Duration::from_secs(5);
@@ -55,13 +52,14 @@ pub struct Watchdog {
 }
 
 impl Watchdog {
-    pub fn start() -> io::Result<Watchdog> {
+    /// Starts a watchdog for threads that may use `max_computation` of CPU time without a stop.
+    pub fn start(max_computation: Duration) -> io::Result<Watchdog> {
         let watched = Arc::default();
         let shared = Arc::clone(&watched);
         let supervisor = Path::new("/proc").join(fs::read_link("/proc/thread-self")?);
         let thread = std::thread::Builder::new()
             .name("watchdog".to_owned())
-            .spawn(move || watch(&shared, &supervisor))?;
+            .spawn(move || watch(&shared, &supervisor, max_computation))?;
         Ok(Watchdog { watched, thread })
     }
 
@@ -101,7 +99,7 @@ fn lock(watched: &Mutex<Watched>) -> MutexGuard<'_, Watched> {
 }
 
 /// Samples until the watchdog is dropped. `supervisor` is the `/proc` directory of its owner.
-fn watch(watched: &Mutex<Watched>, supervisor: &Path) {
+fn watch(watched: &Mutex<Watched>, supervisor: &Path, max_computation: Duration) {
     let mut sampler = Sampler::default();
     let mut interval = MAX_INTERVAL;
     loop {
@@ -111,7 +109,7 @@ fn watch(watched: &Mutex<Watched>, supervisor: &Path) {
         if watched.is_finished {
             return;
         }
-        let alarm = sampler.sample(&watched, supervisor, interval);
+        let alarm = sampler.sample(&watched, supervisor, interval, max_computation);
         interval = (interval * 2).min(MAX_INTERVAL);
         if let (Some(alarm), Some(tracee)) = (alarm, watched.running) {
             watched.alarm = Some(alarm);
@@ -141,6 +139,7 @@ impl Sampler {
         watched: &Watched,
         supervisor: &Path,
         interval: Duration,
+        max_computation: Duration,
     ) -> Option<Alarm> {
         let (step, instant) = (watched.step, watched.instant);
         if instant != self.instant {
@@ -166,9 +165,9 @@ impl Sampler {
             (self.step_cpu, self.blocked) = (Duration::ZERO, Duration::ZERO);
         }
 
-        if self.step_cpu >= MAX_COMPUTATION {
+        if self.step_cpu >= max_computation {
             Some(Alarm::Spin(self.step_cpu))
-        } else if self.instant_cpu + supervisor_cpu >= MAX_INSTANT {
+        } else if self.instant_cpu + supervisor_cpu >= MAX_INSTANT * max_computation {
             Some(Alarm::Spin(self.instant_cpu + supervisor_cpu))
         } else if !usage.is_sleeping {
             self.blocked = Duration::ZERO;

@@ -28,8 +28,10 @@ fn input_larger_than_the_pipe_arrives() {
     let mut guest = start(Command::new("cat"), 0);
     guest.write_stdin(input.as_bytes());
     assert_eq!(guest.unread_stdin(), input.len());
+    assert!(!guest.has_read_stdin());
     assert!(finish(&mut guest).unwrap() == input);
     assert_eq!(guest.unread_stdin(), 0);
+    assert!(guest.has_read_stdin());
     assert_eq!(guest.exit_status(), None);
 }
 
@@ -57,17 +59,23 @@ fn endless_output_lets_time_pass() {
     assert!(guest.next_wake().unwrap() > Duration::ZERO);
 }
 
+/// Runs a case of `calls.c` with a sixteenth of the usual limits on CPU time.
+fn finish_with_low_limits(name: &str) -> Result<String, Error> {
+    let supervisor = Supervisor::with_max_computation(Duration::from_millis(250))?;
+    finish(&mut supervisor.start(case(name), 0, Duration::ZERO)?)
+}
+
 #[test]
 fn spinning_thread_is_an_error() {
-    let result = finish(&mut start(case("spin"), 0));
+    let result = finish_with_low_limits("spin");
     assert!(matches!(result, Err(Error::Spin { .. })), "{result:?}");
 }
 
 #[test]
 fn loop_that_lets_time_crawl_is_an_error() {
-    let result = finish(&mut start(case("crawl"), 0));
+    let result = finish_with_low_limits("crawl");
     assert!(
-        matches!(result, Err(Error::Busy { cpu_time }) if cpu_time.as_secs() < 60),
+        matches!(result, Err(Error::Busy { cpu_time }) if cpu_time.as_secs() < 3),
         "{result:?}"
     );
 }
@@ -133,12 +141,4 @@ fn supervisors_on_several_threads_agree() {
             scope.spawn(|| assert_eq!(replay(), expected));
         }
     });
-}
-
-#[test]
-fn new_file_does_not_look_old() {
-    let file = Path::new(env!("CARGO_TARGET_TMPDIR")).join("new-file");
-    std::fs::write(&file, "new").unwrap();
-    let script = format!("find {file:?} -mmin +60; echo searched");
-    assert_eq!(output(shell(&script), 0), "searched\n");
 }

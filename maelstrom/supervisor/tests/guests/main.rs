@@ -1,23 +1,47 @@
 //! Runs real programs under the supervisor.
 
-#![cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#![cfg(all(
+    target_os = "linux",
+    any(target_arch = "x86_64", target_arch = "aarch64")
+))]
 
 mod calls;
+mod conformance;
 mod control;
 mod go;
+mod isolation;
 mod runtimes;
 
+use std::fs::File;
+use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::LazyLock;
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use eddy_supervisor::{Error, Guest, Supervisor};
 
+/// Reports a skipped test to `make test`, as `eddy_bench::skip` does. That crate depends on this
+/// one, and takes far longer to compile.
+fn skipped(why: &str) {
+    let report = format!("{}: {why}\n", std::thread::current().name().unwrap());
+    // The test harness captures `eprint`, but not a direct write.
+    let _ = write!(std::io::stderr(), "skipped {report}");
+    if let Some(path) = std::env::var_os("GLOMERS_SKIPS_FILE") {
+        let mut file = File::options()
+            .create(true)
+            .append(true)
+            .open(path)
+            .unwrap();
+        file.write_all(report.as_bytes()).unwrap();
+    }
+}
+
 fn is_installed(tool: &str) -> bool {
     let is_installed = Command::new(tool).arg("--help").output().is_ok();
     if !is_installed {
-        eddy_bench::skip::skipped(&format!("{tool} is not installed"));
+        skipped(&format!("{tool} is not installed"));
     }
     is_installed
 }
@@ -29,22 +53,55 @@ fn source(name: &str) -> PathBuf {
 }
 
 /// Compiles a program with a command that takes `-o`, and returns the executable.
+///
+/// A machine without compilers finds it in the directory `EDDY_GUESTS`, named like `calls-c`.
 fn compile(compiler: &[&str], name: &str) -> PathBuf {
-    let program = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name.replace('.', "-"));
+    let file_name = name.replace('.', "-");
+    if let Some(directory) = std::env::var_os("EDDY_GUESTS") {
+        return Path::new(&directory).join(file_name);
+    }
+    // Another run of these tests may be executing the program, so it is replaced in one step.
+    let program = Path::new(env!("CARGO_TARGET_TMPDIR")).join(file_name);
+    let unfinished = program.with_extension(std::process::id().to_string());
     let output = Command::new(compiler[0])
         .args(&compiler[1..])
         .arg("-o")
-        .args([&program, &source(name)])
+        .args([&unfinished, &source(name)])
         .output()
         .unwrap();
     assert!(output.status.success(), "{output:?}");
+    std::fs::rename(unfinished, &program).unwrap();
     program
+}
+
+/// An empty directory, which is removed when this is dropped.
+struct Directory(PathBuf);
+
+impl Directory {
+    fn new() -> Directory {
+        static COUNT: AtomicU32 = AtomicU32::new(0);
+        let number = COUNT.fetch_add(1, Ordering::Relaxed);
+        // The path of a Unix socket has to be short, so this is not in the build directory.
+        let path = PathBuf::from(format!("/tmp/guests-{}-{number}", std::process::id()));
+        std::fs::create_dir(&path).unwrap();
+        Directory(path.canonicalize().unwrap())
+    }
+}
+
+impl Drop for Directory {
+    fn drop(&mut self) {
+        std::fs::remove_dir_all(&self.0).unwrap();
+    }
+}
+
+fn calls_program() -> &'static Path {
+    static PROGRAM: LazyLock<PathBuf> = LazyLock::new(|| compile(&["cc", "-pthread"], "calls.c"));
+    &PROGRAM
 }
 
 /// Returns the command that runs a case of `calls.c`.
 fn case(name: &str) -> Command {
-    static PROGRAM: LazyLock<PathBuf> = LazyLock::new(|| compile(&["cc", "-pthread"], "calls.c"));
-    let mut command = Command::new(&*PROGRAM);
+    let mut command = Command::new(calls_program());
     command.arg(name);
     command
 }
@@ -70,7 +127,19 @@ fn finish(guest: &mut Guest) -> Result<String, Error> {
 
 /// Returns the standard output of a command that has to succeed.
 fn output(command: Command, seed: u64) -> String {
-    let mut guest = start(command, seed);
+    output_of(start(command, seed))
+}
+
+/// Returns the standard output of a command that sees `directory` as `/mounted`.
+fn mounted_output(command: Command, directory: &Directory, seed: u64) -> String {
+    let supervisor = Supervisor::new().unwrap();
+    supervisor
+        .mount(&directory.0, Path::new("/mounted"))
+        .unwrap();
+    output_of(supervisor.start(command, seed, Duration::ZERO).unwrap())
+}
+
+fn output_of(mut guest: Guest) -> String {
     let stdout = finish(&mut guest).unwrap();
     let status = guest.exit_status();
     assert!(

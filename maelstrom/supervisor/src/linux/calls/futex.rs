@@ -7,7 +7,6 @@ use crate::platform::clock::Deadline;
 use crate::platform::guest::Guest;
 use crate::platform::thread::Thread;
 use crate::platform::thread::{Abort, Event, Futex, Handled, Id, Outcome, Resume, State, Wait};
-use crate::platform::unsupported;
 
 const ANY: u32 = u32::MAX;
 
@@ -74,12 +73,16 @@ impl Guest {
                 }
                 Ok(Outcome::Yield(Resume::Return(count as i64)))
             }
+            libc::FUTEX_TRYLOCK_PI if tracee.read_i32(address)? & OWNER != 0 => {
+                Err(Abort::Errno(libc::EAGAIN))
+            }
+            libc::FUTEX_TRYLOCK_PI => self.lock_pi(id, futex, None),
             libc::FUTEX_LOCK_PI => {
                 let end = read_timespec(tracee, fourth)?;
                 self.lock_pi(id, futex, end.map(Deadline::Wall))
             }
             libc::FUTEX_UNLOCK_PI => self.unlock_pi(id, address),
-            command => Err(unsupported(format!("the futex operation {command}")).into()),
+            _ => self.refuse("futex with a rare operation"),
         }
     }
 

@@ -1,4 +1,4 @@
-//! Reads, writes, connections and file locks. The kernel performs a call once it cannot block.
+//! Reads, writes and file locks. The kernel performs a call once it cannot block.
 
 use std::os::fd::AsFd;
 use std::time::Duration;
@@ -7,12 +7,12 @@ use rustix::event::PollFlags;
 use rustix::fs::FileType;
 use syscalls::Sysno;
 
+use super::sockets::is_internet;
 use crate::platform::descriptor::Descriptor;
 use crate::platform::guest::Guest;
 use crate::platform::kernel::socket;
 use crate::platform::kernel::tracee::Tracee;
 use crate::platform::thread::{Abort, Event, Handled, Id, Outcome, Resume, Wait};
-use crate::platform::unsupported;
 
 /// The most bytes that the supervisor copies for one call. Linux stops at about 2 GiB too.
 const MAX_TRANSFER: usize = 1 << 30;
@@ -37,10 +37,23 @@ impl Guest {
             }
             return Ok(Outcome::returning(total));
         }
-        if file.file_type() == FileType::RegularFile || !file.poll(PollFlags::IN)?.is_empty() {
+        let is_empty = call == Sysno::read && arguments[2] == 0;
+        if is_empty
+            || file.file_type() == FileType::RegularFile
+            || !file.poll(PollFlags::IN)?.is_empty()
+        {
             return Ok(Outcome::PROCEED);
         }
         self.await_file(id, call, file, PollFlags::IN)
+    }
+
+    /// Handles `FIONREAD`, on which a program may spin as it does on a poll.
+    pub(super) fn count_unread(&mut self, id: Id) -> Handled {
+        let file = self.descriptor(id, self.call_of(id).1[0])?;
+        if !file.poll(PollFlags::IN)?.is_empty() {
+            return Ok(Outcome::PROCEED);
+        }
+        self.proceed_unless_busy(id, file, PollFlags::IN)
     }
 
     pub(super) fn write(&mut self, id: Id, call: Sysno) -> Handled {
@@ -55,8 +68,10 @@ impl Guest {
             output.bytes.extend(&bytes);
             return Ok(Outcome::Yield(Resume::Return(bytes.len() as i64)));
         }
-        if !matches!(file.file_type(), FileType::Fifo | FileType::Socket) {
-            return Ok(Outcome::PROCEED);
+        match file.file_type() {
+            FileType::Socket if is_internet(&file)? => return Err(Abort::Errno(libc::ENETUNREACH)),
+            FileType::Fifo | FileType::Socket => {}
+            _ => return Ok(self.note_write(&file)),
         }
         if is_plain && may_block(&file, call, arguments)? {
             return self.write_in_pieces(id, file, &gather(tracee, call, arguments)?);
@@ -99,30 +114,21 @@ impl Guest {
 
     /// Handles a call on a descriptor that is not ready.
     fn await_file(&mut self, id: Id, call: Sysno, file: Descriptor, events: PollFlags) -> Handled {
-        let may_block = may_block(&file, call, self.call_of(id).1)?;
-        let wait = Wait::new(Event::Files(vec![(file, events)]), Resume::Proceed);
-        if may_block {
-            return self.block(id, wait);
+        if may_block(&file, call, self.call_of(id).1)? {
+            let event = Event::Files(vec![(file, events)]);
+            return self.block(id, Wait::new(event, Resume::Proceed));
         }
-        Ok(match self.busy_wait(id) {
-            Some(length) => {
-                Outcome::Wait(wait.until(Some(self.clock.after(length)), Resume::Proceed))
-            }
-            None => Outcome::PROCEED,
-        })
+        self.proceed_unless_busy(id, file, events)
     }
 
-    /// Handles `connect`. A peer outside the guest would answer in real time.
-    pub(super) fn connect(&mut self, id: Id) -> Handled {
-        let file = self.descriptor(id, self.call_of(id).1[0])?;
-        let option = |name| socket::option(file.as_fd(), name);
-        // The C library tries a name service cache and DNS by itself, and copes without them.
-        match (option(libc::SO_DOMAIN)?, option(libc::SO_TYPE)?) {
-            (libc::AF_UNIX, _) if self.has_listened => Ok(Outcome::PROCEED),
-            (libc::AF_UNIX, _) => Err(Abort::Errno(libc::ECONNREFUSED)),
-            (_, libc::SOCK_DGRAM) => Err(Abort::Errno(libc::ENETUNREACH)),
-            _ => Err(unsupported("a network connection (the system call connect)").into()),
-        }
+    /// Handles a call that does not wait for a descriptor. In a busy loop, it waits a little.
+    fn proceed_unless_busy(&mut self, id: Id, file: Descriptor, events: PollFlags) -> Handled {
+        let Some(length) = self.busy_wait(id) else {
+            return Ok(Outcome::PROCEED);
+        };
+        let wait = Wait::new(Event::Files(vec![(file, events)]), Resume::Proceed)
+            .until(Some(self.clock.after(length)), Resume::Proceed);
+        Ok(Outcome::Wait(wait))
     }
 
     /// Handles `flock` and the waiting lock commands of `fcntl`, by trying without waiting.
@@ -135,15 +141,13 @@ impl Guest {
         };
         let result = self.perform(id, call, &[number, attempt as u64, lock])?;
         if attempt != command as i32 && result == -i64::from(libc::EAGAIN) {
-            return Ok(self.delay(LOCK_RETRY, Resume::Restart));
+            let wait = Wait::new(Event::Never, Resume::Restart)
+                .until(Some(self.clock.after(LOCK_RETRY)), Resume::Restart)
+                .on_signal(Some(Resume::InterruptPerformed));
+            return Ok(Outcome::Wait(wait));
         }
         Ok(Outcome::returning(result))
     }
-}
-
-/// Returns whether a command of `fcntl` waits for a lock.
-pub(super) fn awaits_lock(command: u64) -> bool {
-    matches!(command as i32, libc::F_SETLKW | libc::F_OFD_SETLKW)
 }
 
 fn may_block(file: &Descriptor, call: Sysno, arguments: [u64; 6]) -> Result<bool, Abort> {

@@ -1,19 +1,19 @@
-//! The machine that a guest sees: one idle core, fixed memory, and randomness from the seed.
+//! The machine that a guest sees: a few idle cores, fixed memory, and randomness from the seed.
 
-use std::fs::File;
-use std::io::{self, Write};
+use std::io;
 
 use rand::Rng;
-use rustix::fs::MemfdFlags;
 use syscalls::Sysno;
 
 use super::time::timeval;
-use crate::platform::arch::SHARED_ADDRESS;
-use crate::platform::clock::SCRATCH;
-use crate::platform::exec::path_for_guest;
 use crate::platform::guest::Guest;
 use crate::platform::kernel::tracee::Tracee;
 use crate::platform::thread::{Abort, Handled, Id, Outcome};
+
+/// The number of cores that a guest sees, although only one of its threads runs at a time. Runtimes
+/// start a worker for each core. With fewer, a pool starves if a task or two block their workers.
+/// Each further worker costs stops.
+const CORES: u64 = 4;
 
 /// The total and the free memory in bytes. Garbage collectors size their heaps by them.
 const MEMORY: u64 = 8 << 30;
@@ -25,9 +25,6 @@ const MAX_RANDOM: usize = (32 << 20) - 1;
 /// Guests cannot open paths with these prefixes. Control groups show the current memory use. The
 /// JVM lists and locks the files of other JVMs in `hsperfdata`.
 const HIDDEN: [&str; 2] = ["/sys/fs/cgroup/", "/tmp/hsperfdata_"];
-
-/// No special path is longer than this, in bytes.
-const MAX_SPECIAL_PATH: usize = 256;
 
 impl Guest {
     pub(super) fn get_random(&mut self, id: Id) -> Handled {
@@ -56,7 +53,7 @@ impl Guest {
         match call {
             Sysno::sched_getaffinity if second < 8 => return Err(Abort::Errno(libc::EINVAL)),
             Sysno::sched_getaffinity => {
-                tracee.write_words(third, [1])?;
+                tracee.write_words(third, [(1 << CORES) - 1])?;
                 result = 8;
             }
             Sysno::sched_getparam => tracee.write_i32(second, 0)?,
@@ -89,39 +86,24 @@ impl Guest {
         Ok(Outcome::returning(result))
     }
 
-    /// Handles `open` and `openat`, replacing files that would reveal the real machine.
-    pub(super) fn open(&mut self, id: Id, call: Sysno) -> Handled {
-        let (tracee, mut arguments) = self.call_of(id);
-        let path_index = usize::from(call == Sysno::openat);
-        let Some(path) = read_short_path(tracee, arguments[path_index]) else {
-            return Ok(Outcome::PROCEED);
-        };
-        if HIDDEN.iter().any(|prefix| path.starts_with(prefix)) {
-            return Err(Abort::Errno(libc::ENOENT));
-        }
-        let file = self.virtual_file(&path).map(file_with).transpose()?;
-        let replacement = file.as_ref().map(path_for_guest);
-        let Some(replacement) = replacement.or_else(|| self.with_real_ids(&path)) else {
-            return self.open_real_file(id, call, &path, arguments[path_index + 1] as i32);
-        };
-        self.clock
-            .memory
-            .write(SCRATCH, (replacement + "\0").as_bytes())?;
-        arguments[path_index] = SHARED_ADDRESS + SCRATCH as u64;
-        if file.is_some() {
-            arguments[path_index + 1] &= !(libc::O_NOFOLLOW as u64);
-        }
-        self.perform(id, call, &arguments).map(Outcome::returning)
+    /// Handles `personality`. Address randomization stays off.
+    pub(super) fn set_personality(&mut self, id: Id) -> Handled {
+        let persona = self.call_of(id).1[0] | libc::ADDR_NO_RANDOMIZE as u64;
+        self.perform(id, Sysno::personality, &[persona])
+            .map(Outcome::returning)
     }
 
-    fn virtual_file(&mut self, path: &str) -> Option<String> {
+    /// Returns the contents of a file that describes the machine.
+    pub(super) fn virtual_file(&mut self, path: &str) -> Option<String> {
         Some(match path {
             "/sys/devices/system/cpu/online"
             | "/sys/devices/system/cpu/possible"
-            | "/sys/devices/system/cpu/present" => "0\n".to_owned(),
+            | "/sys/devices/system/cpu/present" => format!("0-{}\n", CORES - 1),
             "/proc/loadavg" => "0.00 0.00 0.00 1/1 1\n".to_owned(),
             "/proc/stat" => {
-                "cpu  0 0 0 0 0 0 0 0 0 0\ncpu0 0 0 0 0 0 0 0 0 0 0\nbtime 0\n".to_owned()
+                const IDLE: &str = "0 0 0 0 0 0 0 0 0 0";
+                let cores = String::from_iter((0..CORES).map(|core| format!("cpu{core} {IDLE}\n")));
+                format!("cpu  {IDLE}\n{cores}btime 0\n")
             }
             "/proc/uptime" => {
                 let uptime = self.clock.read(libc::CLOCK_MONOTONIC).as_secs_f64();
@@ -142,35 +124,9 @@ impl Guest {
             _ => return None,
         })
     }
-
-    /// Translates the virtual ids in a path below `/proc`. Returns `None` if there are none.
-    fn with_real_ids(&self, path: &str) -> Option<String> {
-        let components: Vec<String> = path
-            .strip_prefix("/proc/")?
-            .split('/')
-            .map(|component| {
-                let thread = component.parse().ok().and_then(|id| self.threads.get(&id));
-                thread.map_or_else(
-                    || component.to_owned(),
-                    |thread| thread.tracee.0.to_string(),
-                )
-            })
-            .collect();
-        Some(format!("/proc/{}", components.join("/"))).filter(|real| real != path)
-    }
 }
 
-fn file_with(text: String) -> io::Result<File> {
-    let mut file = File::from(rustix::fs::memfd_create("virtual", MemfdFlags::CLOEXEC)?);
-    file.write_all(text.as_bytes())?;
-    Ok(file)
-}
-
-/// Reads a path, unless it is too long to be special.
-fn read_short_path(tracee: Tracee, address: u64) -> Option<String> {
-    let mut bytes = [0xff; MAX_SPECIAL_PATH];
-    // A path at the end of a mapping is read in part, which is enough if it includes the terminator.
-    let _ = tracee.read(address, &mut bytes);
-    let path = std::ffi::CStr::from_bytes_until_nul(&bytes).ok()?;
-    path.to_str().ok().map(str::to_owned)
+/// Returns whether a guest must not open `path`.
+pub(super) fn is_hidden(path: &str) -> bool {
+    HIDDEN.iter().any(|prefix| path.starts_with(prefix))
 }

@@ -1,94 +1,141 @@
 //! Decides what happens at each system call that stops a guest.
 
-mod fifo;
+mod files;
 mod futex;
 mod io;
 mod machine;
+mod paths;
+mod pipes;
 mod poll;
 mod process;
 mod signals;
+mod sockets;
 mod time;
 pub mod timers;
 
-use syscalls::Sysno::*;
+use syscalls::Sysno::{self, *};
 
+use super::arch::{self, FSTATAT, OldCall};
 use super::guest::Guest;
 use super::thread::{Abort, Handled, Id, Outcome, Resume};
 use super::unsupported;
 
+/// The first system call of Linux 5.1, from which on all architectures number their calls alike.
+const FIRST_RECENT_CALL: Sysno = pidfd_send_signal;
+
 impl Guest {
     /// Handles the system call that a thread is entering.
+    // A name that this architecture lacks would be a pattern that matches every call.
+    #[deny(unreachable_patterns)]
     pub(super) fn handle_call(&mut self, id: Id) -> Handled {
         let registers = self.thread(id).registers;
         let Some(call) = registers.call() else {
-            let number = registers.call_number();
-            return Err(unsupported(format!("the unknown system call {number}")).into());
+            return self.refuse("a call with an unknown number");
         };
         if matches!(call, futex | nanosleep) {
             self.install_shortcut(id)?;
         }
+        let [first, second, ..] = registers.arguments();
         match call {
             futex => self.futex(id),
             sched_yield => self.yield_now(id, Resume::Return(0)),
 
             read | readv | recvfrom | recvmsg | recvmmsg | accept | accept4 => self.read(id, call),
             write | writev | sendto | sendmsg | sendmmsg => self.write(id, call),
+            pipe2 => self.create_pipe(id),
+            flock => self.lock_file(id, call),
+            fcntl => match second as i32 {
+                libc::F_SETLKW | libc::F_OFD_SETLKW => self.lock_file(id, call),
+                libc::F_GETPIPE_SZ | libc::F_SETPIPE_SZ => self.pipe_size(id),
+                libc::F_SETFL => self.set_flags(id),
+                _ => Ok(Outcome::PROCEED),
+            },
+            ioctl if second as u32 == libc::FIONREAD as u32 => self.count_unread(id),
+            // The only other traced request is FIONBIO.
+            ioctl => self.set_flags(id),
+
+            bind => self.bind(id),
             connect => self.connect(id),
+            getsockname => self.socket_name(id),
             listen => {
                 self.has_listened = true;
                 Ok(Outcome::PROCEED)
             }
-            fcntl if !io::awaits_lock(registers.arguments()[1]) => Ok(Outcome::PROCEED),
-            flock | fcntl => self.lock_file(id, call),
-            // Killing a guest does not lose the page cache, so flushing it would only cost time.
-            fsync | fdatasync | sync | syncfs | sync_file_range => Ok(Outcome::returning(0)),
 
-            epoll_wait | epoll_pwait | epoll_pwait2 => self.epoll(id, call),
-            poll | ppoll => self.poll(id, call),
-            select | pselect6 => self.select(id, call),
+            epoll_pwait | epoll_pwait2 => self.epoll(id, call),
+            ppoll => self.poll(id, call),
+            pselect6 => self.select(id, call),
 
-            clock_gettime | gettimeofday | time => self.read_clock(id, call),
+            clock_gettime | gettimeofday => self.read_clock(id, call),
             nanosleep | clock_nanosleep => self.sleep(id, call),
-            alarm | setitimer | getitimer => self.interval_timer(id, call),
+            setitimer | getitimer => self.interval_timer(id, call),
             timer_create => self.create_posix_timer(id),
             timer_settime | timer_gettime | timer_getoverrun | timer_delete => {
                 self.posix_timer(id, call)
             }
             timerfd_create | timerfd_settime | timerfd_gettime => self.timer_file(id, call),
 
-            clone | fork | vfork => self.clone_thread(id, call),
-            execve | execveat => self.execute(id),
+            clone => self.clone_thread(id),
+            execve | execveat => self.execute(id, call),
             exit => self.exit_thread(id),
             wait4 | waitid => self.wait_for_child(id, call),
-            getpid | gettid | getppid | set_tid_address | getpgrp | getpgid | setpgid | getsid
-            | setsid => self.identity(id, call),
+            getpid | gettid | getppid | set_tid_address | getpgid | setpgid | getsid | setsid => {
+                self.identity(id, call)
+            }
             prlimit64 => self.resource_limit(id),
+            personality => self.set_personality(id),
 
-            kill | tkill | tgkill => self.send_signal(id, call),
-            pause | rt_sigsuspend | rt_sigtimedwait => self.await_signal(id, call),
+            kill | tkill | tgkill | rt_sigqueueinfo | rt_tgsigqueueinfo => {
+                self.send_signal(id, call)
+            }
+            rt_sigsuspend | rt_sigtimedwait => self.await_signal(id, call),
+
+            openat => self.open(id),
+            fstat | FSTATAT | statx => self.stat(id, call),
+            getdents64 => self.list_directory(id),
+            getcwd | readlinkat => self.get_path(id, call),
+            utimensat => self.set_times(id),
+            pwrite64 | pwritev | ftruncate | fallocate => self.change_file(id, first),
+            sendfile => self.send_file(id),
+            mkdirat | mknodat | linkat | symlinkat | renameat | renameat2 | unlinkat | truncate => {
+                self.change_path(id, call)
+            }
+            _ if !paths::path_indices(call).is_empty() => self.use_path(id, call),
+            // Killing a guest does not lose the page cache, so flushing it would only cost time.
+            fsync | fdatasync | sync | syncfs | sync_file_range => Ok(Outcome::returning(0)),
 
             mmap => self.map_code(id),
-            open | openat => self.open(id, call),
             getrandom => self.get_random(id),
             sched_getaffinity | sched_getparam | getcpu | getpriority | sysinfo | getrusage
             | times => self.describe_machine(id, call),
             // The supervisor does the scheduling. The only traced `prctl` is PR_SET_DUMPABLE, which
             // would lock the supervisor out of the process.
             sched_setaffinity | sched_setscheduler | sched_getscheduler | sched_setparam
-            | setpriority | prctl => Ok(Outcome::returning(0)),
+            | setpriority | ioprio_set | prctl => Ok(Outcome::returning(0)),
 
             // Libraries probe for these calls, and fall back to ones that are simulated.
-            clone3 | rseq | openat2 | preadv2 | pwritev2 | sendfile | splice | tee
-            | copy_file_range | pidfd_open | sched_getattr | sched_setattr => {
-                Err(Abort::Errno(libc::ENOSYS))
-            }
-            // Most programs fall back from these too, but some cannot.
-            io_uring_setup | io_setup | signalfd | signalfd4 | futex_waitv | perf_event_open
-            | userfaultfd => {
-                self.refused.insert(call.name());
-                Err(Abort::Errno(libc::ENOSYS))
-            }
-            _ => Err(unsupported(format!("the system call {}", call.name())).into()),
+            clone3 | rseq | openat2 | preadv2 | pwritev2 | splice | tee | copy_file_range
+            | pidfd_open | sched_getattr | sched_setattr => Err(Abort::Errno(libc::ENOSYS)),
+            // A kernel can be built without these, or be too old for them.
+            io_setup | signalfd4 | perf_event_open | userfaultfd | bpf | seccomp | add_key
+            | keyctl | kcmp | name_to_handle_at | fanotify_init | process_vm_readv
+            | process_vm_writev | vmsplice | move_pages | migrate_pages => self.refuse(call.name()),
+            _ if call.id() >= FIRST_RECENT_CALL.id() => self.refuse(call.name()),
+
+            ptrace => Err(unsupported("a debugger (the system call ptrace)").into()),
+            _ => match arch::old_call(call) {
+                Some(OldCall::Alarm) => self.alarm(id),
+                Some(OldCall::Poll) => self.poll(id, call),
+                Some(OldCall::Select) => self.select(id, call),
+                Some(OldCall::Time) => self.read_clock(id, call),
+                _ => Err(unsupported(format!("the system call {}", call.name())).into()),
+            },
         }
+    }
+
+    /// Fails a call as a kernel without it does. Most programs fall back, but some cannot.
+    fn refuse(&mut self, name: &'static str) -> Handled {
+        self.refused.insert(name);
+        Err(Abort::Errno(libc::ENOSYS))
     }
 }

@@ -6,7 +6,7 @@ use rustix::event::PollFlags;
 use syscalls::Sysno;
 
 use super::signals::read_mask;
-use super::time::{read_timespec, read_timeval};
+use super::time::{read_timespec, read_timeval, timespec, timeval};
 use crate::platform::descriptor::Descriptor;
 use crate::platform::guest::Guest;
 use crate::platform::thread::{Abort, Event, Handled, Id, Outcome, Resume, Wait};
@@ -17,11 +17,25 @@ const MAX_FILES: usize = 1 << 20;
 /// The events that the three sets of `select` ask for.
 const SELECT_EVENTS: [PollFlags; 3] = [PollFlags::IN, PollFlags::OUT, PollFlags::PRI];
 
+/// The events that each set reports. An error or a hang-up is not an exceptional condition.
+const SELECT_RESULTS: [PollFlags; 3] = [
+    PollFlags::IN.union(PollFlags::HUP).union(PollFlags::ERR),
+    PollFlags::OUT.union(PollFlags::ERR),
+    PollFlags::PRI,
+];
+
 /// A descriptor in one of the sets of `select`.
 struct Selected {
     set: usize,
     number: usize,
     file: Descriptor,
+    events: PollFlags,
+}
+
+impl Selected {
+    fn is_ready(&self) -> bool {
+        self.events.intersects(SELECT_RESULTS[self.set])
+    }
 }
 
 impl Guest {
@@ -29,10 +43,9 @@ impl Guest {
         let (tracee, [number, _, _, timeout, mask, _]) = self.call_of(id);
         let timeout = match call {
             Sysno::epoll_pwait2 => read_timespec(tracee, timeout)?,
-            Sysno::epoll_pwait => milliseconds(timeout).map(|length| self.poller_timeout(length)),
-            _ => milliseconds(timeout),
+            _ => milliseconds(timeout).map(|length| self.poller_timeout(number, length)),
         };
-        let mask = read_mask(tracee, if call == Sysno::epoll_wait { 0 } else { mask })?;
+        let mask = read_mask(tracee, mask)?;
         self.await_files(id, timeout, |guest| {
             // An epoll descriptor is readable exactly when it has events.
             let event = Event::Files(vec![(guest.descriptor(id, number)?, PollFlags::IN)]);
@@ -45,8 +58,8 @@ impl Guest {
     pub(super) fn poll(&mut self, id: Id, call: Sysno) -> Handled {
         let (tracee, [address, count, timeout, mask, ..]) = self.call_of(id);
         let (timeout, mask) = match call {
-            Sysno::poll => (milliseconds(timeout), None),
-            _ => (read_timespec(tracee, timeout)?, read_mask(tracee, mask)?),
+            Sysno::ppoll => (read_timespec(tracee, timeout)?, read_mask(tracee, mask)?),
+            _ => (milliseconds(timeout), None),
         };
         if count as usize > MAX_FILES {
             return Err(Abort::Errno(libc::EINVAL));
@@ -84,46 +97,75 @@ impl Guest {
     pub(super) fn select(&mut self, id: Id, call: Sysno) -> Handled {
         let (tracee, [.., timeout, mask]) = self.call_of(id);
         let (timeout, mask) = match call {
-            Sysno::select => (read_timeval(tracee, timeout)?, 0),
-            _ if mask == 0 => (read_timespec(tracee, timeout)?, 0),
-            _ => (
+            Sysno::pselect6 if mask == 0 => (read_timespec(tracee, timeout)?, 0),
+            Sysno::pselect6 => (
                 read_timespec(tracee, timeout)?,
                 tracee.read_words::<1>(mask)?[0],
             ),
+            _ => (read_timeval(tracee, timeout)?, 0),
         };
         let mask = read_mask(tracee, mask)?;
+        let end = timeout.map(|length| self.clock.now() + length);
+        let on_signal = end.map_or(Resume::Proceed, |end| Resume::InterruptSelect { end });
         // The kernel would write the remaining real time back, so the supervisor answers instead.
+        let finish = Resume::FinishSelect { end };
         self.await_files(id, timeout, |guest| {
             let files = guest
                 .selected(id)?
                 .into_iter()
+                // A hang-up that the set does not report would end the wait again and again.
+                .filter(|selected| selected.events.is_empty() || selected.is_ready())
                 .map(|selected| (selected.file, SELECT_EVENTS[selected.set]))
                 .collect();
-            Ok(Wait::new(Event::Files(files), Resume::FinishSelect).with_signal_mask(mask))
+            Ok(Wait::new(Event::Files(files), finish)
+                .on_signal(Some(on_signal))
+                .with_signal_mask(mask))
         })
     }
 
-    /// Writes the descriptors that are ready into the sets of a `select`.
-    pub(in crate::platform) fn finish_select(&mut self, id: Id) -> Handled {
-        let (tracee, [limit, read, write, except, timeout, _]) = self.call_of(id);
+    /// Writes the descriptors that are ready into the sets of a `select` that times out at `end`.
+    pub(in crate::platform) fn finish_select(&mut self, id: Id, end: Option<Duration>) -> Handled {
+        let (tracee, [limit, read, write, except, ..]) = self.call_of(id);
+        if let Some(end) = end {
+            self.store_remaining(id, end);
+        }
         let mut sets = [(); 3].map(|()| vec![0u8; set_size(limit)]);
         let mut count = 0;
-        for Selected { set, number, file } in self.selected(id)? {
-            if !file.poll(SELECT_EVENTS[set])?.is_empty() {
-                sets[set][number / 8] |= 1 << (number % 8);
-                count += 1;
-            }
+        for Selected { set, number, .. } in
+            self.selected(id)?.into_iter().filter(Selected::is_ready)
+        {
+            sets[set][number / 8] |= 1 << (number % 8);
+            count += 1;
+        }
+        if count == 0 && end.is_none_or(|end| end > self.clock.now()) {
+            return Ok(Outcome::Continue(Resume::Retry));
         }
         for (address, set) in [read, write, except].into_iter().zip(sets) {
             if address != 0 {
                 tracee.write(address, &set)?;
             }
         }
-        if count == 0 {
-            // Linux ignores a timeout that is not writable.
-            let _ = tracee.write_words(timeout, [0, 0]);
-        }
         Ok(Outcome::returning(count))
+    }
+
+    /// Lets the kernel interrupt a `select` that times out at `end`.
+    pub(in crate::platform) fn interrupt_select(&mut self, id: Id, end: Duration) -> Handled {
+        let tracee = self.thread(id).tracee;
+        self.finish_call(tracee)?;
+        self.store_remaining(id, end);
+        Ok(Outcome::PROCEED)
+    }
+
+    /// Replaces the timeout of a `select` with the time until `end`.
+    fn store_remaining(&self, id: Id, end: Duration) {
+        let (tracee, [.., timeout, _]) = self.call_of(id);
+        let remaining = end.saturating_sub(self.clock.now());
+        let words = match self.threads[&id].registers.call() {
+            Some(Sysno::pselect6) => timespec(remaining),
+            _ => timeval(remaining),
+        };
+        // Linux ignores a timeout that is not writable.
+        let _ = tracee.write_words(timeout, words);
     }
 
     fn selected(&self, id: Id) -> Result<Vec<Selected>, Abort> {
@@ -138,7 +180,13 @@ impl Guest {
             for number in 0..(limit as u32 as usize).min(MAX_FILES) {
                 if bits[number / 8] >> (number % 8) & 1 == 1 {
                     let file = self.descriptor(id, number as u64)?;
-                    selected.push(Selected { set, number, file });
+                    let events = file.poll(SELECT_EVENTS[set])?;
+                    selected.push(Selected {
+                        set,
+                        number,
+                        file,
+                        events,
+                    });
                 }
             }
         }

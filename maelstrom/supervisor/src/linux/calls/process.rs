@@ -25,7 +25,7 @@ impl Guest {
         Ok(Outcome::returning(match call {
             Sysno::getpid => own,
             Sysno::getppid => process.parent,
-            Sysno::getpgrp | Sysno::getpgid => process.group,
+            Sysno::getpgid => process.group,
             Sysno::getsid => self.first_process,
             Sysno::setpgid => {
                 process.group = or_else(second, subject);
@@ -46,10 +46,13 @@ impl Guest {
 
     /// Handles a `prlimit64` that names a process.
     pub(super) fn resource_limit(&mut self, id: Id) -> Handled {
-        let target = self.call_of(id).1[0] as Id;
-        let thread = self.threads.get(&target).ok_or(Abort::Errno(libc::ESRCH))?;
+        let (_, [target, resource, new, old, ..]) = self.call_of(id);
+        let thread = self
+            .threads
+            .get(&(target as Id))
+            .ok_or(Abort::Errno(libc::ESRCH))?;
         let real = thread.tracee.0 as u64;
-        self.perform(id, Sysno::prlimit64, &[real])
+        self.perform(id, Sysno::prlimit64, &[real, resource, new, old])
             .map(Outcome::returning)
     }
 
@@ -90,7 +93,7 @@ impl Guest {
         let Some(child) = ended else {
             if options as i32 & libc::WNOHANG == 0 {
                 let wait = Wait::new(Event::ChildExit, Resume::Retry);
-                return self.block(id, wait.on_signal(Some(Resume::InterruptChildWait)));
+                return self.block(id, wait.on_signal(Some(Resume::Interrupt)));
             }
             if call == Sysno::waitid {
                 tracee.write_words(c, [0; 4])?;
@@ -114,17 +117,5 @@ impl Guest {
         }
         tracee.write_words(usage, [0; size_of::<libc::rusage>() / 8])?;
         Ok(Outcome::returning(result))
-    }
-
-    /// Lets the kernel interrupt or restart a wait for a child, as the signal's handler demands.
-    pub(in crate::platform) fn interrupt_child_wait(&mut self, id: Id) -> Handled {
-        // The kernel does not know the virtual id, so a harmless call runs instead. Its result
-        // becomes the code with which the kernel's own calls ask for that decision.
-        const ERESTARTSYS: i64 = 512;
-        self.perform(id, Sysno::getuid, &[])?;
-        let thread = self.thread(id);
-        let registers = thread.registers.with_result(-ERESTARTSYS);
-        thread.tracee.set_registers(registers)?;
-        Ok(Outcome::PROCEED)
     }
 }

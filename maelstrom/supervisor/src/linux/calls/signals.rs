@@ -5,7 +5,7 @@ use std::io;
 use syscalls::Sysno;
 
 use super::time::read_timespec;
-use crate::platform::guest::{FIRST_IDS, Guest};
+use crate::platform::guest::{FIRST_IDS, Guest, OUTSIDE};
 use crate::platform::kernel::tracee::{SIGNAL_CODE, SIGNAL_SENDER, SignalInfo, Tracee};
 use crate::platform::thread::{Abort, Event, Handled, Id, Outcome, Pending, Resume, Thread, Wait};
 use crate::platform::unsupported;
@@ -26,6 +26,12 @@ pub(super) fn read_mask(tracee: Tracee, address: u64) -> io::Result<Option<u64>>
         return Ok(None);
     }
     Ok(Some(tracee.read_words::<1>(address)?[0]))
+}
+
+fn read_info(tracee: Tracee, address: u64) -> io::Result<SignalInfo> {
+    let mut fields = [[0; 4]; 32];
+    tracee.read(address, fields.as_flattened_mut())?;
+    Ok(fields.map(i32::from_ne_bytes))
 }
 
 /// The signal state of a thread, as masks.
@@ -78,6 +84,9 @@ impl Thread {
 impl Guest {
     /// Records that a signal was sent to a process.
     pub(in crate::platform) fn note_signal(&mut self, process: Id) {
+        if let Some(process) = self.processes.get_mut(&process) {
+            process.has_new_signal = true;
+        }
         for thread in self.threads.values_mut() {
             if thread.process == process {
                 thread.signals = Pending::Possible;
@@ -85,14 +94,24 @@ impl Guest {
         }
     }
 
-    /// Handles `kill`, `tkill` and `tgkill`. A guest can signal only its own processes.
+    /// Handles the calls that send a signal. A guest can signal only its own processes.
     pub(super) fn send_signal(&mut self, id: Id, call: Sysno) -> Handled {
-        let [first, second, third, ..] = self.call_of(id).1.map(|argument| argument as i32);
-        let (target, signal) = if call == Sysno::tgkill {
-            (second, third)
-        } else {
-            (first, second)
-        };
+        let (tracee, arguments) = self.call_of(id);
+        // These two name the thread's process first.
+        let skipped = usize::from(matches!(call, Sysno::tgkill | Sysno::rt_tgsigqueueinfo));
+        let (target, signal) = (arguments[skipped] as Id, arguments[skipped + 1] as i32);
+        let is_for_process = matches!(call, Sysno::kill | Sysno::rt_sigqueueinfo);
+        let mut payload = None;
+        if matches!(call, Sysno::rt_sigqueueinfo | Sysno::rt_tgsigqueueinfo) {
+            let mut info = read_info(tracee, arguments[skipped + 2])?;
+            info[0] = signal;
+            // Only the kernel may use the other codes.
+            payload =
+                Some(info).filter(|_| info[SIGNAL_CODE] < 0 && info[SIGNAL_CODE] != libc::SI_TKILL);
+        }
+        if (target, signal) == (OUTSIDE, 0) {
+            return Ok(Outcome::returning(0));
+        }
         match signal {
             libc::SIGSTOP | libc::SIGTSTP | libc::SIGTTIN | libc::SIGTTOU => {
                 return Err(unsupported(format!("job control (signal {signal})")).into());
@@ -101,7 +120,7 @@ impl Guest {
             _ => return Err(Abort::Errno(libc::EINVAL)),
         }
         let sender = self.thread(id).process;
-        let receivers = if call == Sysno::kill {
+        let receivers = if is_for_process {
             self.processes_matching(sender, target)
         } else {
             Vec::from_iter(self.threads.get(&target).map(|thread| thread.process))
@@ -125,12 +144,18 @@ impl Guest {
             };
             if signal == libc::SIGKILL {
                 self.end_process(process);
-            } else if call == Sysno::kill {
-                leader.signal_process(signal)?;
+            } else if is_for_process {
+                match payload {
+                    Some(info) => leader.queue_signal(None, info)?,
+                    None => leader.signal_process(signal)?,
+                }
                 self.note_signal(process);
             } else {
                 let thread = self.thread(target);
-                thread.tracee.signal(signal)?;
+                match payload {
+                    Some(info) => leader.queue_signal(Some(thread.tracee), info)?,
+                    None => thread.tracee.signal(signal)?,
+                }
                 thread.signals = Pending::Possible;
             }
         }
@@ -141,11 +166,11 @@ impl Guest {
         })
     }
 
-    /// Handles `pause`, `rt_sigsuspend` and `rt_sigtimedwait`.
+    /// Handles `rt_sigsuspend` and `rt_sigtimedwait`.
     pub(super) fn await_signal(&mut self, id: Id, call: Sysno) -> Handled {
         let (tracee, [set, info, timeout, size, ..]) = self.call_of(id);
-        if call != Sysno::rt_sigtimedwait {
-            let mask = read_mask(tracee, if call == Sysno::pause { 0 } else { set })?;
+        if call == Sysno::rt_sigsuspend {
+            let mask = read_mask(tracee, set)?;
             self.thread(id).signals = Pending::Possible;
             let wait = Wait::new(Event::Never, Resume::Proceed).with_signal_mask(mask);
             return self.block(id, wait);
@@ -174,12 +199,11 @@ impl Guest {
         let info = tracee.signal_info()?;
         if signal == libc::SIGSEGV && info[SIGNAL_CODE] == libc::SI_KERNEL {
             let registers = tracee.registers()?;
-            let mut code = [0; 3];
+            let mut code = [0; 4];
             if tracee
                 .read(registers.instruction_pointer(), &mut code)
                 .is_ok()
             {
-                // The time-stamp counter runs at 1 GHz.
                 let counter = self.clock.read(libc::CLOCK_MONOTONIC).as_nanos() as u64;
                 if let Some(registers) = registers.after_counter_read(code, counter) {
                     tracee.set_registers(registers)?;
@@ -194,9 +218,7 @@ impl Guest {
     /// Replaces real ids and times in a `siginfo_t` in the guest's memory.
     pub(super) fn virtualize_stored_info(&self, id: Id, address: u64) -> io::Result<()> {
         let tracee = self.threads[&id].tracee;
-        let mut fields = [[0; 4]; 32];
-        tracee.read(address, fields.as_flattened_mut())?;
-        let info = self.virtualize(id, fields.map(i32::from_ne_bytes));
+        let info = self.virtualize(id, read_info(tracee, address)?);
         tracee.write(address, info.map(i32::to_ne_bytes).as_flattened())
     }
 

@@ -84,6 +84,16 @@ struct Setting {
     is_absolute: bool,
 }
 
+impl Setting {
+    fn relative(interval: Duration, value: Duration) -> Setting {
+        Setting {
+            interval,
+            value,
+            is_absolute: false,
+        }
+    }
+}
+
 impl Guest {
     pub(in crate::platform) fn fire_timers(&mut self) -> Result<(), Error> {
         let now = self.clock.now();
@@ -120,11 +130,9 @@ impl Guest {
                 }
             }
             (Action::Count(expected), Name::File(number)) => {
-                match self.descriptor(process, number as u64) {
-                    Ok(file) if eventfd_id(&file) == Some(expected) => {
-                        rustix::io::write(&file, &count.to_ne_bytes())?;
-                    }
-                    _ => drop(self.timers.0.remove(&key)),
+                match self.find_eventfd(process, number, expected) {
+                    Some(file) => drop(rustix::io::write(&file, &count.to_ne_bytes())?),
+                    None => drop(self.timers.0.remove(&key)),
                 }
             }
             _ => {}
@@ -132,30 +140,50 @@ impl Guest {
         Ok(())
     }
 
-    /// Handles `alarm`, `setitimer` and `getitimer`.
-    pub(super) fn interval_timer(&mut self, id: Id, call: Sysno) -> Handled {
-        let (tracee, [first, second, third, ..]) = self.call_of(id);
+    /// Returns the eventfd with the kernel ID `expected`, which the process created as the descriptor
+    /// `number`. It may since have kept only a duplicate.
+    fn find_eventfd(&self, process: Id, number: i32, expected: u64) -> Option<Descriptor> {
+        let copy = |number: u64| {
+            let file = self.descriptor(process, number).ok()?;
+            (eventfd_id(&file) == Some(expected)).then_some(file)
+        };
+        copy(number as u64).or_else(|| {
+            let leader = self.processes[&process].leader;
+            std::fs::read_dir(format!("/proc/{}/fd", leader.0))
+                .ok()?
+                .find_map(|entry| copy(entry.ok()?.file_name().to_str()?.parse().ok()?))
+        })
+    }
+
+    /// Returns the key of the timer of `alarm` and `setitimer`, which is created on first use.
+    fn alarm_timer(&mut self, id: Id) -> (Id, Name) {
         let key = (self.thread(id).process, Name::Alarm);
         let action = signal_action(libc::SIGALRM, 0, 0, None);
         self.timers
             .0
             .entry(key)
             .or_insert(Timer::new(libc::CLOCK_MONOTONIC, action));
-        let relative = |interval, value| Setting {
-            interval,
-            value,
-            is_absolute: false,
-        };
-        if call == Sysno::alarm {
-            let value = Duration::from_secs((first as u32).into());
-            let [_, left] = self.set_timer(key, Some(relative(Duration::ZERO, value)))?;
-            return Ok(Outcome::returning(left.as_secs_f64().ceil() as i64));
-        }
+        key
+    }
+
+    pub(super) fn alarm(&mut self, id: Id) -> Handled {
+        let value = Duration::from_secs((self.call_of(id).1[0] as u32).into());
+        let key = self.alarm_timer(id);
+        let [_, left] = self.set_timer(key, Some(Setting::relative(Duration::ZERO, value)))?;
+        // Linux rounds to the nearest second, but a timer that is set never shows zero.
+        let seconds = left.as_secs_f64().round() as i64;
+        Ok(Outcome::returning(seconds.max((!left.is_zero()).into())))
+    }
+
+    /// Handles `setitimer` and `getitimer`.
+    pub(super) fn interval_timer(&mut self, id: Id, call: Sysno) -> Handled {
+        let (tracee, [first, second, third, ..]) = self.call_of(id);
+        let key = self.alarm_timer(id);
         let (mut setting, mut result) = (None, second);
         if call == Sysno::setitimer {
             let interval = read_timeval(tracee, second)?.ok_or(Abort::Errno(libc::EFAULT))?;
             let value = read_timeval(tracee, second + 16)?.unwrap_or_default();
-            (setting, result) = (Some(relative(interval, value)), third);
+            (setting, result) = (Some(Setting::relative(interval, value)), third);
         }
         // The other two timers count CPU time, of which a guest uses none.
         let mut old = [Duration::ZERO; 2];

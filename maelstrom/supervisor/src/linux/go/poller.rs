@@ -27,6 +27,8 @@ pub struct Poller {
     /// The function through which `os.Stdin` reads.
     reader: Function,
     stage: Stage,
+    /// The number of the runtime's epoll descriptor, once `os.Stdin` has registered with it.
+    epoll: Option<u64>,
     pub(super) monitor: Monitor,
 }
 
@@ -35,10 +37,7 @@ enum Stage {
     /// `os.Stdin` does not exist yet.
     Starting,
     /// The program has not read its input yet.
-    Opened {
-        /// The number of the epoll descriptor, once `os.Stdin` has registered with it.
-        epoll: Option<u64>,
-    },
+    Opened,
     Reading,
 }
 
@@ -50,13 +49,14 @@ impl Poller {
             opener,
             reader,
             stage: Stage::Starting,
+            epoll: None,
             monitor: Monitor::default(),
         })
     }
 
     /// Returns whether untraced calls have to stop too, so that the first read can be examined.
     pub fn needs_every_call(&self) -> bool {
-        matches!(self.stage, Stage::Opened { .. })
+        matches!(self.stage, Stage::Opened)
     }
 }
 
@@ -79,7 +79,7 @@ impl Guest {
             (Sysno::fcntl, Stage::Starting) if first == 0 && concerns_flags => {
                 let is_opening = poller.opener.is_caller(tracee, registers);
                 if is_opening {
-                    poller.stage = Stage::Opened { epoll: None };
+                    poller.stage = Stage::Opened;
                     self.set_stdin_blocking(id, false)?;
                 }
                 !is_opening
@@ -87,11 +87,11 @@ impl Guest {
             (Sysno::fcntl, _) if first == 0 && concerns_flags => {
                 !poller.opener.is_caller(tracee, registers)
             }
-            (Sysno::epoll_ctl, Stage::Opened { .. }) if third == 0 => {
-                poller.stage = Stage::Opened { epoll: Some(first) };
+            (Sysno::epoll_ctl, Stage::Opened) if third == 0 => {
+                poller.epoll = Some(first);
                 false
             }
-            (Sysno::read, Stage::Opened { .. }) if first == 0 => {
+            (Sysno::read, Stage::Opened) if first == 0 => {
                 let is_polled = poller.reader.is_caller(tracee, registers);
                 if is_polled {
                     poller.stage = Stage::Reading;
@@ -100,7 +100,7 @@ impl Guest {
             }
             (Sysno::readv, _) => first == 0,
             (Sysno::clone, _) => first as i32 & libc::CLONE_THREAD == 0,
-            (Sysno::fork | Sysno::vfork | Sysno::execve | Sysno::execveat, _) => true,
+            (Sysno::execve | Sysno::execveat, _) => true,
             _ => false,
         };
         // A runtime that is never idle asks its poller only every 10 ms, which would delay input.
@@ -112,13 +112,17 @@ impl Guest {
         Ok(has_to_leave)
     }
 
-    /// Returns the time that an `epoll_pwait` with this timeout waits.
+    /// Returns the time that an `epoll_pwait` on the descriptor `epoll` waits.
     ///
     /// The runtime rounds the time until its next timer down to milliseconds. It wakes too early,
     /// and waits for one more millisecond. A single wait ends at the same time.
-    pub(in crate::platform) fn poller_timeout(&self, timeout: Duration) -> Duration {
+    pub(in crate::platform) fn poller_timeout(&self, epoll: u64, timeout: Duration) -> Duration {
         const ROUNDING: Duration = Duration::from_millis(1);
-        if self.poller.is_some() && timeout > ROUNDING {
+        let is_runtime = self
+            .poller
+            .as_ref()
+            .is_some_and(|poller| poller.epoll == Some(epoll));
+        if is_runtime && timeout > ROUNDING {
             timeout + ROUNDING
         } else {
             timeout
@@ -127,7 +131,7 @@ impl Guest {
 
     /// Makes standard input block again, and reads from it stop. `os.Stdin` works either way.
     fn leave_poller(&mut self, id: Id) -> Result<(), Abort> {
-        let stage = self.poller.take().map(|poller| poller.stage);
+        let poller = self.poller.take();
         self.set_stdin_blocking(id, true)?;
         let tracee = self.thread(id).tracee;
         let result = self.perform(id, Sysno::seccomp, &Filter::Standard.load(tracee)?)?;
@@ -137,7 +141,12 @@ impl Guest {
         }
         // The program may want to register the descriptor itself. After the first read, a goroutine
         // may be waiting for the registration, so it has to stay.
-        if let Some(Stage::Opened { epoll: Some(epoll) }) = stage {
+        if let Some(Poller {
+            stage: Stage::Opened,
+            epoll: Some(epoll),
+            ..
+        }) = poller
+        {
             let arguments = [epoll, libc::EPOLL_CTL_DEL as u64, 0, 0];
             self.perform_another(id, Sysno::epoll_ctl, &arguments)?;
         }

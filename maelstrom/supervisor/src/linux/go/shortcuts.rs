@@ -14,7 +14,7 @@ use crate::platform::thread::Id;
 // Offsets in the shared memory, after the clocks.
 /// The number of short sleeps that the running thread may still skip by advancing its clocks.
 pub const SLEEPS_LEFT: usize = READS_LEFT + 8;
-/// The number of futexes that the running thread has woken since its last stop, and their addresses.
+/// The number of futexes that the running thread has woken since its last traced call, and their addresses.
 pub const WAKE_COUNT: usize = SLEEPS_LEFT + 8;
 pub const WAKES: usize = WAKE_COUNT + 8;
 
@@ -57,13 +57,12 @@ impl Guest {
         self.clock.memory.store(WAKE_COUNT, 0);
     }
 
-    /// Performs the wake-ups that a thread has recorded since its last stop.
-    pub(in crate::platform) fn apply_recorded_wakes(&mut self, id: Id) {
+    /// Performs the wake-ups that a thread has recorded since its last traced call.
+    pub(in crate::platform) fn apply_recorded_wakes(&mut self, process: Id) {
         let count = (self.clock.memory.load(WAKE_COUNT) as usize).min(MAX_WAKES);
         if count == 0 {
             return;
         }
-        let process = self.thread(id).process;
         for index in 0..count {
             let address = self.clock.memory.load(WAKES + 8 * index) as u64;
             self.wake_futex(process, address, u32::MAX, 1);

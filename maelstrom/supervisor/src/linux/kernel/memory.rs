@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicI64, Ordering};
 
 use rustix::fs::{MemfdFlags, SealFlags};
 
-/// The size in bytes: a page of code, a page of clocks, and room for the seccomp filter.
+/// The size in bytes: a page of code, a page of clocks, and room for a seccomp filter or for paths.
 pub const SIZE: usize = 32 * 1024;
 
 pub struct SharedMemory {

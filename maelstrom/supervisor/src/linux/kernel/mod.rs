@@ -2,6 +2,7 @@
 
 pub mod cpu;
 pub mod memory;
+pub mod pipe;
 pub mod socket;
 pub mod spawn;
 pub mod tracee;

@@ -12,6 +12,10 @@ pub type SignalInfo = [i32; 32];
 pub const SIGNAL_CODE: usize = 2;
 pub const SIGNAL_SENDER: usize = 4;
 
+/// The libc crate lacks these for musl.
+const PTRACE_GET_SYSCALL_INFO: u32 = 0x420e;
+const PTRACE_SYSCALL_INFO_ENTRY: u8 = 1;
+
 /// The reason why a thread stopped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Stop {
@@ -70,16 +74,47 @@ impl Tracee {
         unsafe { self.request(libc::PTRACE_SYSCALL as _, signal as usize) }
     }
 
+    /// Reads or writes the register set `set`.
+    ///
+    /// # Safety
+    ///
+    /// If the request writes to `value`, any bytes must be a valid `T`.
+    unsafe fn access_registers<T>(self, request: u32, set: i32, value: &mut T) -> io::Result<()> {
+        let mut span = libc::iovec {
+            iov_base: std::ptr::from_mut(value).cast(),
+            iov_len: size_of::<T>(),
+        };
+        // SAFETY: the kernel accesses only `span`, and the bytes that it describes.
+        check(unsafe { libc::ptrace(request as _, self.0, set as usize, &raw mut span) }).map(drop)
+    }
+
     pub fn registers(self) -> io::Result<Registers> {
         let mut registers = Registers::default();
-        // SAFETY: `Registers` has the layout that the request writes.
-        unsafe { self.request(libc::PTRACE_GETREGS as _, &raw mut registers as usize) }?;
+        let request = libc::PTRACE_GETREGSET as _;
+        // SAFETY: the general registers are integers.
+        unsafe { self.access_registers(request, libc::NT_PRSTATUS, &mut registers.general) }?;
         Ok(registers)
     }
 
-    pub fn set_registers(self, registers: Registers) -> io::Result<()> {
-        // SAFETY: `Registers` has the layout that the request reads.
-        unsafe { self.request(libc::PTRACE_SETREGS as _, &raw const registers as usize) }
+    pub fn set_registers(self, mut registers: Registers) -> io::Result<()> {
+        let request = libc::PTRACE_SETREGSET as _;
+        // SAFETY: the request only reads.
+        unsafe { self.access_registers(request, libc::NT_PRSTATUS, &mut registers.general) }?;
+        if let Some((set, mut value)) = registers.further_set() {
+            // SAFETY: the request only reads.
+            unsafe { self.access_registers(request, set, &mut value) }?;
+        }
+        Ok(())
+    }
+
+    /// Returns whether a [`Stop::Call`] is at the entry of a system call rather than at its exit.
+    pub fn is_entering_call(self) -> io::Result<bool> {
+        let mut kind = 0u8;
+        // SAFETY: the request writes at most the given size, here only the first field of its result.
+        check(unsafe {
+            libc::ptrace(PTRACE_GET_SYSCALL_INFO as _, self.0, 1usize, &raw mut kind)
+        })?;
+        Ok(kind == PTRACE_SYSCALL_INFO_ENTRY)
     }
 
     /// Returns the new thread after [`Stop::Clone`].

@@ -2,6 +2,7 @@
 #define _GNU_SOURCE
 #include <errno.h>
 #include <fcntl.h>
+#include <netinet/in.h>
 #include <poll.h>
 #include <pthread.h>
 #include <signal.h>
@@ -11,6 +12,7 @@
 #include <sys/auxv.h>
 #include <sys/epoll.h>
 #include <sys/file.h>
+#include <sys/prctl.h>
 #include <sys/random.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
@@ -18,7 +20,19 @@
 #include <sys/timerfd.h>
 #include <sys/wait.h>
 #include <unistd.h>
+
+#ifdef __x86_64__
 #include <x86intrin.h>
+#define read_counter __rdtsc
+#else
+// Before Linux 6.12, the counter cannot be trapped.
+static unsigned long long read_counter(void) {
+    unsigned long long counter = 0;
+    int mode;
+    if (prctl(PR_GET_TSC, &mode) == 0) __asm__ volatile("mrs %0, cntvct_el0" : "=r"(counter));
+    return counter;
+}
+#endif
 
 static long elapsed_ms(void) {
     static long origin;
@@ -48,7 +62,7 @@ static void entropy(void) {
     read(open("/dev/urandom", O_RDONLY), &from_device, 8);
     gettimeofday(&now, NULL);
     printf("%lx %lx %lx %d %d\n", from_call, from_device, *(long *)getauxval(AT_RANDOM), getpid(), gettid());
-    printf("%llu %ld %p %p\n", __rdtsc(), now.tv_usec, (void *)&now, malloc(1));
+    printf("%llu %ld %p %p\n", read_counter(), now.tv_usec, (void *)&now, malloc(1));
 }
 
 static void timeouts(void) {
@@ -170,6 +184,44 @@ static void inheritance(void) {
     pthread_join(waiter, NULL);
 }
 
+static void listen_forever(void) {
+    struct sockaddr_in address = {AF_INET, htons(8080), {htonl(INADDR_LOOPBACK)}};
+    int server = socket(AF_INET, SOCK_STREAM, 0);
+    if (bind(server, (void *)&address, sizeof address) || listen(server, 1)) abort();
+    address.sin_port = 0;
+    getsockname(server, (void *)&address, &(socklen_t){sizeof address});
+    report("port", ntohs(address.sin_port));
+    pause();
+}
+
+static void cores(void) {
+    cpu_set_t set;
+    sched_getaffinity(0, sizeof set, &set);
+    report("affinity", CPU_COUNT(&set));
+    report("online", sysconf(_SC_NPROCESSORS_ONLN));
+}
+
+static void pipes(void) {
+    int ends[2];
+    pipe(ends);
+    for (int i = 0; i < 4; i++) report("size", fcntl(i < 3 ? i : ends[0], F_GETPIPE_SZ));
+}
+
+// Writes more than a pipe of either size holds.
+static void *write_lines(void *name) {
+    for (int i = 0; i < 100; i++) dprintf(1, "%999s\n", (char *)name);
+    return NULL;
+}
+
+static void chatter(void) {
+    fcntl(1, F_SETFL, O_NONBLOCK);
+    for (int round = 0; round < 4; round++) {
+        pthread_t a = spawn(write_lines, "a"), b = spawn(write_lines, "b");
+        pthread_join(a, NULL);
+        pthread_join(b, NULL);
+    }
+}
+
 int main(int count, char **arguments) {
     setvbuf(stdout, NULL, _IOLBF, 0);
     elapsed_ms();
@@ -182,11 +234,15 @@ int main(int count, char **arguments) {
     CASE("race") race();
     CASE("busy") busy();
     CASE("inheritance") inheritance();
+    CASE("listen") listen_forever();
+    CASE("cores") cores();
+    CASE("pipes") pipes();
+    CASE("chatter") chatter();
     CASE("exec") spawn(execute_later, NULL), pthread_exit(NULL);
     CASE("crash") spawn(execute_later, NULL), abort();
     CASE("flood") for (;;) puts("a line of output that is printed over and over");
     CASE("spin") for (;;) {}
-    CASE("crawl") for (puts("started"), fflush(stdout);; usleep(1)) for (volatile int i = 0; i < 10000000; i++) {}
+    CASE("crawl") for (puts("started"), fflush(stdout);; usleep(1)) for (volatile int i = 0; i < 1000000; i++) {}
     CASE("unsupported") syscall(SYS_msgget, 0, 0);
     CASE("refused") return syscall(SYS_io_uring_setup, 0, 0) == -1 && errno == ENOSYS ? 3 : 0;
     return 0;

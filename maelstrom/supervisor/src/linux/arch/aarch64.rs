@@ -1,0 +1,214 @@
+//! Registers, system calls and machine code of aarch64.
+
+use seccompiler::TargetArch;
+use syscalls::Sysno;
+
+use super::{FUNCTION_SIZE, OldCall, WALL_CLOCKS};
+use crate::platform::clock;
+
+pub const SECCOMP_ARCH: TargetArch = TargetArch::aarch64;
+
+/// The address of the shared memory in every guest process. Go's code starts at 64 KiB, so there is
+/// no room below programs. This is above the JVM's compressed heap, below the shadow memory of
+/// AddressSanitizer and Go's heap, and valid with 39-bit addresses and with pages of any size.
+pub const SHARED_ADDRESS: u64 = 0xf_0000_0000;
+
+/// Whether every kernel can make a read of the processor's counter raise `SIGSEGV`. Linux 6.12 can.
+pub const CAN_ALWAYS_TRAP_COUNTER: bool = false;
+
+/// The bits of `AT_HWCAP2` that a guest must not see: `HWCAP2_RNG`, because `rndr` cannot be trapped.
+pub const HIDDEN_HWCAP2: u64 = 1 << 16;
+
+pub const FSTATAT: Sysno = Sysno::fstatat;
+
+/// The harmless system calls that only this architecture has.
+pub const UNTRACED: &[Sysno] = &[];
+
+/// `svc #0; brk #0`: performs one system call and stops.
+pub const CALL_AND_TRAP: [u8; 8] = [0x01, 0, 0, 0xd4, 0, 0, 0x20, 0xd4];
+
+/// libstdc++ gets its random numbers from the kernel here, so nothing has to be replaced.
+pub const RANDOM_FUNCTION: Option<&[u8]> = None;
+
+/// The functions of the vDSO that the code below replaces, in its order.
+pub const VDSO_FUNCTIONS: [&str; 3] = [
+    "__kernel_clock_gettime",
+    "__kernel_gettimeofday",
+    "__kernel_getrandom",
+];
+
+/// The number of functions in the code below.
+pub(super) const FUNCTIONS: usize = VDSO_FUNCTIONS.len();
+
+/// The register set with the number of the system call that the kernel performs.
+const NT_ARM_SYSTEM_CALL: i32 = 0x404;
+
+/// The size of every instruction, in bytes.
+const INSTRUCTION: u64 = 4;
+
+// The code is data here, and runs only in guests. `.org` fails if a function is too long.
+std::arch::global_asm!(
+    ".pushsection .rodata",
+    ".p2align 2",
+    ".globl eddy_supervisor_code",
+    ".hidden eddy_supervisor_code",
+    "eddy_supervisor_code:",
+    // clock_gettime
+    "mov x9, #{shared}",
+    "ldr x10, [x9, #{reads_left}]; subs x10, x10, #1; str x10, [x9, #{reads_left}]; b.mi 3f",
+    "mov x11, #{monotonic}",
+    "cmp w0, #11; b.hi 2f",
+    "mov w10, #{wall_clocks}; lsr w10, w10, w0; tbz w10, #0, 2f",
+    "mov x11, #{wall}",
+    "2: ldr x10, [x9, x11]; add x10, x10, #{tick}; str x10, [x9, x11]",
+    "mov x11, #(1000000000 & 0xffff); movk x11, #(1000000000 >> 16), lsl #16",
+    "udiv x12, x10, x11; msub x10, x12, x11, x10",
+    "stp x12, x10, [x1]; mov x0, #0; ret",
+    "3: mov x8, #113; svc #0; ret",
+    ".org eddy_supervisor_code + {size}",
+    // gettimeofday
+    "mov x9, #{shared}",
+    "ldr x10, [x9, #{reads_left}]; subs x10, x10, #1; str x10, [x9, #{reads_left}]; b.mi 2f",
+    "cbz x0, 2f; cbnz x1, 2f",
+    "ldr x10, [x9, #{wall}]; add x10, x10, #{tick}; str x10, [x9, #{wall}]",
+    "mov x11, #(1000000000 & 0xffff); movk x11, #(1000000000 >> 16), lsl #16",
+    "udiv x12, x10, x11; msub x10, x12, x11, x10",
+    "mov x11, #1000; udiv x10, x10, x11",
+    "stp x12, x10, [x0]; mov x0, #0; ret",
+    "2: mov x8, #169; svc #0; ret",
+    ".org eddy_supervisor_code + 2 * {size}",
+    // getrandom fails with ENOSYS, so that its callers use the system call.
+    "mov x0, #-38; ret",
+    ".org eddy_supervisor_code + 3 * {size}",
+    ".popsection",
+    size = const FUNCTION_SIZE,
+    shared = const SHARED_ADDRESS,
+    wall_clocks = const WALL_CLOCKS,
+    wall = const clock::WALL,
+    monotonic = const clock::MONOTONIC,
+    reads_left = const clock::READS_LEFT,
+    tick = const clock::TICK,
+);
+
+/// Returns a jump to the function with this index in [`VDSO_FUNCTIONS`].
+pub fn jump_to_shared(index: usize) -> Vec<u8> {
+    let (high, low) = (
+        (SHARED_ADDRESS >> 32) as u32,
+        (index * FUNCTION_SIZE) as u32,
+    );
+    let instructions = [
+        0xd503_245f,             // bti c, which the target of an indirect call may need
+        0xd2c0_0010 | high << 5, // movz x16, high, lsl #32
+        0xf280_0010 | low << 5,  // movk x16, low
+        0xd61f_0200,             // br x16
+    ];
+    instructions.map(u32::to_le_bytes).concat()
+}
+
+/// Go's `runtime.futex` has no stack frame here, so it cannot call a shortcut.
+pub fn shortcut(_code: &[u8], _end: u64) -> Option<(u64, Vec<u8>)> {
+    None
+}
+
+pub fn old_call(_: Sysno) -> Option<OldCall> {
+    None
+}
+
+/// The registers of a stopped thread.
+///
+/// At the entry and the exit of a system call, the kernel shows a flag in `x7` and ignores writes to
+/// it. Registers that were read there must not be written at any other kind of stop.
+#[derive(Clone, Copy)]
+pub struct Registers {
+    /// The register set `NT_PRSTATUS`.
+    pub general: libc::user_regs_struct,
+    /// Whether the kernel is to forget the system call whose number is in `x8`.
+    is_outside_call: bool,
+}
+
+impl Registers {
+    /// Returns the type and the value of a further register set that has to be written.
+    pub fn further_set(&self) -> Option<(i32, i32)> {
+        let number = if self.is_outside_call {
+            -1
+        } else {
+            self.general.regs[8] as i32
+        };
+        Some((NT_ARM_SYSTEM_CALL, number))
+    }
+
+    pub(super) fn portable_call(&self) -> Option<(Sysno, [u64; 6])> {
+        let [a, b, c, d, e, f, _, _, number, ..] = self.general.regs;
+        Some(match Sysno::new(number as u32 as usize)? {
+            // The thread pointer comes before the child's word here, and after it elsewhere.
+            Sysno::clone => (Sysno::clone, [a, b, c, e, d, f]),
+            call => (call, [a, b, c, d, e, f]),
+        })
+    }
+
+    pub fn result(&self) -> i64 {
+        self.general.regs[0] as i64
+    }
+
+    pub fn instruction_pointer(&self) -> u64 {
+        self.general.pc
+    }
+
+    pub fn stack_pointer(&self) -> u64 {
+        self.general.sp
+    }
+
+    pub fn frame_pointer(&self) -> u64 {
+        self.general.regs[29]
+    }
+
+    /// Returns registers that perform this system call. Missing arguments are zero.
+    pub fn calling(mut self, call: Sysno, arguments: &[u64]) -> Registers {
+        self.general.regs[..6].fill(0);
+        self.general.regs[..arguments.len()].copy_from_slice(arguments);
+        self.general.regs[8] = call.id() as u64;
+        self.is_outside_call = false;
+        self
+    }
+
+    /// Returns registers at the exit of the current system call, which the kernel may restart.
+    pub fn with_result(mut self, result: i64) -> Registers {
+        self.general.regs[0] = result as u64;
+        self
+    }
+
+    /// Returns registers that skip the current system call, or replace its result.
+    pub fn returning(mut self, result: i64) -> Registers {
+        self.is_outside_call = true;
+        self.with_result(result)
+    }
+
+    /// Returns registers that execute the current `svc` instruction again.
+    pub fn restarting(mut self) -> Registers {
+        self.general.pc -= INSTRUCTION;
+        self.is_outside_call = true;
+        self
+    }
+
+    /// Returns the registers after `code` if it reads the virtual counter or its frequency, which is
+    /// 1 GHz.
+    pub fn after_counter_read(mut self, code: [u8; 4], counter: u64) -> Option<Registers> {
+        const MRS_CNTFRQ: u32 = 0xd53b_e000;
+        const MRS_CNTVCT: u32 = 0xd53b_e040;
+        const MRS_CNTVCTSS: u32 = 0xd53b_e0c0;
+        const TARGET: u32 = 0x1f;
+        let instruction = u32::from_le_bytes(code);
+        let value = match instruction & !TARGET {
+            MRS_CNTFRQ => 1_000_000_000,
+            MRS_CNTVCT | MRS_CNTVCTSS => counter,
+            _ => return None,
+        };
+        // Number 31 is the zero register.
+        if let Some(target) = self.general.regs.get_mut((instruction & TARGET) as usize) {
+            *target = value;
+        }
+        self.general.pc += INSTRUCTION;
+        self.is_outside_call = true;
+        Some(self)
+    }
+}

@@ -1,0 +1,70 @@
+//! Everything that depends on the processor architecture. The list of re-exports is the interface
+//! that each architecture implements.
+//!
+//! The rest of the supervisor sees only the system calls that all architectures have, with their
+//! arguments in one order. [`Registers::call`] translates the others, apart from each [`OldCall`].
+
+#[cfg_attr(target_arch = "aarch64", path = "aarch64.rs")]
+#[cfg_attr(target_arch = "x86_64", path = "x86_64.rs")]
+mod native;
+
+pub use native::{
+    CALL_AND_TRAP, CAN_ALWAYS_TRAP_COUNTER, FSTATAT, HIDDEN_HWCAP2, RANDOM_FUNCTION, Registers,
+    SECCOMP_ARCH, SHARED_ADDRESS, UNTRACED, VDSO_FUNCTIONS, jump_to_shared, old_call, shortcut,
+};
+
+/// A system call that only some architectures have, and whose successor takes other structures.
+#[derive(Clone, Copy)]
+#[cfg_attr(target_arch = "aarch64", expect(dead_code))]
+pub enum OldCall {
+    Alarm,
+    Poll,
+    Select,
+    Time,
+    /// `utime`, `utimes` or `futimesat`, with the index of the argument that is the path.
+    SetTimes(usize),
+}
+
+/// The bytes of code that [`shortcut`] needs.
+pub const CALL_SITE_SIZE: usize = 16;
+
+/// The distance between the functions of [`shared_code`], in bytes.
+const FUNCTION_SIZE: usize = 256;
+const CODE_SIZE: usize = FUNCTION_SIZE * native::FUNCTIONS;
+
+/// The clock IDs that show the wall clock, one bit each. No higher ID than 11 does.
+const WALL_CLOCKS: u32 = 1 << libc::CLOCK_REALTIME
+    | 1 << libc::CLOCK_REALTIME_COARSE
+    | 1 << libc::CLOCK_REALTIME_ALARM
+    | 1 << libc::CLOCK_TAI;
+
+// SAFETY: each architecture's assembly defines the symbol as `CODE_SIZE` read-only bytes.
+unsafe extern "C" {
+    safe static eddy_supervisor_code: [u8; CODE_SIZE];
+}
+
+/// Returns the replacements of the [`VDSO_FUNCTIONS`] and the shortcuts, which belong at
+/// [`SHARED_ADDRESS`].
+pub fn shared_code() -> &'static [u8] {
+    &eddy_supervisor_code
+}
+
+impl Registers {
+    /// Returns the system call that the thread is making, unless its number is unknown.
+    pub fn call(&self) -> Option<syscalls::Sysno> {
+        self.portable_call().map(|(call, _)| call)
+    }
+
+    /// Returns the arguments of [`call`](Registers::call).
+    pub fn arguments(&self) -> [u64; 6] {
+        self.portable_call()
+            .map_or([0; 6], |(_, arguments)| arguments)
+    }
+}
+
+impl Default for Registers {
+    fn default() -> Registers {
+        // SAFETY: the struct consists of integers and booleans, for which zero is valid.
+        unsafe { std::mem::zeroed() }
+    }
+}

@@ -1,0 +1,273 @@
+//! Opens files, and keeps the times and the listings of mounted directories deterministic.
+
+use std::fs::{self, File};
+use std::io::{self, Write};
+use std::mem::offset_of;
+use std::os::fd::{AsFd, AsRawFd};
+use std::os::unix::ffi::OsStringExt;
+use std::os::unix::fs::{DirEntryExt, FileTypeExt, MetadataExt};
+use std::path::Path;
+use std::time::Duration;
+
+use rustix::fs::{FileType, MemfdFlags, SeekFrom};
+use syscalls::Sysno;
+
+use super::machine::is_hidden;
+use super::time::timespec;
+use crate::platform::descriptor::Descriptor;
+use crate::platform::exec::path_for_guest;
+use crate::platform::guest::Guest;
+use crate::platform::mounts::Inode;
+use crate::platform::thread::{Abort, Handled, Id, Outcome};
+
+/// The offsets of `stx_ino`, `stx_atime` and `stx_dev_major` in `struct statx`.
+const STATX_INODE: u64 = 32;
+const STATX_TIMES: u64 = 64;
+const STATX_DEVICE: u64 = 136;
+
+/// A timestamp this close to the guest's clock was read from that clock. A copied timestamp that
+/// happens to be this close is only replaced by the real time.
+const JUST_NOW: Duration = Duration::from_secs(60);
+
+impl Guest {
+    /// Handles `openat`, replacing files that would reveal the real machine.
+    pub(super) fn open(&mut self, id: Id) -> Handled {
+        let mut call = self.translate(id, Sysno::openat)?;
+        let flags = call.arguments[2] as i32;
+        let name = call.path(1).and_then(Path::to_str).unwrap_or_default();
+        if is_hidden(name) {
+            return Err(Abort::Errno(libc::ENOENT));
+        }
+        if let Some(text) = self.virtual_file(name) {
+            let file = file_with(&text)?;
+            call.arguments[1] = self.pass_path(0, path_for_guest(&file).as_ref())?;
+            call.arguments[2] &= !(libc::O_NOFOLLOW as u64);
+            return self
+                .perform(id, Sysno::openat, &call.arguments)
+                .map(Outcome::returning);
+        }
+
+        let Some(path) = call.locate(1) else {
+            return self.forward(id, Sysno::openat, &call);
+        };
+        let existing = path.metadata().ok();
+        if let Some(fifo) = existing.as_ref().filter(|it| it.file_type().is_fifo()) {
+            return self.open_fifo(id, &call, &path, Inode::from(fifo));
+        }
+        // Opening a file to append counts as a write, because a shell's write to it is not traced.
+        let changes = match existing {
+            Some(_) => libc::O_TRUNC | libc::O_APPEND,
+            None => libc::O_CREAT,
+        };
+        if flags & changes == 0 {
+            return self.forward(id, Sysno::openat, &call);
+        }
+        let result = self.perform(id, Sysno::openat, &call.arguments)?;
+        let (mut mounts, now) = (self.shared.mounts.borrow_mut(), self.clock.wall());
+        match existing {
+            _ if result < 0 => {}
+            Some(file) => mounts.note_write(Inode::from(&file), now),
+            None => mounts.note_creation(&path, now),
+        }
+        Ok(Outcome::returning(result))
+    }
+
+    /// Handles a call that changes the file whose descriptor is `number`, and that never blocks.
+    pub(super) fn change_file(&mut self, id: Id, number: u64) -> Handled {
+        Ok(self.note_write(&self.descriptor(id, number)?))
+    }
+
+    /// Lets a write to a file proceed, and records its time.
+    pub(super) fn note_write(&self, file: &Descriptor) -> Outcome {
+        let mut mounts = self.shared.mounts.borrow_mut();
+        mounts.note_write(Inode::from(&file.stat), self.clock.wall());
+        Outcome::PROCEED
+    }
+
+    /// Handles `sendfile`. Between other kinds of files it could block, so it fails as it does for
+    /// a file that does not support it. Runtimes then copy the bytes themselves.
+    pub(super) fn send_file(&mut self, id: Id) -> Handled {
+        let (_, [output, input, ..]) = self.call_of(id);
+        for number in [output, input] {
+            if self.descriptor(id, number)?.file_type() != FileType::RegularFile {
+                return Err(Abort::Errno(libc::EINVAL));
+            }
+        }
+        self.change_file(id, output)
+    }
+
+    /// Handles `fstat`, `fstatat` and `statx`.
+    pub(super) fn stat(&mut self, id: Id, call: Sysno) -> Handled {
+        let arguments = self.translate(id, call)?.arguments;
+        let result = self.perform(id, call, &arguments)?;
+        if result != 0 {
+            return Ok(Outcome::returning(result));
+        }
+        let tracee = self.thread(id).tracee;
+        let mut mounts = self.shared.mounts.borrow_mut();
+        if call == Sysno::statx {
+            let address = arguments[4];
+            let [number] = tracee.read_words(address + STATX_INODE)?;
+            let [device] = tracee.read_words(address + STATX_DEVICE)?;
+            let device = rustix::fs::makedev(device as u32, (device >> 32) as u32);
+            if let Some(times) = mounts.times(Inode { device, number }) {
+                let [[a, b], [c, d], [e, f], [g, h]] =
+                    [times.accessed, times.created, times.changed, times.modified].map(timespec);
+                tracee.write_words(address + STATX_TIMES, [a, b, c, d, e, f, g, h])?;
+            }
+        } else {
+            let address = arguments[if call == Sysno::fstat { 1 } else { 2 }];
+            let [device, number] = tracee.read_words(address)?;
+            if let Some(times) = mounts.times(Inode { device, number }) {
+                let [[a, b], [c, d], [e, f]] =
+                    [times.accessed, times.modified, times.changed].map(timespec);
+                let offset = offset_of!(libc::stat, st_atime) as u64;
+                tracee.write_words(address + offset, [a, b, c, d, e, f])?;
+            }
+        }
+        Ok(Outcome::returning(0))
+    }
+
+    /// Handles `utimensat`. A real file never gets the virtual date, because tools that run later
+    /// would take the file for stale.
+    pub(super) fn set_times(&mut self, id: Id) -> Handled {
+        const NOW: [u64; 2] = [0, libc::UTIME_NOW as u64];
+        let mut call = self.translate(id, Sysno::utimensat)?;
+        let (tracee, [number, name, address, flags, ..]) = self.call_of(id);
+        let now = self.clock.wall();
+        let mut requested = [NOW; 2];
+        if address != 0 {
+            let [a, b, c, d] = tracee.read_words(address)?;
+            requested = [[a, b], [c, d]];
+            let real = requested.map(|time| match time_in(time) {
+                Some(exact) if exact.abs_diff(now) < JUST_NOW => NOW,
+                _ => time,
+            });
+            let bytes = real.map(|time| time.map(u64::to_ne_bytes));
+            call.arguments[2] = self.pass_bytes(1, bytes.as_flattened().as_flattened())?;
+        }
+        let result = self.perform(id, Sysno::utimensat, &call.arguments)?;
+
+        let file = match call.locate(1) {
+            _ if result != 0 => None,
+            _ if name == 0 => Some(Inode::from(&self.descriptor(id, number)?.stat)),
+            Some(path) if flags as i32 & libc::AT_SYMLINK_NOFOLLOW != 0 => {
+                path.symlink_metadata().ok().as_ref().map(Inode::from)
+            }
+            path => path
+                .and_then(|it| it.metadata().ok())
+                .as_ref()
+                .map(Inode::from),
+        };
+        let mut mounts = self.shared.mounts.borrow_mut();
+        if let Some(times) = file.and_then(|file| mounts.times(file)) {
+            times.changed = now;
+            for (time, new) in [&mut times.accessed, &mut times.modified]
+                .into_iter()
+                .zip(requested)
+            {
+                if new[1] != libc::UTIME_OMIT as u64 {
+                    *time = time_in(new).unwrap_or(now);
+                }
+            }
+        }
+        Ok(Outcome::returning(result))
+    }
+
+    /// Handles `getdents64`. A mounted directory is listed in the same order on every file system.
+    pub(super) fn list_directory(&mut self, id: Id) -> Handled {
+        let (tracee, [number, address, capacity, ..]) = self.call_of(id);
+        let directory = self.descriptor(id, number)?;
+        let inode = Inode::from(&directory.stat);
+        if self.shared.mounts.borrow_mut().times(inode).is_none() {
+            return Ok(Outcome::PROCEED);
+        }
+        let path = format!("/proc/self/fd/{}", directory.as_fd().as_raw_fd());
+        let (Ok(entries), Ok(position)) = (entries(path.as_ref()), rustix::fs::tell(&directory))
+        else {
+            // The kernel reports the error to the guest.
+            return Ok(Outcome::PROCEED);
+        };
+
+        let (mut bytes, mut reached) = (Vec::new(), position);
+        let unread = &entries[entries.partition_point(|entry| entry.end <= position)..];
+        // Names with the same hash cannot be split between two calls.
+        for group in unread.chunk_by(|a, b| a.end == b.end) {
+            let records: Vec<u8> = group.iter().flat_map(Entry::record).collect();
+            if bytes.len() + records.len() > capacity as u32 as usize {
+                break;
+            }
+            bytes.extend(records);
+            reached = group[0].end;
+        }
+        if bytes.is_empty() && !unread.is_empty() {
+            return Err(Abort::Errno(libc::EINVAL));
+        }
+        tracee.write(address, &bytes)?;
+        rustix::fs::seek(&directory, SeekFrom::Start(reached)).map_err(io::Error::from)?;
+        Ok(Outcome::returning(bytes.len() as i64))
+    }
+}
+
+/// A name in a directory.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Entry {
+    /// The position in the directory after this entry. It is a hash of the name, as on ext4. So it
+    /// stays valid while other names come and go, and the order is not alphabetical.
+    end: u64,
+    name: Vec<u8>,
+    inode: u64,
+    kind: u8,
+}
+
+impl Entry {
+    fn new(name: Vec<u8>, inode: u64, mode: u32) -> Entry {
+        let mix =
+            |hash: u64, byte: &u8| (hash ^ u64::from(*byte)).wrapping_mul(0x9e37_79b9_7f4a_7c15);
+        Entry {
+            // Every file system accepts a position below 2³¹.
+            end: 1 + (name.iter().fold(0, mix) >> 34),
+            name,
+            inode,
+            kind: (mode >> 12) as u8,
+        }
+    }
+
+    /// Returns the entry as a `struct linux_dirent64`.
+    fn record(&self) -> Vec<u8> {
+        let size = (offset_of!(libc::dirent64, d_name) + self.name.len() + 1).next_multiple_of(8);
+        let mut record = [self.inode, self.end].map(u64::to_ne_bytes).concat();
+        record.extend((size as u16).to_ne_bytes());
+        record.push(self.kind);
+        record.extend(&self.name);
+        record.resize(size, 0);
+        record
+    }
+}
+
+/// Returns the entries of a directory, in order.
+fn entries(directory: &Path) -> io::Result<Vec<Entry>> {
+    let mut entries = Vec::new();
+    for name in [".", ".."] {
+        let file = directory.join(name).metadata()?;
+        entries.push(Entry::new(name.into(), file.ino(), file.mode()));
+    }
+    for entry in fs::read_dir(directory)? {
+        let entry = entry?;
+        let name = entry.file_name().into_vec();
+        entries.push(Entry::new(name, entry.ino(), entry.metadata()?.mode()));
+    }
+    entries.sort_unstable();
+    Ok(entries)
+}
+
+/// Returns the time in a `struct timespec`, unless it is `UTIME_NOW`, `UTIME_OMIT` or invalid.
+fn time_in([seconds, nanoseconds]: [u64; 2]) -> Option<Duration> {
+    (nanoseconds < 1_000_000_000).then(|| Duration::new(seconds, nanoseconds as u32))
+}
+
+fn file_with(text: &str) -> io::Result<File> {
+    let mut file = File::from(rustix::fs::memfd_create("virtual", MemfdFlags::CLOEXEC)?);
+    file.write_all(text.as_bytes())?;
+    Ok(file)
+}

@@ -1,0 +1,225 @@
+//! System calls that take or return a path. The supervisor translates mounted directories, and the
+//! virtual IDs below `/proc`.
+
+use std::ffi::OsString;
+use std::io;
+use std::os::unix::ffi::{OsStrExt, OsStringExt};
+use std::path::{Path, PathBuf};
+
+use syscalls::Sysno;
+
+use crate::platform::arch::{self, FSTATAT, OldCall, SHARED_ADDRESS};
+use crate::platform::clock::SCRATCH;
+use crate::platform::guest::Guest;
+use crate::platform::kernel::tracee::Tracee;
+use crate::platform::mounts::Inode;
+use crate::platform::thread::{Abort, Handled, Id, Outcome};
+
+/// The longest path in bytes, with its terminator.
+const PATH_MAX: usize = libc::PATH_MAX as usize;
+
+/// The scratch space has room for the two paths of a call, and then for its result.
+const RESULT_SLOT: usize = 2;
+
+/// Returns the indices of the arguments of `call` that are paths.
+pub(super) fn path_indices(call: Sysno) -> &'static [usize] {
+    use Sysno::*;
+    match call {
+        chdir | execve | statfs | truncate | getxattr | lgetxattr | listxattr | llistxattr
+        | setxattr | lsetxattr | removexattr | lremovexattr => &[0],
+        execveat | faccessat | faccessat2 | fchmodat | fchmodat2 | fchownat | FSTATAT
+        | inotify_add_watch | mkdirat | mknodat | openat | readlinkat | statx | unlinkat
+        | utimensat => &[1],
+        linkat | renameat | renameat2 => &[1, 3],
+        symlinkat => &[0, 2],
+        _ => match arch::old_call(call) {
+            Some(OldCall::SetTimes(0)) => &[0],
+            Some(OldCall::SetTimes(_)) => &[1],
+            _ => &[],
+        },
+    }
+}
+
+/// A system call whose paths are translated for the kernel.
+pub(in crate::platform) struct PathCall {
+    tracee: Tracee,
+    pub arguments: [u64; 6],
+    /// The paths that the kernel sees, by the index of their argument.
+    paths: [Option<PathBuf>; 6],
+    /// Whether `arguments` differ from those of the guest.
+    pub is_changed: bool,
+}
+
+impl PathCall {
+    /// Returns the path in an argument, unless the guest passed a bad pointer.
+    pub fn path(&self, index: usize) -> Option<&Path> {
+        self.paths[index].as_deref()
+    }
+
+    /// Returns the path by which the supervisor reaches the file in an argument. A relative path
+    /// starts at the directory in the argument before it, if there is one.
+    pub fn locate(&self, index: usize) -> Option<PathBuf> {
+        let (path, Tracee(id)) = (self.path(index)?, self.tracee);
+        // These would name the supervisor's own descriptors.
+        if [
+            "/dev/fd",
+            "/dev/stdin",
+            "/dev/stdout",
+            "/dev/stderr",
+            "/proc",
+        ]
+        .iter()
+        .any(|prefix| path.starts_with(prefix))
+        {
+            return None;
+        }
+        let directory = match index.checked_sub(1).map(|it| self.arguments[it] as i32) {
+            Some(number @ 0..) => format!("/proc/{id}/fd/{number}"),
+            _ => format!("/proc/{id}/cwd"),
+        };
+        Some(Path::new(&directory).join(path))
+    }
+}
+
+impl Guest {
+    /// Translates the paths of the call that a thread is entering.
+    pub(in crate::platform) fn translate(&self, id: Id, call: Sysno) -> io::Result<PathCall> {
+        let (tracee, arguments) = self.call_of(id);
+        let mut translated = PathCall {
+            tracee,
+            arguments,
+            paths: Default::default(),
+            is_changed: false,
+        };
+        for (slot, index) in path_indices(call).iter().copied().enumerate() {
+            let path = read_path(tracee, arguments[index]);
+            let real = path.as_deref().and_then(|path| self.real_path(path));
+            if let Some(real) = &real {
+                translated.arguments[index] = self.pass_path(slot, real)?;
+                translated.is_changed = true;
+            }
+            translated.paths[index] = real.or(path);
+        }
+        Ok(translated)
+    }
+
+    /// Returns the path that the kernel has to see instead of `path`, if they differ.
+    pub(super) fn real_path(&self, path: &Path) -> Option<PathBuf> {
+        let mounted = self.shared.mounts.borrow().real_path(path);
+        mounted.or_else(|| self.with_real_ids(path.to_str()?))
+    }
+
+    /// Translates the virtual IDs in a path below `/proc`. Returns `None` if there are none.
+    fn with_real_ids(&self, path: &str) -> Option<PathBuf> {
+        let components: Vec<String> = path
+            .strip_prefix("/proc/")?
+            .split('/')
+            .map(|component| {
+                let thread = component.parse().ok().and_then(|id| self.threads.get(&id));
+                thread.map_or_else(
+                    || component.to_owned(),
+                    |thread| thread.tracee.0.to_string(),
+                )
+            })
+            .collect();
+        let real = format!("/proc/{}", components.join("/"));
+        (real != path).then(|| real.into())
+    }
+
+    /// Copies a path into the scratch space, and returns its address in the guest.
+    pub(super) fn pass_path(&self, slot: usize, path: &Path) -> io::Result<u64> {
+        self.pass_bytes(slot, &[path.as_os_str().as_bytes(), b"\0"].concat())
+    }
+
+    /// Copies an argument into the scratch space, and returns its address in the guest.
+    pub(super) fn pass_bytes(&self, slot: usize, bytes: &[u8]) -> io::Result<u64> {
+        let offset = SCRATCH + slot * PATH_MAX;
+        self.clock.memory.write(offset, bytes)?;
+        Ok(SHARED_ADDRESS + offset as u64)
+    }
+
+    /// Has the kernel perform a call whose result the supervisor does not need.
+    pub(super) fn forward(&mut self, id: Id, call: Sysno, translated: &PathCall) -> Handled {
+        if !translated.is_changed {
+            return Ok(Outcome::PROCEED);
+        }
+        self.perform(id, call, &translated.arguments)
+            .map(Outcome::returning)
+    }
+
+    /// Handles a call that only needs its paths translated.
+    pub(super) fn use_path(&mut self, id: Id, call: Sysno) -> Handled {
+        let translated = self.translate(id, call)?;
+        self.forward(id, call, &translated)
+    }
+
+    /// Handles the calls that add or remove a name in a directory, and `truncate`.
+    pub(super) fn change_path(&mut self, id: Id, call: Sysno) -> Handled {
+        let translated = self.translate(id, call)?;
+        let result = self.perform(id, call, &translated.arguments)?;
+        let indices = match call {
+            // The first path is only the target of the link.
+            Sysno::linkat | Sysno::symlinkat => &path_indices(call)[1..],
+            _ => path_indices(call),
+        };
+        let (mut mounts, now) = (self.shared.mounts.borrow_mut(), self.clock.wall());
+        for path in indices.iter().filter_map(|index| translated.locate(*index)) {
+            match call {
+                _ if result != 0 => {}
+                Sysno::mkdirat | Sysno::mknodat | Sysno::symlinkat => {
+                    mounts.note_creation(&path, now);
+                }
+                Sysno::truncate => mounts.note_write(Inode::from(&path.metadata()?), now),
+                _ => drop(mounts.note_entry(&path, now)),
+            }
+        }
+        Ok(Outcome::returning(result))
+    }
+
+    /// Handles `getcwd` and `readlinkat`.
+    pub(super) fn get_path(&mut self, id: Id, call: Sysno) -> Handled {
+        let PathCall {
+            tracee,
+            mut arguments,
+            ..
+        } = self.translate(id, call)?;
+        let index = if call == Sysno::getcwd { 0 } else { 2 };
+        let (buffer, capacity) = (arguments[index], arguments[index + 1] as usize);
+        let scratch = self.pass_bytes(RESULT_SLOT, &[])?;
+        (arguments[index], arguments[index + 1]) = (scratch, PATH_MAX as u64);
+        let result = self.perform(id, call, &arguments)?;
+        let Ok(length) = usize::try_from(result) else {
+            return Ok(Outcome::returning(result));
+        };
+
+        let mut bytes = vec![0; length];
+        tracee.read(scratch, &mut bytes)?;
+        bytes.pop_if(|last| *last == 0);
+        let real = PathBuf::from(OsString::from_vec(bytes));
+        let shown = self.shared.mounts.borrow().shown_path(&real);
+        let mut bytes = shown.unwrap_or(real).into_os_string().into_vec();
+        if call == Sysno::getcwd {
+            bytes.push(0);
+            if bytes.len() > capacity {
+                return Err(Abort::Errno(libc::ERANGE));
+            }
+        } else if capacity as i32 <= 0 {
+            return Err(Abort::Errno(libc::EINVAL));
+        }
+        bytes.truncate(capacity);
+        tracee.write(buffer, &bytes)?;
+        Ok(Outcome::returning(bytes.len() as i64))
+    }
+}
+
+/// Reads a path, unless the kernel will reject it.
+fn read_path(tracee: Tracee, address: u64) -> Option<PathBuf> {
+    // Nearly all paths are short.
+    [256, PATH_MAX].into_iter().find_map(|size| {
+        let mut bytes = vec![0xff; size];
+        // A path at the end of a mapping is read in part, which is enough if it includes the terminator.
+        let _ = tracee.read(address, &mut bytes);
+        bytes.truncate(bytes.iter().position(|byte| *byte == 0)?);
+        Some(OsString::from_vec(bytes).into())
+    })
+}

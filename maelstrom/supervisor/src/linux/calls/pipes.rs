@@ -1,0 +1,100 @@
+//! Creates pipes of one size, and opens named pipes.
+
+use std::fs::File;
+use std::os::fd::AsFd;
+use std::path::Path;
+
+use syscalls::Sysno;
+
+use super::paths::PathCall;
+use crate::platform::descriptor::Descriptor;
+use crate::platform::guest::Guest;
+use crate::platform::kernel::pipe;
+use crate::platform::mounts::Inode;
+use crate::platform::thread::{Abort, Event, FifoEnd, Handled, Id, Outcome, Resume, Wait};
+
+impl Guest {
+    pub(super) fn create_pipe(&mut self, id: Id) -> Handled {
+        let (tracee, arguments) = self.call_of(id);
+        let result = self.perform(id, Sysno::pipe2, &arguments)?;
+        if result == 0 {
+            let end = self.descriptor(id, tracee.read_i32(arguments[0])? as u64)?;
+            pipe::shrink(end.as_fd());
+        }
+        Ok(Outcome::returning(result))
+    }
+
+    /// Handles `F_GETPIPE_SZ` and `F_SETPIPE_SZ`. No pipe grows, as for a user who has many.
+    pub(super) fn pipe_size(&mut self, id: Id) -> Handled {
+        let (_, [number, command, size, ..]) = self.call_of(id);
+        if command as i32 == libc::F_SETPIPE_SZ && size as u32 as usize > pipe::capacity() {
+            return Err(Abort::Errno(libc::EPERM));
+        }
+        let file = self.descriptor(id, number)?;
+        Ok(match self.streams.output_of(&file) {
+            Some(_) => Outcome::returning(pipe::capacity() as i64),
+            None => Outcome::PROCEED,
+        })
+    }
+
+    /// Handles `F_SETFL` and `FIONBIO`. The guest's output stays blocking. A write to it never has
+    /// to wait in virtual time, and `EAGAIN` would reveal the size of the pipe.
+    pub(super) fn set_flags(&mut self, id: Id) -> Handled {
+        let file = self.descriptor(id, self.call_of(id).1[0])?;
+        Ok(match self.streams.output_of(&file) {
+            Some(_) => Outcome::returning(0),
+            None => Outcome::PROCEED,
+        })
+    }
+
+    /// Handles an `openat` of the named pipe at `path`. The first end waits for the second, which
+    /// .NET's debugger thread does forever.
+    pub(super) fn open_fifo(
+        &mut self,
+        id: Id,
+        call: &PathCall,
+        path: &Path,
+        inode: Inode,
+    ) -> Handled {
+        if let Some(_both_ends) = self.thread(id).fifo.take() {
+            return self
+                .perform(id, Sysno::openat, &call.arguments)
+                .map(Outcome::returning);
+        }
+        let flags = call.arguments[2] as i32;
+        let access = flags & libc::O_ACCMODE;
+        if flags & (libc::O_NONBLOCK | libc::O_PATH) != 0 || access == libc::O_RDWR {
+            return self.forward(id, Sysno::openat, call);
+        }
+
+        let end = FifoEnd {
+            inode,
+            is_writer: access == libc::O_WRONLY,
+        };
+        let peer = self.threads.values_mut().find(|thread| {
+            matches!(thread.wait().map(|wait| &wait.event), Some(Event::FifoPeer(other))
+                if other.inode == end.inode && other.is_writer != end.is_writer)
+        });
+        if let Some(peer) = peer {
+            // While the supervisor has both ends open, neither thread blocks in the kernel.
+            let both_ends = File::options().read(true).write(true).open(path)?;
+            pipe::shrink(both_ends.as_fd());
+            peer.fifo = Some(Descriptor::new(both_ends.into())?);
+            peer.wake();
+        } else if !self.has_open(inode) {
+            let wait = Wait::new(Event::FifoPeer(end), Resume::Retry);
+            return self.block(id, wait.on_signal(Some(Resume::Interrupt)));
+        }
+        self.forward(id, Sysno::openat, call)
+    }
+
+    /// Returns whether a process of the guest has a descriptor for a file.
+    fn has_open(&self, file: Inode) -> bool {
+        self.processes
+            .values()
+            .flat_map(|process| std::fs::read_dir(format!("/proc/{}/fd", process.leader.0)))
+            .flatten()
+            .flat_map(|entry| entry?.path().metadata())
+            .any(|open| Inode::from(&open) == file)
+    }
+}

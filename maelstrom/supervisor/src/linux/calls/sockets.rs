@@ -1,0 +1,106 @@
+//! Addresses of sockets. A guest has no network, but it may use Unix sockets, and listen on a port.
+
+use std::ffi::OsStr;
+use std::os::fd::AsFd;
+use std::os::unix::ffi::OsStrExt;
+
+use syscalls::Sysno;
+
+use crate::platform::descriptor::Descriptor;
+use crate::platform::guest::Guest;
+use crate::platform::kernel::socket;
+use crate::platform::mounts::Inode;
+use crate::platform::thread::{Abort, Handled, Id, Outcome};
+use crate::platform::unsupported;
+
+/// The offset of the port or the path in an address, after its family.
+const AFTER_FAMILY: usize = size_of::<libc::sa_family_t>();
+
+/// The first port that Linux chooses for a socket that asks for any.
+const FIRST_FREE_PORT: u16 = 32768;
+
+impl Guest {
+    /// Handles `connect`. A peer outside the guest would answer in real time.
+    pub(super) fn connect(&mut self, id: Id) -> Handled {
+        let file = self.descriptor(id, self.call_of(id).1[0])?;
+        let option = |name| socket::option(file.as_fd(), name);
+        // The C library tries a name service cache and DNS by itself, and copes without them.
+        match (option(libc::SO_DOMAIN)?, option(libc::SO_TYPE)?) {
+            (libc::AF_UNIX, _) if self.has_listened => self.use_unix_address(id, Sysno::connect),
+            (libc::AF_UNIX, _) => Err(Abort::Errno(libc::ECONNREFUSED)),
+            (_, libc::SOCK_DGRAM) => Err(Abort::Errno(libc::ENETUNREACH)),
+            _ => Err(unsupported("a network connection (the system call connect)").into()),
+        }
+    }
+
+    /// Handles `bind`. A port is only recorded, and the socket gets any free one. Guests that run
+    /// at the same time, and ask for the same port, then do not collide.
+    pub(super) fn bind(&mut self, id: Id) -> Handled {
+        let (_, [number, _, length, ..]) = self.call_of(id);
+        let file = self.descriptor(id, number)?;
+        if !is_internet(&file)? {
+            return self.use_unix_address(id, Sysno::bind);
+        }
+        let mut address = self.read_address(id)?;
+        let Some(port) = address[AFTER_FAMILY..].first_chunk_mut() else {
+            return Err(Abort::Errno(libc::EINVAL));
+        };
+        let port = match u16::from_be_bytes(std::mem::take(port)) {
+            0 => FIRST_FREE_PORT.saturating_add(self.ports.len() as u16),
+            port => port,
+        };
+        let arguments = [number, self.pass_bytes(0, &address)?, length];
+        let result = self.perform(id, Sysno::bind, &arguments)?;
+        if result == 0 {
+            self.ports.insert(Inode::from(&file.stat), port);
+        }
+        Ok(Outcome::returning(result))
+    }
+
+    /// Handles `getsockname`, which shows the port that the guest asked for.
+    pub(super) fn socket_name(&mut self, id: Id) -> Handled {
+        let (tracee, arguments @ [number, address, length, ..]) = self.call_of(id);
+        let socket = Inode::from(&self.descriptor(id, number)?.stat);
+        let Some(port) = self.ports.get(&socket).map(|port| port.to_be_bytes()) else {
+            return Ok(Outcome::PROCEED);
+        };
+        let has_room = tracee.read_i32(length)? >= (AFTER_FAMILY + port.len()) as i32;
+        let result = self.perform(id, Sysno::getsockname, &arguments)?;
+        if result == 0 && has_room {
+            tracee.write(address + AFTER_FAMILY as u64, &port)?;
+        }
+        Ok(Outcome::returning(result))
+    }
+
+    /// Has the kernel perform a `bind` or `connect`, with the real path if the address has one.
+    fn use_unix_address(&mut self, id: Id, call: Sysno) -> Handled {
+        let address = self.read_address(id)?;
+        let (family, path) = address.split_at(AFTER_FAMILY);
+        let path = path.split(|byte| *byte == 0).next().unwrap_or_default();
+        let Some(real) = self.real_path(OsStr::from_bytes(path).as_ref()) else {
+            return Ok(Outcome::PROCEED);
+        };
+        let address = [family, real.as_os_str().as_bytes()].concat();
+        let number = self.call_of(id).1[0];
+        let arguments = [number, self.pass_bytes(0, &address)?, address.len() as u64];
+        self.perform(id, call, &arguments).map(Outcome::returning)
+    }
+
+    /// Returns the address that a `bind` or `connect` names.
+    fn read_address(&self, id: Id) -> Result<Vec<u8>, Abort> {
+        let (tracee, [_, address, length, ..]) = self.call_of(id);
+        let length = length as u32 as usize;
+        if !(AFTER_FAMILY..=size_of::<libc::sockaddr_storage>()).contains(&length) {
+            return Err(Abort::Errno(libc::EINVAL));
+        }
+        let mut bytes = vec![0; length];
+        tracee.read(address, &mut bytes)?;
+        Ok(bytes)
+    }
+}
+
+/// Returns whether a socket uses IPv4 or IPv6.
+pub(super) fn is_internet(socket: &Descriptor) -> Result<bool, Abort> {
+    let domain = socket::option(socket.as_fd(), libc::SO_DOMAIN)?;
+    Ok(matches!(domain, libc::AF_INET | libc::AF_INET6))
+}

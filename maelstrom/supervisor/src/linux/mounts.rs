@@ -1,0 +1,156 @@
+//! The directories that guests see under a fixed name, and the virtual times of the files in them.
+
+use std::collections::BTreeMap;
+use std::ffi::OsStr;
+use std::fs::{self, Metadata};
+use std::io;
+use std::os::unix::ffi::OsStrExt;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use rustix::fs::Stat;
+
+use crate::WALL_CLOCK_ORIGIN;
+
+/// Identifies a file, whatever its names are.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Inode {
+    pub device: u64,
+    pub number: u64,
+}
+
+impl From<&Metadata> for Inode {
+    fn from(file: &Metadata) -> Inode {
+        Inode {
+            device: file.dev(),
+            number: file.ino(),
+        }
+    }
+}
+
+impl From<&Stat> for Inode {
+    fn from(file: &Stat) -> Inode {
+        Inode {
+            device: file.st_dev,
+            number: file.st_ino,
+        }
+    }
+}
+
+/// The timestamps of a file, as readings of a guest's wall clock. Reading a file changes none.
+#[derive(Clone, Copy)]
+pub struct Times {
+    pub created: Duration,
+    pub accessed: Duration,
+    pub modified: Duration,
+    pub changed: Duration,
+}
+
+impl Times {
+    fn all(time: Duration) -> Times {
+        Times {
+            created: time,
+            accessed: time,
+            modified: time,
+            changed: time,
+        }
+    }
+}
+
+struct Mount {
+    shown: PathBuf,
+    real: PathBuf,
+}
+
+#[derive(Default)]
+pub struct Mounts {
+    mounts: Vec<Mount>,
+    /// Every file in the mounted directories. An entry outlives its file, until a guest creates
+    /// another file with the same inode.
+    files: BTreeMap<Inode, Times>,
+}
+
+impl Mounts {
+    pub fn add(&mut self, real: &Path, shown: &Path) -> io::Result<()> {
+        let real = real.canonicalize()?;
+        self.adopt(&real)?;
+        let shown = shown.to_owned();
+        self.mounts.push(Mount { shown, real });
+        Ok(())
+    }
+
+    /// Dates the files that exist already to virtual time zero.
+    fn adopt(&mut self, path: &Path) -> io::Result<()> {
+        let file = path.symlink_metadata()?;
+        self.files
+            .insert(Inode::from(&file), Times::all(WALL_CLOCK_ORIGIN));
+        if file.is_dir() {
+            for entry in fs::read_dir(path)? {
+                self.adopt(&entry?.path())?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Translates a guest's path, if it is in a mounted directory.
+    pub fn real_path(&self, path: &Path) -> Option<PathBuf> {
+        self.mounts
+            .iter()
+            .find_map(|mount| replace_prefix(path, &mount.shown, &mount.real))
+    }
+
+    /// Translates a path of the kernel, if it is in a mounted directory.
+    pub fn shown_path(&self, path: &Path) -> Option<PathBuf> {
+        self.mounts
+            .iter()
+            .find_map(|mount| replace_prefix(path, &mount.real, &mount.shown))
+    }
+
+    /// Returns the times of a file, if it is in a mounted directory.
+    pub fn times(&mut self, file: Inode) -> Option<&mut Times> {
+        self.files.get_mut(&file)
+    }
+
+    /// Records that the contents of a file have changed.
+    pub fn note_write(&mut self, file: Inode, now: Duration) {
+        if let Some(times) = self.times(file) {
+            (times.modified, times.changed) = (now, now);
+        }
+    }
+
+    /// Records that the name `path` was added to its directory, or removed. Returns whether that
+    /// directory is mounted.
+    pub fn note_entry(&mut self, path: &Path, now: Duration) -> bool {
+        let Some(directory) = path.parent().and_then(|parent| parent.metadata().ok()) else {
+            return false;
+        };
+        self.note_write(Inode::from(&directory), now);
+        self.files.contains_key(&Inode::from(&directory))
+    }
+
+    /// Records that a file was created at `path`.
+    pub fn note_creation(&mut self, path: &Path, now: Duration) {
+        let Ok(file) = path.symlink_metadata() else {
+            return;
+        };
+        if self.note_entry(path, now) {
+            self.files.insert(Inode::from(&file), Times::all(now));
+        } else {
+            self.files.remove(&Inode::from(&file));
+        }
+    }
+}
+
+/// Replaces the directory `old` at the start of a path. Unlike [`Path::strip_prefix`], this keeps a
+/// trailing slash or dot, which matters to the kernel.
+fn replace_prefix(path: &Path, old: &Path, new: &Path) -> Option<PathBuf> {
+    let rest = path
+        .as_os_str()
+        .as_bytes()
+        .strip_prefix(old.as_os_str().as_bytes())
+        .filter(|rest| rest.is_empty() || rest.starts_with(b"/"))?;
+    let mut replaced = new.as_os_str().to_owned();
+    replaced.push(OsStr::from_bytes(rest));
+    Some(replaced.into())
+}

@@ -1,0 +1,86 @@
+//! Small C programs print the same in simulation as on Linux itself.
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
+use std::os::unix::process::CommandExt;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::sync::LazyLock;
+
+use crate::{Directory, calls_program, compile, mounted_output};
+
+/// An ID that no user is likely to have.
+const OTHER_USER: u32 = 54_321;
+
+static PROGRAMS: LazyLock<[PathBuf; 3]> = LazyLock::new(|| {
+    ["files.c", "processes.c", "waiting.c"].map(|name| compile(&["cc", "-pthread"], name))
+});
+
+fn real_output(command: &mut Command) -> String {
+    let output = command.output().unwrap();
+    let stdout = String::from_utf8(output.stdout).unwrap();
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success(), "{command:?}\n{stdout}\n{stderr}");
+    stdout
+}
+
+fn assert_conforms(program: &Path) {
+    let cases = real_output(&mut Command::new(program));
+    assert_ne!(cases, "");
+    for case in cases.lines() {
+        let expected = real_output(Command::new(program).arg(case).arg(&Directory::new().0));
+        assert_ne!(expected, "", "{case}");
+        for seed in 0..3 {
+            let mut command = Command::new(program);
+            command.args([case, "/mounted"]);
+            let actual = mounted_output(command, &Directory::new(), seed);
+            assert!(
+                actual == expected,
+                "{case}, seed {seed}\non Linux:\n{expected}\nsimulated:\n{actual}"
+            );
+        }
+    }
+}
+
+#[test]
+fn files_pipes_and_sockets_conform() {
+    assert_conforms(&PROGRAMS[0]);
+}
+
+#[test]
+fn processes_and_signals_conform() {
+    assert_conforms(&PROGRAMS[1]);
+}
+
+#[test]
+fn waits_and_timers_conform() {
+    assert_conforms(&PROGRAMS[2]);
+}
+
+/// Root is exempt from permissions and limits, so root runs the tests once more as another user.
+#[test]
+fn tests_pass_without_privileges() {
+    if !rustix::process::geteuid().is_root() {
+        return;
+    }
+    // That user may be unable to reach the build directory.
+    let directory = Directory::new();
+    fs::set_permissions(&directory.0, fs::Permissions::from_mode(0o755)).unwrap();
+    let tests = directory.0.join("tests");
+    // A copy made by this process could still be open in a child that another test has forked.
+    let mut copy = Command::new("cp");
+    real_output(copy.arg(std::env::current_exe().unwrap()).arg(&tests));
+    let mut copy = Command::new("cp");
+    real_output(copy.args(&*PROGRAMS).arg(calls_program()).arg(&directory.0));
+
+    let report = real_output(
+        Command::new(tests)
+            .args(["--include-ignored", "_conform", "isolation::pipes"])
+            .env("EDDY_GUESTS", &directory.0)
+            .env_remove("TMPDIR")
+            .current_dir(&directory.0)
+            .uid(OTHER_USER)
+            .gid(OTHER_USER),
+    );
+    assert!(report.contains("5 passed"), "{report}");
+}

@@ -1,0 +1,76 @@
+//! A guest depends on nothing hidden, and does not disturb real files or other guests.
+
+use std::fs;
+use std::time::{Duration, UNIX_EPOCH};
+
+use eddy_supervisor::WALL_CLOCK_ORIGIN;
+
+use crate::{Directory, case, finish, mounted_output, output, shell, start};
+
+#[test]
+fn new_file_does_not_look_old() {
+    let directory = Directory::new();
+    let script = format!("find {:?} -mmin +60; echo searched", directory.0);
+    assert_eq!(output(shell(&script), 0), "searched\n");
+}
+
+#[test]
+fn real_file_does_not_get_the_virtual_date() {
+    let directory = Directory::new();
+    let file = directory.0.join("file");
+    output(shell(&format!("touch -d @$(date +%s) {file:?}")), 0);
+    let modified = fs::metadata(file).unwrap().modified().unwrap();
+    assert!(modified > UNIX_EPOCH + WALL_CLOCK_ORIGIN + Duration::from_secs(86_400));
+}
+
+#[test]
+fn mounted_files_have_virtual_times() {
+    let script = "cd /mounted; mkdir old; echo > old/file; sleep 60; echo >> old/file; touch new
+        stat -c '%n %Y %Z' old old/file new .";
+    let expected = "old 1780000000 1780000000\nold/file 1780000060 1780000060\n\
+                    new 1780000060 1780000060\n. 1780000060 1780000060\n";
+    assert_eq!(
+        mounted_output(shell(script), &Directory::new(), 0),
+        expected
+    );
+}
+
+#[test]
+fn mounted_directory_has_one_name_and_one_order() {
+    let script = "cd /mounted; touch a b c d e; pwd -P; realpath a; echo $(ls -U)";
+    assert_eq!(
+        mounted_output(shell(script), &Directory::new(), 0),
+        "/mounted\n/mounted/a\nc e b d a\n"
+    );
+}
+
+#[test]
+fn guests_listen_on_the_same_port() {
+    let mut guests = [0, 1].map(|seed| start(case("listen"), seed));
+    for guest in &mut guests {
+        assert_eq!(finish(guest).unwrap(), "port 8080 at 0\n");
+    }
+}
+
+#[test]
+fn guest_sees_several_cores() {
+    assert_eq!(output(case("cores"), 0), "affinity 4 at 0\nonline 4 at 0\n");
+}
+
+#[test]
+fn pipes_have_one_size() {
+    let size = 2 * rustix::param::page_size();
+    let expected = format!("size {size} at 0\n").repeat(4);
+    assert_eq!(output(case("pipes"), 0), expected);
+}
+
+#[test]
+#[ignore = "it shrinks the user's pipes, so `tests_pass_without_privileges` runs it as another user"]
+fn pipes_of_the_user_do_not_change_a_run() {
+    let runs = || ["pipes", "chatter"].map(|name| output(case(name), 1));
+    let alone = runs();
+    let limit = fs::read_to_string("/proc/sys/fs/pipe-user-pages-soft").unwrap();
+    let count = limit.trim().parse::<usize>().unwrap() / 16;
+    let _pipes = Vec::from_iter((0..count).map(|_| std::io::pipe().unwrap().0));
+    assert!(runs() == alone);
+}
