@@ -35,3 +35,17 @@ jobs:
           rustup override set "$version"
       - uses: Swatinem/rust-cache@v2
       - run: cargo check --workspace --all-targets --locked
+  # The simulator has registers, system calls and machine code for each architecture.
+  simulation-on-arm64:
+    runs-on: ubuntu-24.04-arm
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+      - uses: Swatinem/rust-cache@v2
+      - uses: actions/setup-go@v5
+        with: { go-version: stable, cache: false }
+      - run: cargo test --locked -p eddy-supervisor
+      - run: cargo build --locked -p eddy --examples
+      # These tests skip themselves where simulation is unavailable, which here is a failure.
+      - run: cargo test --locked -p eddy --test workbench simulated && test ! -s "$GLOMERS_SKIPS_FILE"
+        env: { GLOMERS_SKIPS_FILE: "${{ runner.temp }}/skips" }

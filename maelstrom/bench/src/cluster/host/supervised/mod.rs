@@ -3,24 +3,26 @@
 //! `eddy-supervisor` runs one thread of one process at a time, and tells when each process has work next. This host
 //! runs the process that is due first, and moves the clock there. So the seed decides the whole run.
 
+mod environment;
 mod process;
 mod refusal;
+mod warm_up;
 
 use std::collections::VecDeque;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
-use eddy_supervisor::{Error, Guest, Supervisor};
+use eddy_supervisor::{Error, Guest};
 
 use super::output::Outputs;
-use super::process::{SHELL_HINT, node_command, raise_file_limit};
-use super::{
-    Command, Event, Host, Interrupted, Interrupts, RecentOutput, Scratch, StderrLine, file_names,
-};
+use super::process::{SHELL_HINT, raise_file_limit};
+use super::{Command, Event, Host, Interrupted, Interrupts, RecentOutput, StderrLine, file_names};
 use crate::limits::BACKLOG_BYTES;
 use crate::seed::Seed;
+use environment::{Machine, replayable_command};
 use process::{Process, start_time};
+use warm_up::warm_up;
 
 pub use refusal::{CannotSimulate, TooManyMessages};
 
@@ -42,14 +44,14 @@ pub struct SupervisedHost {
     message_limit: Option<u64>,
     outputs: Outputs,
     interrupts: Interrupts,
-    supervisor: Supervisor,
-    /// Declared last, so that it is removed after the processes are killed.
-    _scratch: Scratch,
+    /// Declared last, so that its temporary files are removed after the processes are killed.
+    machine: Machine,
 }
 
 struct Node {
     name: String,
-    data: PathBuf,
+    /// The name of its data directory.
+    file_name: String,
     process: Option<Process>,
     /// How often the node was started. Each start has its own seed.
     starts: u64,
@@ -74,37 +76,31 @@ impl SupervisedHost {
     /// [`ProcessHost::new`](super::ProcessHost::new) puts them; without `log_dir` there are no log files, and
     /// the data directories are temporary.
     ///
+    /// The first host for a command starts the program once without a message, so that its caches are full.
+    ///
     /// # Errors
     ///
-    /// This machine cannot simulate programs, or the files cannot be created.
+    /// This machine cannot simulate programs, the files cannot be created, or the user has interrupted the run.
     pub fn new(
         command: Command,
         names: &[String],
         log_dir: Option<&Path>,
         seed: Seed,
     ) -> Result<SupervisedHost> {
-        let scratch = Scratch::create()?;
-        let data_dir = match log_dir {
-            Some(log_dir) => std::path::absolute(log_dir.with_file_name("node-data"))?,
-            None => std::path::absolute(scratch.path().join("node-data"))?,
-        };
-        // The size of the environment moves a program's addresses, and some hash tables order by address. So nodes
-        // reach their data through a link whose path has the same length in every run.
-        let data_link = scratch.path().join("data");
-        let shown = |path: &Path| path.display().to_string();
-        std::os::unix::fs::symlink(&data_dir, &data_link).with_context(|| shown(&data_link))?;
-        let node = |(name, file_name): (&String, String)| -> Result<Node> {
-            let data = data_dir.join(&file_name);
-            std::fs::create_dir_all(&data).with_context(|| shown(&data))?;
-            Ok(Node {
-                name: name.clone(),
-                data: data_link.join(&file_name),
-                process: None,
-                starts: 0,
-                clock_offset_ms: 0,
-                second: 0,
-                lines_in_second: 0,
-            })
+        let file_names = file_names(names);
+        let interrupts = Interrupts::watch()?;
+        if let Some(first) = file_names.first() {
+            warm_up(&command, first, &interrupts)?;
+        }
+        let data_dir = log_dir.map(|log_dir| log_dir.with_file_name("node-data"));
+        let node = |(name, file_name): (&String, &String)| Node {
+            name: name.clone(),
+            file_name: file_name.clone(),
+            process: None,
+            starts: 0,
+            clock_offset_ms: 0,
+            second: 0,
+            lines_in_second: 0,
         };
         // Each core may run a cluster of its own.
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
@@ -113,19 +109,14 @@ impl SupervisedHost {
             command,
             seed: seed.derive("nodes"),
             now: Duration::ZERO,
-            nodes: names
-                .iter()
-                .zip(file_names(names))
-                .map(node)
-                .collect::<Result<_>>()?,
+            nodes: names.iter().zip(&file_names).map(node).collect(),
             events: VecDeque::new(),
             overloaded: None,
             messages: 0,
             message_limit: None,
             outputs: Outputs::create(names, log_dir)?,
-            interrupts: Interrupts::watch()?,
-            supervisor: Supervisor::new().map_err(|error| CannotSimulate::here(&error))?,
-            _scratch: scratch,
+            interrupts,
+            machine: Machine::new(data_dir.as_deref(), &file_names)?,
         })
     }
 
@@ -235,11 +226,9 @@ impl Host for SupervisedHost {
         let node = &mut self.nodes[node];
         assert!(node.process.is_none(), "{} runs already", node.name);
         node.starts += 1;
-        // Reporting state takes no virtual time, so nodes are always asked to.
-        let mut command = node_command(&self.command.program, &node.data, true);
-        command.args(&self.command.arguments);
+        let command = replayable_command(&self.command, &node.file_name);
         let start_time = start_time(seed, self.now);
-        let started = self.supervisor.start(command, seed.0, start_time);
+        let started = self.machine.supervisor.start(command, seed.0, start_time);
         let mut guest = started.map_err(|error| match error {
             Error::Spawn(error) => self.command.explain(error),
             Error::Unavailable(_) => CannotSimulate::here(&error).into(),

@@ -1,0 +1,108 @@
+//! What a simulated node finds when it starts: its directories and its environment variables. None of it differs
+//! between two runs of a seed.
+
+use std::collections::BTreeMap;
+use std::ffi::OsString;
+use std::fs;
+use std::path::Path;
+
+use anyhow::{Context, Result};
+use eddy_supervisor::Supervisor;
+
+use super::CannotSimulate;
+use crate::host::process::node_command;
+use crate::host::{Command, Scratch};
+
+/// The paths by which nodes reach the run's data directories and its temporary directory. Programs hash paths.
+const DATA: &str = "/eddy-data";
+const TEMPORARY: &str = "/eddy-tmp";
+
+/// The beginnings of the names of variables that describe a shell or a terminal, or how Eddy was started. They differ
+/// between a run and its replay, and they do not configure a node.
+#[rustfmt::skip]
+const SESSION_PREFIXES: &[&str] = &[
+    "SSH_", "TERM_", "TMUX", "ITERM_", "KITTY_", "VSCODE_", "XDG_SESSION_", "MAKEFLAGS", "MAKELEVEL", "MFLAGS",
+    "EDDY_RESULTS", "EDDY_SHRINK",
+];
+
+/// The whole names of such variables.
+const SESSION_NAMES: &[&str] = &["_", "OLDPWD", "SHLVL", "COLUMNS", "LINES", "WINDOWID"];
+
+/// The environment is padded to a multiple of this number of bytes. Most environments have 2 to 8 KiB.
+const ENVIRONMENT_STEP: usize = 16 * 1024;
+
+/// A supervisor with the directories of one run.
+pub(super) struct Machine {
+    pub(super) supervisor: Supervisor,
+    _scratch: Scratch,
+}
+
+impl Machine {
+    /// Creates a data directory for each of `file_names` in `data_dir`. Without `data_dir`, they are temporary.
+    pub(super) fn new(data_dir: Option<&Path>, file_names: &[String]) -> Result<Machine> {
+        let scratch = Scratch::create()?;
+        let temporary = scratch.path().join("tmp");
+        let data = data_dir.map_or_else(|| scratch.path().join("data"), Path::to_owned);
+        let directories = file_names.iter().map(|name| data.join(name));
+        for directory in directories.chain([temporary.clone()]) {
+            fs::create_dir_all(&directory).with_context(|| directory.display().to_string())?;
+        }
+        let supervisor = Supervisor::new().map_err(|error| CannotSimulate::here(&error))?;
+        supervisor.mount(&data, Path::new(DATA))?;
+        supervisor.mount(&temporary, Path::new(TEMPORARY))?;
+        Ok(Machine {
+            supervisor,
+            _scratch: scratch,
+        })
+    }
+}
+
+/// Returns the command for the node whose data directory is called `file_name`. It may fill Python's cache.
+pub(super) fn caching_command(command: &Command, file_name: &str) -> std::process::Command {
+    // Reporting state takes no virtual time, so nodes are always asked to.
+    let mut node = node_command(&command.program, &Path::new(DATA).join(file_name), true);
+    node.args(&command.arguments).env("TMPDIR", TEMPORARY);
+    node
+}
+
+/// Returns the command for the node whose data directory is called `file_name`.
+pub(super) fn replayable_command(command: &Command, file_name: &str) -> std::process::Command {
+    let mut node = caching_command(command, file_name);
+    // A module that is first imported in the middle of a run would be compiled only in the first run.
+    node.env("PYTHONDONTWRITEBYTECODE", "1");
+
+    let mut variables: BTreeMap<OsString, OsString> = std::env::vars_os()
+        .filter(|(name, _)| !describes_session(&name.to_string_lossy()))
+        .collect();
+    let own = node
+        .get_envs()
+        .filter_map(|(name, value)| Some((name.to_owned(), value?.to_owned())));
+    variables.extend(own);
+    pad(&mut variables);
+    node.env_clear().envs(variables);
+    node
+}
+
+fn describes_session(name: &str) -> bool {
+    SESSION_NAMES.contains(&name)
+        || SESSION_PREFIXES
+            .iter()
+            .any(|prefix| name.starts_with(prefix))
+}
+
+/// Adds variables until the environment takes a fixed amount of space. A program's stack begins below its environment,
+/// and Lua and others seed their hash tables with an address on the stack.
+fn pad(variables: &mut BTreeMap<OsString, OsString>) {
+    const PADDING: &str = "EDDY_PADDING";
+    variables.insert(PADDING.into(), OsString::new());
+    // The kernel aligns the strings and the pointers to them separately, to 16 bytes.
+    if variables.len() % 2 == 1 {
+        variables.insert("EDDY_PADDING_2".into(), OsString::new());
+    }
+    let size: usize = variables
+        .iter()
+        .map(|(name, value)| name.len() + "=".len() + value.len() + "\0".len() + size_of::<usize>())
+        .sum();
+    let padding = "0".repeat(size.next_multiple_of(ENVIRONMENT_STEP) - size);
+    variables.insert(PADDING.into(), padding.into());
+}

@@ -1,0 +1,47 @@
+//! Fills a program's caches before its first run.
+//!
+//! `go run`, `uv run` and Python compile or install something when they first start. That moves addresses and takes
+//! virtual time, so the first run would differ from its replays.
+
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+use std::sync::{Mutex, PoisonError};
+use std::time::Duration;
+
+use anyhow::Result;
+
+use super::environment::{Machine, caching_command};
+use crate::host::{Command, Interrupted, Interrupts};
+
+/// The virtual time in which a program has to read its input. A node has as long to answer `init`.
+const MAX_START: Duration = Duration::from_secs(10);
+
+/// The programs that this process has started, with their arguments.
+static STARTED: Mutex<BTreeSet<(PathBuf, Vec<String>)>> = Mutex::new(BTreeSet::new());
+
+/// Runs a program until it reads its input, unless this process has done so before. It receives no message, and its
+/// output is discarded. If it fails, the run itself will fail too, and report why.
+pub(super) fn warm_up(command: &Command, file_name: &str, interrupts: &Interrupts) -> Result<()> {
+    // Runs on other threads wait until the caches are full.
+    let mut started = STARTED.lock().unwrap_or_else(PoisonError::into_inner);
+    if !started.insert((command.program.clone(), command.arguments.clone())) {
+        return Ok(());
+    }
+    let machine = Machine::new(None, &[file_name.to_owned()])?;
+    let node = caching_command(command, file_name);
+    let Ok(mut guest) = machine.supervisor.start(node, 0, Duration::ZERO) else {
+        return Ok(());
+    };
+    guest.write_stdin(b" ");
+    while let Some(now) = guest.next_wake().filter(|now| *now < MAX_START) {
+        if interrupts.arrived() {
+            return Err(Interrupted.into());
+        }
+        if guest.run(now).is_err() || guest.has_read_stdin() {
+            break;
+        }
+        guest.take_stdout();
+        guest.take_stderr();
+    }
+    Ok(())
+}
