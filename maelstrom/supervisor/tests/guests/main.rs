@@ -112,9 +112,13 @@ fn shell(script: &str) -> Command {
     command
 }
 
+/// Returns a supervisor whose limits on CPU time hold even on an emulated processor.
+fn supervisor() -> Supervisor {
+    Supervisor::with_max_computation(Duration::from_secs(60)).unwrap()
+}
+
 fn start(command: Command, seed: u64) -> Guest {
-    let supervisor = Supervisor::new().unwrap();
-    supervisor.start(command, seed, Duration::ZERO).unwrap()
+    supervisor().start(command, seed, Duration::ZERO).unwrap()
 }
 
 /// Runs a guest until it ends or waits only for input, and returns its standard output.
@@ -132,7 +136,7 @@ fn output(command: Command, seed: u64) -> String {
 
 /// Returns the standard output of a command that sees `directory` as `/mounted`.
 fn mounted_output(command: Command, directory: &Directory, seed: u64) -> String {
-    let supervisor = Supervisor::new().unwrap();
+    let supervisor = supervisor();
     supervisor
         .mount(&directory.0, Path::new("/mounted"))
         .unwrap();

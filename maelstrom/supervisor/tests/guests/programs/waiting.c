@@ -57,8 +57,8 @@ static void selecting(void) {
     left = (struct timeval){0, SHORT_MS * 1000};
     SHOW(select(ends[0] + 1, NULL, NULL, &read_set, &left));
     SHOW(left.tv_sec + left.tv_usec);
-    FD_SET(99, &read_set);
-    SHOW(pselect(100, &read_set, NULL, NULL, &SHORT, NULL));
+    FD_SET(50, &read_set);
+    SHOW(pselect(51, &read_set, NULL, NULL, &SHORT, NULL));
 
     left = (struct timeval){LONG_S, 0};
     start_alarms(SA_RESTART);
