@@ -27,7 +27,7 @@ fn python() -> Option<&'static str> {
 fn eddy() -> Option<Eddy> {
     let python = python().filter(|_| SupervisedHost::check_available().is_ok());
     let Some(python) = python else {
-        skipped("python3, and ptrace on x86-64 Linux");
+        skipped("python3, and ptrace on Linux");
         return None;
     };
     let eddy = Eddy::new();
@@ -92,6 +92,52 @@ fn clock_skew_survives_a_restart_and_needs_simulation() {
     let skew_ms = offsets[1] - offsets[0];
     let history = stored(&eddy, "history.edn");
     assert!(history.contains(&format!("\"n0\" {skew_ms}")), "{skew_ms}");
+}
+
+#[test]
+fn restarted_node_gets_its_topology_before_any_request() {
+    let Some(eddy) = eddy() else { return };
+    let restart = "{\"at\":0.2,\"do\":\"kill\",\"node\":\"n0\"}\n{\"at\":0.3,\"do\":\"restart\",\"node\":\"n0\"}";
+    fs::write(eddy.path("restart.jsonl"), restart).unwrap();
+    let options =
+        "--node-count 1 --concurrency 200 --rate 300 --time-limit 1 --schedule restart.jsonl";
+    eddy.run(&format!(
+        "test --simulate -w broadcast --bin ./node {options} --seed 1 -- slow-start"
+    ));
+    let log = stored(&eddy, "node-logs/n0.log");
+    let kinds = Vec::from_iter(log.lines().filter_map(|line| line.strip_prefix("got ")));
+    let starts = Vec::from_iter(kinds.split(|kind| *kind == "init").skip(1));
+    assert_eq!(starts.len(), 2, "{log}");
+    for requests in starts {
+        assert!(requests.len() > 20 && requests[0] == "topology", "{log}");
+    }
+}
+
+#[test]
+fn run_leaves_no_temporary_files_and_sees_the_same_machine_again() {
+    let Some(eddy) = eddy() else { return };
+    fs::write(eddy.path("cold.py"), "").unwrap();
+    let observe = |temporary: &str, variable: &str| {
+        fs::create_dir(eddy.path(temporary)).unwrap();
+        let mut command =
+            eddy.command("test --simulate -w echo --bin ./node --node-count 1 --time-limit 1 --seed 1 -- observe");
+        command.env_remove("PYTHONDONTWRITEBYTECODE");
+        command
+            .env("TMPDIR", eddy.path(temporary))
+            .env("OLDPWD", variable);
+        let output = command.output().unwrap();
+        assert_eq!(fs::read_dir(eddy.path(temporary)).unwrap().count(), 0);
+        let log = stored(&eddy, "node-logs/n0.log");
+        assert!(
+            log.contains("/eddy-data/n0 /eddy-tmp/"),
+            "{log}\n{output:?}"
+        );
+        log
+    };
+    assert_eq!(
+        observe("first", "/"),
+        observe("and-second", &"/long".repeat(100))
+    );
 }
 
 #[test]

@@ -1,4 +1,4 @@
-"""A node for the tests of --simulate. Its argument selects a behaviour: retry, crash, storm or deaf."""
+"""A node for the tests of --simulate. Its argument selects a behavior, such as retry or crash."""
 import json
 import os
 import sys
@@ -31,6 +31,24 @@ def echo(body):
     return {"type": "echo_ok", "echo": f"run {os.path.getsize('runs')}"}
 
 
+def observe():
+    """Logs what could differ between two runs of one seed."""
+    import tempfile
+
+    data, temporary = os.path.realpath(os.environ["EDDY_DATA_DIR"]), tempfile.mkdtemp()
+    for name in "abcdef":
+        open(os.path.join(temporary, name), "w").close()
+    log(f"{data} {temporary} {os.listdir(temporary)} {os.stat(temporary).st_mtime_ns} {id(object())}")
+
+
+if MODE == "observe":
+    import cold  # Python compiles this module only the first time.
+
+    observe()
+if MODE == "slow-start":
+    time.sleep(0.1)
+
+
 def gossip():
     for peer in peers:
         send(peer, {"type": "merge", "values": sorted(values), "time": time.time(), "random": os.urandom(4).hex()})
@@ -40,7 +58,11 @@ for number, line in enumerate(sys.stdin):
     message = json.loads(line)
     src, body = message["src"], message["body"]
     kind, reply = body["type"], None
-    if kind == "init":
+    if MODE == "slow-start":
+        log(f"got {kind}")
+        me, fields = message["dest"], {"messages": []} if kind == "read" else {}
+        reply = {"type": f"{kind}_ok", **fields}
+    elif kind == "init":
         me, peers = body["node_id"], [node for node in body["node_ids"] if node != body["node_id"]]
         open(os.path.join(os.environ["EDDY_DATA_DIR"], "started"), "w").close()
         log(f"wall clock offset {round(1000 * (time.time() - time.monotonic()))}")

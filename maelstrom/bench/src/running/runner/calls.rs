@@ -315,6 +315,7 @@ impl Run<'_> {
             Purpose::Init => {
                 self.net.unregister(client);
                 if let Err(problem) = self.check_init(node, answer) {
+                    self.end_restart(node, client);
                     return match self.is_interactive() {
                         true => {
                             self.observer.warning(&format!("{problem:#}"));
@@ -329,6 +330,7 @@ impl Run<'_> {
                 Ok(())
             }
             Purpose::Notice => {
+                self.end_restart(node, client);
                 self.net.unregister(client);
                 Ok(())
             }

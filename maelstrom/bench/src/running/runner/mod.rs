@@ -19,6 +19,7 @@ mod outcome;
 mod past;
 mod phases;
 mod plan;
+mod restart;
 mod stderr;
 mod steered;
 mod truncation;
@@ -117,6 +118,8 @@ struct Run<'a> {
     workers: Vec<Worker>,
     calls: Calls,
     rules: Rules,
+    /// The restarted nodes that have yet to be set up again.
+    restarting: BTreeMap<usize, restart::Restarting>,
     /// Whether all nodes have been set up, so that an `init` is that of a restarted node.
     is_under_way: bool,
     /// The generator of the current phase.
@@ -184,6 +187,7 @@ impl<'a> Run<'a> {
                 .collect(),
             calls: Calls::default(),
             rules: plan.workload.rules(&plan.settings),
+            restarting: BTreeMap::new(),
             is_under_way: false,
             generator: None,
             history: History::default(),

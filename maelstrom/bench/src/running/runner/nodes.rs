@@ -85,6 +85,9 @@ impl Run<'_> {
         let id = json!(nodes[node]);
         let body = format!(r#"{{"type":"init","node_id":{id},"node_ids":{all},"msg_id":1}}"#);
         let client = self.open_client();
+        if self.is_under_way {
+            self.begin_restart(node, client);
+        }
         self.call_with(client, node, body.into(), 1, Purpose::Init);
     }
 
@@ -93,20 +96,11 @@ impl Run<'_> {
         self.call_once(node, request, Purpose::Notice);
     }
 
-    /// Sets a node up again that has been started again, if the workload wants that.
-    pub(super) fn set_up_again(&mut self, node: usize) {
-        let name = &self.plan.settings.nodes[node];
-        let set_up = self.plan.workload.set_up(&self.plan.settings, name);
-        if let Some(set_up) = set_up.filter(|set_up| set_up.after_restart) {
-            self.notify(node, set_up.request);
-        }
-    }
-
     /// Hands an arrived message to its receiver.
     pub(super) fn deliver(&mut self, receiver: EndpointId, message: Message) -> Result<()> {
         match self.net.role(receiver) {
             Role::Node => {
-                self.deliver_to_node(receiver.index(), message);
+                self.deliver_or_hold(receiver.index(), message);
                 Ok(())
             }
             Role::Service => {
@@ -319,6 +313,7 @@ impl Run<'_> {
         self.down[node] = true;
         self.audit.killed(node);
         self.abandon_init(node);
+        self.restarting.remove(&node);
         self.net.take_down(EndpointId::of_node(node));
     }
 }
