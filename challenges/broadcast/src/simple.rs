@@ -22,9 +22,9 @@ use glomers::prelude::*;
 /// 600 ms for one round and two hops of 100 ms. This leaves 50 ms for a busy machine.
 const ROUND: Duration = Duration::from_millis(350);
 
-/// The time between a leaf's retries. A shorter interval repairs a loss sooner, but most of these
-/// messages are unnecessary, and at 1 s they would add 0.1 msgs/op to challenge 3d.
-const RETRY_INTERVAL: Duration = Duration::from_secs(2);
+/// The time between the batches of a leaf that has no new values. A longer interval delays repairs.
+/// One that is shorter than a round and two hops resends values whose acknowledgement is on its way.
+const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -100,8 +100,12 @@ impl Node for Broadcast {
     async fn background(&self, cx: &Context) {
         let interval = if is_hub(cx) { ROUND } else { RETRY_INTERVAL };
         loop {
+            let length = self.log.borrow().len();
             cx.sleep(interval).await;
-            self.flush(cx);
+            // A leaf whose log has grown in the meantime has just sent a batch anyway.
+            if is_hub(cx) || self.log.borrow().len() == length {
+                self.flush(cx);
+            }
         }
     }
 }

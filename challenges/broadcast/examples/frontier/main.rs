@@ -1,6 +1,6 @@
 //! Measures broadcast and the simpler strategies in simulation, and draws the frontier.
 //!
-//! `make frontier` prints the tables of the README and writes `frontier.svg` beside it.
+//! `make frontier` prints the metrics that DESIGN.md quotes, and writes `frontier.svg` beside it.
 
 use std::io::{self, Write, stdout};
 use std::path::Path;
@@ -54,6 +54,7 @@ fn main() -> io::Result<()> {
     let steps = [
         ("flood", Variant::Flood),
         ("retry", Variant::Retry),
+        ("gossip", Variant::Gossip),
         ("star", Variant::Star),
         ("tree", Variant::Tree),
         ("batches", Variant::Batches),
@@ -63,6 +64,8 @@ fn main() -> io::Result<()> {
         let (fault_free, partitioned) = both(move |cx: &Context| strategy.node(cx));
         step(name, Kind::Step, fault_free, partitioned)?;
     }
+    let (fault_free, partitioned) = both(|cx: &Context| Variant::Simple.node(cx));
+    step("simple", Kind::Solution, fault_free, partitioned)?;
     let profiles = [
         ("frugal", Windows::frugal()),
         ("balanced", Windows::balanced()),

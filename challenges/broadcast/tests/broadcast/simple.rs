@@ -32,7 +32,7 @@ fn challenge_3d_takes_at_most_1_4_messages_per_operation() {
     });
 }
 
-/// The slowest repair is a leaf's retry, followed by one round and two hops.
+/// The slowest repair takes two retry intervals of a leaf, one round and two hops.
 #[test]
 fn every_value_is_everywhere_three_seconds_after_a_partition() {
     for_seeds(3, |seed| {
