@@ -16,12 +16,12 @@ fn root() -> &'static Path {
 
 /// Returns the arguments with which rustc links a crate to [`DEPENDENCIES`].
 ///
-/// Cargo builds them in this workspace, where they are usually up to date. In a new Cargo package
-/// it would compile the runtime and everything below it again.
+/// Cargo lists them among the artifacts of this very test, which `make test` has already built. In a
+/// new Cargo package, it would compile the runtime and everything below it again.
 fn dependency_arguments() -> Vec<String> {
     let output = Command::new(env!("CARGO"))
-        .args(["build", "--locked", "--offline", "--package", "glomers"])
-        .arg("--message-format=json")
+        .args(["build", "--locked", "--offline", "--workspace"])
+        .args(["--test", "project", "--message-format=json"])
         .current_dir(root())
         .output()
         .unwrap();
@@ -76,6 +76,7 @@ fn last_reply(program: &Path, requests: &[Value]) -> Value {
     let mut node = Command::new(program)
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
         .spawn()
         .unwrap();
     let mut input = node.stdin.take().unwrap();

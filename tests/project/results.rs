@@ -1,4 +1,5 @@
-//! Generates the result tables of the docs from the `eddy suite --json` files in `docs/results/`.
+//! Generates the result tables of the docs from the `eddy suite --json` files in `docs/results/`, and from
+//! the simulated results in `maelstrom/reference.json`.
 //!
 //! The tests fail if a table is out of date. `make results` rewrites the tables.
 
@@ -17,6 +18,14 @@ const TARGETS: [(&str, &str); 4] = [
     ("median", "ms median"),
     ("p99", "ms p99"),
     ("max", "ms max"),
+];
+
+/// The challenges that have a one-file solution, and the test whose result the README shows.
+const ONE_FILE_SOLUTIONS: [(&str, &str); 4] = [
+    ("broadcast", "3d"),
+    ("g-counter", "4"),
+    ("kafka", "5c"),
+    ("txn-rw-register", "6c"),
 ];
 
 #[derive(Deserialize)]
@@ -40,6 +49,43 @@ impl SuiteResult {
         };
         assert!(run.is_valid, "{} is not valid", self.suite);
         format!("{:.decimals$}", run.figures[name])
+    }
+}
+
+/// The simulated runs of one of our programs in one official test.
+#[derive(Deserialize)]
+struct Reference {
+    challenges: Vec<String>,
+    name: String,
+    args: Vec<String>,
+    runs: Vec<ReferenceRun>,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "kebab-case")]
+struct ReferenceRun {
+    correct: bool,
+    msgs_per_op: Option<f64>,
+    median_ms: Option<f64>,
+    max_ms: Option<f64>,
+}
+
+impl Reference {
+    /// Returns the runs of the one-file solution in the test of a challenge, such as `3d`.
+    fn one_file(number: &str) -> Reference {
+        let text = fs::read_to_string(root().join("maelstrom/reference.json")).unwrap();
+        let reference = serde_json::from_str::<Vec<Reference>>(&text)
+            .unwrap()
+            .into_iter()
+            .find(|it| it.name == "simple" && it.challenges.iter().any(|name| name == number))
+            .unwrap_or_else(|| panic!("reference.json has no one-file solution of {number}"));
+        assert!(reference.runs.iter().all(|run| run.correct), "{number}");
+        reference
+    }
+
+    fn worst(&self, metric: impl Fn(&ReferenceRun) -> Option<f64>) -> f64 {
+        let values = self.runs.iter().map(|run| metric(run).unwrap());
+        values.reduce(f64::max).unwrap()
     }
 }
 
@@ -109,36 +155,87 @@ fn full_table(file: &str) -> String {
     table(&header, rows)
 }
 
-/// The challenges for which Fly.io limits messages and latency.
+/// The challenges for which Fly.io limits messages and latency, with the limits and both solutions.
 fn headline_table() -> String {
     let header = [
         "challenge",
+        "solution",
         "msgs/op",
         "median latency",
         "max latency",
-        "Fly.io's limit",
+        "measured on",
     ];
     let rows = results("maelstrom")
         .into_iter()
         .filter(|(suite, _)| suite.fly.contains_key("msgs_per_op"))
-        .map(|(suite, result)| {
-            vec![
-                format!("{} {}", suite.bin, suite.challenge.as_ref().unwrap()),
-                format!("**{}**", result.metric("msgs/op", 2)),
-                format!("{} ms", result.metric("median ms", 0)),
-                format!("{} ms", result.metric("max ms", 0)),
-                targets(&suite.fly),
+        .flat_map(|(suite, hardened)| {
+            let number = suite.challenge.as_ref().unwrap();
+            let one_file = Reference::one_file(number);
+            let flags = match &suite.args {
+                Some(args) => format!("`{args}`"),
+                None => "the default".to_owned(),
+            };
+            [
+                vec![
+                    format!("{} {number}", suite.bin),
+                    "Fly.io's limit".to_owned(),
+                    suite.fly["msgs_per_op"].to_string(),
+                    format!("{} ms", suite.fly["median"]),
+                    format!("{} ms", suite.fly["max"]),
+                    String::new(),
+                ],
+                vec![
+                    String::new(),
+                    format!(
+                        "[one file]({}), `{}`",
+                        one_file_path(&suite.bin),
+                        one_file.args.join(" ")
+                    ),
+                    format!("**{:.2}**", one_file.worst(|run| run.msgs_per_op)),
+                    format!("{:.0} ms", one_file.worst(|run| run.median_ms)),
+                    format!("{:.0} ms", one_file.worst(|run| run.max_ms)),
+                    "Eddy, simulated".to_owned(),
+                ],
+                vec![
+                    String::new(),
+                    format!("hardened, {flags}"),
+                    format!("**{}**", hardened.metric("msgs/op", 2)),
+                    format!("{} ms", hardened.metric("median ms", 0)),
+                    format!("{} ms", hardened.metric("max ms", 0)),
+                    "Maelstrom".to_owned(),
+                ],
             ]
         });
     table(&header, rows)
 }
 
-/// Requires that each `<!-- results: NAME -->` in a document is followed by its generated table.
-fn check(document: &str) {
+fn one_file_path(challenge: &str) -> String {
+    format!("challenges/{challenge}/src/simple.rs")
+}
+
+/// Updates the length and the result of each one-file solution in the README's table of challenges.
+fn with_one_file_cells(readme: &str) -> String {
+    let mut readme = readme.to_owned();
+    for (challenge, number) in ONE_FILE_SOLUTIONS {
+        let path = one_file_path(challenge);
+        let lines = fs::read_to_string(root().join(&path))
+            .unwrap()
+            .lines()
+            .count();
+        let cost = Reference::one_file(number).worst(|run| run.msgs_per_op);
+        let link = format!(" lines]({path})");
+        let old = readme.split('|').find(|cell| cell.contains(&link));
+        let old = old.unwrap_or_else(|| panic!("the README has no cell for {path}"));
+        readme = readme.replace(old, &format!(" [{lines}{link}, {cost:.2} msgs/op "));
+    }
+    readme
+}
+
+/// Returns a document in which each `<!-- results: NAME -->` is followed by its generated table.
+fn with_tables(document: &str) -> String {
     const START: &str = "<!-- results: ";
     const END: &str = "<!-- end of results -->";
-    let path = root().join(document);
-    let text = fs::read_to_string(&path).unwrap();
+    let text = fs::read_to_string(root().join(document)).unwrap();
     assert!(text.contains(START), "{document} has no table");
     let mut parts = text.split(START);
     let mut expected = parts.next().unwrap().to_owned();
@@ -151,15 +248,17 @@ fn check(document: &str) {
         };
         expected += &format!("{START}{name} -->\n\n{table}\n{END}{after}");
     }
-    expect_file![path].assert_eq(&expected);
+    expected
 }
 
 #[test]
 fn readme_agrees_with_the_committed_results() {
-    check("README.md");
+    let readme = with_one_file_cells(&with_tables("README.md"));
+    expect_file![root().join("README.md")].assert_eq(&readme);
 }
 
 #[test]
 fn performance_page_agrees_with_the_committed_results() {
-    check("docs/performance.md");
+    let page = "docs/performance.md";
+    expect_file![root().join(page)].assert_eq(&with_tables(page));
 }

@@ -13,6 +13,7 @@ pub struct Suite {
     pub name: String,
     pub challenge: Option<String>,
     pub bin: String,
+    pub args: Option<String>,
     pub options: String,
     #[serde(default)]
     pub fly: BTreeMap<String, f64>,

@@ -96,14 +96,14 @@ pub(super) fn run(options: &RankOptions, workbench: &Workbench) -> Result<u8> {
     let own = options
         .bin
         .iter()
-        .map(|bin| (name_among(bin, &options.bin), Kind::Own));
+        .map(|bin| (name_among(bin, &options.bin), None, Kind::Own));
     let ours = steps.iter().map(|step| {
-        let kind = if step.is_solution() {
+        let kind = if step.is_solution() || step.is_one_file_solution() {
             Kind::Solution
         } else {
             Kind::Step
         };
-        (step.name.clone(), kind)
+        (step.name.clone(), Some(step.label()), kind)
     });
     let test = Task::new(suite.clone(), Path::new("node"), workbench)?.options;
     let test = test.resolve(workbench).map_err(usage)?;
@@ -118,7 +118,12 @@ pub(super) fn run(options: &RankOptions, workbench: &Workbench) -> Result<u8> {
         entries: own
             .chain(ours)
             .zip(results)
-            .map(|((name, kind), result)| Entry { name, kind, result })
+            .map(|((name, label, kind), result)| Entry {
+                name,
+                label,
+                kind,
+                result,
+            })
             .collect(),
         suites,
     };

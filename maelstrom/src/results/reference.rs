@@ -53,9 +53,28 @@ impl Reference {
         all
     }
 
-    /// Returns whether this is our final solution, in any of its configurations.
+    /// Returns whether this is our hardened solution, in any of its configurations.
     pub fn is_solution(&self) -> bool {
         !self.args.iter().any(|word| word == "--strategy")
+    }
+
+    /// Returns whether this is our one-file solution.
+    pub fn is_one_file_solution(&self) -> bool {
+        self.args == ["--strategy", "simple"]
+    }
+
+    /// Returns the label for a chart. That of a solution names the flags that select it.
+    pub(crate) fn label(&self) -> String {
+        let flags = self.args.join(" ");
+        if self.is_one_file_solution() {
+            format!("one file ({flags})")
+        } else if !self.is_solution() {
+            self.name.clone()
+        } else if flags.is_empty() {
+            "hardened (default)".to_owned()
+        } else {
+            format!("hardened ({flags})")
+        }
     }
 
     /// Returns the runs of the first `seeds` seeds as a result of `suite`.

@@ -26,6 +26,8 @@ pub struct Ranking {
 /// The runs of one program.
 pub struct Entry {
     pub name: String,
+    /// What the chart shows instead of the name.
+    pub label: Option<String>,
     pub kind: Kind,
     pub result: SuiteResult,
 }
@@ -178,7 +180,10 @@ impl Ranking {
         let [msgs_per_op, latencies @ ..] = &FIGURES;
         let point = |entry: &Entry| {
             Some(Point {
-                name: shortened(&entry.name, NAME_CHARS_MAX),
+                name: entry
+                    .label
+                    .clone()
+                    .unwrap_or_else(|| shortened(&entry.name, NAME_CHARS_MAX)),
                 kind: entry.kind,
                 is_correct: entry.result.is_correct(),
                 msgs_per_op: entry.span(msgs_per_op)?,

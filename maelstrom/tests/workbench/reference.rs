@@ -45,7 +45,7 @@ impl Program {
     }
 }
 
-/// Returns the steps of a lesson. The last one is the solution, which needs no arguments.
+/// Returns the steps of a lesson. The last one is the hardened solution, which needs no arguments.
 fn steps<S: ValueEnum + Copy + 'static, M: IntoNode + 'static>(
     challenges: &'static [&'static str],
     make: fn(S, &Context) -> M,
@@ -79,21 +79,21 @@ fn programs() -> Vec<Program> {
         )
     };
     // The step read-write is incorrect, and too slow to simulate at this rate.
-    let mut logs = steps(&["5b", "5c"], kafka::Strategy::node);
+    let mut logs = steps(&["5b", "5c"], kafka::Variant::node);
     logs.retain(|step| step.name != "read-write");
     let lists = [
         solution(steps(&["2"], unique_ids::Strategy::node)),
-        solution(steps(&["3b"], broadcast::Strategy::node)),
-        solution(steps(&["3c"], broadcast::Strategy::node)),
-        steps(&["3d", "3e"], broadcast::Strategy::node),
+        solution(steps(&["3b"], broadcast::Variant::node)),
+        solution(steps(&["3c"], broadcast::Variant::node)),
+        steps(&["3d", "3e"], broadcast::Variant::node),
         vec![
             profile("frugal", Windows::frugal()),
             profile("swift", Windows::swift()),
         ],
-        steps(&["4"], g_counter::Strategy::node),
+        steps(&["4"], g_counter::Variant::node),
         logs,
-        solution(steps(&["6b"], txn_rw_register::Strategy::node)),
-        steps(&["6c"], txn_rw_register::Strategy::node),
+        solution(steps(&["6b"], txn_rw_register::Variant::node)),
+        steps(&["6c"], txn_rw_register::Variant::node),
     ];
     lists.into_iter().flatten().collect()
 }
@@ -111,7 +111,10 @@ fn first_seed_gives_the_reference_result() {
         let seeds = reference_seeds(program.challenges[0]);
         assert_eq!(shipped.runs.len(), seeds.len());
         shipped.runs.truncate(1);
-        if LARGE.contains(&program.challenges[0]) && !shipped.is_solution() {
+        if LARGE.contains(&program.challenges[0])
+            && !shipped.is_solution()
+            && !shipped.is_one_file_solution()
+        {
             assert_eq!(program.with_runs(shipped.runs.clone()), shipped);
             continue;
         }
