@@ -28,11 +28,11 @@ pub fn usage(problem: impl fmt::Display) -> anyhow::Error {
     Usage(format!("{problem:#}")).into()
 }
 
-/// Returns the exit code of a command that ran these suites: 0 if all are met, and 1 if one is not.
+/// Returns the exit code of a command that ran these suites: 0 if all are met or excused, and 1 if one is not.
 pub fn exit_code(results: &[SuiteResult]) -> u8 {
     if results.iter().any(|result| result.is_interrupted) {
         EXIT_CRASH
     } else {
-        u8::from(!results.iter().all(SuiteResult::is_met))
+        u8::from(!results.iter().all(|it| it.is_met() || it.is_excused()))
     }
 }

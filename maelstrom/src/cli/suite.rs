@@ -195,6 +195,7 @@ fn tasks(options: &SuiteOptions, workbench: &Workbench) -> Result<Vec<Task>> {
                 *suite = suite.for_program_with(&[]);
             } else if additions.args.is_empty() {
                 suite.goal_use = GoalUse::EnforcedInSimulation;
+                suite.is_our_solution = options.bin_dir.is_none();
             } else {
                 suite.goal_use = GoalUse::Waived;
             }
@@ -206,10 +207,8 @@ fn tasks(options: &SuiteOptions, workbench: &Workbench) -> Result<Vec<Task>> {
     let task = |(index, mut suite): (usize, Suite)| {
         suite.options.extend_from_slice(&additions.options);
         suite.args.extend_from_slice(&additions.args);
-        let is_our_solution =
-            suite.goal_use == GoalUse::EnforcedInSimulation && options.bin_dir.is_none();
         // Storing a run costs more than simulating it, and people rarely open the reports of our own solution.
-        let is_only_measured = is_our_solution && options.json.is_none() && index != featured;
+        let is_only_measured = suite.is_our_solution && options.json.is_none() && index != featured;
         let storage = match options.repeat {
             Some(_) => Storage::Everything,
             None if is_only_measured => Storage::Failed,
@@ -221,7 +220,6 @@ fn tasks(options: &SuiteOptions, workbench: &Workbench) -> Result<Vec<Task>> {
             .unwrap_or_else(|| directory.join(&suite.bin));
         Ok(Task {
             storage,
-            is_our_solution,
             ..Task::new(suite, &program, workbench)?
         })
     };

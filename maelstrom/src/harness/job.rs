@@ -62,9 +62,10 @@ impl Job {
         if request.limits_messages && suite.limits.contains_key(&Figure::MsgsPerOp) {
             spec.message_limit = Some((HOPELESS_MSGS_PER_OP * operations(&spec.settings)) as u64);
         }
-        // A user's own suite, and ours beyond the challenges, measure a program rather than search for its bugs.
+        // A user's own suite, and ours beyond the challenges, measure a program rather than search for its bugs. The
+        // tests of our solutions cover many seeds, so one is enough for them where it decides no faults.
         let is_examined = (suite.challenge.is_some() || suite.goal_use == GoalUse::Waived)
-            && !(task.is_our_solution && spec.options.faults().is_empty());
+            && !(suite.is_our_solution && spec.options.faults().is_empty());
         let first = spec.options.seed;
         let default = if bench == Bench::Simulated && is_examined && first.is_none() {
             default_seeds(&spec.settings)

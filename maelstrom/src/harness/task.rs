@@ -18,9 +18,6 @@ pub struct Task {
     pub options: TestOptions,
     /// Which of its simulated runs are stored.
     pub storage: Storage,
-    /// Whether the program is our own final solution. Its tests cover many seeds, so one is enough where no faults
-    /// depend on the seed.
-    pub is_our_solution: bool,
 }
 
 /// Which simulated runs are written to the store. Runs in real time always are, because they cannot be replayed.
@@ -79,7 +76,6 @@ impl Task {
             suite,
             options,
             storage: Storage::Nothing,
-            is_our_solution: false,
         })
     }
 

@@ -1,9 +1,11 @@
 //! Whether runs show that a program solves a test. This asks for more than a valid verdict.
 
+use std::slice;
+
 use eddy_bench::runner::WarningKind;
 
 use super::targets::missed;
-use super::{Ending, RunResult};
+use super::{Ending, Figure, Load, RunResult};
 use crate::suite::Suite;
 
 /// What runs show about a program.
@@ -28,6 +30,9 @@ impl Assessment {
             });
         }
         let missed = missed(runs, &suite.limits, "Fly.io's limit");
+        if is_slow_only_under_load(suite, runs) {
+            return Assessment::Inconclusive(missed.join("; "));
+        }
         if !missed.is_empty() {
             return Assessment::NotSolved(missed.join("; "));
         }
@@ -65,6 +70,24 @@ impl Assessment {
             Assessment::NotSolved(reason) | Assessment::Inconclusive(reason) => Some(reason),
         }
     }
+}
+
+/// Returns whether our own solution misses a limit, but only on latency and only in runs on an overloaded machine. Its
+/// simulated tests show that it is fast enough. For any other program, such a run is all that is known.
+pub(super) fn is_slow_only_under_load(suite: &Suite, runs: &[RunResult]) -> bool {
+    let mut counts = suite.limits.clone();
+    counts.retain(|figure, _| matches!(figure, Figure::Ok | Figure::MsgsPerOp));
+    let is_excused = |run: &RunResult| {
+        let limits = if run.load.is_some_and(Load::is_busy) {
+            &counts
+        } else {
+            &suite.limits
+        };
+        run.flaw().is_none() && missed(slice::from_ref(run), limits, "").is_empty()
+    };
+    suite.is_our_solution
+        && !missed(runs, &suite.limits, "").is_empty()
+        && runs.iter().all(is_excused)
 }
 
 #[cfg(test)]
@@ -106,6 +129,27 @@ mod tests {
             warned([untested, untested]).assessment().name(),
             "inconclusive"
         );
+    }
+
+    #[test]
+    fn overload_excuses_only_the_latency_of_our_own_solution() {
+        for (is_ours, average, msgs_per_op, expected) in [
+            (true, 4.0, 1.0, "inconclusive"),
+            (true, 1.0, 1.0, "not solved"),
+            (true, 4.0, 31.0, "not solved"),
+            (false, 4.0, 1.0, "not solved"),
+        ] {
+            let metrics = [
+                ("msgs_per_op", msgs_per_op),
+                ("median", 254.0),
+                ("max", 813.0),
+            ];
+            let mut result = SuiteResult::example("3d", &[&metrics]);
+            result.suite.is_our_solution = is_ours;
+            result.runs[0].load = Some(Load { average, cores: 2 });
+            assert_eq!(result.assessment().name(), expected);
+            assert_eq!(result.is_excused(), expected == "inconclusive");
+        }
     }
 
     #[test]

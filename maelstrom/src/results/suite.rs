@@ -2,8 +2,9 @@
 
 use std::slice;
 
+use super::assessment::is_slow_only_under_load;
 use super::targets::{missed, worst};
-use super::{Assessment, Bench, Figure, Load, RunResult};
+use super::{Assessment, Bench, Figure, RunResult};
 use crate::suite::{GoalUse, Suite};
 use crate::workload::Settings;
 
@@ -57,6 +58,11 @@ impl SuiteResult {
     /// Returns whether the program solves the suite and reaches the goals that are enforced. A skipped suite is met.
     pub fn is_met(&self) -> bool {
         self.assessment() == Assessment::Solved && self.enforced_misses(&self.runs).is_empty()
+    }
+
+    /// Returns whether the suite is not met only because of an overloaded machine, so that it fails no command.
+    pub fn is_excused(&self) -> bool {
+        is_slow_only_under_load(&self.suite, &self.runs)
     }
 
     /// Returns whether no run shows that the program is incorrect.
@@ -114,30 +120,41 @@ impl SuiteResult {
         (fewest < enough).then_some(fewest / seconds)
     }
 
-    /// Returns the highest load of an overloaded machine, if that may explain a missed target or a low rate.
-    fn overload(&self) -> Option<Load> {
-        let is_suspect = self.low_rate().is_some()
-            || !self.missed_goals().is_empty()
-            || !missed(&self.runs, &self.suite.limits, "").is_empty();
-        self.runs
-            .iter()
+    /// Returns a sentence about a rate well below the requested one.
+    pub fn rate_caveat(&self) -> Option<String> {
+        let (reached, rate) = (self.low_rate()?, self.settings.as_ref()?.rate);
+        Some(format!(
+            "The clients reached only {reached:.0} of {rate} ops/s."
+        ))
+    }
+
+    /// Returns a sentence about an overloaded machine, if that may explain a missed target or a low rate in any of
+    /// these results.
+    pub fn load_caveat<'a>(results: impl IntoIterator<Item = &'a SuiteResult>) -> Option<String> {
+        let is_suspect = |result: &&SuiteResult| {
+            result.low_rate().is_some()
+                || !result.missed_goals().is_empty()
+                || !missed(&result.runs, &result.suite.limits, "").is_empty()
+        };
+        let busiest = results
+            .into_iter()
+            .filter(is_suspect)
+            .flat_map(|result| &result.runs)
             .filter_map(|run| run.load)
-            .filter(|load| is_suspect && load.is_busy())
-            .max_by(|a, b| a.average.total_cmp(&b.average))
+            .filter(|load| load.is_busy())
+            .max_by(|a, b| a.average.total_cmp(&b.average))?;
+        Some(format!(
+            "The machine was overloaded ({busiest}), which raises latencies and msgs/op."
+        ))
     }
 
     /// Returns what a reader must know before trusting the metrics, in one line.
     pub fn caveat(&self) -> Option<String> {
-        let rate = self.low_rate().zip(self.settings.as_ref());
-        let rate = rate.map(|(reached, settings)| {
-            format!("reached only {reached:.0} of {} ops/s", settings.rate)
-        });
-        let load = self
-            .overload()
-            .map(|load| format!("the machine was overloaded ({load}), which distorts the metrics"));
-        rate.into_iter()
-            .chain(load)
-            .reduce(|rate, load| format!("{rate}; {load}"))
+        let caveats = [self.rate_caveat(), SuiteResult::load_caveat([self])];
+        caveats
+            .into_iter()
+            .flatten()
+            .reduce(|rate, load| format!("{rate} {load}"))
     }
 }
 
@@ -177,6 +194,7 @@ impl SuiteResult {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::results::Load;
 
     #[test]
     fn misspelt_target_is_reported_with_the_metric_that_was_meant() {

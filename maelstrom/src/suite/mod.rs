@@ -52,6 +52,9 @@ pub struct Suite {
     /// What missing a goal means.
     #[serde(skip)]
     pub goal_use: GoalUse,
+    /// Whether the program is the final solution that comes with Eddy.
+    #[serde(skip)]
+    pub is_our_solution: bool,
 }
 
 /// What it means if a run misses a goal.

@@ -8,6 +8,7 @@ use eddy_bench::text::counted;
 use super::conditions;
 use super::scorecard::{Attempt, Line};
 use crate::results::{Assessment, Bench, Figure, RunResult, SuiteResult};
+use crate::simulation::WarningKind;
 use crate::spec::{TestOptions, quoted, this_program};
 use crate::suite::Suite;
 use crate::table::{Table, aligned, wrapped};
@@ -152,7 +153,7 @@ impl Screen<'_> {
             Assessment::NotSolved(_) => {
                 let can_shrink = result.bench == Bench::Simulated
                     && !self.options.shrink
-                    && shown.is_some_and(|run| !run.anomalies.is_empty());
+                    && shown.is_some_and(|run| !run.anomalies.is_empty() && !breaks_protocol(run));
                 let shrink =
                     format!("{eddy} test {name} --shrink {program}  # the smallest run that fails");
                 let messages = on_run("messages", "every message of the run")
@@ -162,6 +163,12 @@ impl Screen<'_> {
         };
         steps.into_iter().flatten().collect()
     }
+}
+
+/// Returns whether the nodes refuse requests or answer them in the wrong form, which a smaller run would not explain.
+fn breaks_protocol(run: &RunResult) -> bool {
+    let kinds = [WarningKind::ErrorReply, WarningKind::MalformedReply];
+    kinds.into_iter().any(|kind| run.warning(kind).is_some())
 }
 
 /// Returns the challenge after this one.

@@ -86,8 +86,10 @@ pub fn cases(results: &[SuiteResult]) -> Vec<Case> {
     for result in results {
         let name = format!("{} on {}", result.suite.name, result.bench.name());
         let doubt = match Assessment::of(&result.suite, &result.runs) {
-            Assessment::Inconclusive(reason) => Some(format!("Inconclusive: {reason}")),
-            Assessment::Solved | Assessment::NotSolved(_) => None,
+            Assessment::Inconclusive(reason) if !result.is_excused() => {
+                Some(format!("Inconclusive: {reason}"))
+            }
+            _ => None,
         };
         cases.extend(result.runs.iter().enumerate().map(|(round, run)| {
             let problem = result.shortfall(run).or(doubt.clone());

@@ -15,12 +15,12 @@ use crate::spec::TestOptions;
 use crate::table::Table;
 use crate::workload::Settings;
 
-/// Adds notes on why a suite is not solved, and on how far its metrics can be trusted.
+/// Adds notes on why a suite is not solved, and on a low request rate.
 fn note_assessment(table: &mut Table, result: &SuiteResult) {
     if let Some(reason) = result.assessment().reason() {
         table.note(reason);
     }
-    if let Some(caveat) = result.caveat() {
+    if let Some(caveat) = result.rate_caveat() {
         table.note(&caveat);
     }
     let Some(run) = result.witness().map(|index| &result.runs[index]) else {

@@ -188,7 +188,12 @@ impl Card {
             table.push([&start[..], &runs, &line.metric_cells()].concat());
             note_assessment(&mut table, result);
         }
-        let notes = [&[METHOD.to_owned()], &self.notes[..], &[self.summary()]].concat();
+        let mut notes = vec![METHOD.to_owned()];
+        notes.extend(SuiteResult::load_caveat(
+            self.lines.iter().filter_map(Line::result),
+        ));
+        notes.extend(self.notes.iter().cloned());
+        notes.push(self.summary());
         format!("{}\n{}", table.to_text(), wrapped(&notes.join("\n"), ""))
     }
 

@@ -37,10 +37,13 @@ pub fn to_text(results: &[SuiteResult]) -> String {
             .unwrap_or_else(|| with_usual(1));
         parts.push(table.to_text());
     }
-    parts.push(wrapped(
-        &format!("{}\n{}", legend(results), summary(results)),
-        "",
-    ));
+    let ending = [
+        legend(results),
+        SuiteResult::load_caveat(results).unwrap_or_default(),
+        summary(results),
+    ];
+    let ending: Vec<String> = ending.into_iter().filter(|line| !line.is_empty()).collect();
+    parts.push(wrapped(&ending.join("\n"), ""));
     parts.join("\n")
 }
 
