@@ -46,7 +46,7 @@ pub(super) fn workloads(name: Option<&str>, workloads: &Workloads) -> Result<u8>
             print(&format!("{:<17}{}", workload.name(), workload.summary()));
         }
         print(&format!(
-            "\n`{} workloads NAME` shows its messages and what its checker demands.\nThe official challenges, in \
+            "\n`{} workloads NAME` shows its messages and what its checker requires.\nThe official challenges, in \
              order: {}.",
             this_program(),
             CHALLENGES.join(", ")

@@ -126,7 +126,7 @@ fn next_steps(directory: &Path, starter: &Starter) -> String {
         text += &format!("  {command}\n");
     }
     let run = &starter.run;
-    text += &format!("  eddy test -w echo --bin {run} --node-count 1 --time-limit 5\n\nThen:\n");
+    text += &format!("  eddy test 1 --bin {run}\n\nThen:\n");
     let later = starter.later.iter().chain(&LATER);
     for (command, purpose) in later {
         text += &format!("  {command:<38}  # {purpose}\n");

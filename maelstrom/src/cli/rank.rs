@@ -107,7 +107,7 @@ pub(super) fn run(options: &RankOptions, workbench: &Workbench) -> Result<u8> {
     });
     let test = Task::new(suite.clone(), Path::new("node"), workbench)?.options;
     let test = test.resolve(workbench).map_err(usage)?;
-    let mut conditions = conditions(&test.settings, &test.options);
+    let mut conditions = conditions(&test);
     if let Some(topology) = &options.harness.topology {
         let whose = if options.measure { "" } else { " for yours" };
         conditions += &format!(", topology {topology}{whose}");

@@ -58,7 +58,9 @@ impl Job {
         options.simulation.seeds = None;
         options.simulation.simulate = bench == Bench::Simulated;
         let mut spec = options.resolve(workbench).map_err(named)?;
-        spec.official = Vec::from_iter((!suite.limits.is_empty()).then(|| suite.clone()));
+        if !suite.limits.is_empty() {
+            spec.official = spec.challenges();
+        }
         if request.limits_messages && suite.limits.contains_key(&Figure::MsgsPerOp) {
             spec.message_limit = Some((HOPELESS_MSGS_PER_OP * operations(&spec.settings)) as u64);
         }

@@ -63,7 +63,6 @@ impl Task {
             ("--junit", options.junit.is_some(), elsewhere),
             ("--json", options.json, elsewhere),
             ("--shrink", options.shrink, single),
-            ("--shrink-for", options.shrink_for.is_some(), single),
             ("--verbose", options.verbose, single),
         ];
         if let Some((name, _, advice)) = misplaced.iter().find(|(_, is_given, _)| *is_given) {

@@ -112,7 +112,7 @@ pub struct TestOptions {
     pub shrink: bool,
 
     /// Time limit of --shrink, in seconds [default: 300; none with --simulate]
-    #[arg(long, value_name = "S", allow_negative_numbers = true, value_parser = positive)]
+    #[arg(long, value_name = "S", allow_negative_numbers = true, value_parser = positive, requires = "shrink")]
     pub shrink_for: Option<u64>,
 
     /// Seed for operations, latencies and faults; with --simulate, also for the program [default: random]

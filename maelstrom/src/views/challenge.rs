@@ -9,7 +9,7 @@ use super::conditions;
 use super::scorecard::{Attempt, Line};
 use crate::results::{Assessment, Bench, Figure, RunResult, SuiteResult};
 use crate::simulation::WarningKind;
-use crate::spec::{TestOptions, quoted, this_program};
+use crate::spec::{TestSpec, quoted, this_program};
 use crate::suite::Suite;
 use crate::table::{Table, aligned, wrapped};
 
@@ -25,10 +25,8 @@ const CRASH_LINES_MAX: usize = 10;
 /// One challenge, as a person attempted it.
 pub struct Screen<'a> {
     pub line: &'a Line,
-    /// The options of the test, with the person's program.
-    pub options: &'a TestOptions,
-    /// Whether the person's options leave the test as it is.
-    pub is_unchanged: bool,
+    /// The test, with the person's program and options.
+    pub spec: &'a TestSpec,
 }
 
 impl Screen<'_> {
@@ -43,15 +41,11 @@ impl Screen<'_> {
             Assessment::NotSolved(_) => Colour::Red,
             Assessment::Inconclusive(_) => Colour::Yellow,
         };
-        let test = result
-            .settings
-            .iter()
-            .map(|settings| conditions(settings, self.options));
         let headline = format!(
             "{}: {} ({}; {} {})",
             self.line.title(),
             assessment.name().to_uppercase(),
-            String::from_iter(test),
+            conditions(self.spec),
             counted(result.runs.len(), "run"),
             result.bench.phrase()
         );
@@ -69,7 +63,7 @@ impl Screen<'_> {
         let mut remarks = Vec::from_iter(assessment.reason().map(|reason| wrapped(reason, "")));
         remarks.extend(shown.and_then(crash_details));
         remarks.extend(result.caveat().map(|caveat| wrapped(&caveat, "")));
-        remarks.extend((!self.is_unchanged).then(|| changed.to_owned()));
+        remarks.extend(self.is_changed().then(|| changed.to_owned()));
         remarks.extend(warnings(result));
         let mut parts = vec![String::from_iter(
             remarks.iter().map(|remark| format!("{remark}\n")),
@@ -94,6 +88,17 @@ impl Screen<'_> {
         parts.join("\n").trim_end().to_owned()
     }
 
+    /// Returns whether the person's options make the test differ from the challenge's.
+    fn is_changed(&self) -> bool {
+        let suite = &self.line.suite;
+        suite.challenge.is_some()
+            && self
+                .spec
+                .challenges()
+                .iter()
+                .all(|it| it.name != suite.name)
+    }
+
     fn metrics(&self, result: &SuiteResult) -> Option<String> {
         result.runs.iter().find_map(RunResult::metrics)?;
         let mut table = Table::new(["worst run", "yours", "Fly.io's limit", "our solution"]);
@@ -108,10 +113,11 @@ impl Screen<'_> {
         let (eddy, suite) = (this_program(), &self.line.suite);
         let mut program = format!(
             "--bin {}",
-            quoted(&self.options.program().to_string_lossy())
+            quoted(&self.spec.options.program().to_string_lossy())
         );
-        if !self.options.node_args.is_empty() {
+        if !self.spec.options.node_args.is_empty() {
             let args: Vec<String> = self
+                .spec
                 .options
                 .node_args
                 .iter()
@@ -129,7 +135,7 @@ impl Screen<'_> {
         let name = suite.short_name();
         let protocol = format!(
             "{eddy} workloads {}  # the messages, and what the checker requires",
-            self.options.workload
+            self.spec.options.workload
         );
         let steps = match result.assessment() {
             Assessment::Solved => vec![Some(match following(suite) {
@@ -152,7 +158,7 @@ impl Screen<'_> {
             }
             Assessment::NotSolved(_) => {
                 let can_shrink = result.bench == Bench::Simulated
-                    && !self.options.shrink
+                    && !self.spec.options.shrink
                     && shown.is_some_and(|run| !run.anomalies.is_empty() && !breaks_protocol(run));
                 let shrink =
                     format!("{eddy} test {name} --shrink {program}  # the smallest run that fails");

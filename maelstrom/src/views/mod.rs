@@ -11,9 +11,8 @@ pub mod suites;
 use eddy_bench::text::counted;
 
 use crate::results::SuiteResult;
-use crate::spec::TestOptions;
+use crate::spec::TestSpec;
 use crate::table::Table;
-use crate::workload::Settings;
 
 /// Adds notes on why a suite is not solved, and on a low request rate.
 fn note_assessment(table: &mut Table, result: &SuiteResult) {
@@ -35,7 +34,10 @@ fn note_assessment(table: &mut Table, result: &SuiteResult) {
 }
 
 /// Returns the size, the latency and the faults of a test, in words.
-pub fn conditions(settings: &Settings, options: &TestOptions) -> String {
+pub fn conditions(spec: &TestSpec) -> String {
+    let TestSpec {
+        settings, options, ..
+    } = spec;
     let mut parts = vec![
         counted(settings.nodes.len(), "node"),
         format!("{} ops/s", settings.rate),

@@ -81,7 +81,11 @@ fn unsolved_challenge_fits_on_a_screen_and_its_replay_fails_too() {
         return;
     }
     let place = workplace();
-    let screen = eddy(&place, "test --bin maelstrom-broadcast 3c --seeds 1", 1);
+    let screen = eddy(
+        &place,
+        "test --bin maelstrom-broadcast 3c --seeds 1 --node-count 2 --time-limit 4 --nemesis-interval 1",
+        1,
+    );
     assert!(
         screen.starts_with("3c broadcast: NOT SOLVED") && screen.lines().count() <= 24,
         "{screen}"

@@ -11,11 +11,11 @@ use super::TestCommand;
 use crate::Workbench;
 use crate::exit::{exit_code, usage};
 use crate::harness::{Harness, Request, Storage, Task};
-use crate::results::{Bench, SuiteResult};
+use crate::results::SuiteResult;
 use crate::run::console::print;
 use crate::run::shrink;
 use crate::seed::Seed;
-use crate::spec::{Output, TestOptions};
+use crate::spec::{Output, TestOptions, TestSpec};
 use crate::suite::Suite;
 use crate::views::challenge::Screen;
 use crate::views::scorecard::{Attempt, Card, Line};
@@ -72,9 +72,14 @@ impl Challenge {
         if !is_first && !options.is_default_workload {
             return Ok(None);
         }
+        let looks_like_challenge = is_first || name.starts_with(|c: char| c.is_ascii_digit());
         let mut suites = match Suite::named(name) {
             Ok(suites) => suites,
-            Err(error) if options.is_default_workload && !Path::new(name).exists() => {
+            Err(error)
+                if options.is_default_workload
+                    && looks_like_challenge
+                    && !Path::new(name).exists() =>
+            {
                 bail!("{error}\nArguments for the node follow after --")
             }
             Err(_) => return Ok(None),
@@ -94,11 +99,16 @@ impl Challenge {
         }))
     }
 
+    /// Runs the suites, prints the answer, and returns the exit code.
     pub fn run(&self, command: &TestCommand, workbench: &Workbench) -> Result<u8> {
         let options = &command.test;
         let tasks = self.tasks(command, workbench).map_err(usage)?;
         let harness = Harness::choose(&tasks, request(command), workbench)?;
-        if options.shrink && harness.specs().any(|spec| !spec.options.is_simulated()) {
+        let specs: Vec<TestSpec> = harness
+            .specs()
+            .map(|spec| with_shrink_options(spec, options))
+            .collect();
+        if options.shrink && !specs[0].options.is_simulated() {
             return Err(usage(
                 "--shrink with a challenge needs simulation. In real time, add it to the replay command of a failed run",
             ));
@@ -108,68 +118,67 @@ impl Challenge {
         }
         let began = Zoned::now();
         let results = harness.run()?;
-        let line = |(suite, result): (&Suite, &SuiteResult)| Line {
-            suite: suite.clone(),
-            attempt: Some(Attempt {
-                program: options.program().display().to_string(),
-                result: result.clone(),
-            }),
-        };
-        let card = Card {
-            lines: self.suites.iter().zip(&results).map(line).collect(),
-            notes: Vec::new(),
-        };
-        // Of several challenges, the first that is not solved is shown in full, and last.
+        // Of several challenges, the first that is not solved matters most.
         let focus = results
             .iter()
             .position(|it| !it.is_met())
             .unwrap_or(results.len() - 1);
-        if options.output() == Output::Json {
-            print(&format!("{:#}", card.to_json()));
-        } else {
-            let specs: Vec<_> = harness.specs().collect();
-            for index in (0..results.len())
-                .filter(|index| *index != focus)
-                .chain([focus])
-            {
-                let (spec, suite) = (specs[index], &self.suites[index]);
-                if options.verbose {
-                    print(&seeds::line_per_seed(&results[index].runs));
-                }
-                let screen = Screen {
-                    line: &card.lines[index],
-                    options: &TestOptions {
-                        shrink: options.shrink,
-                        ..spec.options.clone()
-                    },
-                    is_unchanged: suite.challenge.is_none()
-                        || spec.challenges().iter().any(|it| it.name == suite.name),
-                };
-                screen.print(index != focus);
-            }
-        }
+        self.print(&results, &specs, focus, options.output());
         junit::write(
             options.junit.as_deref(),
             "test",
             &began,
             &junit::cases(&results),
         )?;
-        let failed = results[focus].runs.iter().find(|run| run.has_failed());
-        if let (true, Some(seed), Some(spec)) = (
-            options.shrink,
-            failed.and_then(|run| run.seed),
-            harness.specs().nth(focus),
-        ) {
-            let mut spec = spec.clone();
-            (spec.options.shrink_for, spec.options.quiet) = (options.shrink_for, options.quiet);
-            shrink::exactly(&spec, Seed(seed))?;
+        if options.shrink && !results[focus].is_met() {
+            let failed = results[focus].runs.iter().find(|run| run.has_failed());
+            match failed.and_then(|run| run.seed) {
+                Some(seed) => drop(shrink::exactly(&specs[focus], Seed(seed))?),
+                None => print("\nNOT SHRUNK: only an invalid or aborted run can be shrunk."),
+            }
         }
         Ok(exit_code(&results))
+    }
+
+    /// Prints a line for each suite, and last the whole screen of the one at `focus`.
+    fn print(&self, results: &[SuiteResult], specs: &[TestSpec], focus: usize, output: Output) {
+        let line = |(suite, result): (&Suite, &SuiteResult)| Line {
+            suite: suite.clone(),
+            attempt: Some(Attempt {
+                program: specs[0].options.program().display().to_string(),
+                result: result.clone(),
+            }),
+        };
+        let card = Card {
+            lines: self.suites.iter().zip(results).map(line).collect(),
+            notes: Vec::new(),
+        };
+        if output == Output::Json {
+            return print(&format!("{:#}", card.to_json()));
+        }
+        for index in (0..results.len())
+            .filter(|index| *index != focus)
+            .chain([focus])
+        {
+            if output == Output::Verbose {
+                print(&seeds::line_per_seed(&results[index].runs));
+            }
+            let screen = Screen {
+                line: &card.lines[index],
+                spec: &specs[index],
+            };
+            screen.print(index != focus);
+        }
     }
 
     fn tasks(&self, command: &TestCommand, workbench: &Workbench) -> Result<Vec<Task>> {
         let options = &command.test;
         Command::new(options.program(), Vec::new())?;
+        // The official node count would override names.
+        ensure!(
+            options.node.is_empty() && options.nodes.is_none() && options.nodes_file.is_none(),
+            "a challenge names its nodes itself: use --node-count, or -w instead of the challenge"
+        );
         let is_added =
             |word: &&String| !OWN_OPTIONS.contains(&word.split('=').next().unwrap_or_default());
         let task = |suite: &Suite| {
@@ -177,11 +186,6 @@ impl Challenge {
             suite
                 .options
                 .extend(command.given.iter().filter(is_added).cloned());
-            // The official node count would override names.
-            ensure!(
-                options.node.is_empty() && options.nodes.is_none() && options.nodes_file.is_none(),
-                "a challenge names its nodes itself: use --node-count, or -w instead of the challenge"
-            );
             Ok(Task {
                 storage: Storage::FirstAndFailed,
                 ..Task::new(suite, options.program(), workbench)?
@@ -191,10 +195,19 @@ impl Challenge {
     }
 }
 
+/// Returns a suite's test with the options that concern the shrinker, which a suite itself does not take.
+fn with_shrink_options(spec: &TestSpec, given: &TestOptions) -> TestSpec {
+    let mut spec = spec.clone();
+    spec.options.shrink = given.shrink;
+    spec.options.shrink_for = given.shrink_for;
+    spec.options.quiet = given.quiet;
+    spec
+}
+
 fn request(command: &TestCommand) -> Request {
     let options = &command.test;
     Request {
-        benches: Vec::<Bench>::from_iter(command.bench),
+        benches: Vec::from_iter(command.bench),
         simulate: options.simulation.simulate,
         seeds: options.simulation.seeds.clone(),
         repeat: Some(options.test_count).filter(|count| *count > 1),
