@@ -18,7 +18,7 @@ use crate::report::{
     MESSAGES_FILE, MessageRow, MessageTable, RunDirectory, read_states, read_table,
 };
 
-#[derive(Args)]
+#[derive(Args, Clone)]
 pub(super) struct MessagesOptions {
     /// The directory of the run, or its messages.jsonl
     #[arg(value_name = "DIR", default_value = "store/latest")]
@@ -37,7 +37,7 @@ pub(super) struct MessagesOptions {
     #[arg(short, long, value_name = "FATE")]
     fate: Vec<String>,
 
-    /// Only the requests and replies of the operation with this history index
+    /// Only the requests and replies of the operation whose invocation or completion has this history index
     #[arg(short, long, value_name = "INDEX")]
     operation: Option<usize>,
 
@@ -97,6 +97,10 @@ pub(super) fn run(options: &MessagesOptions) -> Result<u8> {
         ));
     }
     let directory = path.parent().unwrap_or(Path::new(""));
+    let options = &MessagesOptions {
+        operation: options.operation.map(|index| invocation(directory, index)),
+        ..options.clone()
+    };
     let (log, states) = (
         options.read_log(directory)?,
         options.read_states(directory)?,
@@ -112,6 +116,16 @@ pub(super) fn run(options: &MessagesOptions) -> Result<u8> {
             }),
     );
     Ok(0)
+}
+
+/// Returns the index of an operation's invocation, by which messages refer to it. Explanations cite its completion.
+fn invocation(directory: &Path, index: usize) -> usize {
+    // A log of messages may have no history beside it.
+    let history = RunDirectory::open(directory).history().unwrap_or_default();
+    let invocation = history
+        .get(index)
+        .and_then(|entry| history.invocation(entry));
+    invocation.map_or(index, |invocation| invocation.index)
 }
 
 /// What a line of the output shows.

@@ -68,7 +68,7 @@ pub(super) fn run(options: &TrafficOptions) -> Result<u8> {
     } else {
         let is_invalid = RunEntry::read(&directory).verdict == Some(Verdict::Invalid);
         let conclusion = problem.map_or_else(
-            || next_step(&record.workload, advice.as_ref(), is_invalid),
+            || next_step(&record.workload, &traffic, advice.as_ref(), is_invalid),
             |text| wrapped(&text, ""),
         );
         report(&record, &traffic, conclusion)
@@ -136,7 +136,12 @@ fn report(record: &RunRecord, traffic: &Traffic, conclusion: String) -> String {
     parts.join("\n\n")
 }
 
-fn next_step(workload: &str, advice: Option<&Advice>, is_invalid: bool) -> String {
+fn next_step(
+    workload: &str,
+    traffic: &Traffic,
+    advice: Option<&Advice>,
+    is_invalid: bool,
+) -> String {
     let invalid = is_invalid.then(|| wrapped(INVALID, "").trim_end().to_owned());
     let advice = advice.map(
         |Advice {
@@ -149,10 +154,12 @@ fn next_step(workload: &str, advice: Option<&Advice>, is_invalid: bool) -> Strin
         },
     );
     let parts: Vec<String> = invalid.into_iter().chain(advice).collect();
-    if parts.is_empty() {
-        "Eddy has no advice for this run: no avoidable cost stands out.".to_owned()
-    } else {
+    if !parts.is_empty() {
         parts.join("\n\n")
+    } else if traffic.dropped > 0 {
+        "Faults distort the costs of this run. For advice, run the test without faults.".to_owned()
+    } else {
+        "Eddy has no advice for this run: no avoidable cost stands out.".to_owned()
     }
 }
 

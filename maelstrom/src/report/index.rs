@@ -179,7 +179,7 @@ fn plots(material: &Material<'_>, usual: &[String], results: Option<&Results>) -
     let history = material.summary.history;
     let faults = &material.faults;
     let mut shown = results.map_or_else(Vec::new, |results| results.workload().charts(history));
-    let title = "Latency of the operations that ended ok";
+    let title = "Latency of successful operations";
     shown.push(latencies(title, history, None, faults));
     let drawn = shown
         .iter()
@@ -200,7 +200,7 @@ fn figures(results: &Results, history: &History) -> Markup {
     let number_of = |value: &Value| value.as_number().unwrap_or(f64::NAN);
     stable.sort_by(|(a, _), (b, _)| number_of(a).total_cmp(&number_of(b)));
     let facts = [
-        ("fraction that ended ok", "availability ok-fraction"),
+        ("fraction that succeeded", "availability ok-fraction"),
         ("messages between servers", "net servers msg-count"),
         (
             "messages between servers, per operation",
@@ -231,7 +231,7 @@ fn figures(results: &Results, history: &History) -> Markup {
                 }
             }
         } }
-        p.quiet { "Latencies are those of operations that ended ok." }
+        p.quiet { "Latencies are those of successful operations." }
         @for line in results.targets() { p.targets { (line) } }
         table {
             @for (name, path) in facts {

@@ -87,7 +87,7 @@ impl TryFrom<String> for Figure {
             "max" => Figure::Max,
             "lag" => Figure::Lag,
             _ if name.contains('-') => Figure::Workload(name),
-            _ => return Err(format!("there is no figure {name}")),
+            _ => return Err(format!("there is no metric {name}")),
         })
     }
 }

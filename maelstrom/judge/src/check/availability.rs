@@ -102,11 +102,11 @@ impl Analysis for AvailabilityAnalysis {
         }
         let (ok, invoked) = (self.ok_count, self.invoke_count);
         let required = match self.required? {
-            Availability::Total => "all of them".to_owned(),
-            Availability::Fraction(least) => format!("a share of {least}"),
+            Availability::Total => "all".to_owned(),
+            Availability::Fraction(least) => format!("at least {}%", (least * 1e6).round() / 1e4),
         };
         Some(format!(
-            "{ok} of {invoked} operations were answered ok, and {required} should be"
+            "{ok} of {invoked} operations succeeded, but {required} must succeed"
         ))
     }
 }

@@ -121,7 +121,7 @@ fn contains(ranges: &[(i128, i128)], n: i128) -> bool {
 }
 
 fn describe(wrong_read: &Operation) -> String {
-    format!("{} was read by {}", wrong_read.value, cite(wrong_read))
+    format!("{} read {}", cite(wrong_read), wrong_read.value)
 }
 
 impl Analysis for CounterAnalysis {
@@ -174,10 +174,17 @@ impl Analysis for CounterAnalysis {
 
     fn explanation(&self) -> Option<String> {
         let certain = self.certain;
-        let uncertain = self.uncertain_count;
-        let adds = format!("the certain adds sum up to {certain}, uncertain adds: {uncertain}");
+        let adds = match self.uncertain_count {
+            0 => format!("the acknowledged adds sum to {certain}"),
+            1 => {
+                format!("the acknowledged adds sum to {certain}, and 1 add has an unknown outcome")
+            }
+            count => format!(
+                "the acknowledged adds sum to {certain}, and {count} adds have an unknown outcome"
+            ),
+        };
         let Some(acceptable) = &self.acceptable else {
-            return Some(format!("{adds}: too many acceptable values to list"));
+            return Some(format!("{adds}, which allows too many values to check"));
         };
         if self.errors.is_empty() {
             return None;
@@ -197,7 +204,7 @@ impl Analysis for CounterAnalysis {
         let shown = shown.collect::<Vec<_>>().join(", ");
         let wrong = indented(self.errors.iter().map(describe), EXPLAINED);
         Some(format!(
-            "{adds}; a final read may show {shown}{more}, but{wrong}"
+            "a final read must return {shown}{more}, because {adds}. These did not:{wrong}"
         ))
     }
 }

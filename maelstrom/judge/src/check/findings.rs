@@ -70,7 +70,7 @@ impl Findings {
         });
         self.add(
             "malformed-reply",
-            "a reply does not have the form that the protocol demands.",
+            "a reply does not have the form that the protocol requires.",
             examples.collect(),
         );
     }

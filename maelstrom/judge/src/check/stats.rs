@@ -116,7 +116,7 @@ impl Analysis for StatsAnalysis {
                     Some(error) => format!("; the first error: {}", error.words()),
                     None => String::new(),
                 };
-                format!("no {f} ended ok (fail: {fail}, info: {info}){error}")
+                format!("no {f} succeeded (fail: {fail}, info: {info}){error}")
             })
             .collect();
         (!lines.is_empty()).then(|| lines.join("\n"))

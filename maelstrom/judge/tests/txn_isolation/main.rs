@@ -47,6 +47,8 @@ prop_compose! {
 }
 
 proptest! {
+    #![proptest_config(ProptestConfig { rng_seed: proptest::test_runner::RngSeed::Fixed(7319), failure_persistence: None, ..ProptestConfig::default() })]
+
     #[test]
     fn serial_transactions_are_strictly_serializable(
         (txns, schedule, data) in transactions(),

@@ -142,7 +142,7 @@ impl Worker {
                 Err(RecvTimeoutError::Timeout) => {
                     let found = match (&invalid, decided) {
                         (Some(key), _) => format!("key {key} is not linearizable"),
-                        (None, 0) => "nothing was decided until then".to_owned(),
+                        (None, 0) => "no key was decided by then".to_owned(),
                         (None, 1) => "one key was decided, and is valid".to_owned(),
                         (None, keys) => format!("{keys} keys were decided, and are valid"),
                     };

@@ -63,7 +63,7 @@ pub(super) fn table(history: &History) -> Markup {
     let groups = groups(history);
     html! {
         @if !groups.is_empty() {
-            h2 { "Operations that did not end ok" }
+            h2 { "Operations that did not succeed" }
             div.scroll { table {
                 tr { th { "operation" } th { "outcome" } th.n { "count" } th { "first at" }
                      th { "error of the first" } }

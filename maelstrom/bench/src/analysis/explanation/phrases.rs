@@ -68,10 +68,16 @@ impl<'a> Use<'a> {
                 format!("{old} → {new}"),
                 format!("changed key {key} from {old} to {new}"),
             ),
-            [Some(old), None] => (format!("read {old}"), format!("read {old} in key {key}")),
+            [Some(old), None] => (
+                format!("read {old}"),
+                format!("read value {old} from key {key}"),
+            ),
             [None, new] => {
                 let new = new.unwrap_or_default();
-                (format!("write {new}"), format!("wrote {new} to key {key}"))
+                (
+                    format!("write {new}"),
+                    format!("wrote value {new} to key {key}"),
+                )
             }
         }
     }
@@ -106,7 +112,7 @@ pub(super) fn told(
     let (end, done) = match completion.map(|done| done.kind) {
         Some(Kind::Ok) => ("", ", and it was acknowledged"),
         Some(Kind::Fail) => (", which was refused", ", which was refused"),
-        _ => (", and no certain reply came", ", and no certain reply came"),
+        _ => (", with an unknown outcome", ", with an unknown outcome"),
     };
     let at = |before_node: &str| case.place(operation, before_node);
     let used = subject.key;
@@ -283,7 +289,7 @@ fn result(invocation: &Operation, completion: Option<&Operation>) -> String {
     let told = names.find_map(field);
     let result = match (done.kind, &*invocation.f, told) {
         (Kind::Fail, ..) => "refused".to_owned(),
-        (Kind::Info | Kind::Invoke, ..) => "no certain outcome".to_owned(),
+        (Kind::Info | Kind::Invoke, ..) => "unknown outcome".to_owned(),
         (_, "job", Some(worker)) => format!("run by {}", worker.words()),
         (_, "executed", Some(jobs)) => {
             let jobs = jobs.as_seq().unwrap_or_default().iter();

@@ -10,6 +10,9 @@ use crate::values::ValueFields;
 /// The maximum number of steps that a description lists.
 const STEPS_MAX: usize = 6;
 
+/// The number of nodes that are named of a large group.
+const NAMES_MAX: usize = 3;
+
 /// How a value first came to a node.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Receipt {
@@ -100,7 +103,7 @@ impl<'a> Spread<'a> {
             format!("{from} to {to} at {at:.3} s")
         });
         let steps: Vec<String> = steps.collect();
-        let mut text = format!("The path of {value}: {}", steps.join(", "));
+        let mut text = format!("The path of value {value}: {}", steps.join(", "));
         if let Some(more @ 1..) = receipts.len().checked_sub(STEPS_MAX) {
             text += &format!(", and to {more} more nodes");
         }
@@ -110,7 +113,7 @@ impl<'a> Spread<'a> {
             nodes.push(table.endpoints[node].clone());
         }
         for (reason, nodes) in by_reason {
-            text += &format!(". {} never got it: {reason}", list(nodes));
+            text += &format!(". {} never got it: {reason}", first_of(nodes));
         }
         (!missed.is_empty()).then_some(text + ".")
     }
@@ -119,6 +122,15 @@ impl<'a> Spread<'a> {
     pub fn attempts(&self, node: usize) -> String {
         failed_attempts(self.table, &self.missing_to(node))
     }
+}
+
+/// Names a few nodes, and counts the others: `n0, n1, n2 and 21 other nodes`.
+fn first_of(mut nodes: Vec<String>) -> String {
+    if nodes.len() > NAMES_MAX + 1 {
+        let others = nodes.split_off(NAMES_MAX).len();
+        nodes.push(format!("{others} other nodes"));
+    }
+    list(nodes)
 }
 
 /// Says in half a sentence what became of the messages that should have brought a value to a node.
@@ -130,7 +142,7 @@ pub(super) fn failed_attempts(table: &MessageTable, attempts: &[usize]) -> Strin
     match attempts.len() {
         1 => format!("{from} sent it once, {fate}, and no node sent it again"),
         count => format!(
-            "{count} messages with it did not arrive, the last one because {fate}, and no node sent it again"
+            "none of the {count} messages with it arrived (the last because {fate}), and no node sent it again"
         ),
     }
 }

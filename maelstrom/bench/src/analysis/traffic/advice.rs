@@ -60,24 +60,24 @@ fn percent(share: f64) -> String {
 
 /// Correctness comes first, then a limit that no tuning can meet, then the number of messages, then latency.
 fn broadcast(traffic: &Traffic, max_latency_ms: Option<f64>) -> Option<Advice> {
+    if traffic.dropped > 0 {
+        // Retries, probes and detours around a partition say nothing about the design. And a node that retries and
+        // still loses values has a bug that no step is about.
+        let spread = traffic.values.as_ref()?;
+        return (spread.incomplete > 0 && !spread.has_retries)
+            .then(|| lost_values(traffic, spread));
+    }
     let Some(spread) = &traffic.values else {
         return acknowledgements(traffic.share(traffic.replies));
     };
-    if spread.incomplete > 0 && traffic.dropped > 0 {
-        // A node that retries and still loses values has a bug that no step is about.
-        return (!spread.has_retries).then(|| lost_values(traffic, spread));
-    }
     let slowest = spread.slowest.as_ref();
-    let waste = largest_waste(traffic, spread);
-    // A detour around a partition says nothing about the topology.
-    let undisturbed = slowest.filter(|_| traffic.dropped == 0);
-    let too_long = || long_path(undisturbed?, max_latency_ms?);
-    match waste {
+    let too_long = || long_path(slowest?, max_latency_ms?);
+    match largest_waste(traffic, spread) {
         Some(waste) if waste.step == "star" => Some(waste),
         waste => too_long()
-            .or_else(|| wait_at_every_hop(undisturbed?))
+            .or_else(|| wait_at_every_hop(slowest?))
             .or(waste)
-            .or_else(|| double_wait(undisturbed?)),
+            .or_else(|| double_wait(slowest?)),
     }
 }
 
@@ -140,7 +140,9 @@ fn largest_waste(traffic: &Traffic, spread: &Spread) -> Option<Advice> {
         spent_on(costs.empty, "exchanges that carry no value"),
         "Send a batch only when a value is waiting for that neighbour.",
     );
-    let mut candidates = vec![(costs.empty, empty)];
+    let is_busy = spread.per_second >= BATCHABLE_RATE_MIN;
+    // With few values, heartbeats make up much of the traffic of any design.
+    let mut candidates = Vec::from_iter(is_busy.then_some((costs.empty, empty)));
     let is_batched = spread.per_message() >= BATCHED_VALUES_MIN;
     if is_batched && traffic.share(traffic.needless_retries) < NOTABLE_SHARE / 2.0 {
         // Periodic gossip has no timeout to tune, and its old values cost no message while a new one travels with them.
@@ -163,7 +165,7 @@ fn largest_waste(traffic: &Traffic, spread: &Spread) -> Option<Advice> {
         );
         candidates.push((costs.duplicates, duplicates(spread, finding)));
     }
-    if !is_batched && spread.per_second >= BATCHABLE_RATE_MIN {
+    if !is_batched && is_busy {
         candidates.push((costs.useful + costs.acknowledgements, unbatched(spread)));
     } else {
         let messages = if is_batched {

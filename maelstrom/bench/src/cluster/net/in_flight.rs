@@ -59,7 +59,7 @@ impl InFlight {
         self.list_from(0)
     }
 
-    /// Whether no message is on its way.
+    /// Whether no message is in flight.
     pub fn is_empty(&self) -> bool {
         self.0.borrow().by_number.is_empty()
     }
@@ -87,7 +87,7 @@ impl InFlight {
         first.is_some_and(|first| messages.set_due(first, Some(Duration::ZERO)))
     }
 
-    /// Lets a copy of a message arrive at once. Returns false if the message is not on its way.
+    /// Lets a copy of a message arrive at once. Returns false if the message is not in flight.
     pub fn deliver_copy(&self, number: u64) -> bool {
         let mut messages = self.0.borrow_mut();
         let Some(on_the_way) = messages.by_number.get(&number) else {

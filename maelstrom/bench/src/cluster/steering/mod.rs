@@ -195,7 +195,7 @@ impl Command {
                 part("share", *share)
             }
             Command::Traffic { rate } => {
-                let problem = format!("rate must be a number from 0 on, not {rate}");
+                let problem = format!("rate must be a non-negative number, not {rate}");
                 demand(rate.is_finite() && *rate >= 0.0, problem)
             }
             Command::Pace { pace } => part("pace", *pace),

@@ -280,7 +280,7 @@ impl MessageTable {
             Some(Fate::Partitioned) => "a partition dropped the message".to_owned(),
             Some(Fate::Lost) => "the network lost the message".to_owned(),
             Some(Fate::ReceiverDown) => format!("{} was down", self.ends(row)[1]),
-            _ => "it was still on its way at the end".to_owned(),
+            _ => "it was still in flight at the end".to_owned(),
         }
     }
 

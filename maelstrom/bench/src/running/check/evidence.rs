@@ -42,10 +42,12 @@ pub fn check(history: &History, workload: &dyn Workload) -> EvidenceAnalysis {
         let why = match unusable.count() {
             0 => "no reply came".to_owned(),
             all if all >= counts.info => "the replies were errors, or malformed".to_owned(),
-            some => format!("{some} replies were errors or malformed, and the others did not come"),
+            some => {
+                format!("{some} replies were errors or malformed, and the others never arrived")
+            }
         };
         problems.push(format!(
-            "{} of {} requests have no certain outcome: {why}. Too few were answered for a verdict",
+            "{} of {} requests have an unknown outcome: {why}. Too few were answered for a verdict",
             counts.info,
             counts.total()
         ));
@@ -54,8 +56,7 @@ pub fn check(history: &History, workload: &dyn Workload) -> EvidenceAnalysis {
     let last = requests(history, Operation::is_final);
     if last.total() > 0 && last.ok == 0 {
         problems.push(format!(
-            "none of the {} requests of the final phase ended ok, so what the cluster holds in the end \
-             is not known",
+            "none of the {} requests of the final phase succeeded, so the cluster's final state is unknown",
             last.total()
         ));
     }

@@ -274,8 +274,7 @@ impl Results {
             match self.verdict() {
                 Verdict::Invalid => format!("interrupted after {at:.1} s"),
                 _ => format!(
-                    "interrupted after {at:.1} s: what was seen until then proves no anomaly, and what is \
-                     missing may have been on its way"
+                    "interrupted after {at:.1} s: the history so far proves no anomaly, and missing values may still have been in flight"
                 ),
             }
         });
@@ -295,10 +294,11 @@ impl Results {
         let is_run_alone = self.workload.verdict() == Verdict::Valid
             && !self.is_interrupted()
             && self.sections().iter().any(is_other);
-        let fine = is_run_alone
-            .then(|| "workload: valid; what counts against the run is this:".to_owned());
-        let parts = fine.into_iter().chain(parts);
-        let parts: Vec<_> = parts.chain(self.further.iter().cloned()).collect();
+        let fine = is_run_alone.then(|| "workload: valid; its checker found no anomaly".to_owned());
+        let parts: Vec<_> = parts
+            .chain(fine)
+            .chain(self.further.iter().cloned())
+            .collect();
         (!parts.is_empty()).then(|| name_nodes(&parts.join("\n"), &self.settings, &self.clients))
     }
 

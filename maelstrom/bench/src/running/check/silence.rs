@@ -83,10 +83,10 @@ impl Silence {
     pub(crate) fn describe(&self, name: &str) -> String {
         let requests = counted(self.unanswered as usize, "request");
         match self.since {
-            None => format!("{name} has answered nothing: {requests}"),
+            None => format!("{name} never answered ({requests})"),
             Some(since) => {
                 let since = since.as_secs_f64();
-                format!("{name} has answered nothing since {since:.3} s: {requests}")
+                format!("{name} has not answered since {since:.3} s ({requests})")
             }
         }
     }

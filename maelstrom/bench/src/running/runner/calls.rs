@@ -221,7 +221,7 @@ impl Run<'_> {
         }
         if message.src != EndpointId::of_node(node) {
             let asked = &self.plan.settings.nodes[node];
-            let text = format!("the answer to a request that was sent to {asked}");
+            let text = format!("the reply to a request that was sent to {asked}");
             self.warn_about(message.src, WarningKind::ForeignReply, &text);
         }
         let answer = if body["type"] == "error" {
@@ -247,9 +247,9 @@ impl Run<'_> {
                 Some(match is_late {
                     true => (
                         WarningKind::LateReply,
-                        "an answer that came too late".into(),
+                        "a reply after the client's timeout".into(),
                     ),
-                    false => (WarningKind::DuplicateReply, "a second answer".into()),
+                    false => (WarningKind::DuplicateReply, "a second reply".into()),
                 })
             }
             None | Some(Json::Null) => {

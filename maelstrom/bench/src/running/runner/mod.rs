@@ -217,7 +217,7 @@ impl<'a> Run<'a> {
         let has_past = past.is_some();
         match past {
             Some(past) => {
-                self.observer.milestone("The nodes go through the past");
+                self.observer.milestone("Replaying the earlier run");
                 self.go_through(past)?;
             }
             None => {

@@ -197,7 +197,7 @@ impl Run<'_> {
             }
             (Err(SendError::Unknown(name) | SendError::Gone(name)), _) => (
                 WarningKind::UnknownSource,
-                format!("\"src\" is {name:?}, which is no node of this test"),
+                format!("\"src\" is {name:?}, which is not a node of this test"),
             ),
             (_, Err(SendError::Unknown(name))) => (
                 WarningKind::UnknownDestination,
@@ -206,7 +206,7 @@ impl Run<'_> {
             // Usual for an answer that comes too late, so it is only counted.
             (_, Err(SendError::Gone(name))) => {
                 let text = format!(
-                    "a message to {name}, which is gone: it has its answer, or gave up\n  {}",
+                    "a message to {name}, which no longer exists: it got its reply, or timed out\n  {}",
                     excerpt(line)
                 );
                 let node = Some(node);

@@ -40,7 +40,7 @@ impl Past {
         let path = run.file(MESSAGES_FILE);
         let messages = std::fs::read_to_string(&path).with_context(|| {
             format!(
-                "{}: only a run with a log of messages can be repeated",
+                "{}: only a run with a log of messages can be replayed",
                 path.display()
             )
         })?;
@@ -48,7 +48,7 @@ impl Past {
         let end = history.end();
         if at > end {
             bail!(
-                "{} lasted {:.1} s: there is no moment {:.1} s",
+                "{} lasted only {:.1} s, so it cannot be resumed at {:.1} s",
                 run.path().display(),
                 end.as_secs_f64(),
                 at.as_secs_f64()
@@ -107,7 +107,7 @@ impl Answers {
             }
             let now = now.map_or_else(|| "nothing yet".to_owned(), Json::to_string);
             let (node, dest, _) = key;
-            let first = || (0, format!("to {dest} it said {then}, and now {now}"));
+            let first = || (0, format!("it sent {dest} {then} before, and {now} now"));
             by_node.entry(*node).or_insert_with(first).0 += 1;
         }
         let described = by_node.into_iter().map(|(node, (count, first))| {
@@ -200,7 +200,7 @@ impl Run<'_> {
         if differences.is_empty() {
             let count = answers.then.len();
             self.observer
-                .milestone(&format!("All {count} answers are as they were"));
+                .milestone(&format!("All {count} answers match the earlier run"));
         }
         for difference in differences {
             self.observer.warning(&difference);

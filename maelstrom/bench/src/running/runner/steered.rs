@@ -90,7 +90,7 @@ impl Run<'_> {
             return;
         }
         let text = format!(
-            "the schedule goes on after the run: the main phase ended at {:.1} s, and the first command after it is \
+            "the schedule is longer than the run: the main phase ended at {:.1} s, and the first command after it is \
              due at {:.1} s (--time-limit)",
             self.now().as_secs_f64(),
             first.as_secs_f64()
@@ -143,7 +143,7 @@ impl Run<'_> {
                 (Some(answer_to), response) => respond(answer_to, response),
                 (None, Response::Refused(why)) => {
                     self.observer
-                        .warning(&format!("a command was left out: {why}"));
+                        .warning(&format!("a command was skipped: {why}"));
                 }
                 _ => {}
             }
@@ -165,7 +165,7 @@ impl Run<'_> {
         let handling = self.handling.as_ref();
         if command == Command::Step {
             let first = handling.and_then(Handling::first);
-            let message = on_link(first.ok_or("no message is on its way")?);
+            let message = on_link(first.ok_or("no message is in flight")?);
             return Ok(Command::Deliver { message });
         }
         if let Command::Hold { message } | Command::Drop { message } | Command::Deliver { message } =
@@ -173,7 +173,7 @@ impl Run<'_> {
             && let MessageName::Number(id) = *message
         {
             let place = handling.and_then(|messages| messages.place_of(id));
-            *message = on_link(place.ok_or("the message is not on its way")?);
+            *message = on_link(place.ok_or("the message is not in flight")?);
         }
         Ok(command)
     }
@@ -188,7 +188,7 @@ impl Run<'_> {
             Command::Restart { node } => (node, false),
             Command::Back { .. } => {
                 return Some(
-                    "real processes cannot go back: eddy live --from RUN --at S goes through a run again"
+                    "real processes cannot be rewound: eddy live --from RUN --at S replays a run"
                         .to_owned(),
                 );
             }
@@ -273,7 +273,7 @@ impl Run<'_> {
         if !is_same {
             self.observer.warning(&format!(
                 "{body} has other fields than the workload's requests, so the checkers do not count it: \
-                 whatever it changes will look like a fault of the node"
+                 whatever it changes will look like a bug in the node"
             ));
         }
         is_same.then_some(invocation)

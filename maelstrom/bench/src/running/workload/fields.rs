@@ -28,7 +28,7 @@ impl<'a> Fields<'a> {
     pub fn of(body: &'a Json, reply_type: &str) -> Result<Fields<'a>, Malformed> {
         let body = body
             .as_object()
-            .ok_or_else(|| Malformed(format!("{body} is no object")))?;
+            .ok_or_else(|| Malformed(format!("{body} is not an object")))?;
         match body.get("type").and_then(Json::as_str) {
             Some(found) if found == reply_type => {}
             _ => {

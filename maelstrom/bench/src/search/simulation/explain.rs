@@ -45,7 +45,7 @@ pub(super) fn tell(run: &Run) -> Explanation {
     let anomaly = Explanation::of(results, history, Some(&table));
     anomaly.unwrap_or_else(|| {
         let claim = match run.failure() {
-            Some(failure) => format!("the run broke off: {failure:#}"),
+            Some(failure) => format!("the run was aborted: {failure:#}"),
             None => format!("the verdict is {}", run.verdict().name()),
         };
         Explanation::of_operations(results, history, Some(&table), claim)

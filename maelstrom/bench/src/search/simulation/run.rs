@@ -161,7 +161,7 @@ impl Run {
     fn assert_ended(&self) {
         if let Some(failure) = &self.outcome.failure {
             panic!(
-                "seed {}: {}\nthe run broke off: {failure:#}",
+                "seed {}: {}\nthe run was aborted: {failure:#}",
                 self.seed, self.description
             );
         }

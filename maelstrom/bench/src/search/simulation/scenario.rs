@@ -21,7 +21,7 @@ use crate::seed::Seed;
 
 /// What to look for if a run differs when it is repeated.
 pub(super) const WHY_RUNS_DIFFER: &str = "A node may use only its own randomness and clocks: `select!` needs `biased;`, \
-     and a HashMap has another order each time.";
+     and a HashMap's order changes between runs.";
 
 /// A test that runs many seeds.
 pub(super) struct Scenario {
@@ -248,7 +248,7 @@ fn paragraph(failure: &Failure, replay: &str) -> Vec<String> {
     lines.push(format!("replay: {replay}"));
     if !failure.is_repeatable {
         lines.push(format!(
-            "THE RUN DIFFERS WHEN IT IS REPEATED, so a replay may pass. {WHY_RUNS_DIFFER}"
+            "THE RUN IS NOT DETERMINISTIC, so a replay may pass. {WHY_RUNS_DIFFER}"
         ));
     }
     if let Some(smallest) = &failure.smallest {

@@ -166,7 +166,7 @@ impl Swarm {
         for (kind, count) in drawn.into_inner().expect("counting does not panic") {
             assert!(
                 count < DRAWN_OFTEN || kind.effects(&total) > 0,
-                "{} was drawn {count} times and never had an effect: {total}",
+                "{} was sampled {count} times and never had an effect: {total}",
                 kind.name()
             );
         }

@@ -24,7 +24,11 @@ pub(super) fn drawing(key: &KeyHistory<'_>, window: &Window, stuck: usize) -> St
         let invoked = column(call.invoked);
         let returned = call.returned.map_or(width, column);
         let bar = format!("{:invoked$}├{}┤", "", "─".repeat(returned - invoked - 1));
-        let mark = if number == stuck { "  <- no place" } else { "" };
+        let mark = if number == stuck {
+            "  <- impossible"
+        } else {
+            ""
+        };
         let when = key.when(call);
         writeln!(text, "    {bar:width$} {name:widest$}  {when}{mark}")
             .expect("writing to a string cannot fail");

@@ -73,7 +73,7 @@ pub(super) fn overwritten(key: &KeyHistory<'_>, found: Overwritten) -> Explanati
     } = found;
     let since = match setter {
         Some(setter) => last_to_set(key, setter),
-        None => format!("It was {} only at the beginning.", needed(key, stuck)),
+        None => format!("The register held {} only initially.", needed(key, stuck)),
     };
     let window = Window {
         calls: setter.into_iter().chain([by, stuck]).collect(),
@@ -81,7 +81,7 @@ pub(super) fn overwritten(key: &KeyHistory<'_>, found: Overwritten) -> Explanati
         from_start: setter.is_none(),
     };
     let text = format!(
-        "{}.\n{since} Since then there was {}, which had ended when the other one began.\nSo these operations cannot \
+        "{}.\n{since} Then {} overwrote it, and ended before this operation began.\nSo these operations cannot \
          be ordered:\n{}",
         no_place(key, stuck),
         key.name(&key.calls[by]),
@@ -97,7 +97,10 @@ pub(super) fn overwritten(key: &KeyHistory<'_>, found: Overwritten) -> Explanati
 
 fn no_place(key: &KeyHistory<'_>, stuck: usize) -> String {
     let call = key.name(&key.calls[stuck]);
-    format!("key {} is not linearizable: {call} has no place", key.key)
+    format!(
+        "key {} is not linearizable: {call} fits no order of the operations",
+        key.key
+    )
 }
 
 /// The value that a call needs.
@@ -111,7 +114,7 @@ fn last_to_set(key: &KeyHistory<'_>, setter: usize) -> String {
     let value = setter.op.sets().map(|value| key.value(value));
     let value = value.unwrap_or(&Value::Nil);
     format!(
-        "The last to set it to {value} had been {}.",
+        "The last operation that set the value to {value} was {}.",
         key.name(setter)
     )
 }
@@ -188,7 +191,7 @@ fn ordered_before(before: usize) -> String {
         1 => "operation".to_owned(),
         count => format!("{count} operations"),
     };
-    format!("The {operations} on the key that ended before it can be ordered.\n")
+    format!("The {operations} on this key that ended earlier can be ordered.\n")
 }
 
 /// Explains that the call `stuck` has no place when the register can hold only `states`, and that the
@@ -207,14 +210,14 @@ pub(super) fn stuck(
     }
     let perhaps_title = match window {
         Some(_) => "even if these took effect at any time, or not at all:",
-        None => "under way, or never answered:",
+        None => "in progress, or never answered:",
     };
     let title = match &window {
         Some(window) if window.from_start => {
             "These operations, the first on the key, cannot be ordered:"
         }
         Some(_) => "Whatever the register held before, these operations cannot be ordered:",
-        None => "The operations before:",
+        None => "The preceding operations:",
     };
     let window = window.unwrap_or_else(|| context(key, stuck));
     text += &format!("{title}\n{}", drawing(key, &window, stuck));
@@ -306,7 +309,7 @@ fn origin(key: &KeyHistory<'_>, stuck: usize, window: Option<&Window>) -> Option
     if Some(first.invoked) > call.returned {
         let begun = key.history.get(first.invoked)?;
         return Some(format!(
-            "Only later, at {}, process {} is the first to set it to {value}: {}.",
+            "Only later, at {}, does process {} set it to {value}: {}.",
             milliseconds(begun.time),
             begun.process,
             key.describe(first.op),

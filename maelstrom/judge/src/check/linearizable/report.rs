@@ -131,7 +131,7 @@ pub(super) fn undecided(key: &KeyHistory<'_>, budget: usize) -> KeyAnalysis {
 /// A key with an operation that no register has.
 pub(super) fn not_a_register(key: &KeyHistory<'_>, operation: &Operation) -> KeyAnalysis {
     unknown(format!(
-        "key {} is undecided: no register has the operation {}",
+        "key {} is undecided: a register has no operation {}",
         key.key,
         operation.edn_line()
     ))

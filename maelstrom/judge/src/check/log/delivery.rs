@@ -25,13 +25,13 @@ impl Phantom<'_> {
         } = self;
         let offset = Value::from(self.offset);
         format!(
-            "no-writer-of-value: the poll of op {poll} returned message {message} of key {key} at offset {offset}, \
+            "no-writer-of-value: the poll in operation {poll} returned message {message} of key {key} at offset {offset}, \
              which nobody sent"
         )
     }
 
     pub fn undecided(&self) -> Undecided {
-        let text = self.text() + ", so the history cannot be judged";
+        let text = self.text() + ", so the history cannot be checked";
         let details = [
             ("key", self.key.clone()),
             ("value", self.message.clone()),
@@ -123,9 +123,8 @@ pub(super) fn find_lost_writes(
                 transcript.key(key),
             );
             let text = format!(
-                "the poll of op {op} lists key {key} without messages, and no poll ever returned \
-                 a message of it. Upstream's analysis fails on that; a node should leave out keys \
-                 that it has nothing of"
+                "the poll in operation {op} lists key {key} without messages, and no poll ever returned \
+                 a message of it. Maelstrom's checker crashes on that; a node should leave out keys without messages"
             );
             let details = [("key", key.clone()), ("index", op.into())];
             return Err(Undecided::new("index-out-of-bounds", details, text));

@@ -229,7 +229,7 @@ fn judge(history: &History, rules: Rules) -> Result<LogAnalysis, Undecided> {
     {
         let (message, key) = (transcript.message(key, message), transcript.key(key));
         let text = format!(
-            "{message} was sent to key {key} more than once: only logs of unique messages can be judged"
+            "{message} was sent to key {key} more than once: only logs of unique messages can be checked"
         );
         let error = text.as_str().into();
         return Err(Undecided { error, text });

@@ -105,8 +105,7 @@ pub(super) fn version_orders(transcript: &Transcript) -> Result<Vec<VersionOrder
                 };
                 if offset < 0 {
                     let key = transcript.key(*key);
-                    let text =
-                        format!("key {key} has offset {offset}; the first place in a log is 0");
+                    let text = format!("key {key} has offset {offset}; offsets start at 0");
                     let details = [("key", key.clone()), ("offset", offset.into())];
                     return Err(Undecided::new("index-out-of-bounds", details, text));
                 }

@@ -65,8 +65,7 @@ impl<'h> Transcript<'h> {
         let (assigned, sends, polls) = read.ok_or_else(|| {
             let op = completion.index;
             let text = format!(
-                "op {op} has a value that is neither sends and polls nor a list of keys, so the \
-                 history cannot be judged"
+                "operation {op} has a value that is neither sends and polls nor a list of keys, so the history cannot be checked"
             );
             Undecided::new("malformed-operation", [("index", op.into())], text)
         })?;

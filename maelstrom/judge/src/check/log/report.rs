@@ -76,7 +76,7 @@ pub(super) fn text(found: &[Explained]) -> String {
             .iter()
             .map(|error| format!("{} ({})", error.error.name(), error.count));
         lines.push(format!(
-            "The same keys also show {}: most likely the same fault, as later operations see it",
+            "The same keys also show {}: most likely a consequence of the same bug",
             list(names)
         ));
     }
@@ -231,7 +231,7 @@ impl Report<'_, '_> {
                 entry("max-read", operation(last, &order.seen[*max_read]));
                 let offset = order.offsets[*max_read];
                 format!(
-                    "no ok poll returned message {sent} of key {name}, although {reader} got as far as offset {offset}"
+                    "no successful poll returned message {sent} of key {name}, although {reader} reached offset {offset}"
                 )
             }
             What::Jump { delta } => self.jump(error, fault, *delta, &mut entries),
@@ -240,7 +240,7 @@ impl Report<'_, '_> {
                 entry("poll", poll.index.into());
                 entry("messages", Value::list(values().take(SHOWN_SMALL)));
                 format!(
-                    "process {} polled key {name} from the beginning until nothing more came, and did not get {sent}",
+                    "process {} polled key {name} from the beginning to the end, and did not get {sent}",
                     poll.process
                 )
             }
@@ -273,10 +273,10 @@ impl Report<'_, '_> {
         };
         let second_op = match second.index {
             same if same == first.index => String::new(),
-            index => format!(" in op {index}"),
+            index => format!(" in operation {index}"),
         };
         let mut text = format!(
-            "process {} {verb} key {} at {} in op {}, then at {}{second_op}",
+            "process {} {verb} key {} at {} in operation {}, then at {}{second_op}",
             first.process,
             self.key(key),
             place(messages[0]),
@@ -303,7 +303,7 @@ impl Report<'_, '_> {
             };
             entries.push(("skipped", Value::list(skipped)));
         } else {
-            text += ", which does not lie after it";
+            text += ", which is not a later offset";
         }
         let mut operations = steps
             .iter()
@@ -346,7 +346,7 @@ impl Report<'_, '_> {
         let of_keys = of_keys.join("; ");
         (
             edn,
-            format!("up to the end no ok poll returned: {of_keys}{more}"),
+            format!("no successful poll ever returned: {of_keys}{more}"),
         )
     }
 
@@ -363,7 +363,7 @@ impl Report<'_, '_> {
                     ("b", invocation.to_edn()),
                 ];
                 let begun = invocation.index;
-                let text = format!("{from} was over before {to} began (with op {begun})");
+                let text = format!("{from} ended before {to} began (operation {begun})");
                 return (Value::map(edn), text);
             };
             let (key, message) = (self.key(key), self.message(key, message));
@@ -402,7 +402,7 @@ impl Report<'_, '_> {
             ),
         ]);
         let text = format!(
-            "{} operations come before and after each other, op {} among them",
+            "{} operations form a cycle, including operation {}",
             steps.len(),
             index(&steps[0])
         );
@@ -427,14 +427,20 @@ impl Report<'_, '_> {
                 Kind::Info | Kind::Invoke => "sent, outcome unknown,",
             };
             let message = self.transcript.message(key, message);
-            format!("{message} ({sent} in op {})", writer.completion.index)
+            format!(
+                "{message} ({sent} in operation {})",
+                writer.completion.index
+            )
         }))
     }
 
     /// `op 12 (process 3)`.
     fn step(&self, step: StepId) -> String {
         let completion = self.transcript.steps[step].completion;
-        format!("op {} (process {})", completion.index, completion.process)
+        format!(
+            "operation {} (process {})",
+            completion.index, completion.process
+        )
     }
 
     /// An operation as it stands in the history, unless it polled very many messages: then only

@@ -161,7 +161,7 @@ impl Sequential for Collection {
             let Some(elements) = result.and_then(Value::as_seq) else {
                 let text = attempt.line();
                 return Err(Judged::unknown(format!(
-                    "it is not known what a drain took out, so that any element may be missing: {text}"
+                    "the result of a drain is unknown, so any element may be missing: {text}"
                 )));
             };
             let until_empty = elements.iter().chain([&Value::Nil]);

@@ -133,8 +133,9 @@ impl<'a> Elements<'a> {
                     until = until.max(element.there_until());
                     is_longer && element.there_until() > begun && element.there_from() < returned
                 });
-                let what =
-                    format!("the {name} was found empty, though something was in it all the time");
+                let what = format!(
+                    "the {name} was found empty, although it held an element the whole time"
+                );
                 return Some(invalid("not-empty", what, Some(found_nothing), proof));
             }
         }
@@ -165,15 +166,15 @@ fn take<'a>(
     taken: &'a Attempt,
 ) -> Result<(), Judged> {
     let Some(element) = elements.get_mut(value) else {
-        let what = format!("{value} was taken out, and nothing had put it in");
+        let what = format!("{value} was removed, but never added");
         return Err(invalid("unexpected-element", what, Some(taken), []));
     };
     if element.taken.is_some() {
-        let what = format!("{value} was put in once and taken out twice");
+        let what = format!("{value} was added once and removed twice");
         return Err(invalid("duplicate-element", what, Some(taken), [*element]));
     }
     if taken.returned < element.put.invoked {
-        let what = format!("{value} was taken out before it was put in");
+        let what = format!("{value} was removed before it was added");
         return Err(invalid("early-element", what, Some(taken), [*element]));
     }
     element.taken = Some(taken);

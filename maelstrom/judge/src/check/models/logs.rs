@@ -28,7 +28,7 @@ pub(super) fn judge(history: &History, _: &Options<'_>) -> Box<dyn Analysis> {
     }
     let analysis = Box::new(log::check_by(history, log::Rules::Definition));
     let errors = analysis.errors().keys().filter(|error| error.invalidates());
-    let note = "the history was taken to end with polls that read each log to its end, as in Jepsen; nothing else is wrong";
+    let note = "the history was assumed to end with polls that read each log to its end, as in Jepsen; nothing else is wrong";
     if errors.eq([&log::ErrorType::Unseen]) {
         Box::new(Noted(vec![note.to_owned()], analysis))
     } else {

@@ -285,7 +285,7 @@ impl NamedModel {
         }
         Box::new(Judged::unknown(format!(
             "the verdict depends on what came first of operations of several clients that ended and began at the same \
-             time, as in line {line}: finer times would tell"
+             time, as in line {line}: more precise times would decide it"
         )))
     }
 
@@ -371,7 +371,7 @@ impl NamedModel {
     }
 }
 
-const WITHOUT_REAL_TIME: &str = "the history has completions only, so it was judged without real time; if its entries say when \
+const WITHOUT_REAL_TIME: &str = "the history has completions only, so it was checked without real time; if its entries say when \
      operations began and ended, name these fields with --field start=NAME and --field end=NAME or duration=NAME";
 
 /// The verdict on a history with an operation that the model does not have.

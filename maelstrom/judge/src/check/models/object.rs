@@ -91,8 +91,7 @@ pub(super) fn judge_steps<M: Sequential>(
             ..Judged::default()
         },
         Answer::Stopped { placed } => Judged::unknown(format!(
-            "{name} is undecided: the search for an order of its {} operations stopped after {budget} situations, \
-             with {placed} in order",
+            "{name} is undecided: the search for an order of its {} operations stopped after {budget} states, with {placed} in order",
             calls.len()
         )),
         Answer::Contradiction {
@@ -101,7 +100,10 @@ pub(super) fn judge_steps<M: Sequential>(
             states,
         } => {
             let cited = |call: usize| steps[call].1.line();
-            let mut text = format!("{name} is not linearizable: {} has no place.", cited(stuck));
+            let mut text = format!(
+                "{name} is not linearizable: {} fits no order of the operations.",
+                cited(stuck)
+            );
             let states: Vec<String> = states.iter().map(|state| model.describe(state)).collect();
             let states = states.join(", or ");
             if states.len() <= STATES_SHOWN {

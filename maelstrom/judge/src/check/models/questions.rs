@@ -43,7 +43,7 @@ const FLAG: Meaning = meaning(
 const STATUS: Meaning = meaning(Field::Status, "status", "holds the outcomes");
 const VALUES: Meaning = meaning(Field::Value, "value", "holds the values");
 const ANSWERS: Meaning = meaning(Field::Answer, "answer", "holds the answers");
-const KEYS: Meaning = meaning(Field::Key, "key", "tells objects apart");
+const KEYS: Meaning = meaning(Field::Key, "key", "is a key");
 
 /// The verdicts that a question puts in doubt.
 #[derive(Clone, Copy, PartialEq, Eq)]

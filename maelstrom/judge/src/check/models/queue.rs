@@ -43,13 +43,11 @@ pub(super) fn overtaken(elements: &[Element<'_>]) -> Option<Judged> {
             let (anomaly, what) = match slowest.taken {
                 Some(_) => (
                     "reordered",
-                    format!("{first} was put in before {second}, and taken out after it"),
+                    format!("{first} was added before {second}, and removed after it"),
                 ),
                 None => (
                     "lost-element",
-                    format!(
-                        "{first} was put in before {second}, which was taken out, and {first} was not"
-                    ),
+                    format!("{first} was added before {second}, but only {second} was removed"),
                 ),
             };
             return Some(invalid(anomaly, what, None, [slowest, later]));

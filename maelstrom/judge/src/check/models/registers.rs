@@ -51,7 +51,7 @@ pub(super) fn judge(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysi
         return Box::new(analysis);
     };
     let note = format!(
-        "registers were taken to hold nothing at first; if they hold {initial}, say --initial {initial}"
+        "registers were assumed to be empty at first; if they hold {initial}, say --initial {initial}"
     );
     Box::new(Noted(vec![note], Box::new(analysis)))
 }

@@ -9,7 +9,7 @@ use foldhash::{HashMap, HashSet};
 
 use super::canonical::{Parts, expectation};
 use super::objects::Pairing;
-use super::operations::{Function, Role};
+use super::operations::{Function, Role, shortened};
 use super::survey::Survey;
 use super::wrapping::{field, inferred_names};
 use super::{CasReturns, Options};
@@ -128,6 +128,13 @@ impl Replies {
                 _ => {}
             }
         }
+        if replies.answers.iter().any(Answers::has_yes) {
+            let functions = pairing.functions.iter().zip(&mut replies.answers);
+            for (_, answers) in functions.filter(|(function, _)| function.role == Role::Swap) {
+                answers.expect_confirmation();
+            }
+        }
+        notes.extend(replies.unchecked(&parts, pairing));
         replies.infer_cas(&parts, pairing, options);
         replies.cas_may_return_nil = !is_given(Cell::NIL)
             && matches!(
@@ -161,6 +168,35 @@ impl Replies {
             }
         }
         replies
+    }
+
+    /// Returns a note on the first answer to a change that holds data, such as the old value of an append. No model checks
+    /// those.
+    fn unchecked(&self, parts: &Parts<'_>, pairing: &Pairing) -> Option<String> {
+        let transcript = parts.transcript;
+        let mut changes = pairing
+            .pairs(transcript)
+            .filter(|pair| pair.role == Role::Change && pair.ended.kind == Some(Kind::Ok));
+        changes.find_map(|pair| {
+            let answer = parts.answer(&pair, parts.key(&pair).unwrap_or(Cell::ABSENT));
+            if answer.is_nothing()
+                || parts.is_echo(&pair, answer)
+                || parts.argument(&pair).is_nothing()
+            {
+                return None;
+            }
+            let value = transcript.cells.value(answer);
+            let data = field(&value, Field::Value, transcript).unwrap_or(&value);
+            let is_data = data != &value || self.answers[pair.function].outcome(answer).is_none();
+            let is_blank = data.is_nil() || data.as_str() == Some("");
+            let function = pairing.functions[pair.function].name;
+            (is_data && !is_blank).then(|| {
+                format!(
+                    "the values that {function} returned, such as {}, were not checked",
+                    shortened(data.to_json().to_string())
+                )
+            })
+        })
     }
 
     /// Infers that a compare-and-set returns the value that it found, or left, if every such answer is a value that was
@@ -255,6 +291,8 @@ impl Replies {
                     Choice::inferred(option)
                 });
             }
+            let is_not_found =
+                matches!(reply, Reply::Nothing) && transcript.said(&answer) == Some(Said::Empty);
             let (result, meaning) = match reply {
                 Reply::Value(value) => {
                     let number = value.as_int().and_then(Cell::int);
@@ -262,16 +300,17 @@ impl Replies {
                     (Some(cell), "the number that it shows")
                 }
                 Reply::Nothing => (Some(Cell::NIL), "no value"),
-                Reply::Unknown => (None, "a message that tells no value"),
+                Reply::Unknown => (None, "a message without a value"),
             };
             self.results.insert(cell, result);
-            self.tell_nothing |= result == Some(Cell::NIL) && answer.as_map().is_none();
+            self.tell_nothing |=
+                is_not_found || (result == Some(Cell::NIL) && answer.as_map().is_none());
             let is_certain = (answer.as_map().is_some() && result.is_some()) || given.is_some();
             if !is_certain && !taken.contains(&meaning) {
                 taken.push(meaning);
                 let option = option("answer", "value", &answer.words());
                 notes.push(format!(
-                    "the answer {answer}, which no client wrote, was taken for {meaning}; if it is a value, say {option}"
+                    "the answer {answer}, which no client wrote, was read as {meaning}; if it is a value, say {option}"
                 ));
             }
         }

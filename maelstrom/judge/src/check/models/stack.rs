@@ -32,7 +32,7 @@ pub(super) fn crossed(elements: &[Element<'_>]) -> Option<Judged> {
     }
     smallest.order_by_key(Element::there_from);
     let what = match &smallest[..] {
-        [below, above] => format!("{} was taken out from below {}", below.value, above.value),
+        [below, above] => format!("{} was removed from below {}", below.value, above.value),
         more => format!(
             "no order of the operations on these {} elements explains them",
             more.len()

@@ -215,7 +215,7 @@ fn are_labels_keys(transcript: &Transcript, pairing: &Pairing, notes: &mut Vec<S
     };
     let ignore = option("field", "ignore", name);
     notes.push(format!(
-        "the field {name:?} was taken to tell objects apart; if there is one object, say {ignore}"
+        "the field {name:?} was read as the key; if there is one object, say {ignore}"
     ));
     true
 }
@@ -255,11 +255,11 @@ fn keys_in_values(functions: &[Function], seen: &[Seen], notes: &mut Vec<String>
         // An entry for a whole operation has no question that would tell.
         let is_whole = seen.iter().map(|seen| seen.whole).sum::<usize>() == asked_nothing;
         let (taken, otherwise) = match is_whole {
-            true => ("for keys with values; if there is one object", "none"),
+            true => ("as keys with values; if there is one object", "none"),
             false => ("as a whole; if they begin with a key", "value"),
         };
         notes.push(format!(
-            "values such as [1 2] were taken {taken}, say --keys {otherwise}"
+            "values such as [1 2] were read {taken}, say --keys {otherwise}"
         ));
         return if is_whole { Keys::Value } else { Keys::None };
     }
@@ -271,7 +271,7 @@ fn keys_in_values(functions: &[Function], seen: &[Seen], notes: &mut Vec<String>
         && held + arguments(Role::Hold, &[Form::Nothing]) == 0
     {
         notes.push(
-            "the values of locks were taken for their names; if there is one lock, say --keys none"
+            "the values of locks were read as their names; if there is one lock, say --keys none"
                 .to_owned(),
         );
         return Keys::Value;
@@ -282,7 +282,7 @@ fn keys_in_values(functions: &[Function], seen: &[Seen], notes: &mut Vec<String>
     }
 }
 
-const TAKEN_FOR_SUMS: &str = "the answers of increments were taken for the sum; if they repeat the argument or only acknowledge it, \
+const TAKEN_FOR_SUMS: &str = "the answers of increments were read as the sum; if they repeat the argument or only acknowledge it, \
      say --increments-return argument";
 
 /// Finds out whether increments return the sum.
@@ -353,7 +353,7 @@ fn returned_sum(
             && largest_read != largest_answer =>
         {
             notes.push(format!(
-                "all increments were answered with {least_answer}, which was taken for an acknowledgement; if it is the \
+                "all increments were answered with {least_answer}, which was read as an acknowledgement; if it is the \
                  sum, say --increments-return sum"
             ));
             false

@@ -126,7 +126,7 @@ fn find(
     }
     if !is_asked {
         notes.push(format!(
-            "values such as {first} were taken for keys with values; if there is one object, say --keys none"
+            "values such as {first} were read as keys with values; if there is one object, say --keys none"
         ));
     }
     Some(found)

@@ -227,7 +227,7 @@ where
                 Answer::Stopped { placed } => {
                     judgement.verdict = Verdict::Unknown;
                     judgement.text += &format!(
-                        "{name} is undecided: the search looked at {BUDGET} situations, and found an order of \
+                        "{name} is undecided: the search visited {BUDGET} states, and found an order of \
                          {placed} of {} calls\n",
                         own.len()
                     );

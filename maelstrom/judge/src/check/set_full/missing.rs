@@ -11,6 +11,12 @@ use crate::sort::Sort;
 /// At most this many values of a group are listed.
 const LISTED: usize = 10;
 
+/// At most this many groups are described. With 25 nodes, nearly every value may have a group of its own.
+const GROUPS_MAX: usize = 3;
+
+/// The number of nodes that are named of a large group.
+const NAMES_MAX: usize = 3;
+
 /// Where lost elements are missing, in sentences: elements that the same nodes lack are one group. And values that the last
 /// reads show although they were never added.
 pub(super) fn describe(
@@ -45,28 +51,32 @@ pub(super) fn describe(
     }
     let mut groups: Vec<_> = groups.into_iter().collect();
     groups.order_by_key(|(_, values)| std::cmp::Reverse(values.len()));
-    let all = lost.len();
+    let others = groups.split_off(groups.len().min(GROUPS_MAX));
     let groups = groups.into_iter().map(|(names, values)| {
         let count = values.len();
-        let what = match (count, count == all) {
-            (1, _) => "1 value is missing".to_owned(),
-            (_, true) => format!("{count} values are missing, all of them"),
-            (_, false) => format!("{count} values are missing"),
+        let what = match count {
+            1 => "1 value is missing".to_owned(),
+            _ => format!("{count} values are missing"),
         };
         let place = match names.len() {
-            0 => "from reads before the last ones".to_owned(),
-            n if n == shown.len() && n > 1 => "everywhere".to_owned(),
+            0 => "from earlier reads, but not from the last ones".to_owned(),
+            n if n == shown.len() && n > 1 => "on every node".to_owned(),
             // A process reads values; only a node holds them.
             _ if names[0].starts_with("process ") => {
                 let plural = if count == 1 { "" } else { "s" };
-                let (who, values) = (names.join(", "), listed(&values));
+                let (who, values) = (first_names(&names), listed(&values));
                 return format!("{who} did not read {count} value{plural}: {values}");
             }
-            _ => format!("on {} only", names.join(", ")),
+            _ => format!("on {}", first_names(&names)),
         };
         format!("{what} {place}: {}", listed(&values))
     });
     let mut lines: Vec<String> = groups.collect();
+    match others.iter().map(|(_, values)| values.len()).sum() {
+        0 => {}
+        1 => lines.push("1 more value is missing elsewhere".to_owned()),
+        count => lines.push(format!("{count} more values are missing elsewhere")),
+    }
 
     let added: BTreeSet<&Value> = elements.iter().map(|element| element.value).collect();
     let foreign = shown.values().flatten().copied();
@@ -79,6 +89,16 @@ pub(super) fn describe(
         ));
     }
     lines
+}
+
+/// Returns a few names, and the number of the others: `n0, n1, n2 and 21 others`.
+fn first_names(names: &[&str]) -> String {
+    match names.split_at_checked(NAMES_MAX) {
+        Some((first, others @ [_, _, ..])) => {
+            format!("{} and {} others", first.join(", "), others.len())
+        }
+        _ => names.join(", "),
+    }
 }
 
 fn listed(values: &[&Value]) -> String {

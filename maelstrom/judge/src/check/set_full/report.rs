@@ -13,7 +13,7 @@ use crate::history::{History, Kind, Operation, quantile};
 use crate::sort::Sort;
 
 /// How many lost elements an explanation spells out.
-const EXPLAINED: usize = 8;
+const EXPLAINED: usize = 3;
 
 /// How many lost elements are kept as contradictions.
 const KEPT: usize = 20;
@@ -145,19 +145,23 @@ fn stale_element(
 
 /// A lost element with the operations that prove it.
 fn contradiction(history: &History, element: &Element) -> Contradiction {
-    let cited = |index: Option<usize>| index.and_then(|i| history.get(i)).map(cite);
+    // Explanations and pages refer to an operation by its completion.
+    let cited = |index: Option<usize>| {
+        let entry = history.get(index?)?;
+        Some(cite(history.completion(entry).unwrap_or(entry)))
+    };
     let known = cited(element.known).unwrap_or_default();
     let how = match element.known.and_then(|i| history.get(i)) {
         Some(op) if op.f == "read" => "first read by",
         _ => "acknowledged to",
     };
     let present = match cited(element.last_present) {
-        Some(read) => format!("last shown to a read by {read}"),
-        None => "never shown".to_owned(),
+        Some(read) => format!("last read by {read}"),
+        None => "never read".to_owned(),
     };
     let absent = cited(element.last_absent).unwrap_or_default();
     let value = element.value;
-    let text = format!("{value}: {how} {known}, {present}, missed by a read by {absent}");
+    let text = format!("value {value}: {how} {known}, {present}, missing for {absent}");
     let proof = [element.known, element.last_present, element.last_absent];
     let proof: Vec<usize> = proof.into_iter().flatten().collect();
     Contradiction::new("lost", text, proof).about(Flaw::Lost, None, vec![value.clone()])
@@ -167,8 +171,7 @@ fn explain_unknown(history: &History, add: &str, attempted: usize) -> String {
     let completed = |op: &&Operation| op.kind == Kind::Ok && op.f == "read";
     let reads = history.clients().filter(completed).count();
     format!(
-        "no element is stable, so nothing is shown (elements to be added by {add}: {attempted}, \
-         completed reads: {reads})"
+        "no value became stable, so nothing was tested ({add} operations: {attempted}, completed reads: {reads})"
     )
 }
 

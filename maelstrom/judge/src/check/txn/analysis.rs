@@ -132,7 +132,7 @@ pub fn find_cycles<'h>(
         }
     });
     if graph.is_empty() && time.is_empty() {
-        let words = "no transaction depends on another: there is nothing to judge".to_owned();
+        let words = "no transaction depends on another: there is nothing to check".to_owned();
         found.add(Anomaly::EmptyTransactionGraph, || {
             Finding::new(true.into(), words, Vec::new())
         });

@@ -150,14 +150,14 @@ impl Anomaly {
     pub fn meaning(self) -> &'static str {
         match self {
             Anomaly::DuplicateElements => "an element appears twice in one list",
-            Anomaly::CyclicVersions => "versions follow each other in a circle",
+            Anomaly::CyclicVersions => "the order of versions has a cycle",
             Anomaly::IncompatibleOrder => "two reads disagree about the order of appends",
             Anomaly::G1a => "an aborted read",
             Anomaly::G1b => "an intermediate read",
-            Anomaly::DirtyUpdate => "a successful write builds upon a failed one",
-            Anomaly::FutureRead => "a transaction reads what it is still to write",
-            Anomaly::Internal => "a transaction disagrees with itself",
-            Anomaly::LostUpdate => "several transactions replaced one and the same version",
+            Anomaly::DirtyUpdate => "a committed write builds on an aborted one",
+            Anomaly::FutureRead => "a transaction reads a value before it writes that value",
+            Anomaly::Internal => "a transaction contradicts its own earlier reads or writes",
+            Anomaly::LostUpdate => "several transactions overwrote the same version",
             Anomaly::EmptyTransactionGraph => "no dependencies at all",
             Anomaly::Cycle(class) => match class.shape {
                 Shape::G0 => "a cycle of writes",

@@ -74,7 +74,7 @@ impl Finding {
             in_words(&operation.value),
         );
         let short = format!(
-            "a transaction read {value} in key {}, but {what}",
+            "a transaction read {value} from key {}, but {what}",
             key.words()
         );
         let mop = Value::vector([Value::keyword("r"), key.clone(), read.value.clone()]);
@@ -246,25 +246,27 @@ impl<'h> Explainer<'_, 'h> {
         let [version, next] = [link.version, link.next].map(|it| it.unwrap_or(&Value::Nil));
         match (self.data, link.relation) {
             (DataType::List, Relation::Ww) => {
-                format!("{a} appended {version} to {key} and {b} appended {next} after it")
+                format!("{a} appended {version} to key {key}, and {b} appended {next} after it")
             }
             (DataType::List, Relation::Wr) => {
-                format!("{a} appended {version} to {key} and {b} read it there last")
+                format!(
+                    "{a} appended {version} to key {key}, and {b} read a list that ends with it"
+                )
             }
             (DataType::List, _) if version.is_nil() => {
-                format!("{a} read {key} as empty, without the {next} that {b} appended")
+                format!("{a} read key {key} as empty, and did not see {b} append {next}")
             }
             (DataType::List, _) => format!(
-                "{a} read {key} up to {version}, without the {next} that {b} appended after it"
+                "{a} read key {key} up to element {version}, and did not see {b} append {next} after it"
             ),
             (DataType::Register, Relation::Ww) => {
-                format!("{a} wrote {version} to {key} and {b} wrote {next} over it")
+                format!("{a} wrote value {version} to key {key}, and {b} overwrote it with {next}")
             }
             (DataType::Register, Relation::Wr) => {
-                format!("{a} wrote {version} to {key} and {b} read it")
+                format!("{a} wrote value {version} to key {key}, and {b} read it")
             }
             (DataType::Register, _) => {
-                format!("{a} read {key} as {version}, over which {b} wrote {next}")
+                format!("{a} read value {version} from key {key}, and {b} overwrote it with {next}")
             }
         }
     }

@@ -111,7 +111,7 @@ impl<'h> Transactions<'h> {
             for step in steps {
                 let (is_read, key, value) = parse_step(step, write).ok_or_else(|| {
                     let index = operation.index;
-                    format!("operation {index} is no transaction of r and {write}: {value}")
+                    format!("operation {index} is not a transaction of r and {write}: {value}")
                 })?;
                 let key = keys.of(key) as Key;
                 mops.push(Mop {

@@ -124,7 +124,7 @@ fn duplicate<'a>(case: &Case<'_>, id: &Value, receivers: &[&'a Operation]) -> Op
     Some(Clash {
         operations: both,
         claim,
-        detail: Some(format!("{after} apart")),
+        detail: Some(format!("the replies were {after} apart")),
         symptom: Some(Symptom::SameId(both)),
     })
 }
@@ -142,11 +142,11 @@ fn two_leaders<'a>(case: &Case<'_>, replies: &[&'a Operation]) -> Option<Clash<'
     let [first, second] = operations.map(|reply| named(case, reply));
     let ([a, first, term], [b, second, _]) = (first?, second?);
     let detail = match (a == b, a == first && b == second) {
-        (true, _) => format!("{a} named one after the other"),
-        (_, true) => "each of them named itself".to_owned(),
+        (true, _) => format!("{a} reported first one and then the other"),
+        (_, true) => "each reported itself as the leader".to_owned(),
         _ => format!("according to {a} and {b}"),
     };
-    let claim = format!("{first} and {second} were both leader of term {term}");
+    let claim = format!("{first} and {second} were both leaders in term {term}");
     Some(Clash {
         operations,
         claim,
@@ -176,7 +176,7 @@ fn split_brain<'a>(draft: &mut Draft<'_>, replies: &[&'a Operation]) -> Option<C
     }
     let [a_end, b_end] = [a_last, b_last].map(|last| case.whole(last).0.time);
     let ms = a_end.min(b_end).saturating_sub(from).as_secs_f64() * 1000.0;
-    let detail = format!("in the terms {first} and {second}, for at least {ms:.0} ms");
+    let detail = format!("in terms {first} and {second}, for at least {ms:.0} ms");
     let claim = format!("{a} and {b} led at the same time");
     Some(Clash {
         operations: [a_first, b_first],

@@ -54,15 +54,15 @@ fn reason(link: &Dependency, first: &str, second: &str) -> [String; 2] {
     let [key, version, next] = [&link.key, &link.version, &link.next].map(words);
     match link.relation {
         "wr" => [
-            format!("{second} read {version} in key {key}, which {first} wrote"),
+            format!("{second} read value {version} from key {key}, which {first} wrote"),
             format!("{second} saw {version}"),
         ],
         "ww" => [
-            format!("{second} wrote {next} to key {key} after the {version} of {first}"),
+            format!("{second} wrote value {next} to key {key} after {first} wrote value {version}"),
             format!("{next} came after {version}"),
         ],
         "rw" => [
-            format!("{first} read key {key} without the {next} of {second}"),
+            format!("{first} read key {key} and missed value {next}, which {second} wrote"),
             format!("{first} did not see {next}"),
         ],
         "process" => [
@@ -102,14 +102,14 @@ impl<'a> Cycle<'a> {
         };
         if let Some(writer) = half_seen(links) {
             let (seen, missed, reader) = (&links[writer], &links[1 - writer], 1 - writer);
-            let showed = case.who(&[self.operations[reader]], ["showed", "saw"]);
+            let showed = case.who(&[self.operations[reader]], ["exposed", "saw"]);
             let [version, key, next, other] =
                 [&seen.version, &seen.key, &missed.next, &missed.key].map(words);
             let (writer, reader) = (writer + 1, reader + 1);
             return (
                 format!("{showed} only a part of transaction T{writer}"),
                 format!(
-                    "T{reader} saw its {version} in key {key}, but not its {next} in key {other}"
+                    "T{reader} saw its write of value {version} to key {key}, but not its write of value {next} to key {other}"
                 ),
             );
         }
@@ -135,9 +135,9 @@ impl<'a> Cycle<'a> {
     /// Returns the claim that the transaction at this position missed a write that had already been acknowledged.
     fn stale(&self, case: &Case<'_>, reader: usize) -> String {
         let link = &self.links[reader];
-        let read = case.who(&[self.operations[reader]], ["showed", "read"]);
+        let read = case.who(&[self.operations[reader]], ["returned", "read"]);
         format!(
-            "{read} key {} without the acknowledged {}",
+            "{read} key {} without the acknowledged value {}",
             words(&link.key),
             words(&link.next)
         )

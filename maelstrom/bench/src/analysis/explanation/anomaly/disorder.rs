@@ -98,7 +98,7 @@ fn tell_dispute<'a>(case: &'a Case<'a>, found: &'a Contradiction) -> Option<Anom
     });
     let [x, y] = [(x, parting[0]), (y, parting[1])].map(|(list, at)| excerpt(list, Some(at)));
     let events = [(first, &x, Tone::Holds), (second, &y, Tone::Wrong)].map(|(read, list, tone)| {
-        let did = case.deed(read, &format!("read {list} in key {name}"), " on ");
+        let did = case.deed(read, &format!("read [{list}] from key {name}"), " on ");
         draft.operation(read, read.time, tone, [format!("read {list}"), did + "."])
     });
     draft.clash(events[0], events[1]);
@@ -106,12 +106,16 @@ fn tell_dispute<'a>(case: &'a Case<'a>, found: &'a Contradiction) -> Option<Anom
     let [a, b] = [first, second].map(|read| case.node(read));
     let lost = parting[0].words();
     let claim = match (is_lost, is_known) {
-        (false, true) => format!("{a} has the list of key {name} as {x}, and {b} as {y}"),
-        (false, false) => format!("{a} read the list of key {name} as {x}, and {b} as {y}"),
+        (false, true) => format!("{a} returned [{x}] for key {name}, but {b} returned [{y}]"),
+        (false, false) => format!("{a} read [{x}] from key {name}, but {b} read [{y}]"),
         (true, true) => {
-            format!("key {name} lost the {lost} ({x} on {a}, later {y} on {b})")
+            format!(
+                "key {name} lost element {lost} ({a} returned [{x}], and later {b} returned [{y}])"
+            )
         }
-        (true, false) => format!("key {name} lost the {lost}: {a} read {x}, and {b} {y} later"),
+        (true, false) => {
+            format!("key {name} lost element {lost} ({a} read [{x}], and later {b} read [{y}])")
+        }
     };
     Some(Anomaly {
         symptoms: unaware.into_iter().chain(disordered).collect(),

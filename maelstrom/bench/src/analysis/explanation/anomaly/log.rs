@@ -71,7 +71,7 @@ fn tell_same_offset<'a>(case: &'a Case<'a>, key: &'a Value, pair: [&View<'a>; 2]
         draft.operation(send.operation, send.operation.time, Tone::Wrong, words)
     });
     draft.clash(a, b);
-    let (gave, key) = (case.who(&sends, ["gave", "got"]), key.words());
+    let (gave, key) = (case.who(&sends, ["assigned", "got"]), key.words());
     let claim = format!("{gave} offset {offset} of key {key} twice");
     Anomaly {
         symptoms: vec![Symptom::Unaware(unaware)],
@@ -301,13 +301,13 @@ impl<'a> Subject<'a> {
                 let had = sent(["had acknowledged it", "had it acknowledged"]);
                 (
                     format!("no poll returned {message}"),
-                    format!("{had} at offset {offsets}, and polls got further"),
+                    format!("{had} at offset {offsets}, and polls returned later offsets"),
                 )
             }
             "unreached" => {
                 let first = found.values.first().map(Value::words).unwrap_or_default();
-                let has_no = polled(["has no", "never polled"]);
-                let cause = "it was acknowledged, and other polls return it".to_owned();
+                let has_no = polled(["never returned", "never polled"]);
+                let cause = "it was acknowledged, and other polls returned it".to_owned();
                 (format!("{has_no} message {first} of key {key}"), cause)
             }
             "unseen" => {
@@ -320,27 +320,33 @@ impl<'a> Subject<'a> {
                 (format!("no poll returned {message}"), cause)
             }
             CLASH => {
-                let gave = sent(["gave", "got"]);
+                let gave = sent(["assigned", "got"]);
                 let claim = format!("{gave} offset {offsets} of key {key} more than once");
                 (claim, format!("messages {messages}"))
             }
             "duplicate" => (format!("{message} has several offsets"), offsets),
             "poll-skip" | "int-poll-skip" => {
-                let left_out = polled(["left out", "missed"]);
+                let left_out = polled(["skipped", "missed"]);
                 let claim = format!("{left_out} messages of key {key} in a poll");
                 (claim, format!("the gap is next to messages {messages}"))
             }
             "nonmonotonic-poll" | "int-nonmonotonic-poll" => {
                 let cause = format!("a client polled messages {messages} in this order");
-                (format!("{} in key {key}", polled(["went back"; 2])), cause)
+                (
+                    format!(
+                        "{} messages of key {key} out of order",
+                        polled(["returned", "polled"])
+                    ),
+                    cause,
+                )
             }
             "nonmonotonic-send" | "int-nonmonotonic-send" => {
                 let cause = format!("a client sent messages {messages} in this order");
-                let gave = sent(["gave", "got"]);
-                (format!("{gave} offsets of key {key} that went back"), cause)
+                let gave = sent(["assigned", "got"]);
+                (format!("{gave} decreasing offsets for key {key}"), cause)
             }
             _ => {
-                let cause = "its send had been refused, or was not over".to_owned();
+                let cause = "its send had failed, or had not begun".to_owned();
                 (
                     format!("{} {message}", polled(["returned", "polled"])),
                     cause,

@@ -57,11 +57,11 @@ fn example<'a>(
     let wrong = draft.tell(read, Tone::Wrong);
     draft.clash(holds, wrong);
     let detail = match (case.answer(add), case.known_node(add)) {
-        (None, _) => "another read had shown it".to_owned(),
+        (None, _) => "another read had returned it".to_owned(),
         (_, Some(node)) => format!("{node} had acknowledged it"),
         (_, None) => "it had been acknowledged".to_owned(),
     };
-    let lacks = case.who(&[read], ["does not show", "did not read"]);
+    let lacks = case.who(&[read], ["did not return", "did not read"]);
     Some(Anomaly {
         detail: Some(detail),
         symptoms: vec![Symptom::Missing(Missing { element, add, read })],

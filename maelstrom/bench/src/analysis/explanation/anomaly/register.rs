@@ -178,7 +178,7 @@ impl<'a> Register<'a> {
             claim: self.had("had", "found"),
             holds: refused,
             detail: Some(match refused {
-                Some(_) => "the only operation that sets it was refused",
+                Some(_) => "the only operation that wrote it had failed",
                 None => "no client had written it",
             }),
             ..Plot::default()
@@ -225,7 +225,7 @@ impl<'a> Register<'a> {
         let was = newer.used.set.map_or("read", |_| "written");
         let (still_had, new) = (self.had("still had", "still found"), newer.shows()?.words());
         Some(Plot {
-            claim: format!("{still_had}, {after} after {new} had been {was}"),
+            claim: format!("{still_had}, {after} after value {new} had been {was}"),
             before: Vec::from_iter(self.setters(value).max_by_key(|call| call.answered())),
             holds: Some(newer),
             newer: Some(newer),
@@ -248,7 +248,7 @@ impl<'a> Register<'a> {
         let writer = setters.max_by_key(|call| (node(call) == node(&self.stuck), call.answered()));
         let (had, at, current) = (self.had("had", "found"), node(other), current.words());
         (are_reads && self.proof.len() == 2).then(|| Plot {
-            claim: format!("{had}, and {at} {current} at the same time"),
+            claim: format!("{had}, while {at} had value {current}"),
             before: Vec::from_iter(writer),
             holds: Some(other),
             newer: writer,
@@ -265,7 +265,7 @@ impl<'a> Register<'a> {
         Plot {
             claim: self.had("had", "found"),
             before,
-            detail: Some("no order of the operations on the key explains it"),
+            detail: Some("no order of the operations on that key explains it"),
             ..Plot::default()
         }
     }
@@ -275,7 +275,12 @@ impl<'a> Register<'a> {
         let found = excerpt(self.stuck.used.found.unwrap_or(&Value::Nil), None);
         let stuck = self.stuck.invocation;
         let had = self.case.who(&[stuck], [of_node, of_client]);
-        format!("{had} {found} in key {}", self.key.words())
+        let found = if found == "nothing" {
+            "no value".to_owned()
+        } else {
+            format!("value {found}")
+        };
+        format!("{had} {found} for key {}", self.key.words())
     }
 }
 
@@ -287,7 +292,7 @@ pub(super) fn replaced(case: &Case<'_>, key: &Value, value: &Value, by: &[&Opera
     let was_empty = "which was empty for each of them";
     match (old == "nothing", is_one) {
         (true, _) => format!("{} key {key}, {was_empty}", did("both set")),
-        (false, true) => format!("{} the {old} in key {key} twice", did("replaced")),
-        (false, false) => format!("{} the {old} in key {key}", did("both replaced")),
+        (false, true) => format!("{} value {old} of key {key} twice", did("overwrote")),
+        (false, false) => format!("{} value {old} of key {key}", did("both overwrote")),
     }
 }

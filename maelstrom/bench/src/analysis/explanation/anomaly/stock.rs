@@ -25,7 +25,7 @@ pub(super) fn find<'a>(case: &'a Case<'a>) -> Option<Anomaly<'a>> {
             continue;
         };
         let left = match stock {
-            ..0 => format!("{} more than there were", -stock),
+            ..0 => format!("oversold by {}", -stock),
             stock => format!("{stock} left"),
         };
         let (node, pieces) = (case.node(operation), movement.change.abs());
@@ -36,7 +36,7 @@ pub(super) fn find<'a>(case: &'a Case<'a>) -> Option<Anomaly<'a>> {
             ],
             None => [
                 format!("+{pieces}: {stock}"),
-                format!("{node} got {pieces} of {product}: {left}."),
+                format!("{node} restocked {pieces} of {product}: {left}."),
             ],
         };
         let tone = if stock < 0 { Tone::Wrong } else { Tone::Holds };
@@ -51,7 +51,7 @@ pub(super) fn find<'a>(case: &'a Case<'a>) -> Option<Anomaly<'a>> {
     let seller = case.node(second);
     let are_several = sellers.iter().any(|sale| case.node(sale) != seller);
     let took = are_several.then(|| case.who(&sellers, ["took orders for it"; 2]));
-    let claim = format!("{seller} sold {} more of {product} than there were", -stock);
+    let claim = format!("{seller} oversold product {product} by {}", -stock);
     Some(Anomaly {
         detail: took,
         symptoms: earlier

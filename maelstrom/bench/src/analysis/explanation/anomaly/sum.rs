@@ -6,6 +6,7 @@ use crate::explanation::Tone;
 use crate::explanation::case::{Case, amount};
 use crate::explanation::draft::Draft;
 use crate::history::{Kind, Operation};
+use crate::trace::FaultInterval;
 
 /// The most additions of a run that are all shown.
 const ADDS_MAX: usize = 4;
@@ -36,10 +37,16 @@ fn example<'a>(
     }
     let detail = first_impossible_read(case, wrong).map(|(read, limit)| {
         draft.tell(read, Tone::Wrong);
-        let counted = case.who(&[read], ["already counted", "had already read"]);
+        let counted = case.who(&[read], ["already returned", "had already read"]);
         let (value, at) = (&read.value, read.time.as_secs_f64());
         format!(
-            "{counted} {value} at {at:.3} s, when the additions so far could not go beyond {limit}"
+            "{counted} {value} at {at:.3} s, when the additions so far could only reach {limit}"
+        )
+    });
+    let kill = last_kill_after_an_add(case).map(|(kill, node)| {
+        format!(
+            "{node} was killed at {:.3} s, after it had acknowledged an addition",
+            kill.from.as_secs_f64()
         )
     });
     let right = analysis.final_reads.iter().rev().find(|read| {
@@ -54,21 +61,42 @@ fn example<'a>(
     let certain = analysis.certain;
     let sum = match analysis.uncertain_count {
         0 => format!("instead of {certain}"),
-        1 => format!("although {certain} were acknowledged, and one addition is uncertain"),
+        1 => format!(
+            "although the acknowledged additions sum to {certain} (1 more has an unknown outcome)"
+        ),
         count => {
-            format!("although {certain} were acknowledged, and {count} additions are uncertain")
+            format!(
+                "although the acknowledged additions sum to {certain} ({count} more have an unknown outcome)"
+            )
         }
     };
-    let counts = case.who(&[wrong], ["counts", "read"]);
+    let counts = case.who(&[wrong], ["returned", "read"]);
     Anomaly {
-        detail,
+        detail: detail.or(kill),
         symptoms: vec![Symptom::WrongSum { read: wrong }],
         ..Anomaly::new(
             "wrong-sum",
-            format!("{counts} {} in the end {sum}", wrong.value),
+            format!("{counts} a final value of {} {sum}", wrong.value),
             draft,
         )
     }
+}
+
+/// Returns the last kill of a node that had acknowledged an addition, with that node.
+fn last_kill_after_an_add<'a>(case: &'a Case<'a>) -> Option<(&'a FaultInterval, &'a str)> {
+    let kills = case
+        .faults
+        .iter()
+        .rev()
+        .filter(|fault| fault.name == "kill");
+    kills
+        .flat_map(|kill| kill.nodes.iter().map(move |node| (kill, node.as_str())))
+        .find(|(kill, node)| {
+            let mut earlier = case.history.clients().take_while(|op| op.time <= kill.from);
+            earlier.any(|op| {
+                op.kind == Kind::Ok && op.f == "add" && amount(op) != 0 && case.node(op) == *node
+            })
+        })
 }
 
 /// Returns the first read before the wrong one that exceeds all additions so far, or all subtractions, with that limit.

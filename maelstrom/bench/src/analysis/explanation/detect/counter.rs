@@ -11,7 +11,7 @@ use crate::explanation::access::Access;
 use crate::explanation::case::{Case, amount, time};
 use crate::explanation::cause::{Cause, Row};
 use crate::history::{Kind, Operation};
-use crate::trace::{EndpointRole, MessageRow, role};
+use crate::trace::{EndpointRole, MessageRow, role, scalars};
 
 /// A wrong read, and the additions of the run.
 struct Count<'a> {
@@ -105,8 +105,20 @@ impl Count<'_> {
             None => self.adds.iter().any(|add| self.may_lack(amount(add))),
         };
         can_cause
+            && self.may_hold_count(found.lost)
+            && self.may_hold_count(found.write)
             && (found.lost.node != found.write.node
                 || is_add(found.base, found.lost) && is_add(Some(found.read), found.write))
+    }
+
+    /// Returns whether a write may hold a count. Nodes also write random values to seq-kv, only to get a fresh read.
+    fn may_hold_count(&self, write: &Access) -> bool {
+        let most: i128 = self.adds.iter().map(|add| amount(add).abs()).sum();
+        scalars(&write.value).any(|value| {
+            value
+                .as_i64()
+                .is_some_and(|count| i128::from(count).abs() <= most)
+        })
     }
 
     fn overwrote_after_restart(&self) -> Option<Cause> {

@@ -286,12 +286,12 @@ mod tests {
         assert_eq!(
             told(r#""sum":3"#, 4),
             "n1 counts 4 in the end instead of 7: n1 had 4, received 3 from n0, and then counted 4 instead of 7, \
-             as if the greater sum contained the other one."
+             as if the larger sum included the smaller one."
         );
         assert_eq!(
             told(r#""sum":3"#, 3),
             "n1 counts 3 in the end instead of 7: n1 had 4, received 3 from n0, and then counted 3 instead of 7, \
-             as if what arrives last were always the newest and complete."
+             as if the last message to arrive were always the newest and complete."
         );
     }
 

@@ -1,6 +1,9 @@
 //! Causes of a wrong sum in the messages between nodes.
 
+use std::time::Duration;
+
 use crate::explanation::Tone;
+use crate::explanation::case::time;
 use crate::explanation::cause::{Merge, Row, Rule};
 use crate::explanation::draft::Draft;
 
@@ -22,8 +25,12 @@ pub(super) fn wrong_merge(draft: &mut Draft<'_>, merge: &Merge) -> String {
     }
     let message = &draft.case.table.rows[merge.message];
     let [from, to] = draft.case.table.ends(message);
+    let kill = draft
+        .case
+        .last_kill(from, Duration::ZERO, time(message.sent_us));
+    let restarted = if kill.is_some() { "the restarted " } else { "" };
     let text = format!(
-        "{to} had {before}, received {received} from {from}, and then counted {after} instead of {right}"
+        "{to} had {before}, received {received} from {restarted}{from}, and then counted {after} instead of {right}"
     );
     draft.message(
         message,
@@ -33,10 +40,12 @@ pub(super) fn wrong_merge(draft: &mut Draft<'_>, merge: &Merge) -> String {
     );
     let assumption = match (merge.rule, merge.by_node) {
         (None, _) => return text,
-        (Some(Rule::Greater), false) => "the greater sum contained the other one",
+        (Some(Rule::Greater), false) => "the larger sum included the smaller one",
         (Some(Rule::Greater), true) => "the count of a node could only grow",
         (Some(Rule::Add), _) => "it had counted none of that before",
-        (Some(Rule::Replace), _) => "what arrives last were always the newest and complete",
+        (Some(Rule::Replace), _) => {
+            "the last message to arrive were always the newest and complete"
+        }
     };
     format!("{text}, as if {assumption}")
 }

@@ -114,11 +114,13 @@ fn tell(anomaly: &mut Anomaly<'_>, cause: &Cause) -> String {
             let (answer, [from, _]) = (local_answer(draft, decision), table.ends(message));
             if let Some(at) = message.received_us {
                 let late = interval(time(at).saturating_sub(decision.answered));
-                format!("{answer}, and the message with {value} from {from} arrived {late} later")
+                format!(
+                    "{answer}, and the message with value {value} from {from} arrived {late} later"
+                )
             } else {
                 draft.culprit(message);
                 format!(
-                    "{answer}; {from} had sent it {value}, but {}",
+                    "{answer}; {from} had sent it value {value}, but {}",
                     table.fate(message)
                 )
             }
@@ -131,7 +133,7 @@ fn tell(anomaly: &mut Anomaly<'_>, cause: &Cause) -> String {
             let message = &table.rows[*message];
             draft.delivery(message, Tone::Past, &value.words(), &entry(key, value));
             let [from, to] = table.ends(message);
-            format!("a message from {from} had brought {value} back to {to}")
+            format!("a message from {from} had restored value {value} on {to}")
         }
         Cause::CrossedUpdates {
             key,
@@ -147,7 +149,9 @@ fn tell(anomaly: &mut Anomaly<'_>, cause: &Cause) -> String {
                     &entry(key, element),
                 );
             }
-            format!("{x} came to {a} first, and {y} to {b}, and each kept that order")
+            format!(
+                "{a} received element {x} first, {b} received element {y} first, and each kept its order"
+            )
         }
         Cause::Killed { kill, node } => {
             draft.fault(&case.faults[*kill], Some([node, node]));
@@ -174,9 +178,9 @@ fn tell(anomaly: &mut Anomaly<'_>, cause: &Cause) -> String {
             message,
             error,
         } => premature_error(draft, operation, message, error),
-        Cause::NoMessages => "the nodes sent each other no message".to_owned(),
+        Cause::NoMessages => "the nodes sent each other no messages".to_owned(),
         Cause::Interleaved { node } => format!("{node} handled both requests at the same time"),
-        Cause::ClockIds { unit } => format!("ids are the time in {unit}"),
+        Cause::ClockIds { unit } => format!("the ids are timestamps in {unit}"),
         Cause::SameIdSequence { start } => {
             format!(
                 "both nodes hand out the same sequence, which starts with {}",
@@ -215,7 +219,7 @@ fn tell(anomaly: &mut Anomaly<'_>, cause: &Cause) -> String {
 }
 
 fn entry(key: &Value, value: &Value) -> String {
-    format!("{value} for key {}", key.words())
+    format!("value {value} for key {}", key.words())
 }
 
 /// Adds the last messages that forwarded an operation to the node that decided it.

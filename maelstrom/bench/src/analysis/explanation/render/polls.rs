@@ -36,7 +36,7 @@ pub(super) fn out_of_order(draft: &Draft<'_>, poll: usize, order: PollOrder) -> 
     let order = match order {
         PollOrder::Descending => "in descending order of their offsets",
         PollOrder::AsStrings => "with their offsets sorted as strings, so that 10 comes before 2",
-        PollOrder::Other => "out of the order of their offsets",
+        PollOrder::Other => "out of offset order",
     };
     format!("{node} returned the messages of one poll {order}")
 }

@@ -88,11 +88,11 @@ pub(super) fn lost_update(
         _ => format!("{b} had read an older value from {service}"),
     };
     match (&lost.value, &write.value) {
-        _ if a == b => format!("{begin}, and its second write replaced its first"),
+        _ if a == b => format!("{begin}, and its second write overwrote its first"),
         (Some(first), Some(second)) => {
-            format!("{begin}, and {b} wrote {second} over the {first} of {a}")
+            format!("{begin}, {a} wrote {first}, and {b} overwrote that with {second}")
         }
-        _ => format!("{begin}, and {b} wrote its own state over that of {a}"),
+        _ => format!("{begin}, and {b} overwrote {a}'s write"),
     }
 }
 
@@ -107,7 +107,7 @@ pub(super) fn unchecked_write(
         tell(draft, write, Tone::Wrong),
     );
     format!(
-        "{} changed {expected} to {} with a plain write, when {} already held the {} of {}",
+        "{} changed {expected} to {} with a plain write, when {} already held value {} from {}",
         write.node,
         write.value_or("a new value"),
         write.service,
@@ -123,7 +123,7 @@ pub(super) fn ignored_refusal(draft: &mut Draft<'_>, operation: usize, refusal: 
     draft.tell_index(operation, Tone::Plain);
     draft.message(refusal, Tone::Wrong, "cas refused", format!("{text}."));
     format!(
-        "{text}, which acknowledged the {} all the same",
+        "{text}, which still acknowledged the {}",
         case.operation(operation).f
     )
 }
@@ -138,7 +138,7 @@ pub(super) fn overwrote_after_restart(
     draft.fault(&draft.case.faults[kill], Some([new.node; 2]));
     let (before, after) = (old.value_or("count"), new.value_or("a lower count"));
     format!(
-        "after a restart, {} wrote {after} over its own {before} in {}",
+        "after a restart, {} overwrote its own count of {before} with {after} in {}",
         new.node, new.service
     )
 }

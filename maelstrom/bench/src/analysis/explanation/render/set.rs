@@ -64,7 +64,7 @@ pub(super) fn tell(
             let [from, _] = table.ends(message);
             (
                 "lost",
-                format!("it received {set} from {from}, and had only the values of that set left"),
+                format!("it received {set} from {from}, and replaced its own set with it"),
             )
         }
         Cause::Discarded {
@@ -84,7 +84,7 @@ pub(super) fn tell(
                     )
                 }
             };
-            (if *was_shown { "lost" } else { "never showed" }, text)
+            (if *was_shown { "lost" } else { "never returned" }, text)
         }
         Cause::NotForwarded {
             way,
@@ -117,7 +117,7 @@ pub(super) fn tell(
             if let Some(fault) = draft.culprit(last)
                 && let Some(repair) = fault.repair.filter(|_| fault.to < read_at)
             {
-                let text = format!("the fault was over, and no node sent {value} to {node} again.");
+                let text = format!("the fault ended, and no node sent {value} to {node} again.");
                 let event = draft.event(fault.to, sender, text, Record::Fault(repair));
                 draft.note(
                     event,

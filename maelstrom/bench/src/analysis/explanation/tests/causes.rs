@@ -75,7 +75,7 @@ fn handlers_of_one_node_lose_an_update_unless_the_second_write_has_both() {
     let cause = |last| told(&GCounter, &adds([3, 4], "1"), &race("n0", ["0", "3", last])).cause;
     assert_eq!(
         cause("4").unwrap(),
-        "n0 read 0 from lin-kv twice, and its second write replaced its first"
+        "n0 read 0 from lin-kv twice, and its second write overwrote its first"
     );
     assert_eq!(cause("7"), None);
 }
@@ -226,7 +226,7 @@ fn lost_value_is_told_by_the_set_that_replaced_its_own() {
         );
         told(&GSet, &history, &messages).headline()
     };
-    let replaced = "n0 lost the value 7: it received a set without 7 from n1, and had only the values of that set left.";
+    let replaced = "n0 lost the value 7: it received a set without 7 from n1, and replaced its own set with it.";
     assert_eq!(explanation("ok read [7]", "[]"), replaced);
     assert_eq!(explanation("fail read nil", "[7]"), replaced);
     // Nothing shows that the node ever kept the value.

@@ -24,7 +24,7 @@ fn definite_error_for_a_forwarded_write_is_a_cause_unless_the_write_was_rejected
     );
     assert_eq!(
         cause("\n2 n0 n1 error \"code\": 11"),
-        "the only operation that sets it was refused"
+        "the only operation that wrote it had failed"
     );
 }
 

@@ -364,7 +364,7 @@ fn lost_message_of_a_log_is_a_gap_between_offsets() {
     let explanation = tell(&Kafka, history, &[]);
     assert_eq!(
         explanation.headline(),
-        "No poll returned message 6 of key k: n1 had acknowledged it at offset 1, and polls got further."
+        "No poll returned message 6 of key k: n1 had acknowledged it at offset 1, and polls returned later offsets."
     );
     let Picture::Grid(grid) = &explanation.picture else {
         panic!("a log is drawn as a grid");
@@ -559,7 +559,7 @@ fn lists_in_different_orders_are_no_cycle() {
     let explanation = tell(&TxnListAppend, history, &log);
     assert_eq!(
         explanation.cause.as_deref(),
-        Some("the nodes sent each other no message")
+        Some("the nodes sent each other no messages")
     );
 }
 

@@ -70,7 +70,10 @@ fn failed_statistics_are_distinguished_from_the_model() {
     let results = check("0 invoke cas [0 [1 2]]\n0 fail cas [0 [1 2]]", LinKv);
     assert_eq!(results.verdict(), Verdict::Invalid);
     let text = results.explanation().unwrap();
-    assert!(text.starts_with("workload: valid;"), "{text}");
+    assert!(
+        text.ends_with("workload: valid; its checker found no anomaly"),
+        "{text}"
+    );
     assert!(text.contains("stats: no cas ended ok"), "{text}");
 }
 

@@ -76,9 +76,7 @@ impl Analysis for EchoAnalysis {
         if count == 0 {
             return Vec::new();
         }
-        let mut lines = vec![format!(
-            "echoes that did not come back as they were sent: {count}"
-        )];
+        let mut lines = vec![format!("echoes that differ from their request: {count}")];
         lines.extend(self.mismatches.iter().take(EXPLAINED).map(|mismatch| {
             let Mismatch {
                 sent,

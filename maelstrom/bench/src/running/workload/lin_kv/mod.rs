@@ -54,7 +54,7 @@ impl Workload for LinKv {
             true => Ok(()),
             false => Err(format!(
                 "lin-kv needs a concurrency that is a multiple of twice the number of nodes: \
-                 {threads} is no multiple of {group} (try --concurrency 2n)"
+                 {threads} is not a multiple of {group} (try --concurrency 2n)"
             )),
         }
     }

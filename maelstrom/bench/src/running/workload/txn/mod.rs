@@ -34,7 +34,7 @@ impl Workload for TxnListAppend {
     }
 
     fn summary(&self) -> &str {
-        "transactions over lists, held to a consistency model"
+        "transactions over lists, checked against a consistency model"
     }
 
     fn protocol(&self) -> &str {
@@ -105,7 +105,7 @@ impl Workload for TxnRwRegister {
     }
 
     fn summary(&self) -> &str {
-        "transactions over registers, held to a consistency model"
+        "transactions over registers, checked against a consistency model"
     }
 
     fn protocol(&self) -> &str {

@@ -225,7 +225,7 @@ impl<'a> Search<'a> {
         let steps = trace.steps();
         if let Some(End::Differs(step)) = trace.end {
             let text = format!(
-                "the run differs when it is repeated: step {step} is no longer possible after {}. {WHY_RUNS_DIFFER}",
+                "the run is not deterministic: step {step} is no longer possible after {}. {WHY_RUNS_DIFFER}",
                 step::to_text(&steps)
             );
             return self.fail(steps, Box::new(text));

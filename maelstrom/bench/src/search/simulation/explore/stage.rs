@@ -99,7 +99,7 @@ impl Stage {
     }
 
     /// Whether the nodes run on by themselves, because the first step is still to come: until the time of warming up is over
-    /// and no message is on its way.
+    /// and no message is in flight.
     fn is_warming_up(&mut self) -> bool {
         if !self.is_warm && self.ledger.script.has_begun() {
             let begin = *self.steps_begin_at.get_or_insert(self.now + self.warm_up);

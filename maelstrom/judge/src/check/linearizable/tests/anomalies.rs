@@ -39,7 +39,7 @@ fn a_stale_read_is_caught() {
             The last to set it to 1 had been write 1 (process 0, 0.000–1.000 ms).
             Whatever the register held before, these operations cannot be ordered:
                 ├─┤      write 2  process 0, 2.000–3.000 ms
-                    ├─┤  read 1   process 1, 4.000–5.000 ms  <- no place
+                    ├─┤  read 1   process 1, 4.000–5.000 ms  <- impossible
         "#]],
     );
 }
@@ -71,7 +71,7 @@ fn a_lost_cas_is_caught() {
             The last to set it to 1 had been write 1 (process 0, 0.000–1.000 ms).
             Whatever the register held before, these operations cannot be ordered:
                 ├───┤    cas 1 to 2  process 1, 2.000–4.000 ms
-                  ├───┤  cas 1 to 3  process 2, 3.000–5.000 ms  <- no place
+                  ├───┤  cas 1 to 3  process 2, 3.000–5.000 ms  <- impossible
         "#]],
     );
 }
@@ -103,7 +103,7 @@ fn a_denied_write_that_took_effect_is_caught() {
             It would fit if a failed operation had taken effect: write 3 (process 1, 2.000–3.000 ms).
             These operations, the first on the key, cannot be ordered:
                 ├─┤      write 1  process 0, 0.000–1.000 ms
-                    ├─┤  read 3   process 0, 4.000–5.000 ms  <- no place
+                    ├─┤  read 3   process 0, 4.000–5.000 ms  <- impossible
         "#]],
     );
 }
@@ -145,7 +145,7 @@ fn a_write_without_an_answer_that_takes_effect_twice_is_caught() {
                 ├─┤              write 1  process 0, 0.000–1.000 ms
                     ├─┤          read 3   process 0, 4.000–5.000 ms
                         ├─┤      write 2  process 0, 6.000–7.000 ms
-                            ├─┤  read 3   process 0, 8.000–9.000 ms  <- no place
+                            ├─┤  read 3   process 0, 8.000–9.000 ms  <- impossible
               even if these took effect at any time, or not at all:
                 write 3  process 1, 2.000 ms, unanswered
         "#]],
@@ -191,7 +191,7 @@ fn a_split_brain_is_caught() {
             The last to set it to 2 had been write 2 (process 1, 1.000–3.000 ms).
             Whatever the register held before, these operations cannot be ordered:
                 ├───┤    read 1  process 0, 4.000–6.000 ms
-                  ├───┤  read 2  process 1, 5.000–7.000 ms  <- no place
+                  ├───┤  read 2  process 1, 5.000–7.000 ms  <- impossible
         "#]],
     );
 }
@@ -225,7 +225,7 @@ fn a_read_from_the_future_is_caught() {
             key 0 is not linearizable: read 1 (process 0, 0.000–1.000 ms) has no place: the register could only hold nil.
             Only later, at 2.000 ms, process 1 is the first to set it to 1: write 1.
             These operations, the first on the key, cannot be ordered:
-                ├─┤  read 1  process 0, 0.000–1.000 ms  <- no place
+                ├─┤  read 1  process 0, 0.000–1.000 ms  <- impossible
         "#]],
     );
 }
@@ -255,7 +255,7 @@ fn a_value_from_nowhere_is_caught() {
             No operation sets it to "1".
             These operations, the first on the key, cannot be ordered:
                 ├─┤      write 1   process 0, 0.000–1.000 ms
-                    ├─┤  read "1"  process 0, 3.000–4.000 ms  <- no place
+                    ├─┤  read "1"  process 0, 3.000–4.000 ms  <- impossible
         "#]],
     );
 }

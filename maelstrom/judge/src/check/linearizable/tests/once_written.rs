@@ -200,7 +200,7 @@ fn contradicting_values_are_shown() {
                 ├─┤              write 1     process 0, 0.000–1.000 ms
                     ├─┤          cas 1 to 2  process 0, 2.000–3.000 ms
                         ├─┤      write 3     process 0, 4.000–5.000 ms
-                            ├─┤  read 2      process 1, 6.000–7.000 ms  <- no place
+                            ├─┤  read 2      process 1, 6.000–7.000 ms  <- impossible
         "#]],
     );
     explained(
@@ -217,7 +217,7 @@ fn contradicting_values_are_shown() {
             No other operation sets these values, so these operations cannot be ordered:
                 ├─┤          write 1     process 0, 0.000–1.000 ms
                     ├─┤      cas 1 to 2  process 0, 2.000–3.000 ms
-                        ├─┤  read 1      process 1, 4.000–5.000 ms  <- no place
+                        ├─┤  read 1      process 1, 4.000–5.000 ms  <- impossible
         "#]],
     );
     explained(
@@ -229,7 +229,7 @@ fn contradicting_values_are_shown() {
             key 0 is not linearizable: read 1 (process 1, 2.000–3.000 ms) has no place.
             Only a failed operation would have set the value: write 1 (process 0, 0.000–1.000 ms).
             No other operation sets these values, so these operations cannot be ordered:
-                ├─┤  read 1  process 1, 2.000–3.000 ms  <- no place
+                ├─┤  read 1  process 1, 2.000–3.000 ms  <- impossible
         "#]],
     );
 }

@@ -77,7 +77,7 @@ fn poll(process: usize, key: usize, messages: impl Iterator<Item = String>) -> S
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::with_cases(64) })]
+    #![proptest_config(ProptestConfig { cases: 64, ..crate::check::tests::deterministic() })]
 
     #[test]
     fn a_correct_log_is_valid_wherever_its_offsets_are(acts in acts(), gap in 1usize..1 << 40) {

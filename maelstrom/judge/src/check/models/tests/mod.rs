@@ -274,7 +274,7 @@ fn explanation_names_the_operations_that_contradict_each_other() {
     let (text, operations) = explained("stack", "push 7; push 1; push 2; pop nil -> 1; push 8");
     assert_eq!(
         text,
-        "1 was taken out from below 2:\n  process 1: push 1 (from operation 2 to 3)\n  \
+        "1 was removed from below 2:\n  process 1: push 1 (from operation 2 to 3)\n  \
          process 2: push 2 (from operation 4 to 5)\n  process 3: pop 1 (from operation 6 to 7)"
     );
     assert_eq!(operations, [2, 4, 6]);

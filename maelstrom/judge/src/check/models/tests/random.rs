@@ -244,7 +244,7 @@ fn layers_of_a_set_decide_whether_there_is_an_order() {
                     .expect("the order explains every read");
             }
         }
-        // Without a read there is nothing to judge.
+        // Without a read there is nothing to check.
         (
             if is_read { quick.verdict } else { searched },
             searched,

@@ -180,7 +180,7 @@ fn internal<'h>(txns: &Transactions<'h>, txn: &Transaction<'h>, found: &mut Foun
             found.add(Anomaly::Internal, || {
                 let expected = key.expected();
                 let words = list_in_words(&expected);
-                let what = format_args!("after its own earlier steps it should have read {words}");
+                let what = format_args!("its own earlier steps require {words}");
                 let read = (mop, list_in_words(mop.value));
                 Finding::of_read(txns, txn, read, vec![("expected", expected)], what)
             });
@@ -238,7 +238,7 @@ fn dirty_updates(txns: &Transactions<'_>, key: Key, list: &ListKey<'_>, found: &
                 let key = txns.keys[key as usize];
                 let (failed, ok) = (failed.operation, txn.operation);
                 let words = format!(
-                    "to {key}, operation {} appended {}, and failed: {}\n\
+                    "in key {key}, operation {} appended {} and failed: {}\n\
                      operation {} appended {element} after it: {}",
                     failed.index,
                     list.elements[from],

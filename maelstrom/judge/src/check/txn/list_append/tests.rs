@@ -240,7 +240,7 @@ fn the_cycle_of_a_lost_update_is_only_named() {
         .explanation()
         .expect("an explanation");
     expect![[r#"
-        lost-update: several transactions replaced one and the same version
+        lost-update: several transactions overwrote the same version
           each of these read key x as nothing and then wrote it:
           read key x: nothing, append 1 to key x (operation 3)
           read key x: nothing, append 2 to key x (operation 4)

@@ -142,8 +142,8 @@ impl<'h> Versions<'h> {
             let (element, appends) = list.appended_twice?;
             let [first, second] = appends.map(|append| txns.all[append.node()].operation.index);
             Some(format!(
-                "{element} was appended to {key} more than once, by the operations {first} and {second}: the order of \
-                 transactions can only be read off lists whose elements are unique"
+                "{element} was appended to key {key} more than once, by operations {first} and {second}: the order of \
+ transactions can be inferred only if the elements of a list are unique"
             ))
         })
     }
@@ -168,7 +168,7 @@ impl<'h> Versions<'h> {
                 let read = list(mop.value).ok_or_else(|| {
                     let (index, key) = (txn.operation.index, txns.keys[mop.key as usize]);
                     format!(
-                        "operation {index} read {key} as {}, which is no list",
+                        "operation {index} read key {key} as {}, which is not a list",
                         mop.value
                     )
                 })?;
@@ -247,7 +247,7 @@ impl<'h> Versions<'h> {
         let (key, elements, place) = unexplained.next()?;
         let list = Value::vector(elements.to_vec());
         Some(format!(
-            "nobody appended {} to {key}, which was read as {list}",
+            "nobody appended {} to key {key}, which was read as {list}",
             elements[place]
         ))
     }

@@ -39,8 +39,8 @@ pub fn find(txns: &Transactions<'_>, found: &mut Found) -> Option<String> {
     let (txn, mop) = unwritten.first()?;
     let (key, index) = (txns.keys[mop.key as usize], txn.operation.index);
     Some(format!(
-        "{} of {reads} reads show a value that no transaction wrote, such as {} of key {key} in operation {index}; \
-         they prove nothing",
+        "{} of {reads} reads returned a value that no transaction wrote, such as value {} from key {key} in \
+         operation {index}; the isolation checker ignores these reads",
         unwritten.len(),
         mop.value,
     ))
@@ -56,9 +56,9 @@ fn foreign(
 ) {
     let writer = &txns.all[write.node()];
     let (anomaly, what) = if writer.is_failed() {
-        (Anomaly::G1a, "wrote that and failed")
+        (Anomaly::G1a, "wrote that value and failed")
     } else if !writer.mops[write.step()].is_external {
-        (Anomaly::G1b, "wrote that and then something else")
+        (Anomaly::G1b, "wrote that value and then overwrote it")
     } else {
         return;
     };
@@ -80,8 +80,7 @@ fn internal(txns: &Transactions<'_>, txn: &Transaction<'_>, found: &mut Found) {
         let expected = known.insert(mop.key, mop.value);
         if let Some(expected) = expected.filter(|value| mop.is_read && *value != mop.value) {
             found.add(Anomaly::Internal, || {
-                let what =
-                    format_args!("after its own earlier steps it should have read {expected}");
+                let what = format_args!("its own earlier steps require {expected}");
                 let more = vec![("expected", expected.clone())];
                 Finding::of_read(txns, txn, (mop, mop.value.words()), more, what)
             });

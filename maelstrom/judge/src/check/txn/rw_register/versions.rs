@@ -126,7 +126,7 @@ impl<'h> Versions<'h> {
                 .map(|writer| txns.all[writer.1.node()].operation.index.to_string())
                 .collect();
             Some(format!(
-                "{value}, which was read from {key}, was written to it by several transactions: \
+                "value {value} was read from key {key}, but several transactions wrote it: \
                  operations {}",
                 writers.join(", "),
             ))
@@ -162,13 +162,13 @@ fn finding(key: &Value, register: &Register<'_>, circle: &[&Value]) -> Finding {
         let (old, operations) = step.expect("each version of a circle follows another one");
         steps.push((*old, std::mem::replace(&mut new, old), *operations));
     }
-    let mut words = format!("the values of key {key} follow each other in a circle");
+    let mut words = format!("the versions of key {key} form a cycle, so they have no order");
     let mut operations = Vec::new();
     for (old, new, [a, b]) in steps.into_iter().skip_while(|step| step.1 != new) {
         words += &match a == b {
-            true => format!("\noperation {a} read {old} and then wrote {new}"),
+            true => format!("\noperation {a} read value {old} and then wrote value {new}"),
             false => format!(
-                "\noperation {a} had ended with {old} before operation {b} began with {new}"
+                "\noperation {a} ended with value {old} before operation {b} began and read value {new}"
             ),
         };
         operations.extend([a, b]);

@@ -139,6 +139,8 @@ prop_compose! {
 }
 
 proptest! {
+    #![proptest_config(ProptestConfig { cases: 256, ..crate::check::tests::deterministic() })]
+
     #[test]
     fn a_cycle_is_found_if_and_only_if_there_is_one(graph in small_graph()) {
         let found: Vec<Class> = cycles(&graph, &RealTime::default()).into_iter().map(|cycle| cycle.class).collect();

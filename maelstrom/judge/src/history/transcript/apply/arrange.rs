@@ -73,9 +73,9 @@ impl Transcript {
             }));
         }
         let others = match self.foreign.len() {
-            1 => format!("line {line} is no operation, and was passed over"),
+            1 => format!("line {line} is not an operation, and was skipped"),
             count => format!(
-                "{count} maps are no operations and were passed over, the first in line {line}"
+                "{count} maps are not operations and were skipped, the first in line {line}"
             ),
         };
         self.notes.push(others);

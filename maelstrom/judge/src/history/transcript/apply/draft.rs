@@ -201,10 +201,15 @@ impl Draft {
         let (name, content) = variant
             .and_then(|map| map.iter().next())
             .map_or((&operation, None), |(name, content)| (name, Some(content)));
-        let Some(name) = name
+        // Go writes the constants of an enumeration as numbers.
+        let number = name
+            .as_int()
+            .filter(|_| is_named)
+            .map(|number| number.to_string());
+        let text = name
             .as_name()
-            .map(|name| name.trim().trim_start_matches(':'))
-        else {
+            .map(|name| name.trim().trim_start_matches(':'));
+        let Some(name) = text.or(number.as_deref()) else {
             return;
         };
         let meaning = to.dialect.operation(name);

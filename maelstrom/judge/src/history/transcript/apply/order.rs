@@ -70,8 +70,7 @@ impl Transcript {
         }
         let clients = self.entries.iter_mut().filter(|it| it.client().is_some());
         clients.for_each(|entry| entry.process = own_client(entry.number as usize / 2));
-        let note =
-            "operations of one client overlap, so each was taken for that of a client of its own";
+        let note = "operations of one client overlap, so each was given a client of its own";
         self.notes.push(note.to_owned());
     }
 

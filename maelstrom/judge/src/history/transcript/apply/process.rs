@@ -74,7 +74,7 @@ impl Transcript {
             entry.process = client(number);
         }
         self.notes.extend(other.map(|name| {
-            format!("process {name} is no number as the others are, so it was taken for one that injects faults")
+            format!("process {name} is not a number like the others, so it was read as the nemesis")
         }));
         Ok(())
     }
@@ -110,7 +110,7 @@ impl Transcript {
             }
             let why = || {
                 let why = format!(
-                    ":process must be an integer from 0 on, a name or :nemesis, not {number}"
+                    ":process must be a non-negative integer, a name or :nemesis, not {number}"
                 );
                 at_line(entry.line, why)
             };

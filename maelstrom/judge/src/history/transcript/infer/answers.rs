@@ -84,6 +84,16 @@ impl Answers {
         self.has_success = true;
     }
 
+    /// Returns whether some answer is a word for success, such as `OK`.
+    pub fn has_yes(&self) -> bool {
+        self.has_yes
+    }
+
+    /// Notes that other operations are told when they succeed, so that `nil` may be a refusal.
+    pub fn expect_confirmation(&mut self) {
+        self.has_success = true;
+    }
+
     /// Notes an answer.
     pub fn add(&mut self, answer: Cell, transcript: &Transcript) {
         let answer = answer.or(Cell::NIL);

@@ -48,7 +48,7 @@ impl Transcript {
         }
         let are_apart = are_apart(&self.entries);
         if !is_open {
-            let note = "the entries were taken in the order of their indices; if their times tell the order, say --field \
+            let note = "the entries were taken in the order of their indices; if their times give the order, say --field \
                         ignore=index";
             self.notes.extend(are_apart.then(|| note.to_owned()));
         } else if self.times_break_operations() {

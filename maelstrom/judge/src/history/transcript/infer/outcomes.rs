@@ -157,10 +157,13 @@ impl Transcript {
             }
         }
         for (name, function) in blank {
+            // A compare-and-set can be refused, so where others get a status, `nil` does not show that it succeeded.
+            let may_be_refused = is_swap(self.cells.named(function));
             if let Some(status) = statuses
                 .get_mut(&name)
-                .filter(|it| it.functions.contains(&function))
+                .filter(|it| may_be_refused || it.functions.contains(&function))
             {
+                status.functions.insert(function);
                 status.answers.add(Cell::NIL, self);
             }
         }

@@ -146,7 +146,7 @@ impl Transcript {
             .named(self.unknown_fields().into_iter().find(is_time)?);
         let [time, ignore] = ["time", "ignore"].map(|meaning| option("field", meaning, name));
         Some(format!(
-            "the file lists its operations one after the other, and {name:?} may tell that they overlapped. If it is the \
+            "the file lists its operations one after the other, and {name:?} may show that they overlapped. If it is the \
              time, say {time}; if not, {ignore}"
         ))
     }

@@ -229,7 +229,7 @@ pub(super) fn refused(found: &mut Findings, record: &Record<'_>) {
         refusal.is_some() && record.executed.contains_key(job.id)
     });
     let examples = refused.map(|job| {
-        let text = format!("job {} was refused, and run all the same", job.id);
+        let text = format!("job {} was refused, but ran anyway", job.id);
         example_at(job.invocation, &text)
     });
     MEANINGS.add(found, "refused-but-run", examples.collect());
@@ -240,7 +240,7 @@ pub(super) fn unanswered(found: &mut Findings, history: &History) {
     let asked = history.pairs().filter(|(op, _)| op.f == "executed");
     let examples = findings::unanswered(asked).map(|question| {
         let node = text(&question.value, "node");
-        let text = format!("{node} did not say what it has executed");
+        let text = format!("{node} did not report which jobs it ran");
         example_at(question, &text)
     });
     MEANINGS.add(found, "no-final-answer", examples.collect());

@@ -83,7 +83,7 @@ pub(super) fn check(history: &History, settings: &Settings) -> JobsAnalysis {
     let answered_slowdowns = sorted(&mut answered.iter().copied());
     let untested = (!confirmed).then(|| {
         format!(
-            "{} jobs were answered, and of none did its worker confirm at the end that it ran, so \
+            "{} jobs were answered, but no worker confirmed running any of them, so \
              nothing was tested",
             answered_slowdowns.len()
         )

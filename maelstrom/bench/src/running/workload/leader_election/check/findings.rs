@@ -115,7 +115,10 @@ pub(super) fn disagreement(findings: &mut Findings, history: &History, replies: 
             let end = history.completion(op);
             let error = end.and_then(|end| end.error.as_deref());
             let error = error.map_or("no answer".to_owned(), Value::words);
-            examples.push(example_at(op, &format!("{node} named no leader: {error}")));
+            examples.push(example_at(
+                op,
+                &format!("{node} reported no leader: {error}"),
+            ));
         }
     }
     let mut named: BTreeMap<&str, Vec<&Reply<'_>>> = BTreeMap::new();

@@ -67,7 +67,7 @@ pub(super) fn check(history: &History, settings: &Settings) -> LeaderElectionAna
     findings::terms_that_went_back(&mut found, &replies);
     findings::disagreement(&mut found, history, &replies);
     // Without a leader there cannot be two.
-    let untested = "no node ever answered that it leads, so nothing was tested";
+    let untested = "no node ever reported itself as the leader, so nothing was tested";
     let untested = tenures.is_empty().then(|| untested.to_owned());
     let mut judged = LeaderElectionAnalysis {
         report: Report::new(&found, untested, vec![chart(&tenures)]),

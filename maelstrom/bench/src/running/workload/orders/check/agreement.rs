@@ -59,7 +59,7 @@ fn unanswered(found: &mut Findings, history: &History) {
         let (f, value) = (&question.f, &question.value);
         let [node, order, product] = ["node", "order", "product"].map(|name| text(value, name));
         // It is about an order or a product.
-        let text = format!("{node} did not answer the question for {f} of {order}{product}");
+        let text = format!("{node} did not answer the final {f} request for {order}{product}");
         example_at(question, &text)
     });
     MEANINGS.add(found, "no-final-answer", examples.collect());
@@ -92,7 +92,7 @@ fn difference(what: &str, finals: &[&Reading<'_>]) -> Example {
         let fields = ["stock", "orders", "sold"].into_iter();
         let fields = fields.filter_map(|name| Some(format!("{} {name}", answer.get(name)?)));
         let fields: Vec<String> = fields.collect();
-        format!("{} said {}", reading.node(), fields.join(", "))
+        format!("{} reported {}", reading.node(), fields.join(", "))
     });
     let answers: Vec<String> = answers.collect();
     let operations = finals.iter().map(|reading| reading.completion.index);
@@ -105,7 +105,7 @@ fn difference(what: &str, finals: &[&Reading<'_>]) -> Example {
 fn status_of(answer: &Operation) -> String {
     let (node, status) = (text(&answer.value, "node"), status(answer));
     match text(&answer.value, "payment") {
-        "" => format!("{node} said {status}"),
-        payment => format!("{node} said {status} by {payment}"),
+        "" => format!("{node} reported {status}"),
+        payment => format!("{node} reported {status} by {payment}"),
     }
 }

@@ -58,7 +58,7 @@ impl Contradictions {
     ) {
         let shown = answers.map(|answer| {
             let (node, status) = (text(&answer.value, "node"), status(answer));
-            format!("{node} said {status}, {}", place(answer))
+            format!("{node} reported {status}, {}", place(answer))
         });
         let example = Example::new(explain(shown), answers.map(|answer| answer.index));
         self.0.entry(anomaly).or_default().push(example);
@@ -83,7 +83,7 @@ impl Contradictions {
             let decision = first.decision.name();
             self.add("phantom", [first.completion], |[a]| {
                 format!(
-                    "order {id} is {decision} ({a}), but no request for it can have had an effect by then"
+                    "order {id} is {decision} ({a}), but no request for it could have taken effect by then"
                 )
             });
         }
@@ -129,8 +129,7 @@ impl Contradictions {
             if !about.may_pay(payment, answer.index) {
                 self.add("phantom", [answer], |[a]| {
                     format!(
-                        "order {id} was paid by {payment} ({a}), but no such payment of it can have \
-                         had an effect by then"
+                        "order {id} was paid by {payment} ({a}), but no such payment of it could have taken effect by then"
                     )
                 });
             }

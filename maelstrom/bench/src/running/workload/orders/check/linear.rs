@@ -246,7 +246,7 @@ pub(super) fn orders(found: &mut Findings, ledger: &Ledger<'_>) {
         {
             let (node, status) = (text(&answer.value, "node"), status(answer));
             let text = format!(
-                "no order of the operations on order {id} explains that {node} said {status}"
+                "no order of the operations on order {id} explains that {node} reported {status}"
             );
             examples.push(example_at(answer, &text));
         }

@@ -136,9 +136,9 @@ pub(super) fn impossible(
     let (moves, stock) = (movements.get(product), reading.number("stock"));
     let (least, most) = moves.map_or((0, 0), |moves| moves.bounds(reading));
     let range = match (least == most, least > most) {
-        (true, _) => format!("it must have {least}"),
-        (false, false) => format!("it must have between {least} and {most}"),
-        (false, true) => "no stock at all is possible".to_owned(),
+        (true, _) => format!("it must be {least}"),
+        (false, false) => format!("it must be between {least} and {most}"),
+        (false, true) => "no value is possible".to_owned(),
     };
     (!(least..=most).contains(&stock)).then_some((stock, range, (least, most)))
 }

@@ -21,11 +21,11 @@ pub(super) fn stock(
                 continue;
             };
             let (node, place) = (reading.node(), place(reading.completion));
-            let said = format!("{node} said that {product} has {stock}, but {range}");
+            let said = format!("{node} reported a stock of {stock} for {product}, but {range}");
             let (anomaly, text) = match reading.invocation.is_final() {
                 true => {
                     let (anomaly, guess) = explain(ledger, product, stock, bounds);
-                    (anomaly, format!("in the end {said}: {guess} ({place})"))
+                    (anomaly, format!("at the end {said}: {guess} ({place})"))
                 }
                 false => ("stock-out-of-bounds", format!("{said} ({place})")),
             };
@@ -61,7 +61,7 @@ fn explain(
         return match twice {
             Some((id, _)) => (
                 "counted-twice",
-                format!("{surplus} too many, as much as the repeated restock {id}"),
+                format!("{surplus} too many, which equals the repeated restock {id}"),
             ),
             None => ("leak", format!("{surplus} too many")),
         };
@@ -80,11 +80,11 @@ fn explain(
     match (lost, twice) {
         (Some((id, _)), _) => (
             "lost-restock",
-            format!("{deficit} too few, as much as the acknowledged restock {id}"),
+            format!("{deficit} too few, which equals the acknowledged restock {id}"),
         ),
         (None, Some((id, _))) => (
             "counted-twice",
-            format!("{deficit} too few, as much as the repeated order {id}"),
+            format!("{deficit} too few, which equals the repeated order {id}"),
         ),
         (None, None) => ("leak", format!("{deficit} too few")),
     }
@@ -106,10 +106,14 @@ pub(super) fn statistics(
                 let count = reading.number(name);
                 if !(least..=most).contains(&count) {
                     let (node, place) = (reading.node(), place(reading.completion));
+                    let expected = if least == most {
+                        least.to_string()
+                    } else {
+                        format!("between {least} and {most}")
+                    };
                     examples.push(Example::new(
                         format!(
-                            "in the end {node} counted {count} {name} of {product}, but there were \
-                             between {least} and {most} ({place})"
+                            "at the end {node} counted {count} {name} of {product}, but there were {expected} ({place})"
                         ),
                         [reading.invocation.index, reading.completion.index],
                     ));

@@ -89,7 +89,7 @@ pub(super) fn oversold(
         );
         if sold > had && !examples.contains_key(product) {
             let mut text = format!(
-                "{product} had been restocked with {had} pieces at most when {sold} were sold: {}",
+                "{product} had been restocked with at most {had} units when {sold} were sold: {}",
                 accepted(id, order, product)
             );
             let mut operations = vec![at];
@@ -139,12 +139,12 @@ pub(super) fn unjustified_rejections(
         if !order.lines.is_empty() && order.lines.iter().all(|line| least(line) >= line.quantity) {
             let lines = order.lines.iter().map(|line| {
                 let (Line { product, quantity }, least) = (line, least(line));
-                format!("{quantity} of {product}, of which at least {least} were there")
+                format!("{quantity} of {product} (at least {least} in stock)")
             });
             let lines = lines.collect::<Vec<_>>().join(" and ");
             let place = place(rejection.completion);
             examples.push(Example::new(
-                format!("order {id} asked for {lines} all the time, and was rejected ({place})"),
+                format!("order {id} was rejected, although there was always enough stock for {lines} ({place})"),
                 [begin, end],
             ));
         }
