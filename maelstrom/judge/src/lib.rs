@@ -1,4 +1,4 @@
-//! The judge: from a history of concurrent operations to a verdict.
+//! The checkers: from a history of concurrent operations to a verdict.
 //!
 //! A [`history`] holds what clients asked and what they were answered. The [`check`]ers decide whether a
 //! correct system could have answered so, and name the operations that prove it if not. They know neither
@@ -37,15 +37,16 @@
 //!
 //! # Files
 //!
-//! [`history::read_file`] reads histories of Jepsen and others, in EDN or JSON. [`check::models`] judges them by
+//! [`history::read_file`] reads histories of Jepsen and others, in EDN or JSON. [`check::models`] checks them by
 //! the name of a model, such as `register`, `queue` or `list-append`, as `eddy check` does. Each checker is also a
 //! function of its own, which returns what it found in detail.
 //!
-//! Values are [`edn`], because upstream's files are.
+//! Values are [`edn`], because Maelstrom's files are.
 
 pub mod chart;
 pub mod check;
 pub mod edn;
+mod external;
 pub mod history;
 #[doc(hidden)]
 pub mod notation;

@@ -197,11 +197,11 @@ impl Analysis for CounterAnalysis {
                 false => format!("{lo} to {hi}"),
             });
         let more = if acceptable.len() > EXPLAINED {
-            ", …"
+            " or …"
         } else {
             ""
         };
-        let shown = shown.collect::<Vec<_>>().join(", ");
+        let shown = shown.collect::<Vec<_>>().join(" or ");
         let wrong = indented(self.errors.iter().map(describe), EXPLAINED);
         Some(format!(
             "a final read must return {shown}{more}, because {adds}. These did not:{wrong}"
@@ -255,8 +255,8 @@ mod tests {
         );
         assert_eq!(
             analysis.explanation().unwrap(),
-            "the certain adds sum up to 5, uncertain adds: 1; a final read may show 5, 8, but\n  \
-             6 was read by process 0 at 0.090 s (operation 9)"
+            "a final read must return 5 or 8, because the acknowledged adds sum to 5, and 1 add has an unknown \
+             outcome. These did not:\n  process 0 at 0.090 s (operation 9) read 6"
         );
         let valid = final_read("5").to_edn();
         assert_eq!(valid.get("errors"), Some(&Value::Nil));

@@ -11,7 +11,6 @@ pub mod exceptions;
 pub mod findings;
 pub mod linearizable;
 pub mod log;
-pub mod models;
 mod numbers;
 pub mod object;
 pub mod references;
@@ -29,6 +28,7 @@ use crate::chart::Chart;
 use crate::edn::Value;
 use crate::history::{History, NotWellFormed};
 
+pub use crate::external::models;
 pub use availability::Availability;
 pub use contradiction::{Contradiction, Flaw};
 pub use references::cite;

@@ -167,7 +167,7 @@ mod tests {
             invalid
                 .explanation()
                 .unwrap()
-                .starts_with("no cas ended ok (fail: 0, info: 1)")
+                .starts_with("no cas succeeded (fail: 0, info: 1)")
         );
 
         let valid = run("crash");

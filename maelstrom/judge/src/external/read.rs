@@ -4,8 +4,9 @@ use std::path::Path;
 
 use anyhow::Result;
 
-use super::{Dialect, History, Transcript};
+use super::reader::{Dialect, Transcript};
 use crate::edn::Notation;
+use crate::history::History;
 
 /// Reads a history from a file; see [`read_bytes`].
 ///

@@ -5,9 +5,7 @@
 
 mod keys;
 mod latencies;
-mod read;
 mod sharing;
-mod transcript;
 mod well_formed;
 mod write;
 
@@ -22,12 +20,11 @@ use std::time::Duration;
 use crate::edn::Value;
 use sharing::Recent;
 
-pub use latencies::{Latencies, quantile};
-pub use read::{read_bytes, read_edn, read_file, read_jsonl};
-pub(crate) use transcript::{
-    Answers, Besides, Choice, Entry, Field, Said, mentions_outcome, option, scoped_answer, spelling,
+pub use crate::external::read::{read_bytes, read_edn, read_file, read_jsonl};
+pub use crate::external::reader::{
+    Dialect, MAX_ENTRY_BYTES, MAX_TEXT_BYTES, Order, Transcript, read_text,
 };
-pub use transcript::{Dialect, MAX_ENTRY_BYTES, MAX_TEXT_BYTES, Order, Transcript, read_text};
+pub use latencies::{Latencies, quantile};
 pub use well_formed::NotWellFormed;
 
 /// The process that performed an operation.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::Value as Json;
 
-use super::case::{Case, time};
+use super::records::{Records, time};
 use crate::history::Operation;
 use crate::sort::Sort;
 use crate::trace::{EndpointRole, MessageTable, role};
@@ -24,13 +24,13 @@ pub(super) struct Access {
 
 impl Access {
     /// Returns whether the node of an operation made this access while it handled the operation.
-    pub fn is_of(&self, case: &Case<'_>, operation: &Operation) -> bool {
-        let (invocation, Some(done)) = case.whole(operation) else {
+    pub fn is_of(&self, records: &Records<'_>, operation: &Operation) -> bool {
+        let (invocation, Some(done)) = records.whole(operation) else {
             return false;
         };
-        let request = &case.table.rows[self.request];
+        let request = &records.table.rows[self.request];
         let is_then = (invocation.time..=done.time).contains(&time(request.sent_us));
-        is_then && case.table.ends(request)[0] == case.node(operation)
+        is_then && records.table.ends(request)[0] == records.node(operation)
     }
 }
 

@@ -1,11 +1,11 @@
 //! The causes that Eddy can name, as data.
 //!
 //! A cause refers to the records that show it: a `Row` of the message table, an operation by its index in the history,
-//! or a fault by its position in [`Case::faults`].
+//! or a fault by its position in [`Records::faults`].
 
 use std::time::Duration;
 
-use super::case::Case;
+use super::records::Records;
 use crate::edn::Value;
 use crate::net::{Fate, Intervention};
 
@@ -262,7 +262,7 @@ impl Cause {
     }
 
     /// Returns the change to the run that removes what it blames; `None` if it blames no fault or dropped message.
-    pub fn intervention(&self, case: &Case<'_>) -> Option<Intervention> {
+    pub fn intervention(&self, records: &Records<'_>) -> Option<Intervention> {
         let remove = |fault: &crate::trace::FaultInterval| match &*fault.name {
             // A kill acts at one moment, and other faults may go on while the node is down.
             "kill" | "pause" => Intervention::SuspendFaults(fault.from, fault.from),
@@ -272,10 +272,10 @@ impl Cause {
             ),
         };
         let deliver = |row: Row| {
-            let message = &case.table.rows[row];
+            let message = &records.table.rows[row];
             match message.fate? {
                 Fate::Partitioned | Fate::Lost => Some(Intervention::Deliver(message.id)),
-                Fate::ReceiverDown => case.culprit(message).map(remove),
+                Fate::ReceiverDown => records.culprit(message).map(remove),
                 Fate::Received | Fate::Duplicated => None,
             }
         };
@@ -289,12 +289,12 @@ impl Cause {
             | Cause::IsolatedAnswer {
                 partition: fault, ..
             }
-            | Cause::NeededFault { fault } => Some(remove(&case.faults[*fault])),
+            | Cause::NeededFault { fault } => Some(remove(&records.faults[*fault])),
             Cause::AdditionsDropped { message, .. }
             | Cause::MissedUpdate { message, .. }
             | Cause::NeededDrop { message } => deliver(*message),
             Cause::NeverResent { attempts, .. } => deliver(*attempts.last()?),
-            Cause::CountedTwice { first, .. } => deliver(case.table.rows[*first].answer?),
+            Cause::CountedTwice { first, .. } => deliver(records.table.rows[*first].answer?),
             _ => None,
         }
     }

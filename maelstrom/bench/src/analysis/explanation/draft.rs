@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use super::case::{Case, time};
 use super::phrases::{self, Subject};
+use super::records::{Records, time};
 use super::{EVENTS_MAX, Event, Explanation, Mark, Picture, Record, Shape, Timeline, Tone};
 use crate::history::Operation;
 use crate::sort::Sort;
@@ -12,7 +12,7 @@ use crate::trace::{FaultInterval, MessageRow};
 /// An explanation of nodes over time. Events may be added in any order.
 #[derive(Clone)]
 pub(super) struct Draft<'a> {
-    pub case: &'a Case<'a>,
+    pub records: &'a Records<'a>,
     pub subject: Subject<'a>,
     pub events: Vec<Event>,
     /// A grid or a cycle to show instead of the timeline. It refers to the events by their numbers.
@@ -21,9 +21,9 @@ pub(super) struct Draft<'a> {
 }
 
 impl<'a> Draft<'a> {
-    pub fn new(case: &'a Case<'_>) -> Draft<'a> {
+    pub fn new(records: &'a Records<'_>) -> Draft<'a> {
         Draft {
-            case,
+            records,
             subject: Subject::default(),
             events: Vec::new(),
             picture: None,
@@ -105,7 +105,7 @@ impl<'a> Draft<'a> {
         label: &str,
         text: String,
     ) -> usize {
-        let [from, to] = self.case.table.ends(message);
+        let [from, to] = self.records.table.ends(message);
         let (sent, received) = (time(message.sent_us), message.received_us.map(time));
         let (at, place) = received.map_or((sent, from), |at| (at, to));
         let event = self.event(at, place, text, Record::Message(message.id));
@@ -116,7 +116,7 @@ impl<'a> Draft<'a> {
 
     /// Adds a message between servers, with what it brought or should have brought.
     pub fn delivery(&mut self, message: &MessageRow, tone: Tone, label: &str, what: &str) -> usize {
-        let table = self.case.table;
+        let table = self.records.table;
         let [from, to] = table.ends(message);
         let text = match message.received_us {
             Some(_) => format!("{to} received {what} from {from}."),
@@ -132,12 +132,12 @@ impl<'a> Draft<'a> {
 
     /// Adds the operation with this index, as [`tell`](Draft::tell) does.
     pub fn tell_index(&mut self, index: usize, tone: Tone) -> usize {
-        self.tell(self.case.operation(index), tone)
+        self.tell(self.records.operation(index), tone)
     }
 
     /// Adds an operation at its node, in the words that all explanations have for it, unless it is an event already.
     pub fn tell(&mut self, operation: &Operation, tone: Tone) -> usize {
-        let (invocation, completion) = self.case.whole(operation);
+        let (invocation, completion) = self.records.whole(operation);
         let index = completion.unwrap_or(invocation).index;
         if let Some(event) = self
             .events
@@ -146,7 +146,7 @@ impl<'a> Draft<'a> {
         {
             return event;
         }
-        let (at, words) = phrases::told(self.case, operation, self.subject);
+        let (at, words) = phrases::told(self.records, operation, self.subject);
         self.operation(operation, at, tone, words)
     }
 
@@ -158,8 +158,8 @@ impl<'a> Draft<'a> {
         tone: Tone,
         [label, text]: [String; 2],
     ) -> usize {
-        let (invocation, completion) = self.case.whole(operation);
-        let (client, node) = (self.case.client(operation), self.case.node(operation));
+        let (invocation, completion) = self.records.whole(operation);
+        let (client, node) = (self.records.client(operation), self.records.node(operation));
         let record = Record::Operation(completion.unwrap_or(invocation).index);
         let event = self.event(at, &node, text, record);
         self.mark(
@@ -211,8 +211,8 @@ impl<'a> Draft<'a> {
 
     /// Adds the fault that dropped a message, and returns it.
     pub fn culprit(&mut self, message: &MessageRow) -> Option<&'a FaultInterval> {
-        let fault = self.case.culprit(message)?;
-        self.fault(fault, Some(self.case.table.ends(message)));
+        let fault = self.records.culprit(message)?;
+        self.fault(fault, Some(self.records.table.ends(message)));
         Some(fault)
     }
 
@@ -224,16 +224,16 @@ impl<'a> Draft<'a> {
     /// Adds the messages between servers up to the last operation, if all those of the run fit into the explanation: then
     /// their order usually matters.
     fn add_messages(&mut self) {
-        let case = self.case;
+        let records = self.records;
         let told: Vec<Record> = self.events.iter().map(|event| event.record).collect();
         let ends = told.iter().filter_map(|record| match record {
-            Record::Operation(index) => Some(case.history.get(*index)?.time),
+            Record::Operation(index) => Some(records.history.get(*index)?.time),
             Record::Message(_) | Record::Fault(_) => None,
         });
         let end = ends.max().unwrap_or_default();
-        let messages = case.table.rows.iter().filter(|row| {
+        let messages = records.table.rows.iter().filter(|row| {
             let is_told = told.contains(&Record::Message(row.id));
-            case.table.is_between_servers(row) && !is_told && row.sent_us >= 0
+            records.table.is_between_servers(row) && !is_told && row.sent_us >= 0
         });
         let room = EVENTS_MAX.saturating_sub(told.len());
         let mut messages: Vec<&MessageRow> = messages.take(room + 1).collect();
@@ -241,7 +241,7 @@ impl<'a> Draft<'a> {
             messages.clear();
         }
         for message in messages.iter().filter(|row| time(row.sent_us) <= end) {
-            let kind = &*case.table.kinds[message.kind];
+            let kind = &*records.table.kinds[message.kind];
             let kind = if kind.is_empty() { "a message" } else { kind };
             let is_dropped = message.received_us.is_none() && message.fate.is_some();
             let tone = if is_dropped { Tone::Wrong } else { Tone::Plain };
@@ -254,13 +254,13 @@ impl<'a> Draft<'a> {
         if self.picture.is_none() {
             self.add_messages();
         }
-        let case = self.case;
+        let records = self.records;
         let mut picture = self.picture.unwrap_or(Picture::Timeline(self.timeline));
         let mut order: Vec<usize> = (0..self.events.len()).collect();
         if !matches!(picture, Picture::Cycle(_)) {
             order.order_by_key(|&event| {
                 let Event { at, record, .. } = self.events[event];
-                (at.as_micros(), case.rank(record))
+                (at.as_micros(), records.rank(record))
             });
         }
         let place = |event: usize| order.iter().position(|&at| at == event).unwrap_or(0);
@@ -279,7 +279,7 @@ impl<'a> Draft<'a> {
             Picture::Cycle(_) => {}
         }
         let events = order.iter().map(|&at| Event {
-            text: case.capitalized(&self.events[at].text),
+            text: records.capitalized(&self.events[at].text),
             ..self.events[at].clone()
         });
         let events: Vec<Event> = events.collect();
@@ -289,7 +289,7 @@ impl<'a> Draft<'a> {
         );
         Explanation {
             anomaly: anomaly.to_owned(),
-            claim: case.capitalized(claim),
+            claim: records.capitalized(claim),
             cause,
             cause_name: None,
             evidence: None,

@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use super::Evidence;
 use super::anomaly::{Anomaly, Symptom};
-use super::case::Case;
 use super::cause::Cause;
+use super::records::Records;
 use crate::check::counter::CounterAnalysis;
 use crate::check::{Results, Verdict};
 use crate::history::{History, Kind, Operation};
@@ -26,15 +26,15 @@ pub type Replay<'a> = &'a dyn Fn(Intervention) -> Option<(Results, History)>;
 
 /// The replays of one run.
 pub(super) struct Experiments<'a> {
-    case: &'a Case<'a>,
+    records: &'a Records<'a>,
     replay: Replay<'a>,
     done: Vec<(Intervention, Option<(Results, History)>)>,
 }
 
 impl<'a> Experiments<'a> {
-    pub fn new(case: &'a Case<'_>, replay: Replay<'a>) -> Self {
+    pub fn new(records: &'a Records<'_>, replay: Replay<'a>) -> Self {
         Experiments {
-            case,
+            records,
             replay,
             done: Vec::new(),
         }
@@ -42,23 +42,23 @@ impl<'a> Experiments<'a> {
 
     /// Returns the evidence for a cause; `None` if a replay refutes it, or it cannot be tested any more.
     pub fn test(&mut self, anomaly: &Anomaly<'_>, cause: &Cause) -> Option<Evidence> {
-        let case = self.case;
-        let Some(intervention) = cause.intervention(case) else {
+        let records = self.records;
+        let Some(intervention) = cause.intervention(records) else {
             return (!cause.needs_replay()).then_some(Evidence::Records);
         };
         let (results, history) = self.outcome(intervention)?;
         if passes(results) {
             return Some(Evidence::ReplayPasses(intervention));
         }
-        let is_cured =
-            !cause.needs_replay() && !recurs(&Case::new(results, history, None), case, anomaly);
+        let is_cured = !cause.needs_replay()
+            && !recurs(&Records::new(results, history, None), records, anomaly);
         (is_cured && self.without_faults() == Some(Evidence::NeedsFaults))
             .then_some(Evidence::ReplayCures(intervention))
     }
 
     /// Returns whether the failure needs faults; `None` if the run had none, or the replay is inconclusive.
     pub fn without_faults(&mut self) -> Option<Evidence> {
-        if self.case.faults.is_empty() {
+        if self.records.faults.is_empty() {
             return None;
         }
         match self.outcome(NO_FAULTS)?.0.workload().verdict() {
@@ -91,7 +91,7 @@ fn passes(results: &Results) -> bool {
 }
 
 /// Returns whether a replay shows the same anomaly as the original run.
-fn recurs(replay: &Case<'_>, original: &Case<'_>, anomaly: &Anomaly<'_>) -> bool {
+fn recurs(replay: &Records<'_>, original: &Records<'_>, anomaly: &Anomaly<'_>) -> bool {
     match anomaly.symptoms.first() {
         Some(Symptom::Missing(missing)) => {
             let node = original.node(missing.read);
@@ -112,12 +112,12 @@ fn recurs(replay: &Case<'_>, original: &Case<'_>, anomaly: &Anomaly<'_>) -> bool
         Some(Symptom::WrongSum { read }) => {
             // Other additions may still be wrong, so the error only has to change.
             let node = original.node(read);
-            let error = |case: &Case<'_>| {
-                let analysis = case.results.workload_as::<CounterAnalysis>()?;
+            let error = |records: &Records<'_>| {
+                let analysis = records.results.workload_as::<CounterAnalysis>()?;
                 let read = analysis
                     .errors
                     .iter()
-                    .find(|read| case.node(read) == node)?;
+                    .find(|read| records.node(read) == node)?;
                 Some(i128::from(read.value.as_int()?) - analysis.certain)
             };
             error(replay) == error(original)

@@ -10,13 +10,13 @@
 
 mod access;
 mod anomaly;
-mod case;
 mod cause;
 mod detect;
 mod draft;
 mod experiment;
 mod logs;
 mod phrases;
+mod records;
 mod render;
 mod results;
 mod spread;
@@ -36,8 +36,8 @@ pub use experiment::Replay;
 pub use phrases::value_in_words;
 pub use spread::{Receipt, Spread};
 
-use self::case::Case;
 use self::experiment::Experiments;
+use self::records::Records;
 use crate::check::{Results, Verdict};
 use crate::edn::Value;
 use crate::history::History;
@@ -80,11 +80,11 @@ impl Explanation {
         if results.workload().verdict() != Verdict::Invalid {
             return None;
         }
-        let case = Case::new(results, history, messages);
-        let examples = anomaly::examples(&case);
+        let records = Records::new(results, history, messages);
+        let examples = anomaly::examples(&records);
         let clearest = examples.first()?;
-        let mut experiments = replay.map(|replay| Experiments::new(&case, replay));
-        for (cause, position) in detect::causes(&case, &examples) {
+        let mut experiments = replay.map(|replay| Experiments::new(&records, replay));
+        for (cause, position) in detect::causes(&records, &examples) {
             let example = &examples[position];
             let evidence = match &mut experiments {
                 Some(experiments) => experiments.test(example, &cause),
@@ -101,10 +101,10 @@ impl Explanation {
     /// Tells what the explanation of a run leaves out: a cycle of transactions for each anomaly that has one, or the log of
     /// each further anomaly.
     pub fn further(results: &Results, history: &History) -> Vec<Explanation> {
-        let case = Case::new(results, history, None);
+        let records = Records::new(results, history, None);
         let told = results.story().map(|explanation| &*explanation.anomaly);
         let further =
-            anomaly::cycles_and_logs(&case).filter(|anomaly| Some(&*anomaly.name) != told);
+            anomaly::cycles_and_logs(&records).filter(|anomaly| Some(&*anomaly.name) != told);
         further
             .map(|anomaly| render::explanation(anomaly, None, None))
             .collect()
@@ -117,8 +117,8 @@ impl Explanation {
         messages: Option<&MessageTable>,
         claim: String,
     ) -> Explanation {
-        let case = Case::new(results, history, messages);
-        anomaly::first_operations(&case).finish("", &claim, None)
+        let records = Records::new(results, history, messages);
+        anomaly::first_operations(&records).finish("", &claim, None)
     }
 
     /// Returns the kinds of the faults among the events, such as `partition`.

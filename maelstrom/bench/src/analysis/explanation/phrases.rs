@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::case::{Case, interval};
+use super::records::{Records, interval};
 use crate::check::txn::step_in_words;
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
@@ -36,8 +36,8 @@ pub(super) struct Use<'a> {
 }
 
 impl<'a> Use<'a> {
-    pub fn of(case: &Case<'a>, operation: &Operation, key: &Value) -> Option<Use<'a>> {
-        let (invocation, answer) = (case.whole(operation).0, case.answer(operation));
+    pub fn of(records: &Records<'a>, operation: &Operation, key: &Value) -> Option<Use<'a>> {
+        let (invocation, answer) = (records.whole(operation).0, records.answer(operation));
         let parts = answer.unwrap_or(invocation).value.as_seq()?;
         let (found, set) = match (&*invocation.f, parts) {
             ("txn", steps) => {
@@ -102,21 +102,21 @@ pub(super) fn excerpt(value: &Value, element: Option<&Value>) -> String {
 /// Tells an operation in a few words for a picture, and in a sentence. The time is that of the answer if it is about what a
 /// client saw, or else that of the request.
 pub(super) fn told(
-    case: &Case<'_>,
+    records: &Records<'_>,
     operation: &Operation,
     subject: Subject<'_>,
 ) -> (Duration, [String; 2]) {
-    let (invocation, completion) = case.whole(operation);
-    let answer = case.answer(operation);
+    let (invocation, completion) = records.whole(operation);
+    let answer = records.answer(operation);
     let (f, value) = (&*invocation.f, &answer.unwrap_or(invocation).value);
     let (end, done) = match completion.map(|done| done.kind) {
         Some(Kind::Ok) => ("", ", and it was acknowledged"),
         Some(Kind::Fail) => (", which was refused", ", which was refused"),
         _ => (", with an unknown outcome", ", with an unknown outcome"),
     };
-    let at = |before_node: &str| case.place(operation, before_node);
+    let at = |before_node: &str| records.place(operation, before_node);
     let used = subject.key;
-    let used = used.and_then(|key| Some((key, Use::of(case, operation, key)?)));
+    let used = used.and_then(|key| Some((key, Use::of(records, operation, key)?)));
     let (label, did) = match (f, answer, used) {
         (_, _, Some((key, used))) => {
             let (label, did) = used.words(key);
@@ -182,7 +182,7 @@ pub(super) fn told(
         None => ["read", "generate", "leader"].contains(&f),
     };
     let at = answer.filter(|_| is_sight).unwrap_or(invocation).time;
-    let text = format!("{} {did}.", case.client(operation));
+    let text = format!("{} {did}.", records.client(operation));
     (at, [shortened(&label, LABEL_CHARS_MAX), text])
 }
 

@@ -19,7 +19,7 @@ use crate::trace::{FaultInterval, MessageRow, MessageTable, fault_intervals};
 static NO_MESSAGES: LazyLock<MessageTable> = LazyLock::new(MessageTable::default);
 
 /// The records of a run that failed.
-pub(super) struct Case<'a> {
+pub(super) struct Records<'a> {
     pub results: &'a Results,
     pub history: &'a History,
     pub table: &'a MessageTable,
@@ -40,13 +40,13 @@ pub(super) struct Sighting<'a> {
     pub has: bool,
 }
 
-impl<'a> Case<'a> {
+impl<'a> Records<'a> {
     pub fn new(
         results: &'a Results,
         history: &'a History,
         table: Option<&'a MessageTable>,
-    ) -> Case<'a> {
-        Case {
+    ) -> Records<'a> {
+        Records {
             results,
             history,
             table: table.unwrap_or(&NO_MESSAGES),

@@ -16,10 +16,10 @@ mod diagnosis;
 mod handling;
 mod nodes;
 mod outcome;
-mod past;
 mod phases;
 mod plan;
 mod restart;
+mod resume;
 mod stderr;
 mod steered;
 mod truncation;
@@ -62,8 +62,8 @@ use workers::Worker;
 
 pub use audit::audit_history;
 pub use outcome::Outcome;
-pub use past::Past;
 pub use plan::{NoopObserver, Observer, Plan};
+pub use resume::Past;
 pub use warnings::{Warning, WarningKind};
 
 /// Performs a run.

@@ -27,7 +27,7 @@ const MARGIN: Duration = Duration::from_millis(500);
 /// The part of a run in which it failed. Operations and faults are named by their position among those that the run
 /// performed.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct Scene {
+pub(super) struct Witnesses {
     /// For each of the [`CONTEXTS`], the witnesses and the writes before them. `None` cannot be pinned.
     stages: Vec<BTreeMap<usize, Option<PinnedOperation>>>,
     /// The faults that were in force between the first witness and the last, with their times.
@@ -43,10 +43,10 @@ pub(super) struct Excerpt {
     pub is_retry: bool,
 }
 
-impl Scene {
-    /// Finds the scene of the operations that have these entries in the history of a run with this many threads.
-    pub fn of(history: &History, entries: &[usize], threads: usize) -> Scene {
-        let mut scene = Scene {
+impl Witnesses {
+    /// Finds the operations that have these entries in the history of a run with this many threads.
+    pub fn of(history: &History, entries: &[usize], threads: usize) -> Witnesses {
+        let mut witnesses = Witnesses {
             stages: vec![BTreeMap::new(); CONTEXTS.len()],
             faults: BTreeMap::new(),
         };
@@ -55,7 +55,7 @@ impl Scene {
             let is_listed = |entry: &Operation| entries.contains(&entry.index);
             if is_listed(invocation) || completion.is_some_and(is_listed) {
                 times.extend([invocation.time, completion.unwrap_or(invocation).time]);
-                for (stage, context) in scene.stages.iter_mut().zip(CONTEXTS) {
+                for (stage, context) in witnesses.stages.iter_mut().zip(CONTEXTS) {
                     let before = writes.iter().rev().take(context).copied();
                     for (position, invocation) in before.chain([(position, invocation)]) {
                         stage.insert(position, PinnedOperation::of(invocation, threads));
@@ -71,11 +71,11 @@ impl Scene {
             // A fault on several nodes has several intervals.
             let starts: BTreeSet<usize> = faults.iter().map(|fault| fault.index).collect();
             let during = faults.iter().filter(|fault| fault.is_between(from, to));
-            scene.faults = during
+            witnesses.faults = during
                 .map(|fault| (starts.range(..fault.index).count(), fault.from..=fault.to))
                 .collect();
         }
-        scene
+        witnesses
     }
 
     /// Returns the excerpts in the order in which to try them. `count` is the number of operations of the main phase.
@@ -141,7 +141,7 @@ mod tests {
             {partition}
             0 invoke read nil\n0 ok read 1"
         ));
-        let excerpts = Scene::of(&history, &[9, 19], 1).excerpts(100);
+        let excerpts = Witnesses::of(&history, &[9, 19], 1).excerpts(100);
         let shown = |excerpt: &Excerpt| {
             let operations = excerpt
                 .operations
@@ -165,6 +165,6 @@ mod tests {
     fn run_that_is_small_already_has_no_excerpts() {
         let history =
             notation::history("0 invoke write 1\n0 ok write 1\n0 invoke read nil\n0 ok read 2");
-        assert_eq!(Scene::of(&history, &[1, 3], 1).excerpts(2), []);
+        assert_eq!(Witnesses::of(&history, &[1, 3], 1).excerpts(2), []);
     }
 }

@@ -33,6 +33,7 @@
 
 mod control;
 mod difference;
+mod excerpt;
 mod explain;
 pub mod explore;
 mod fault_kind;
@@ -42,7 +43,6 @@ mod reduction;
 mod run;
 mod same_failure;
 mod scenario;
-mod scene;
 mod script;
 mod seeds;
 mod shard;

@@ -17,8 +17,8 @@ use std::time::Duration;
 
 use anyhow::Result;
 
+use super::excerpt::Witnesses;
 use super::reduction::Reduction;
-use super::scene::Scene;
 use super::trial::{self, Observed, probe, with_reduction};
 use super::{Run, is_same_failure};
 use crate::decisions::{DecisionCounts, Kept};
@@ -187,7 +187,7 @@ fn search(start: Reduction, budget: u64, probe: Probe<'_>) -> Option<Shrunk> {
         faults: observed.faults.clone(),
         left: observed.cost.saturating_mul(budget),
         trials: 0,
-        tried_scene: None,
+        tried_witnesses: None,
         best: start,
         observed,
     };
@@ -214,7 +214,7 @@ struct Search<'a> {
     /// The cost that may still be spent.
     left: u64,
     trials: u64,
-    tried_scene: Option<Scene>,
+    tried_witnesses: Option<Witnesses>,
     best: Reduction,
     /// What was observed of the best run.
     observed: Observed,
@@ -264,14 +264,14 @@ impl Search<'_> {
         is_same
     }
 
-    /// Tries the [excerpts](super::scene) of the run until one of them fails, unless they have been tried.
+    /// Tries the [excerpts](super::excerpt) of the run until one of them fails, unless they have been tried.
     /// Returns whether one failed.
     fn reduce_to_scene(&mut self) -> bool {
         if self
-            .tried_scene
-            .replace(self.observed.scene.clone())
+            .tried_witnesses
+            .replace(self.observed.witnesses.clone())
             .as_ref()
-            == Some(&self.observed.scene)
+            == Some(&self.observed.witnesses)
         {
             return false;
         }
@@ -281,7 +281,7 @@ impl Search<'_> {
         let decisions = self.observed.decisions;
         let operations = performed(&self.best.operations, decisions.operations);
         let faults = performed(&self.best.faults, decisions.faults);
-        for excerpt in self.observed.scene.excerpts(operations.len()) {
+        for excerpt in self.observed.witnesses.excerpts(operations.len()) {
             let kept_faults = excerpt.faults.iter().filter_map(|at| faults.get(*at));
             let candidate = Reduction {
                 pinned: excerpt.operations,

@@ -12,8 +12,8 @@ use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::path::Path;
 use std::time::Duration;
 
+use super::excerpt::Witnesses;
 use super::reduction::Reduction;
-use super::scene::Scene;
 use super::{Run, explain};
 use crate::check::log::ErrorType;
 use crate::check::{Analysis, Availability, Verdict};
@@ -28,7 +28,7 @@ pub(super) struct Observed {
     /// The kinds of fault that belong to the explanation of the failure, such as `partition`.
     pub(super) faults: BTreeSet<String>,
     /// Where that failure took place.
-    pub(super) scene: Scene,
+    pub(super) witnesses: Witnesses,
     pub(super) decisions: DecisionCounts,
     pub(super) nodes: usize,
     pub(super) clients: usize,
@@ -163,11 +163,11 @@ impl Observed {
     pub(super) fn of(run: &Run, has_scripts: bool) -> Observed {
         let settings = run.settings();
         let failures = failures(run);
-        let (mut faults, mut scene) = Default::default();
+        let (mut faults, mut witnesses) = Default::default();
         if !failures.is_empty() {
             let explanation = explain::tell(run);
             faults = explanation.faults(run.history());
-            scene = Scene::of(
+            witnesses = Witnesses::of(
                 run.history(),
                 &explanation.operations(),
                 settings.concurrency,
@@ -176,7 +176,7 @@ impl Observed {
         Observed {
             failures,
             faults,
-            scene,
+            witnesses,
             decisions: run.decisions(),
             nodes: settings.nodes.len(),
             clients: settings.concurrency,

@@ -55,7 +55,7 @@ pub(super) struct Move {
 
 /// The ways on that use unanswered calls.
 #[derive(Default)]
-pub(super) struct Detours {
+pub(super) struct UnansweredPaths {
     /// The most promising last.
     pub moves: Vec<Move>,
     /// There would be more with fewer calls spent than this, and only then.
@@ -69,7 +69,7 @@ const COMPARED_AT_ONCE: usize = 16;
 
 /// A state that unanswered calls lead to.
 #[derive(Clone, Default)]
-struct Detour {
+struct UnansweredPath {
     state: Symbol,
     used: Tally,
     steps: Vec<Step>,
@@ -110,14 +110,14 @@ impl Problem {
     }
 
     /// Places one required call that changes the state.
-    fn place(&self, at: &Configuration, call: u32, detour: Detour) -> Move {
-        let state = self.op(call).sets().unwrap_or(detour.state);
+    fn place(&self, at: &Configuration, call: u32, path: UnansweredPath) -> Move {
+        let state = self.op(call).sets().unwrap_or(path.state);
         let mut to = Configuration {
             state,
-            ..after(at, &detour)
+            ..after(at, &path)
         };
         insert(&mut to.effects, call);
-        let mut steps = detour.steps;
+        let mut steps = path.steps;
         steps.push(Step::Required(call));
         self.settled(to, steps)
     }
@@ -137,9 +137,9 @@ impl Problem {
 
     /// The ways on without any unanswered call, the most promising last.
     pub fn moves(&self, at: &Configuration) -> Vec<Move> {
-        let here = Detour {
+        let here = UnansweredPath {
             state: at.state,
-            ..Detour::default()
+            ..UnansweredPath::default()
         };
         let fits = |&call: &u32| self.op(call).step(at.state).is_some();
         let candidates = self.candidates(at).into_iter().filter(fits);
@@ -152,12 +152,12 @@ impl Problem {
 
     /// The ways on that use unanswered calls first. None if to find them takes more effort than
     /// this: with many calls there may be exponentially many ways through them.
-    pub fn detours(
+    pub fn unanswered_paths(
         &self,
         at: &Configuration,
         supply: Supply,
         effort_max: usize,
-    ) -> Option<Detours> {
+    ) -> Option<UnansweredPaths> {
         let candidates = self.candidates(at);
         let reads = self.pending(at.layer, false);
         let reads: Vec<u32> = reads
@@ -166,30 +166,30 @@ impl Problem {
         let needs = |&call: &u32| self.op(call).needs();
         let needed: BTreeSet<Symbol> = candidates.iter().chain(&reads).filter_map(needs).collect();
         let useful = self.useful(at, &candidates, needed.clone());
-        let mut detours = Detours::default();
-        let found = self.explore(at, &useful, supply, effort_max, &mut detours)?;
-        let moves = &mut detours.moves;
-        for detour in found
+        let mut paths = UnansweredPaths::default();
+        let found = self.explore(at, &useful, supply, effort_max, &mut paths)?;
+        let moves = &mut paths.moves;
+        for path in found
             .into_iter()
             .skip(1)
-            .filter(|detour| needed.contains(&detour.state))
+            .filter(|path| needed.contains(&path.state))
         {
             for call in candidates
                 .iter()
-                .filter(|&call| needs(call) == Some(detour.state))
+                .filter(|&call| needs(call) == Some(path.state))
             {
-                moves.push(self.place(at, *call, detour.clone()));
+                moves.push(self.place(at, *call, path.clone()));
             }
-            if reads.iter().any(|read| needs(read) == Some(detour.state)) {
+            if reads.iter().any(|read| needs(read) == Some(path.state)) {
                 let to = Configuration {
-                    state: detour.state,
-                    ..after(at, &detour)
+                    state: path.state,
+                    ..after(at, &path)
                 };
-                moves.push(self.settled(to, detour.steps));
+                moves.push(self.settled(to, path.steps));
             }
         }
         self.promising_last(moves);
-        Some(detours)
+        Some(paths)
     }
 
     /// The states that calls of these classes lead to, starting with the present one, each with
@@ -201,13 +201,13 @@ impl Problem {
         classes: &[(u32, u32)],
         supply: Supply,
         effort_max: usize,
-        Detours {
+        UnansweredPaths {
             missing, effort, ..
-        }: &mut Detours,
-    ) -> Option<Vec<Detour>> {
-        let start = Detour {
+        }: &mut UnansweredPaths,
+    ) -> Option<Vec<UnansweredPath>> {
+        let start = UnansweredPath {
             state: at.state,
-            ..Detour::default()
+            ..UnansweredPath::default()
         };
         let mut found = vec![start];
         let (mut next, mut compared) = (0, 0);
@@ -245,7 +245,7 @@ impl Problem {
                 }
                 let mut steps = here.steps.clone();
                 steps.push(Step::Optional(class));
-                found.push(Detour { state, used, steps });
+                found.push(UnansweredPath { state, used, steps });
             }
             next += 1;
         }
@@ -316,10 +316,10 @@ impl Problem {
     }
 }
 
-/// The configuration with what a detour has used.
-fn after(at: &Configuration, detour: &Detour) -> Configuration {
+/// The configuration with what a path has used.
+fn after(at: &Configuration, path: &UnansweredPath) -> Configuration {
     let mut after = at.clone();
-    for (class, count) in detour.used.iter() {
+    for (class, count) in path.used.iter() {
         after.spent.add(class, count);
     }
     after

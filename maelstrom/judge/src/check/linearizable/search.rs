@@ -133,14 +133,14 @@ impl Search<'_> {
                 continue;
             }
             let at = &frame.here.to;
-            let Some(detours) = self.problem.detours(at, Supply::Counted, left) else {
+            let Some(paths) = self.problem.unanswered_paths(at, Supply::Counted, left) else {
                 self.effort = self.budget;
                 return None;
             };
-            self.effort += detours.effort;
-            frame.moves = detours.moves;
+            self.effort += paths.effort;
+            frame.moves = paths.moves;
             frame.detoured = true;
-            for (class, count) in detours.missing.iter() {
+            for (class, count) in paths.missing.iter() {
                 frame.because.raise(class, count);
             }
         }

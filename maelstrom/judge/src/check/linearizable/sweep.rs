@@ -38,11 +38,12 @@ pub(super) fn sweep(problem: &Problem, supply: Supply, budget: usize) -> Outcome
         if layer.get().seen.holds(&at) {
             frontier.reach(&at);
             moves = problem.moves(&at);
-            let Some(detours) = problem.detours(&at, supply, budget.saturating_sub(looks)) else {
+            let Some(paths) = problem.unanswered_paths(&at, supply, budget.saturating_sub(looks))
+            else {
                 return Outcome::Undecided;
             };
-            looks += detours.effort;
-            moves.extend(detours.moves);
+            looks += paths.effort;
+            moves.extend(paths.moves);
         }
     }
     Outcome::Undecided

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::cycle::Edge;
-use super::transcript::{Key, Message, StepId};
+use super::parsed::{Key, Message, StepId};
 use crate::check::Flaw;
 
 /// A class of anomalies, under the name that Jepsen gives it. The order is that of the names, and later ones follow.

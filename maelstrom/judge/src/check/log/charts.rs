@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::lag;
-use super::transcript::Transcript;
+use super::parsed::ParsedHistory;
 use crate::chart::{Chart, Series};
 
 /// Draws the lag of polls, and the messages that no poll had returned yet.
-pub(super) fn draw(transcript: &Transcript) -> Vec<Chart> {
+pub(super) fn draw(parsed: &ParsedHistory) -> Vec<Chart> {
     let seconds = |(time, lag): &(Duration, Duration)| (*time, lag.as_secs_f64());
     let lines = |title: &str, unit: &str, points, stepped| Chart::Lines {
         title: title.to_owned(),
@@ -20,7 +20,7 @@ pub(super) fn draw(transcript: &Transcript) -> Vec<Chart> {
         }],
         marks: Vec::new(),
     };
-    let lags = lag::measure(transcript).by_poll;
+    let lags = lag::measure(parsed).by_poll;
     let lag = lags.iter().map(seconds).collect();
     vec![
         lines(
@@ -32,18 +32,18 @@ pub(super) fn draw(transcript: &Transcript) -> Vec<Chart> {
         lines(
             "Acknowledged messages that no poll has returned yet",
             "messages",
-            unseen(transcript),
+            unseen(parsed),
             true,
         ),
     ]
 }
 
 /// Returns the number of messages that are acknowledged and not yet polled, whenever it changes.
-fn unseen(transcript: &Transcript) -> Vec<(Duration, f64)> {
+fn unseen(parsed: &ParsedHistory) -> Vec<(Duration, f64)> {
     let mut changes: BTreeMap<Duration, f64> = BTreeMap::new();
-    for message in transcript.keys.iter().flat_map(|key| &key.messages) {
+    for message in parsed.keys.iter().flat_map(|key| &key.messages) {
         let times = [message.acknowledged, message.read];
-        let times = times.map(|step| Some(transcript.steps[step?].completion.time));
+        let times = times.map(|step| Some(parsed.steps[step?].completion.time));
         // A message that was polled before its acknowledgement is never unseen.
         if let [Some(from), polled] = times
             && polled.is_none_or(|to| to > from)
@@ -79,10 +79,10 @@ mod tests {
              2 invoke poll [[:poll]]
              2 ok poll [[:poll {\"k\" [[0 5]]}]]",
         );
-        let transcript = Transcript::read(&history, crate::check::log::Rules::Jepsen)
+        let parsed = ParsedHistory::read(&history, crate::check::log::Rules::Jepsen)
             .ok()
             .expect("it is one of logs");
-        let counts: Vec<f64> = unseen(&transcript)
+        let counts: Vec<f64> = unseen(&parsed)
             .into_iter()
             .map(|(_, count)| count)
             .collect();

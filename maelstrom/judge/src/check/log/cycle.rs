@@ -3,7 +3,7 @@
 
 use super::Rules;
 use super::anomaly::{Anomaly, ErrorType, Findings};
-use super::transcript::{Key, Message, StepId, Transcript};
+use super::parsed::{Key, Message, ParsedHistory, StepId};
 use crate::check::txn::components::{Components, knots};
 use crate::check::txn::graph::{Graph, Relation};
 use crate::check::txn::order::RealTime;
@@ -22,8 +22,8 @@ pub(super) struct Edge {
 
 /// Finds, for each strongly connected component, that it exists, and a short cycle of the worst
 /// kind in it. Finds as well if there are operations, but none that depends on another.
-pub(super) fn find_cycles(transcript: &Transcript, findings: &mut Findings) {
-    let steps = &transcript.steps;
+pub(super) fn find_cycles(parsed: &ParsedHistory, findings: &mut Findings) {
+    let steps = &parsed.steps;
     let time = RealTime::new(steps.iter().map(|step| match step.kind {
         _ if !step.is_transaction() => (0, None),
         Kind::Ok => (step.invocation.index, Some(step.completion.index)),
@@ -32,7 +32,7 @@ pub(super) fn find_cycles(transcript: &Transcript, findings: &mut Findings) {
     }));
     let graph = Graph::of(steps.len(), |reader, add| {
         let step = &steps[reader];
-        for (writer, _) in polled(transcript, reader) {
+        for (writer, _) in polled(parsed, reader) {
             // Nearly every link says what real time says anyway. They are left out where they
             // cannot be part of a circle of messages alone.
             if !step.sends.is_empty() || !steps[writer].precedes(step) {
@@ -40,8 +40,8 @@ pub(super) fn find_cycles(transcript: &Transcript, findings: &mut Findings) {
             }
         }
     });
-    let is_untested = graph.is_empty() && time.is_empty() && transcript.has_operations;
-    if is_untested && transcript.rules == Rules::Jepsen {
+    let is_untested = graph.is_empty() && time.is_empty() && parsed.has_operations;
+    if is_untested && parsed.rules == Rules::Jepsen {
         findings.add(ErrorType::EmptyTransactionGraph, Anomaly::NoDependencies);
     }
     for knot in knots(&graph, &time) {
@@ -78,29 +78,29 @@ pub(super) fn find_cycles(transcript: &Transcript, findings: &mut Findings) {
         let shortest =
             shortest.expect("time alone makes no cycle, so every one has a message in it");
         let walk: Vec<StepId> = shortest.into_iter().map(|place| knot[place]).collect();
-        findings.add(cycle, Anomaly::Cycle(edges(transcript, &walk)));
+        findings.add(cycle, Anomaly::Cycle(edges(parsed, &walk)));
     }
 }
 
 /// The messages that an operation polled and others sent, each after the operation that sent it.
 fn polled(
-    transcript: &Transcript,
+    parsed: &ParsedHistory,
     reader: StepId,
 ) -> impl Iterator<Item = (StepId, (Key, Message))> {
-    let polls = transcript.steps[reader].polls.iter();
+    let polls = parsed.steps[reader].polls.iter();
     let messages = polls.flat_map(|(key, records)| {
         let records = records.iter();
         records.map(move |record| (*key, record.message))
     });
-    let sent = messages.map(|(key, message)| (transcript.writer(key, message), (key, message)));
+    let sent = messages.map(|(key, message)| (parsed.writer(key, message), (key, message)));
     sent.filter(move |(writer, _)| *writer != reader)
 }
 
 /// The reasons for a cycle that a message closes: from the last operation to the first one.
-fn edges(transcript: &Transcript, walk: &[StepId]) -> Vec<Edge> {
+fn edges(parsed: &ParsedHistory, walk: &[StepId]) -> Vec<Edge> {
     let mut edges: Vec<Edge> = Vec::new();
     for (&from, &to) in walk.iter().cycle().skip(walk.len() - 1).zip(walk) {
-        let message = polled(transcript, to).find(|(writer, _)| *writer == from);
+        let message = polled(parsed, to).find(|(writer, _)| *writer == from);
         let message = message.map(|(_, message)| message);
         match edges.last_mut() {
             // Two steps in time are one: the operation between them proves nothing more.

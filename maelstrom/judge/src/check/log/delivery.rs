@@ -3,7 +3,7 @@
 
 use super::anomaly::{Anomaly, ErrorType, Findings, What};
 use super::order::VersionOrder;
-use super::transcript::{Key, KeyFacts, Message, Step, Transcript};
+use super::parsed::{Key, KeyFacts, Message, ParsedHistory, Step};
 use super::{Rules, Undecided};
 use crate::edn::Value;
 use crate::history::Kind;
@@ -42,16 +42,16 @@ impl Phantom<'_> {
 }
 
 /// Finds the first polled message that nobody sent.
-pub(super) fn phantom<'h>(transcript: &Transcript<'h>) -> Option<Phantom<'h>> {
-    transcript.steps.iter().find_map(|step| {
+pub(super) fn phantom<'h>(parsed: &ParsedHistory<'h>) -> Option<Phantom<'h>> {
+    parsed.steps.iter().find_map(|step| {
         step.polls.iter().find_map(|&(key, ref records)| {
-            let messages = &transcript.keys[key].messages;
+            let messages = &parsed.keys[key].messages;
             let mut records = records.iter();
             let record = records.find(|record| messages[record.message].writer.is_none())?;
             Some(Phantom {
                 poll: step.completion.index,
-                key: transcript.key(key),
-                message: transcript.message(key, record.message),
+                key: parsed.key(key),
+                message: parsed.message(key, record.message),
                 offset: record.offset,
             })
         })
@@ -59,14 +59,14 @@ pub(super) fn phantom<'h>(transcript: &Transcript<'h>) -> Option<Phantom<'h>> {
 }
 
 /// Finds polls of messages whose send failed, and of a transaction's own messages.
-pub(super) fn find_dirty_reads(transcript: &Transcript, findings: &mut Findings) {
-    for (reader, step) in transcript.steps.iter().enumerate() {
+pub(super) fn find_dirty_reads(parsed: &ParsedHistory, findings: &mut Findings) {
+    for (reader, step) in parsed.steps.iter().enumerate() {
         let mut add = |error, key, message| {
-            let steps = vec![transcript.writer(key, message), reader];
+            let steps = vec![parsed.writer(key, message), reader];
             findings.add_fault(error, key, vec![message], steps, What::Dirty);
         };
         for (key, records) in &step.polls {
-            let messages = &transcript.keys[*key].messages;
+            let messages = &parsed.keys[*key].messages;
             for record in records {
                 if step.kind == Kind::Ok && messages[record.message].failed {
                     add(ErrorType::G1a, *key, record.message);
@@ -100,11 +100,11 @@ fn own_message(step: &Step) -> Option<(Key, Message)> {
 ///
 /// Under Jepsen's rules, if an ok poll lists a key of which no message was ever read.
 pub(super) fn find_lost_writes(
-    transcript: &Transcript,
+    parsed: &ParsedHistory,
     orders: &[VersionOrder],
     findings: &mut Findings,
 ) -> Result<(), Undecided> {
-    for (key, (facts, order)) in transcript.keys.iter().zip(orders).enumerate() {
+    for (key, (facts, order)) in parsed.keys.iter().zip(orders).enumerate() {
         let Some(polled) = facts.polled else {
             continue;
         };
@@ -114,14 +114,11 @@ pub(super) fn find_lost_writes(
             .filter_map(|(_, first)| *first)
             .max();
         let Some(max_read) = max_read else {
-            if transcript.rules == Rules::Definition {
+            if parsed.rules == Rules::Definition {
                 continue;
             }
             // Jepsen looks for the highest message read, at index -1.
-            let (op, key) = (
-                transcript.steps[polled].completion.index,
-                transcript.key(key),
-            );
+            let (op, key) = (parsed.steps[polled].completion.index, parsed.key(key));
             let text = format!(
                 "the poll in operation {op} lists key {key} without messages, and no poll ever returned \
                  a message of it. Maelstrom's checker crashes on that; a node should leave out keys without messages"
@@ -134,10 +131,10 @@ pub(super) fn find_lost_writes(
         let reader = reader.expect("the message at this index was read");
         for (index, messages) in order.seen[..=max_read].iter().enumerate() {
             for &message in messages {
-                let writer = transcript.writer(key, message);
+                let writer = parsed.writer(key, message);
                 if order.last[message] == Some(index)
                     && facts.messages[message].read.is_none()
-                    && transcript.committed(writer)
+                    && parsed.committed(writer)
                 {
                     let index = order.first[message].unwrap_or(index);
                     let (steps, what) = (vec![writer, reader], What::Lost { index, max_read });
@@ -150,7 +147,7 @@ pub(super) fn find_lost_writes(
 }
 
 /// Finds what no ok poll had returned at the end of the run.
-pub(super) fn find_unseen(transcript: &Transcript, findings: &mut Findings) {
+pub(super) fn find_unseen(parsed: &ParsedHistory, findings: &mut Findings) {
     let of_key = |(key, facts): (Key, &KeyFacts)| {
         let unseen = |message: &Message| {
             let facts = &facts.messages[*message];
@@ -160,7 +157,7 @@ pub(super) fn find_unseen(transcript: &Transcript, findings: &mut Findings) {
         unseen.order_by_key(|&message| facts.numbers.values[message]);
         (!unseen.is_empty()).then_some((key, unseen))
     };
-    let keys = transcript.keys.iter().enumerate();
+    let keys = parsed.keys.iter().enumerate();
     let messages: Vec<(Key, Vec<Message>)> = keys.filter_map(of_key).collect();
     if !messages.is_empty() {
         findings.add(ErrorType::Unseen, Anomaly::Unseen(messages));

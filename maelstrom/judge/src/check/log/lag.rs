@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::iteration::{ARRAY_MAP_MAX, rank};
-use super::transcript::{Key, Logs, Record, Transcript};
+use super::parsed::{Key, Logs, ParsedHistory, Record};
 use crate::edn::Value;
 use crate::history::{Kind, Process};
 use crate::sort::Sort;
@@ -37,18 +37,18 @@ pub(super) struct Lags {
 }
 
 /// Measures the lag of every ok poll.
-pub(super) fn measure(transcript: &Transcript) -> Lags {
+pub(super) fn measure(parsed: &ParsedHistory) -> Lags {
     let mut by_poll = Vec::new();
-    let ends = log_ends(transcript);
+    let ends = log_ends(parsed);
     let mut processes: BTreeMap<Process, Positions> = BTreeMap::new();
     let mut worst: Option<(Duration, Duration, Process, Key)> = None;
-    for step in transcript.steps.iter().filter(|step| step.kind == Kind::Ok) {
+    for step in parsed.steps.iter().filter(|step| step.kind == Kind::Ok) {
         let process = step.completion.process;
         let positions = processes.entry(process).or_default();
         if let Some(keys) = &step.assigned {
-            positions.assign(keys, transcript);
+            positions.assign(keys, parsed);
         } else if step.completion.f != "send" {
-            positions.advance(&step.polls, transcript);
+            positions.advance(&step.polls, parsed);
             let time = step.invocation.time;
             let mut greatest_of_poll = Duration::ZERO;
             for &(key, position) in &positions.in_order {
@@ -68,7 +68,7 @@ pub(super) fn measure(transcript: &Transcript) -> Lags {
     let worst = worst.map(|(lag, time, process, key)| RealtimeLag {
         time,
         process,
-        key: transcript.key(key).clone(),
+        key: parsed.key(key).clone(),
         lag,
     });
     Lags { worst, by_poll }
@@ -107,13 +107,9 @@ impl LogEnd {
     }
 }
 
-fn log_ends(transcript: &Transcript) -> Vec<LogEnd> {
-    let mut ends = vec![LogEnd::default(); transcript.keys.len()];
-    for step in transcript
-        .steps
-        .iter()
-        .filter(|step| step.kind != Kind::Fail)
-    {
+fn log_ends(parsed: &ParsedHistory) -> Vec<LogEnd> {
+    let mut ends = vec![LogEnd::default(); parsed.keys.len()];
+    for step in parsed.steps.iter().filter(|step| step.kind != Kind::Fail) {
         for (key, records) in step.sends.iter().chain(&step.polls) {
             if let Some(offset) = max_offset(records) {
                 ends[*key].extend(offset, step.completion.time);
@@ -137,23 +133,23 @@ struct Positions {
 
 impl Positions {
     /// Keeps the positions of keys that are still assigned; others begin before the first message.
-    fn assign(&mut self, keys: &[Key], transcript: &Transcript) {
+    fn assign(&mut self, keys: &[Key], parsed: &ParsedHistory) {
         let kept = std::mem::take(self);
         for &key in keys {
             let position = kept.at.get(&key).map_or(-1, |&at| kept.in_order[at].1);
             self.raise(key, position);
         }
-        self.reorder(transcript);
+        self.reorder(parsed);
     }
 
     /// Moves on to what a poll returned, be it of assigned keys or of others.
-    fn advance(&mut self, polls: &Logs, transcript: &Transcript) {
+    fn advance(&mut self, polls: &Logs, parsed: &ParsedHistory) {
         let keys = self.in_order.len();
         for (key, records) in polls {
             self.raise(*key, max_offset(records).unwrap_or(-1));
         }
         if self.in_order.len() > keys {
-            self.reorder(transcript);
+            self.reorder(parsed);
         }
     }
 
@@ -166,10 +162,10 @@ impl Positions {
     }
 
     /// Large maps are hashed.
-    fn reorder(&mut self, transcript: &Transcript) {
+    fn reorder(&mut self, parsed: &ParsedHistory) {
         if self.in_order.len() > ARRAY_MAP_MAX {
             self.in_order
-                .sort_by_cached_key(|(key, _)| rank(transcript.key(*key)));
+                .sort_by_cached_key(|(key, _)| rank(parsed.key(*key)));
             let keys = self.in_order.iter().enumerate();
             self.at = keys.map(|(at, (key, _))| (*key, at)).collect();
         }

@@ -20,11 +20,11 @@ mod delivery;
 mod iteration;
 mod lag;
 mod order;
+mod parsed;
 mod progress;
 mod reach;
 mod reading;
 mod report;
-mod transcript;
 
 #[cfg(test)]
 mod tests;
@@ -34,8 +34,8 @@ use std::time::Duration;
 
 use self::anomaly::Findings;
 use self::delivery::Phantom;
+use self::parsed::ParsedHistory;
 use self::report::{Explained, Report};
-use self::transcript::Transcript;
 use super::{Analysis, Contradiction, Finding, Verdict};
 use crate::chart::Chart;
 use crate::edn::Value;
@@ -123,8 +123,8 @@ impl Analysis for LogAnalysis {
     }
 
     fn charts(&self, history: &History) -> Vec<Chart> {
-        Transcript::read(history, Rules::Jepsen)
-            .map_or(Vec::new(), |transcript| charts::draw(&transcript))
+        ParsedHistory::read(history, Rules::Jepsen)
+            .map_or(Vec::new(), |parsed| charts::draw(&parsed))
     }
 }
 
@@ -161,7 +161,7 @@ pub fn check(history: &History) -> LogAnalysis {
 
 /// How to treat the cases in which Jepsen's checker departs from the definitions of its anomalies.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(in crate::check) enum Rules {
+pub(crate) enum Rules {
     /// As Jepsen does, so that a node gets Maelstrom's verdict.
     #[default]
     Jepsen,
@@ -170,7 +170,7 @@ pub(in crate::check) enum Rules {
 }
 
 /// Checks a history under these rules.
-pub(in crate::check) fn check_by(history: &History, rules: Rules) -> LogAnalysis {
+pub(crate) fn check_by(history: &History, rules: Rules) -> LogAnalysis {
     judge(history, rules).unwrap_or_else(|Undecided { error, text }| LogAnalysis {
         verdict: Verdict::Unknown,
         errors: BTreeMap::new(),
@@ -203,31 +203,31 @@ fn unsent(phantom: &Phantom<'_>) -> LogAnalysis {
 }
 
 fn judge(history: &History, rules: Rules) -> Result<LogAnalysis, Undecided> {
-    let transcript = &Transcript::read(history, rules)?;
-    if let Some(phantom) = delivery::phantom(transcript) {
+    let parsed = &ParsedHistory::read(history, rules)?;
+    if let Some(phantom) = delivery::phantom(parsed) {
         return match rules {
             Rules::Jepsen => Err(phantom.undecided()),
             Rules::Definition => Ok(unsent(&phantom)),
         };
     }
-    let orders = &order::version_orders(transcript)?;
+    let orders = &order::version_orders(parsed)?;
 
     let mut findings = Findings::default();
-    order::find_conflicts(transcript, orders, &mut findings);
-    delivery::find_dirty_reads(transcript, &mut findings);
-    delivery::find_lost_writes(transcript, orders, &mut findings)?;
-    progress::find_jumps(transcript, orders, &mut findings);
-    cycle::find_cycles(transcript, &mut findings);
-    delivery::find_unseen(transcript, &mut findings);
-    reach::find_unreached(transcript, orders, &mut findings);
+    order::find_conflicts(parsed, orders, &mut findings);
+    delivery::find_dirty_reads(parsed, &mut findings);
+    delivery::find_lost_writes(parsed, orders, &mut findings)?;
+    progress::find_jumps(parsed, orders, &mut findings);
+    cycle::find_cycles(parsed, &mut findings);
+    delivery::find_unseen(parsed, &mut findings);
+    reach::find_unreached(parsed, orders, &mut findings);
 
-    let worst_lag = lag::measure(transcript).worst;
+    let worst_lag = lag::measure(parsed).worst;
     let errors = findings.counts();
     // Messages are told apart by their values alone.
-    if let Some((key, message)) = transcript.repeated
+    if let Some((key, message)) = parsed.repeated
         && (errors.contains_key(&ErrorType::Duplicate) || errors.contains_key(&ErrorType::G1a))
     {
-        let (message, key) = (transcript.message(key, message), transcript.key(key));
+        let (message, key) = (parsed.message(key, message), parsed.key(key));
         let text = format!(
             "{message} was sent to key {key} more than once: only logs of unique messages can be checked"
         );
@@ -236,7 +236,7 @@ fn judge(history: &History, rules: Rules) -> Result<LogAnalysis, Undecided> {
     }
     let invalid = errors.keys().any(|error| error.invalidates());
     let verdict = Verdict::from_valid(!invalid);
-    let report = Report { transcript, orders };
+    let report = Report { parsed, orders };
     let mut results = vec![
         ("valid?", verdict.to_edn()),
         ("worst-realtime-lag", lag::to_edn(worst_lag.as_ref())),

@@ -7,7 +7,7 @@
 use super::Undecided;
 use super::anomaly::{ErrorType, Findings, What};
 use super::iteration::rank;
-use super::transcript::{Message, Transcript};
+use super::parsed::{Message, ParsedHistory};
 use crate::sort::Sort;
 
 /// The log of one key.
@@ -84,16 +84,13 @@ impl VersionOrder {
 /// # Errors
 ///
 /// If a message was seen at a negative offset.
-pub(super) fn version_orders(transcript: &Transcript) -> Result<Vec<VersionOrder>, Undecided> {
-    let mut seen_at: Vec<Vec<(i64, Message)>> = vec![Vec::new(); transcript.keys.len()];
+pub(super) fn version_orders(parsed: &ParsedHistory) -> Result<Vec<VersionOrder>, Undecided> {
+    let mut seen_at: Vec<Vec<(i64, Message)>> = vec![Vec::new(); parsed.keys.len()];
     // Where each message was seen last: it is nearly always seen there again.
-    let messages = transcript
-        .keys
-        .iter()
-        .map(|key| vec![None; key.messages.len()]);
+    let messages = parsed.keys.iter().map(|key| vec![None; key.messages.len()]);
     let mut latest: Vec<Vec<Option<i64>>> = messages.collect();
-    for (id, step) in transcript.steps.iter().enumerate() {
-        let sends = if transcript.committed(id) {
+    for (id, step) in parsed.steps.iter().enumerate() {
+        let sends = if parsed.committed(id) {
             &*step.sends
         } else {
             &[]
@@ -104,7 +101,7 @@ pub(super) fn version_orders(transcript: &Transcript) -> Result<Vec<VersionOrder
                     continue;
                 };
                 if offset < 0 {
-                    let key = transcript.key(*key);
+                    let key = parsed.key(*key);
                     let text = format!("key {key} has offset {offset}; offsets start at 0");
                     let details = [("key", key.clone()), ("offset", offset.into())];
                     return Err(Undecided::new("index-out-of-bounds", details, text));
@@ -115,7 +112,7 @@ pub(super) fn version_orders(transcript: &Transcript) -> Result<Vec<VersionOrder
             }
         }
     }
-    let orders = transcript.keys.iter().zip(seen_at).map(|(key, seen_at)| {
+    let orders = parsed.keys.iter().zip(seen_at).map(|(key, seen_at)| {
         let ranks: Vec<u64> = key.numbers.values.iter().map(|value| rank(value)).collect();
         VersionOrder::new(seen_at, &ranks)
     });
@@ -124,12 +121,12 @@ pub(super) fn version_orders(transcript: &Transcript) -> Result<Vec<VersionOrder
 
 /// Finds offsets that hold several messages, and messages that are at several offsets.
 pub(super) fn find_conflicts(
-    transcript: &Transcript,
+    parsed: &ParsedHistory,
     orders: &[VersionOrder],
     findings: &mut Findings,
 ) {
     for (key, order) in orders.iter().enumerate() {
-        let writer = |message: &Message| transcript.writer(key, *message);
+        let writer = |message: &Message| parsed.writer(key, *message);
         let mut places: Vec<(Message, i64)> = Vec::new();
         for (index, (messages, offset)) in order.seen.iter().zip(&order.offsets).enumerate() {
             if messages.len() > 1 {
@@ -145,7 +142,7 @@ pub(super) fn find_conflicts(
         places.order_by_key(|(message, _)| *message);
         for places in places.chunk_by(|a, b| a.0 == b.0) {
             let message = places[0].0;
-            let reader = transcript.keys[key].messages[message].read;
+            let reader = parsed.keys[key].messages[message].read;
             let steps = [writer(&message)].into_iter().chain(reader).collect();
             let offsets = places.iter().map(|(_, offset)| *offset).collect();
             let what = What::Duplicate { offsets };

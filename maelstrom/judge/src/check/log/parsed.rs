@@ -9,16 +9,16 @@ use crate::check::numbers::Numbers;
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
 
-/// A key, as an index into [`Transcript::keys`].
+/// A key, as an index into [`ParsedHistory::keys`].
 pub(super) type Key = usize;
 /// A message of one key, as an index into [`KeyFacts::messages`].
 pub(super) type Message = usize;
-/// An operation, as an index into [`Transcript::steps`].
+/// An operation, as an index into [`ParsedHistory::steps`].
 pub(super) type StepId = usize;
 
 /// A history's operations on logs, in the order of their completions.
 #[derive(Default)]
-pub(super) struct Transcript<'h> {
+pub(super) struct ParsedHistory<'h> {
     pub(super) rules: Rules,
     pub(super) steps: Vec<Step<'h>>,
     /// The number of each key.
@@ -80,7 +80,7 @@ pub(super) struct MessageFacts {
     pub(super) read: Option<StepId>,
 }
 
-impl<'h> Transcript<'h> {
+impl<'h> ParsedHistory<'h> {
     /// Fills in what follows from the steps.
     pub(super) fn gather_facts(&mut self) {
         for key in &mut self.keys {

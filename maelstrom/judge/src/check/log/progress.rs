@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::Rules;
 use super::anomaly::{ErrorType, Findings, What};
 use super::order::VersionOrder;
-use super::transcript::{Key, Logs, Message, Record, Step, StepId, Transcript};
+use super::parsed::{Key, Logs, Message, ParsedHistory, Record, Step, StepId};
 use crate::history::{Kind, Process};
 
 /// One of the ways in which processes move through logs.
@@ -64,15 +64,11 @@ const SENDS: Walk = Walk {
 type Position = (StepId, Option<Message>);
 
 /// Finds messages left out, and steps back, within operations and from one operation to the next.
-pub(super) fn find_jumps(
-    transcript: &Transcript,
-    orders: &[VersionOrder],
-    findings: &mut Findings,
-) {
-    let is_jepsen = transcript.rules == Rules::Jepsen;
+pub(super) fn find_jumps(parsed: &ParsedHistory, orders: &[VersionOrder], findings: &mut Findings) {
+    let is_jepsen = parsed.rules == Rules::Jepsen;
     for walk in [POLLS, SENDS] {
         let mut processes: BTreeMap<Process, BTreeMap<Key, Position>> = BTreeMap::new();
-        for (id, step) in transcript.steps.iter().enumerate() {
+        for (id, step) in parsed.steps.iter().enumerate() {
             let positions = processes.entry(step.completion.process).or_default();
             // An assignment that took effect, or may have, leaves a process the positions of the keys that it lists.
             if let Some(keys) = &step.assigned

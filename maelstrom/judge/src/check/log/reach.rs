@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use super::anomaly::{ErrorType, Findings, What};
 use super::order::VersionOrder;
-use super::transcript::{Key, Message, StepId, Transcript};
+use super::parsed::{Key, Message, ParsedHistory, StepId};
 use crate::history::{Kind, Process};
 use crate::sort::Sort;
 
@@ -28,12 +28,12 @@ struct Reader {
 
 /// Finds what the readers of the final phase did not get, although it was acknowledged before they began.
 pub(super) fn find_unreached(
-    transcript: &Transcript,
+    parsed: &ParsedHistory,
     orders: &[VersionOrder],
     findings: &mut Findings,
 ) {
     let mut readers: BTreeMap<Process, Reader> = BTreeMap::new();
-    for (id, step) in transcript.steps.iter().enumerate() {
+    for (id, step) in parsed.steps.iter().enumerate() {
         let process = step.completion.process;
         if let Some(keys) = &step.assigned {
             readers.remove(&process);
@@ -63,7 +63,7 @@ pub(super) fn find_unreached(
     }
     for reader in readers.values() {
         if reader.empty_polls >= EMPTY_POLLS {
-            reader.find_missing(transcript, orders, findings);
+            reader.find_missing(parsed, orders, findings);
         }
     }
 }
@@ -71,16 +71,16 @@ pub(super) fn find_unreached(
 impl Reader {
     fn find_missing(
         &self,
-        transcript: &Transcript,
+        parsed: &ParsedHistory,
         orders: &[VersionOrder],
         findings: &mut Findings,
     ) {
-        let begun = &transcript.steps[self.begun];
+        let begun = &parsed.steps[self.begun];
         for (&key, &position) in &self.positions {
-            let (facts, order) = (&transcript.keys[key].messages, &orders[key]);
-            let writer = |message: Message| transcript.writer(key, message);
+            let (facts, order) = (&parsed.keys[key].messages, &orders[key]);
+            let writer = |message: Message| parsed.writer(key, message);
             let is_missing = |&message: &Message| {
-                let was_there = transcript.steps[writer(message)].precedes(begun);
+                let was_there = parsed.steps[writer(message)].precedes(begun);
                 facts[message].read.is_some() && was_there && order.first[message] > position
             };
             let mut messages: Vec<Message> = (0..facts.len()).filter(is_missing).collect();

@@ -1,6 +1,6 @@
 //! Reading a transcript: from the values of a history's operations to numbered keys and messages.
 
-use super::transcript::{Key, KeyFacts, Logs, Record, Step, Transcript};
+use super::parsed::{Key, KeyFacts, Logs, ParsedHistory, Record, Step};
 use super::{Rules, Undecided};
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
@@ -10,30 +10,30 @@ pub(super) fn is_transactional(f: &str) -> bool {
     matches!(f, "send" | "poll" | "txn")
 }
 
-impl<'h> Transcript<'h> {
+impl<'h> ParsedHistory<'h> {
     /// Reads the operations `send`, `poll`, `txn` and `assign` of all clients.
     ///
     /// # Errors
     ///
     /// Names the first operation whose value has not the shape that the workload gives it.
-    pub(super) fn read(history: &'h History, rules: Rules) -> Result<Transcript<'h>, Undecided> {
-        let mut transcript = Transcript {
+    pub(super) fn read(history: &'h History, rules: Rules) -> Result<ParsedHistory<'h>, Undecided> {
+        let mut parsed = ParsedHistory {
             rules,
-            ..Transcript::default()
+            ..ParsedHistory::default()
         };
         for operation in history.clients().filter(|op| op.kind != Kind::Invoke) {
             let invocation = history.invocation(operation).unwrap_or(operation);
-            transcript.add(invocation, operation, operation.kind)?;
+            parsed.add(invocation, operation, operation.kind)?;
         }
         // An operation that never completed may have happened.
         for (invocation, completion) in history.pairs() {
             if completion.is_none() {
-                transcript.add(invocation, invocation, Kind::Info)?;
+                parsed.add(invocation, invocation, Kind::Info)?;
             }
         }
-        transcript.has_operations = history.clients().next().is_some();
-        transcript.gather_facts();
-        Ok(transcript)
+        parsed.has_operations = history.clients().next().is_some();
+        parsed.gather_facts();
+        Ok(parsed)
     }
 
     fn add(

@@ -6,7 +6,7 @@ use super::Counterexample;
 use super::anomaly::{Anomaly, ErrorType, Fault, Findings, What};
 use super::cycle::Edge;
 use super::order::VersionOrder;
-use super::transcript::{Key, Message, StepId, Transcript};
+use super::parsed::{Key, Message, ParsedHistory, StepId};
 use crate::check::{Contradiction, Finding};
 use crate::edn::Value;
 use crate::history::Kind;
@@ -86,7 +86,7 @@ pub(super) fn text(found: &[Explained]) -> String {
 
 /// Describes what was found in a transcript.
 pub(super) struct Report<'a, 'h> {
-    pub(super) transcript: &'a Transcript<'h>,
+    pub(super) parsed: &'a ParsedHistory<'h>,
     pub(super) orders: &'a [VersionOrder],
 }
 
@@ -126,7 +126,7 @@ impl Report<'_, '_> {
             let (steps, log) = self.proof(first);
             let mut operations = Vec::new();
             for step in steps {
-                let index = self.transcript.steps[step].completion.index;
+                let index = self.parsed.steps[step].completion.index;
                 if !operations.contains(&index) {
                     operations.push(index);
                 }
@@ -160,7 +160,7 @@ impl Report<'_, '_> {
             Anomaly::Unseen(messages) => {
                 let (key, messages) = &messages[0];
                 let writers = messages.iter().take(LISTED_MAX);
-                let writers = writers.map(|&message| self.transcript.writer(*key, message));
+                let writers = writers.map(|&message| self.parsed.writer(*key, message));
                 (writers.collect(), Some((*key, messages)))
             }
             Anomaly::Cycle(edges) => (edges.iter().map(|edge| edge.from).collect(), None),
@@ -236,7 +236,7 @@ impl Report<'_, '_> {
             }
             What::Jump { delta } => self.jump(error, fault, *delta, &mut entries),
             What::Unreached => {
-                let poll = self.transcript.steps[last].completion;
+                let poll = self.parsed.steps[last].completion;
                 entry("poll", poll.index.into());
                 entry("messages", Value::list(values().take(SHOWN_SMALL)));
                 format!(
@@ -258,7 +258,7 @@ impl Report<'_, '_> {
     ) -> String {
         let (key, messages, steps) = (fault.key, &fault.messages, &fault.steps);
         let order = &self.orders[key];
-        let [first, second] = [0, 1].map(|i| self.transcript.steps[steps[i]].completion);
+        let [first, second] = [0, 1].map(|i| self.parsed.steps[steps[i]].completion);
         let place = |message: Message| {
             let offset = order
                 .offset_of(message)
@@ -326,7 +326,7 @@ impl Report<'_, '_> {
             let shown = messages.iter().take(SHOWN_SMALL);
             Value::list(shown.map(|&message| self.message(key, message)))
         });
-        let mut ended = self.transcript.steps.iter();
+        let mut ended = self.parsed.steps.iter();
         let last = ended.rfind(|step| step.kind == Kind::Ok && step.is_transaction());
         let time = last.map(|step| step.completion.time.as_nanos() as i128);
         let edn = Value::map([
@@ -351,12 +351,12 @@ impl Report<'_, '_> {
     }
 
     fn cycle(&self, error: ErrorType, edges: &[Edge]) -> (Value, String) {
-        let whole = |step: StepId| self.transcript.steps[step].completion.to_edn();
+        let whole = |step: StepId| self.parsed.steps[step].completion.to_edn();
         let nodes = edges.iter().chain(&edges[..1]).map(|edge| edge.from);
         let steps = edges.iter().map(|edge| {
             let (from, to) = (self.step(edge.from), self.step(edge.to));
             let Some((key, message)) = edge.message else {
-                let invocation = self.transcript.steps[edge.to].invocation;
+                let invocation = self.parsed.steps[edge.to].invocation;
                 let edn = [
                     ("type", Value::keyword("realtime")),
                     ("a'", whole(edge.from)),
@@ -389,7 +389,7 @@ impl Report<'_, '_> {
             ErrorType::Pl2CycleExists => ("read-committed", &["union", "ww", "wr"]),
             _ => ("strong-read-committed", &["union", "ww", "wr", "realtime"]),
         };
-        let index = |step: &StepId| self.transcript.steps[*step].completion.index;
+        let index = |step: &StepId| self.parsed.steps[*step].completion.index;
         let edges = edges.iter().map(|edge| Value::keyword(*edge));
         let edn = Value::map([
             ("type", Value::keyword(error.name())),
@@ -410,23 +410,23 @@ impl Report<'_, '_> {
     }
 
     fn key(&self, key: Key) -> Value {
-        self.transcript.key(key).clone()
+        self.parsed.key(key).clone()
     }
 
     fn message(&self, key: Key, message: Message) -> Value {
-        self.transcript.message(key, message).clone()
+        self.parsed.message(key, message).clone()
     }
 
     /// `7 (acknowledged in op 12), 8 (refused in op 14)`.
     fn messages_and_sends(&self, key: Key, messages: &[Message]) -> String {
         list(messages.iter().map(|&message| {
-            let writer = &self.transcript.steps[self.transcript.writer(key, message)];
+            let writer = &self.parsed.steps[self.parsed.writer(key, message)];
             let sent = match writer.kind {
                 Kind::Ok => "acknowledged",
                 Kind::Fail => "refused",
                 Kind::Info | Kind::Invoke => "sent, outcome unknown,",
             };
-            let message = self.transcript.message(key, message);
+            let message = self.parsed.message(key, message);
             format!(
                 "{message} ({sent} in operation {})",
                 writer.completion.index
@@ -436,7 +436,7 @@ impl Report<'_, '_> {
 
     /// `op 12 (process 3)`.
     fn step(&self, step: StepId) -> String {
-        let completion = self.transcript.steps[step].completion;
+        let completion = self.parsed.steps[step].completion;
         format!(
             "operation {} (process {})",
             completion.index, completion.process
@@ -446,7 +446,7 @@ impl Report<'_, '_> {
     /// An operation as it stands in the history, unless it polled very many messages: then only
     /// those of `key` near the messages in question.
     fn operation(&self, step: StepId, key: Key, near: &[Message]) -> Value {
-        let step = &self.transcript.steps[step];
+        let step = &self.parsed.steps[step];
         let polled: usize = step.polls.iter().map(|(_, records)| records.len()).sum();
         if polled <= POLLED_MAX {
             return step.completion.to_edn();

@@ -143,7 +143,7 @@ fn smallest<M: Model>(
 
 /// Leaves out items, half of them at once at first, as long as `enough` finds that the others do. It returns these, or
 /// even fewer.
-pub(in crate::check) fn without_needless<T: Clone>(
+pub(crate) fn without_needless<T: Clone>(
     mut items: Vec<T>,
     is_needed: impl Fn(&T) -> bool,
     mut enough: impl FnMut(Vec<T>) -> Option<Vec<T>>,

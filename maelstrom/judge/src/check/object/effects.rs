@@ -9,12 +9,12 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 /// The number of states after which an object counts as one that collects what calls do, such as a queue or a
-/// counter, if no call had a habit in any of them.
+/// counter, if no call had a usual effect in any of them.
 const STATES_TRIED: usize = 16;
 
 /// What calls do in most states.
 #[derive(Debug)]
-pub(super) struct Habits<S> {
+pub(super) struct UsualEffects<S> {
     /// The first result of each unanswered call.
     usual: Vec<Option<Vec<S>>>,
     /// For each state how many calls were tried, and those that did something else; `None` if many did.
@@ -22,9 +22,9 @@ pub(super) struct Habits<S> {
     has_any: bool,
 }
 
-impl<S: Clone + Ord> Habits<S> {
-    pub(super) fn new(calls: usize) -> Habits<S> {
-        Habits {
+impl<S: Clone + Ord> UsualEffects<S> {
+    pub(super) fn new(calls: usize) -> UsualEffects<S> {
+        UsualEffects {
             usual: vec![None; calls],
             exceptions: BTreeMap::new(),
             has_any: false,

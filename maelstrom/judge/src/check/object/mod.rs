@@ -119,7 +119,7 @@
 //! search, specialised on registers, in [`linearizable`](super::linearizable).
 
 mod answer;
-mod habits;
+mod effects;
 mod judgement;
 mod layout;
 mod recorder;
@@ -128,7 +128,7 @@ mod search;
 #[cfg(test)]
 mod tests;
 
-pub(in crate::check) use answer::without_needless;
+pub(crate) use answer::without_needless;
 pub use answer::{Answer, judge};
 pub use judgement::Judgement;
 pub use recorder::{Event, Recorder};

@@ -9,15 +9,15 @@
 //! - Unanswered calls are tried last, and few at a time: first none of them, then one before each answered
 //!   call, and only then any number.
 
-mod detours;
+mod unanswered;
 mod used;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-use self::detours::Detours;
+use self::unanswered::UnansweredPaths;
 use self::used::Used;
-use super::habits::Habits;
+use super::effects::UsualEffects;
 use super::layout::{Equal, Layout};
 use super::{Call, Model};
 
@@ -68,7 +68,7 @@ pub(super) fn search<M: Model>(
             frontier: (0, BTreeSet::new()),
             looked_at,
             steps: 0,
-            habits: Habits::new(layout.unanswered.len()),
+            effects: UsualEffects::new(layout.unanswered.len()),
         };
         let found = search.run(&mut |looked_at| looked_at < share && may_go_on(looked_at));
         looked_at = search.looked_at;
@@ -115,7 +115,7 @@ struct Frame<S> {
     /// The number of moves that were dropped to save memory. They are computed again if the search comes back.
     dropped: usize,
     /// The ways on through unanswered calls, once the others have failed.
-    detours: Option<Box<Detours<S>>>,
+    paths: Option<Box<UnansweredPaths<S>>>,
 }
 
 /// Situations that lead nowhere, by layer, placed calls and state; each with the unanswered calls used.
@@ -138,7 +138,7 @@ struct Search<'a, M: Model> {
     looked_at: usize,
     /// The number of steps through unanswered calls.
     steps: usize,
-    habits: Habits<M::State>,
+    effects: UsualEffects<M::State>,
 }
 
 impl<M: Model> Search<'_, M> {
@@ -186,10 +186,10 @@ impl<M: Model> Search<'_, M> {
             at,
             moves,
             dropped: 0,
-            detours: None,
+            paths: None,
         });
         let old = self.path.iter_mut().nth_back(RECENT_FRAMES);
-        if let Some(old) = old.filter(|old| old.detours.is_none()) {
+        if let Some(old) = old.filter(|old| old.paths.is_none()) {
             old.dropped += std::mem::take(&mut old.moves).len();
         }
     }

@@ -76,9 +76,8 @@ fn an_element_shown_first_and_missed_last_is_lost_after_that_time() {
     let text = analyse(&text).explanation().unwrap();
     assert_eq!(
         text,
-        "process 1 did not read 1 value: 5\nlost elements: 1\n  5: acknowledged to process 0 at 0.010 s (operation 1), \
-         last shown to a read by process 1 at 0.030 s (operation 2), \
-         missed by a read by process 1 at 0.040 s (operation 4)"
+        "process 1 did not read 1 value: 5\nlost elements: 1\n  value 5: acknowledged to process 0 at 0.010 s (operation 1), \
+         last read by process 1 at 0.030 s (operation 3), missing for process 1 at 0.050 s (operation 5)"
     );
 }
 
@@ -206,7 +205,7 @@ fn nothing_stable_is_undecided() {
             analysis
                 .explanation()
                 .unwrap()
-                .contains("no element is stable")
+                .contains("no value became stable")
         );
         assert_eq!(analysis.stable_latency(0.5), None);
     }

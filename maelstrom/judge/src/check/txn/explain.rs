@@ -265,6 +265,9 @@ impl<'h> Explainer<'_, 'h> {
             (DataType::Register, Relation::Wr) => {
                 format!("{a} wrote value {version} to key {key}, and {b} read it")
             }
+            (DataType::Register, _) if version.is_nil() => {
+                format!("{a} found key {key} empty, and did not see {b} write value {next}")
+            }
             (DataType::Register, _) => {
                 format!("{a} read value {version} from key {key}, and {b} overwrote it with {next}")
             }

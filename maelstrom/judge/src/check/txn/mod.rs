@@ -19,24 +19,23 @@
 //! where Elle says only that a cycle exists.
 
 mod analysis;
-mod anomaly;
-pub(super) mod components;
-pub(super) mod exact;
+pub(crate) mod anomaly;
+pub(crate) mod components;
 mod explain;
-pub(super) mod graph;
+pub(crate) mod graph;
 pub mod list_append;
 mod lost_update;
-mod model;
-pub(super) mod order;
+pub(crate) mod model;
+pub(crate) mod order;
 pub mod rw_register;
-pub(super) mod search;
+pub(crate) mod search;
 #[cfg(test)]
 mod testing;
-mod transaction;
-mod words;
+pub(crate) mod transaction;
+pub(crate) mod words;
 
 pub use analysis::TxnAnalysis;
-pub(super) use explain::DataType;
+pub(crate) use explain::DataType;
 pub use explain::Dependency;
 pub use model::{Boundary, is_model, model_names};
 pub use words::step_in_words;

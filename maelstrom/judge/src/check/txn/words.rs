@@ -36,14 +36,14 @@ pub fn step_in_words(step: &Value, elements_max: usize) -> String {
 }
 
 /// Returns a whole transaction in words.
-pub(super) fn in_words(transaction: &Value) -> String {
+pub(crate) fn in_words(transaction: &Value) -> String {
     let steps = transaction.as_seq().unwrap_or_default().iter();
     let steps: Vec<String> = steps.map(|step| step_in_words(step, usize::MAX)).collect();
     steps.join(", ")
 }
 
 /// Returns a list in words: `1 2 3`.
-pub(super) fn list_in_words(list: &Value) -> String {
+pub(crate) fn list_in_words(list: &Value) -> String {
     match list.as_seq() {
         Some([]) => "empty".to_owned(),
         Some(list) => list.iter().map(Value::words).collect::<Vec<_>>().join(" "),

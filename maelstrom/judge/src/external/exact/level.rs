@@ -60,7 +60,7 @@ impl Rule {
 
 /// A consistency model.
 #[derive(Clone, Copy, Debug)]
-pub(in crate::check) struct Level {
+pub(in crate::external) struct Level {
     /// The name that explanations use.
     pub name: &'static str,
     /// The strongest model of Elle that this one implies. Its anomalies violate this one too.

@@ -26,24 +26,24 @@ use std::collections::BTreeSet;
 use self::observed::{Observed, Obstacle};
 use self::precedence::{Precedence, Refutation};
 use self::rules::{Prefix, Violation};
-use super::anomaly::Order;
-use super::explain::DataType;
-use super::graph::Node;
-use super::transaction::Transactions;
-use super::words::in_words;
 use crate::check::Finding;
 use crate::check::findings::indented;
+use crate::check::txn::DataType;
+use crate::check::txn::anomaly::Order;
+use crate::check::txn::graph::Node;
+use crate::check::txn::transaction::Transactions;
+use crate::check::txn::words::in_words;
 use crate::edn::Value;
 use crate::history::History;
 
-pub(in crate::check) use self::level::Level;
+pub(in crate::external) use self::level::Level;
 
 /// The number of transactions, and of reads, that an explanation lists.
 const LISTED: usize = 12;
 
 /// The result of a search.
 #[derive(Debug)]
-pub(in crate::check) enum Decision {
+pub(in crate::external) enum Decision {
     /// There is an order that satisfies the model.
     Holds,
     /// There is no such order.
@@ -55,7 +55,7 @@ pub(in crate::check) enum Decision {
 }
 
 /// A search for a commit order, which can be continued after it runs out of steps.
-pub(in crate::check) struct Search<'h> {
+pub(in crate::external) struct Search<'h> {
     txns: Transactions<'h>,
     level: Level,
     observed: Observed,

@@ -4,7 +4,7 @@ use foldhash::HashSet;
 
 use super::level::Rule;
 use super::observed::{Observed, Read};
-use crate::check::txn::explain::DataType;
+use crate::check::txn::DataType;
 use crate::check::txn::graph::Node;
 use crate::check::txn::transaction::Key;
 

@@ -7,7 +7,7 @@ use super::judged::{Judged, Noted};
 use super::questions::{Question, Stake};
 use super::{NamedModel, Options};
 use crate::check::{Analysis, Verdict};
-use crate::history::{Transcript, option};
+use crate::external::reader::{Transcript, option};
 
 /// Returns an analysis, or the questions on which its verdict rests.
 pub(super) fn doubted(

@@ -1,8 +1,8 @@
 //! Applies `--consistency` and the other options to a model. An option is honoured, or the verdict is unknown.
 
 use super::{Judge, NamedModel, Options};
-use crate::check::txn::exact::Level;
 use crate::check::txn::model_names;
+use crate::external::exact::Level;
 
 /// Returns every name that [`Options::consistency`] accepts.
 pub fn consistency_names() -> Vec<&'static str> {

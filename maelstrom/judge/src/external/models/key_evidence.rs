@@ -10,7 +10,8 @@ use super::objects::Object;
 use super::operations::Role;
 use super::steps::step_name;
 use crate::edn::{Cell, Cells, Value};
-use crate::history::{Entry, Kind, Transcript};
+use crate::external::reader::{Entry, Transcript};
+use crate::history::Kind;
 
 /// The models of objects that return only values that a client wrote, or the initial one.
 const RETURN_WHAT_WAS_WRITTEN: [&str; 6] = [

@@ -14,17 +14,17 @@
 //! # Ok::<(), anyhow::Error>(())
 //! ```
 
+mod ambiguity;
 mod bank;
 mod canonical;
 mod catalogue;
 mod collection;
 mod consistency;
 mod counter;
-mod crossing;
-mod doubts;
 mod drain;
 mod elements;
 mod judged;
+mod key_evidence;
 mod keyed;
 mod logs;
 mod object;
@@ -57,9 +57,10 @@ use self::operations::Function;
 use self::questions::Stake;
 use self::reorder::Order;
 use self::weaker::Weaker;
-use super::{Analysis, OnKey, Verdict};
+use crate::check::{Analysis, OnKey, Verdict};
 use crate::edn::Value;
-use crate::history::{Choice, History, Kind, Transcript, option};
+use crate::external::reader::{Choice, Transcript, option};
+use crate::history::{History, Kind};
 
 pub use self::catalogue::{MODELS, find};
 pub use self::consistency::consistency_names;
@@ -231,7 +232,7 @@ impl NamedModel {
             ..options.clone()
         };
         let analysis = self.judge_with_ties(transcript, options);
-        doubts::doubted(analysis, questions, self, transcript, options)
+        ambiguity::doubted(analysis, questions, self, transcript, options)
     }
 
     /// Returns the options of `eddy check` that select the way in which a transcript is read, quoted for a shell. They

@@ -12,7 +12,8 @@ use super::survey::Survey;
 use super::{Keys, NamedModel, Options, unknown_operation, wrapping};
 use crate::check::Analysis;
 use crate::edn::{Cell, Value};
-use crate::history::{Choice, Entry, Field, History, Kind, Operation, Process, Transcript, option};
+use crate::external::reader::{Choice, Entry, Field, Transcript, option};
+use crate::history::{History, Kind, Operation, Process};
 
 /// The objects of a file.
 pub(super) struct Objects<'t> {
@@ -68,7 +69,8 @@ impl Pair<'_> {
     pub fn is_answer(&self, transcript: &Transcript) -> bool {
         let is_flag = || {
             let value = transcript.cells.value(self.begun.value);
-            value.as_name().is_none_or(|name| name.len() > 1) && transcript.said(&value).is_some()
+            value.as_name().is_none_or(|name| name.len() > 1)
+                && transcript.answer_kind(&value).is_some()
         };
         self.begun.is_whole && (self.role == Role::Ask || self.role == Role::Hold && is_flag())
     }

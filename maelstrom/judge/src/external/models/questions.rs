@@ -1,6 +1,6 @@
 //! The last step of inference: fields whose names are not known, and whose values have the form of keys, outcomes or values.
 //!
-//! Such a field gets no meaning. It becomes a question, which [`doubts`](super::doubts) puts to the user if the verdict rests
+//! Such a field gets no meaning. It becomes a question, which [`ambiguity`](super::ambiguity) puts to the user if the verdict rests
 //! on it. No checker runs here.
 
 use std::cell::OnceCell;
@@ -10,9 +10,10 @@ use foldhash::HashSet;
 
 use super::objects::Objects;
 use super::operations::{Role, find};
-use super::{Judge, Keys, NamedModel, Options, crossing};
+use super::{Judge, Keys, NamedModel, Options, key_evidence};
 use crate::edn::Cell;
-use crate::history::{Entry, Field, Kind, Said, Transcript, option};
+use crate::external::reader::{AnswerKind, Entry, Field, Transcript, option};
+use crate::history::Kind;
 
 /// The most operations of a history in which each may have an object of its own.
 const SINGLE_MAX: usize = 8;
@@ -173,7 +174,7 @@ impl<'t> Column<'t> {
             return Some(question);
         }
         if let Judge::Transactions(write, _) = self.model.judge {
-            question.is_then_invalid = crossing::in_transactions(
+            question.is_then_invalid = key_evidence::in_transactions(
                 self.transcript,
                 self.operations(),
                 write,
@@ -194,7 +195,7 @@ impl<'t> Column<'t> {
         }
         question.keys = (objects.keys == Keys::Value).then_some(Keys::Value);
         question.is_then_invalid = (0..objects.len()).any(|object| {
-            crossing::in_object(
+            key_evidence::in_object(
                 &objects.get(object),
                 self.model.name,
                 self.name,
@@ -257,7 +258,7 @@ impl<'t> Column<'t> {
             .all(is_word)
             && words
                 .iter()
-                .any(|word| self.transcript.said(&(*word).into()) >= Some(Said::No))
+                .any(|word| self.transcript.answer_kind(&(*word).into()) >= Some(AnswerKind::No))
     }
 
     /// The name of the field that holds the keys, if one does.

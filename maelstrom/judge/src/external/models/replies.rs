@@ -14,10 +14,11 @@ use super::survey::Survey;
 use super::wrapping::{field, inferred_names};
 use super::{CasReturns, Options};
 use crate::edn::{Cell, Value};
-use crate::history::{
-    Answers, Besides, Choice, Field, Kind, Said, Transcript, mentions_outcome, option,
+use crate::external::reader::{
+    AnswerKind, Answers, Besides, Choice, Field, Transcript, mentions_outcome, option,
     scoped_answer, spelling,
 };
+use crate::history::Kind;
 
 /// What the replies of a file mean.
 #[derive(Debug)]
@@ -278,8 +279,8 @@ impl Replies {
             let choice = match reply {
                 _ if given.is_some() || answer.as_map().is_some() => None,
                 Reply::Value(_) => Some("--numbers-as-text".to_owned()),
-                Reply::Nothing => Some(scoped_answer(function.name, Said::Empty, &answer)),
-                Reply::Unknown => Some(scoped_answer(function.name, Said::Open, &answer)),
+                Reply::Nothing => Some(scoped_answer(function.name, AnswerKind::Empty, &answer)),
+                Reply::Unknown => Some(scoped_answer(function.name, AnswerKind::Open, &answer)),
             };
             if let Some(option) =
                 choice.filter(|it| self.choices.last().is_none_or(|last| last.option != *it))
@@ -291,8 +292,8 @@ impl Replies {
                     Choice::inferred(option)
                 });
             }
-            let is_not_found =
-                matches!(reply, Reply::Nothing) && transcript.said(&answer) == Some(Said::Empty);
+            let is_not_found = matches!(reply, Reply::Nothing)
+                && transcript.answer_kind(&answer) == Some(AnswerKind::Empty);
             let (result, meaning) = match reply {
                 Reply::Value(value) => {
                     let number = value.as_int().and_then(Cell::int);
@@ -366,34 +367,39 @@ impl Written {
     fn reply(
         &self,
         answer: &Value,
-        given: Option<Said>,
+        given: Option<AnswerKind>,
         takes: bool,
         transcript: &Transcript,
     ) -> Option<Reply> {
-        let said = given.or_else(|| match answer {
+        let answer_kind = given.or_else(|| match answer {
             // Programs return these from an empty queue. A register may begin with them.
-            Value::Bool(false) => takes.then_some(Said::Empty),
-            Value::Int(n) => (takes && matches!(n.get(), -1 | 0)).then_some(Said::Empty),
-            Value::Str(text) if text.is_empty() => takes.then_some(Said::Empty),
+            Value::Bool(false) => takes.then_some(AnswerKind::Empty),
+            Value::Int(n) => (takes && matches!(n.get(), -1 | 0)).then_some(AnswerKind::Empty),
+            Value::Str(text) if text.is_empty() => takes.then_some(AnswerKind::Empty),
             Value::Vector(items) if items.is_empty() => {
-                (takes && !self.has_lists).then_some(Said::Empty)
+                (takes && !self.has_lists).then_some(AnswerKind::Empty)
             }
-            Value::Str(text) | Value::Keyword(text) if text.len() > 1 => transcript.said(answer),
-            Value::Map(_) if !self.has_maps => transcript.said(answer),
+            Value::Str(text) | Value::Keyword(text) if text.len() > 1 => {
+                transcript.answer_kind(answer)
+            }
+            Value::Map(_) if !self.has_maps => transcript.answer_kind(answer),
             _ => None,
         });
         let inner = [Field::Value, Field::Answer].map(|it| field(answer, it, transcript));
-        match (said, inner[0].or(inner[1]).filter(|_| !self.has_maps)) {
-            (Some(Said::Data), _) => None,
-            (Some(Said::Empty), _) => Some(Reply::Nothing),
-            (Some(Said::No | Said::Open), _) => Some(Reply::Unknown),
+        match (
+            answer_kind,
+            inner[0].or(inner[1]).filter(|_| !self.has_maps),
+        ) {
+            (Some(AnswerKind::Data), _) => None,
+            (Some(AnswerKind::Empty), _) => Some(Reply::Nothing),
+            (Some(AnswerKind::No | AnswerKind::Open), _) => Some(Reply::Unknown),
             (_, Some(inner)) => Some(Reply::Value(
                 self.as_written(inner, transcript).unwrap_or(inner.clone()),
             )),
             _ if answer.as_map().is_some_and(|map| map.is_empty()) && !self.has_maps => {
                 Some(Reply::Nothing)
             }
-            (Some(Said::Yes), None) => Some(Reply::Unknown),
+            (Some(AnswerKind::Yes), None) => Some(Reply::Unknown),
             _ => self.as_written(answer, transcript).map(Reply::Value),
         }
     }

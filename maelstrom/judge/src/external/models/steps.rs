@@ -9,12 +9,11 @@ use std::collections::BTreeSet;
 use super::judged::Judged;
 use crate::check::Analysis;
 use crate::edn::Value;
-use crate::history::{
-    Choice, Field, History, Kind, Operation, Said, Transcript, mentions_outcome, option,
-};
+use crate::external::reader::{AnswerKind, Choice, Field, Transcript, mentions_outcome, option};
+use crate::history::{History, Kind, Operation};
 
 /// Returns what an answer says.
-type SaidBy<'a> = &'a mut dyn FnMut(&Value) -> Option<Said>;
+type KindOf<'a> = &'a mut dyn FnMut(&Value) -> Option<AnswerKind>;
 
 /// The field for the key of an operation.
 #[derive(Clone, Copy)]
@@ -73,7 +72,7 @@ pub(super) fn judge(
             let begun = history.invocation(&operation).unwrap_or(&operation);
             let ended = history.completion(begun).unwrap_or(begun);
             let Some((outcome, steps)) = transaction(begun, ended, write, transcript, &mut |it| {
-                transcript.said(it)
+                transcript.answer_kind(it)
             }) else {
                 let (index, f, value) = (ended.index, &ended.f, &ended.value);
                 return Box::new(Judged::unknown(format!(
@@ -101,7 +100,7 @@ pub(super) fn choices(transcript: &Transcript, write: &str) -> Vec<Choice> {
             let begun = history.invocation(operation).unwrap_or(operation);
             transaction(begun, operation, write, transcript, &mut |answer| {
                 words.extend(transcript.inferred_in("", answer));
-                transcript.said(answer)
+                transcript.answer_kind(answer)
             });
         }
         let steps = operation.value.as_seq().unwrap_or_default().iter();
@@ -126,7 +125,7 @@ fn transaction(
     ended: &Operation,
     write: &str,
     transcript: &Transcript,
-    said: SaidBy<'_>,
+    answer_kind: KindOf<'_>,
 ) -> Option<(Kind, Vec<Value>)> {
     let key = KeyField::of(begun, transcript).or_else(|| KeyField::of(ended, transcript));
     let (asked, answered) = (steps(begun, write, key), steps(ended, write, key));
@@ -149,7 +148,7 @@ fn transaction(
         {
             let answer = answered.first().map(|step| &parts(step)[2]);
             return Some((
-                answer.map_or(Some(Kind::Ok), |it| outcome(it, said))?,
+                answer.map_or(Some(Kind::Ok), |it| outcome(it, answer_kind))?,
                 asked,
             ));
         }
@@ -164,8 +163,8 @@ fn transaction(
         // What it read is not known if the answer only says how it ended.
         (None, _) => {
             let has_reads = asked.iter().any(is_read);
-            let is_told = ended.value.is_nil() || !has_reads || said(&ended.value).is_some();
-            let outcome = outcome(&ended.value, said).filter(|_| is_told)?;
+            let is_told = ended.value.is_nil() || !has_reads || answer_kind(&ended.value).is_some();
+            let outcome = outcome(&ended.value, answer_kind).filter(|_| is_told)?;
             return Some((
                 outcome,
                 asked.into_iter().filter(|step| !is_read(step)).collect(),
@@ -183,12 +182,12 @@ fn transaction(
 }
 
 /// Returns how a write ended that got this answer; `None` if the answer is a word that is not known.
-fn outcome(answer: &Value, said: SaidBy<'_>) -> Option<Kind> {
+fn outcome(answer: &Value, answer_kind: KindOf<'_>) -> Option<Kind> {
     let is_data = answer.as_name().is_none_or(|text| {
         text.contains(|c: char| c.is_ascii_digit()) && mentions_outcome(text).is_none()
     });
-    said(answer)
-        .map(Said::outcome)
+    answer_kind(answer)
+        .map(AnswerKind::outcome)
         .or(is_data.then_some(Kind::Ok))
 }
 

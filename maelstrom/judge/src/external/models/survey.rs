@@ -7,7 +7,8 @@ use super::objects::{Pair, Pairing};
 use super::operations::{Function, Role};
 use super::{Keys, Options};
 use crate::edn::{Cell, Cells};
-use crate::history::{Choice, Field, Kind, Transcript, option};
+use crate::external::reader::{Choice, Field, Transcript, option};
+use crate::history::Kind;
 
 /// What holds for all operations of a file.
 #[derive(Debug)]

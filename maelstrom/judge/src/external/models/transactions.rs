@@ -5,10 +5,10 @@
 
 use super::Options;
 use super::judged::{Judged, Noted};
-use crate::check::txn::exact::{Decision, Level, Search};
 use crate::check::txn::{self, DataType, TxnAnalysis};
 use crate::check::{Analysis, Verdict};
 use crate::edn::Value;
+use crate::external::exact::{Decision, Level, Search};
 use crate::history::{History, Kind};
 
 /// The consistency model by default: that of a single copy of the data that executes one transaction at a time.

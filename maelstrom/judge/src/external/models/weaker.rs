@@ -14,9 +14,9 @@ use super::objects::Objects;
 use super::operations::Role;
 use super::reorder::Order;
 use super::{JudgeObject, JudgeTogether, NamedModel, Options, Settings, transactions};
-use crate::check::txn::exact::Level;
 use crate::check::{Analysis, Verdict};
 use crate::edn::Value;
+use crate::external::exact::Level;
 use crate::history::{History, Kind, Operation};
 
 /// The anomalies of collections that no order of the operations can explain.

@@ -11,7 +11,7 @@ use super::objects::{Pair, Pairing};
 use super::operations::Role;
 use super::{Keys, Options};
 use crate::edn::{Cell, Cells, Value};
-use crate::history::{Choice, Field, Transcript};
+use crate::external::reader::{Choice, Field, Transcript};
 use crate::sort::Sort;
 
 /// The fields that a map of arguments may have.

@@ -12,7 +12,7 @@ use crate::history::Kind;
 
 /// What an answer says. Of several that one operation has, the last in this order counts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Said {
+pub(crate) enum AnswerKind {
     /// Nothing: it is a value like any other.
     Data,
     /// It was done.
@@ -25,36 +25,36 @@ pub(crate) enum Said {
     Open,
 }
 
-impl Said {
+impl AnswerKind {
     /// How an operation ended that was told this.
     pub fn outcome(self) -> Kind {
         match self {
-            Said::Data | Said::Yes => Kind::Ok,
-            Said::Empty | Said::No => Kind::Fail,
-            Said::Open => Kind::Info,
+            AnswerKind::Data | AnswerKind::Yes => Kind::Ok,
+            AnswerKind::Empty | AnswerKind::No => Kind::Fail,
+            AnswerKind::Open => Kind::Info,
         }
     }
 }
 
 /// Whole answers, in lower case and without spaces.
-const ANSWERS: [(Said, &str); 4] = [
+const ANSWERS: [(AnswerKind, &str); 4] = [
     (
-        Said::Yes,
+        AnswerKind::Yes,
         "ok yes true done success succeeded successful acquired granted released stored swapped created \
          applied accepted committed complete completed returned finished ack acked written saved inserted added \
          appended enqueued queued pushed updated 1 t",
     ),
     (
-        Said::No,
+        AnswerKind::No,
         "no false fail failed failure notacquired notgranted notdone notok notstored unsuccessful held \
          taken wouldblock eagain ebusy 0 f",
     ),
     (
-        Said::Open,
+        AnswerKind::Open,
         "info error err maybe pending lost invoke invoked started running",
     ),
     (
-        Said::Empty,
+        AnswerKind::Empty,
         "empty nil null none nothing missing absent notfound keynotfound nokey errnokey nosuchkey \
          keydoesnotexist queueempty stackempty",
     ),
@@ -62,38 +62,38 @@ const ANSWERS: [(Said, &str); 4] = [
 
 /// Words that are an answer on their own. Inside a longer text they decide nothing, because `no conflict` and `already
 /// committed` are not refusals. There they only show that the text may be a message.
-const WORDS: [(Said, &str); 4] = [
+const WORDS: [(AnswerKind, &str); 4] = [
     (
-        Said::Open,
+        AnswerKind::Open,
         "timeout timedout timed deadline unknown indeterminate unavailable reset broken eof crash crashed \
          cancelled canceled deadlineexceeded",
     ),
     (
-        Said::No,
+        AnswerKind::No,
         "refused denied rejected reject busy conflict mismatch abort aborted full already precondition \
          insufficient failedprecondition preconditionfailed permissiondenied",
     ),
-    (Said::Open, "error err exception"),
-    (Said::Yes, "ok"),
+    (AnswerKind::Open, "error err exception"),
+    (AnswerKind::Yes, "ok"),
 ];
 
 /// The longest text that may be a message, in bytes.
 const MESSAGE_MAX: usize = 300;
 
 /// The status codes of HTTP that stores answer with.
-const CODES: [(Said, &[i64]); 4] = [
-    (Said::Yes, &[200, 201, 204]),
-    (Said::Empty, &[404]),
-    (Said::No, &[400, 401, 403, 409, 412, 422, 423, 429]),
-    (Said::Open, &[202, 408, 500, 502, 503, 504]),
+const CODES: [(AnswerKind, &[i64]); 4] = [
+    (AnswerKind::Yes, &[200, 201, 204]),
+    (AnswerKind::Empty, &[404]),
+    (AnswerKind::No, &[400, 401, 403, 409, 412, 422, 423, 429]),
+    (AnswerKind::Open, &[202, 408, 500, 502, 503, 504]),
 ];
 
 /// What one field of an entry or of an answer says.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Signal {
-    Status(Said),
+    Status(AnswerKind),
     /// A flag, or an error that is known.
-    Other(Said),
+    Other(AnswerKind),
     UnknownError,
     /// A flag for success or a status that holds a word which is not known.
     UnknownFlag,
@@ -103,12 +103,12 @@ impl Signal {
     /// Returns the first word among these fields that decides an outcome and is not known: in a flag, or in an error that
     /// reads like a refusal although no status says that it is one.
     pub fn unknown_word(signals: impl Iterator<Item = (Signal, Value)> + Clone) -> Option<Value> {
-        let is_refused =
-            (signals.clone()).any(|(it, _)| matches!(it, Signal::Status(Said::No | Said::Empty)));
+        let is_refused = (signals.clone())
+            .any(|(it, _)| matches!(it, Signal::Status(AnswerKind::No | AnswerKind::Empty)));
         let is_unknown = |(signal, value): &(Signal, Value)| match signal {
             Signal::UnknownFlag => true,
             Signal::UnknownError => {
-                !is_refused && value.as_name().and_then(mentions_outcome) == Some(Said::No)
+                !is_refused && value.as_name().and_then(mentions_outcome) == Some(AnswerKind::No)
             }
             _ => false,
         };
@@ -116,39 +116,41 @@ impl Signal {
     }
 
     /// Returns what several fields say together.
-    pub fn together(signals: impl Iterator<Item = Signal>) -> Option<Said> {
+    pub fn together(signals: impl Iterator<Item = Signal>) -> Option<AnswerKind> {
         let (mut most, mut is_refused, mut has_error) = (None, false, false);
         for signal in signals {
-            is_refused |= signal == Signal::Status(Said::No);
+            is_refused |= signal == Signal::Status(AnswerKind::No);
             match signal {
-                Signal::Status(said) | Signal::Other(said) => most = most.max(Some(said)),
+                Signal::Status(answer_kind) | Signal::Other(answer_kind) => {
+                    most = most.max(Some(answer_kind))
+                }
                 Signal::UnknownError => has_error = true,
-                Signal::UnknownFlag => most = Some(Said::Open),
+                Signal::UnknownFlag => most = Some(AnswerKind::Open),
             }
         }
         // An error that is not known may have come after the effect.
-        most.max((has_error && !is_refused).then_some(Said::Open))
+        most.max((has_error && !is_refused).then_some(AnswerKind::Open))
     }
 }
 
 impl Transcript {
     /// What an answer says by itself; `None` if it is something else, such as the number of a version.
-    pub(crate) fn said(&self, answer: &Value) -> Option<Said> {
-        self.said_in("", answer)
+    pub(crate) fn answer_kind(&self, answer: &Value) -> Option<AnswerKind> {
+        self.answer_kind_in("", answer)
     }
 
     /// The same for an answer to one operation, or in one field.
-    pub(crate) fn said_in(&self, scope: &str, answer: &Value) -> Option<Said> {
+    pub(crate) fn answer_kind_in(&self, scope: &str, answer: &Value) -> Option<AnswerKind> {
         self.dialect
             .answer_in(scope, answer)
             .or_else(|| match answer {
-                Value::Bool(true) => Some(Said::Yes),
-                Value::Bool(false) => Some(Said::No),
+                Value::Bool(true) => Some(AnswerKind::Yes),
+                Value::Bool(false) => Some(AnswerKind::No),
                 Value::Str(text) | Value::Keyword(text) | Value::Symbol(text) => {
-                    said_in_words(text)
+                    kind_of_words(text)
                 }
                 Value::Vector(parts) | Value::List(parts) => {
-                    self.said_in(scope, deciding_part(parts)?)
+                    self.answer_kind_in(scope, deciding_part(parts)?)
                 }
                 _ => Signal::together(answer.as_map()?.iter().filter_map(|(name, value)| {
                     let name = name.as_name()?;
@@ -159,29 +161,35 @@ impl Transcript {
 
     /// Returns what a value says in the field of this name and meaning.
     pub(super) fn signal(&self, name: &str, field: Field, value: &Value) -> Option<Signal> {
-        let said = || self.said_in(name, value);
+        let answer_kind = || self.answer_kind_in(name, value);
         let flag = || match value.as_int() {
             Some(number) => matches!(number, 0 | 1).then_some(number == 1),
             None if value.as_name().is_none() && !matches!(value, Value::Bool(_)) => None,
-            None => said()
-                .and_then(|said| matches!(said, Said::Yes | Said::No).then_some(said == Said::Yes)),
+            None => answer_kind().and_then(|answer_kind| {
+                matches!(answer_kind, AnswerKind::Yes | AnswerKind::No)
+                    .then_some(answer_kind == AnswerKind::Yes)
+            }),
         };
         Some(match field {
-            Field::Success | Field::Condition if value.is_nil() => Signal::Other(Said::Open),
+            Field::Success | Field::Condition if value.is_nil() => Signal::Other(AnswerKind::Open),
             Field::Success | Field::Condition if value.as_name().is_some_and(is_word) => {
-                said().map_or(Signal::UnknownFlag, Signal::Other)
+                answer_kind().map_or(Signal::UnknownFlag, Signal::Other)
             }
-            Field::Success | Field::Condition => {
-                Signal::Other(if flag()? { Said::Yes } else { Said::No })
-            }
-            Field::Failure if flag()? => Signal::Other(Said::No),
-            Field::Open if flag()? => Signal::Other(Said::Open),
-            Field::Found if !flag()? => Signal::Other(Said::Empty),
+            Field::Success | Field::Condition => Signal::Other(if flag()? {
+                AnswerKind::Yes
+            } else {
+                AnswerKind::No
+            }),
+            Field::Failure if flag()? => Signal::Other(AnswerKind::No),
+            Field::Open if flag()? => Signal::Other(AnswerKind::Open),
+            Field::Found if !flag()? => Signal::Other(AnswerKind::Empty),
             Field::Status | Field::Kind | Field::Answer => {
-                Signal::Status(said().or_else(|| code(value.as_int()?))?)
+                Signal::Status(answer_kind().or_else(|| code(value.as_int()?))?)
             }
             Field::Error if *value == Value::Bool(true) => Signal::UnknownError,
-            Field::Error if !is_blank(value) => said().map_or(Signal::UnknownError, Signal::Other),
+            Field::Error if !is_blank(value) => {
+                answer_kind().map_or(Signal::UnknownError, Signal::Other)
+            }
             _ => return None,
         })
     }
@@ -194,9 +202,11 @@ impl Transcript {
         if let Some(parts) = answer.as_seq() {
             return deciding_part(parts).map_or(Vec::new(), |part| self.inferred_in(scope, part));
         }
-        let said = answer.as_name().and_then(said_in_words);
-        let mut choices =
-            Vec::from_iter(said.map(|said| Choice::inferred(scoped_answer(scope, said, answer))));
+        let answer_kind = answer.as_name().and_then(kind_of_words);
+        let mut choices = Vec::from_iter(
+            answer_kind
+                .map(|answer_kind| Choice::inferred(scoped_answer(scope, answer_kind, answer))),
+        );
         for (name, value) in answer.as_map().into_iter().flatten() {
             let Some(name) = name.as_name() else { continue };
             let field = self.meaning(name);
@@ -211,10 +221,10 @@ impl Transcript {
     /// The same for the value of a field, which may also be a status code.
     pub(super) fn inferred_in_field(&self, name: &str, field: Field, value: &Value) -> Vec<Choice> {
         match (self.signal(name, field, value), value.as_int()) {
-            (Some(Signal::Status(said)), Some(_))
+            (Some(Signal::Status(answer_kind)), Some(_))
                 if self.dialect.answer_in(name, value).is_none() =>
             {
-                vec![Choice::inferred(scoped_answer(name, said, value))]
+                vec![Choice::inferred(scoped_answer(name, answer_kind, value))]
             }
             _ if field == Field::Error && is_blank(value) => Vec::new(),
             _ => self.inferred_in(name, value),
@@ -248,7 +258,7 @@ pub(super) fn is_word(text: &str) -> bool {
     !text.is_empty() && !text.contains(|c: char| c.is_ascii_digit())
 }
 
-fn said_in_words(text: &str) -> Option<Said> {
+fn kind_of_words(text: &str) -> Option<AnswerKind> {
     if text.len() > MESSAGE_MAX {
         return None;
     }
@@ -261,23 +271,23 @@ fn said_in_words(text: &str) -> Option<Said> {
     let known = look_up(&ANSWERS, text).filter(|_| !is_negative);
     known
         .or_else(|| look_up(&WORDS, text))
-        .or(is_reply.then_some(Said::Yes))
+        .or(is_reply.then_some(AnswerKind::Yes))
 }
 
 /// Returns what a word inside a text suggests. That is a reason to ask the user, and never decides an outcome.
-pub(crate) fn mentions_outcome(text: &str) -> Option<Said> {
+pub(crate) fn mentions_outcome(text: &str) -> Option<AnswerKind> {
     let words = words(text.get(..MESSAGE_MAX).unwrap_or(text));
     let is_mentioned = |known: &str| words.iter().any(|word| word == known);
     let found = WORDS
         .iter()
         .find(|(_, known)| known.split(' ').any(is_mentioned));
-    found.map(|(said, _)| *said)
+    found.map(|(answer_kind, _)| *answer_kind)
 }
 
 /// What a number says if it is a status code.
-pub(super) fn code(number: i64) -> Option<Said> {
+pub(super) fn code(number: i64) -> Option<AnswerKind> {
     let found = CODES.iter().find(|(_, codes)| codes.contains(&number));
-    found.map(|(said, _)| *said)
+    found.map(|(answer_kind, _)| *answer_kind)
 }
 
 /// Whether a value is what languages write for no error.

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use super::answer::Said;
+use super::answer::AnswerKind;
 use super::dialect::{ANSWERS, ARGUMENT, FIELDS, without_colon};
 use super::field::{Field, Rank};
 use crate::edn::Value;
@@ -55,10 +55,10 @@ pub(crate) fn spelling(value: &Value) -> String {
 }
 
 /// Returns the option that gives an answer a meaning in one scope, or in all if that is empty: `--answer cas:fail=null`.
-pub(crate) fn scoped_answer(scope: &str, said: Said, answer: &Value) -> String {
+pub(crate) fn scoped_answer(scope: &str, answer_kind: AnswerKind, answer: &Value) -> String {
     let (meaning, _) = ANSWERS
         .iter()
-        .find(|(_, known)| *known == said)
+        .find(|(_, known)| *known == answer_kind)
         .expect("all have names");
     let separator = if scope.is_empty() { "" } else { ":" };
     option(

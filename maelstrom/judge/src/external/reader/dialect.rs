@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use anyhow::{Result, anyhow, ensure};
 
-use super::answer::Said;
+use super::answer::AnswerKind;
 use super::choice::{Choice, option, spelling};
 use super::field::{Field, Rank};
 use crate::edn::Value;
@@ -40,12 +40,12 @@ pub(super) const FIELDS: [(&str, Field); 22] = [
 pub(super) const ARGUMENT: &str = "argument";
 
 /// The meanings that an answer can be given.
-pub(super) const ANSWERS: [(&str, Said); 5] = [
-    ("ok", Said::Yes),
-    ("fail", Said::No),
-    ("info", Said::Open),
-    ("empty", Said::Empty),
-    ("value", Said::Data),
+pub(super) const ANSWERS: [(&str, AnswerKind); 5] = [
+    ("ok", AnswerKind::Yes),
+    ("fail", AnswerKind::No),
+    ("info", AnswerKind::Open),
+    ("empty", AnswerKind::Empty),
+    ("value", AnswerKind::Data),
 ];
 
 const TYPES: [(&str, Kind); 4] = [
@@ -113,7 +113,7 @@ struct AnswerMeaning {
     /// The operation or the status field to which it applies; `None` for all.
     scope: Option<String>,
     word: String,
-    said: Said,
+    answer_kind: AnswerKind,
 }
 
 impl Dialect {
@@ -156,7 +156,7 @@ impl Dialect {
     /// There is no such meaning, or the answer has one already.
     pub fn set_answer(&mut self, meaning: &str, answer: &str) -> Result<()> {
         let (scope, name) = meaning.rsplit_once(':').unzip();
-        let said = parse(&ANSWERS, name.unwrap_or(meaning))?;
+        let answer_kind = parse(&ANSWERS, name.unwrap_or(meaning))?;
         let (scope, word) = (scope.map(str::to_owned), without_colon(answer).to_owned());
         let is_set = self
             .answers
@@ -164,7 +164,11 @@ impl Dialect {
             .any(|it| it.scope == scope && it.word == word);
         ensure!(!is_set, "{word:?} has two meanings");
         self.given(option("answer", meaning, &word));
-        self.answers.push(AnswerMeaning { scope, word, said });
+        self.answers.push(AnswerMeaning {
+            scope,
+            word,
+            answer_kind,
+        });
         Ok(())
     }
 
@@ -347,7 +351,11 @@ impl Dialect {
     }
 
     pub(super) fn kind(&self, word: &Value) -> Option<Kind> {
-        let answer = || word.as_name().and(self.answer(word)).map(Said::outcome);
+        let answer = || {
+            word.as_name()
+                .and(self.answer(word))
+                .map(AnswerKind::outcome)
+        };
         self.types.get(&spelling(word)).copied().or_else(answer)
     }
 
@@ -371,12 +379,12 @@ impl Dialect {
         !self.operations.is_empty()
     }
 
-    pub(crate) fn answer(&self, answer: &Value) -> Option<Said> {
+    pub(crate) fn answer(&self, answer: &Value) -> Option<AnswerKind> {
         self.answer_in("", answer)
     }
 
     /// Returns the meaning that was set for an answer to one operation, or in one status field.
-    pub(crate) fn answer_in(&self, scope: &str, answer: &Value) -> Option<Said> {
+    pub(crate) fn answer_in(&self, scope: &str, answer: &Value) -> Option<AnswerKind> {
         if self.answers.is_empty() {
             return None;
         }
@@ -392,7 +400,7 @@ impl Dialect {
             .iter()
             .filter(|it| it.scope.as_deref().is_none_or(|it| it == scope) && matches(&it.word))
             .max_by_key(|it| (it.scope.is_some(), it.word == word, it.word.len()))
-            .map(|it| it.said)
+            .map(|it| it.answer_kind)
     }
 
     pub(crate) fn has_answers(&self) -> bool {

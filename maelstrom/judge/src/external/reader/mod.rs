@@ -24,15 +24,15 @@ mod time;
 #[cfg(test)]
 mod tests;
 
-use super::{History, Kind};
 use crate::edn::{Cell, Cells};
+use crate::history::{History, Kind};
 use field::Named;
 
 pub use dialect::{Dialect, Order};
 pub use parse::encoding::{MAX_TEXT_BYTES, read_text};
 pub use parse::source::MAX_ENTRY_BYTES;
 pub(crate) use {
-    answer::{Said, mentions_outcome},
+    answer::{AnswerKind, mentions_outcome},
     choice::{Choice, option, scoped_answer, spelling},
     field::Field,
     infer::answers::{Answers, Besides},

@@ -50,7 +50,7 @@ impl Transcript {
     }
 
     /// Reads operations from text, in a notation that may be known.
-    pub(in crate::history) fn read_as(
+    pub(in crate::external) fn read_as(
         dialect: &Dialect,
         notation: Option<Notation>,
         from: &mut dyn Read,

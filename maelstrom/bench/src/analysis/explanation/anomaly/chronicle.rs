@@ -3,9 +3,9 @@
 
 use super::{Anomaly, Symptom};
 use crate::edn::Value;
-use crate::explanation::case::{Case, interval};
 use crate::explanation::draft::Draft;
 use crate::explanation::phrases::echoed;
+use crate::explanation::records::{Records, interval};
 use crate::explanation::{EVENTS_MAX, Shape, Tone};
 use crate::history::{Kind, Operation};
 use crate::text::shortened;
@@ -20,17 +20,18 @@ const VALUE_CHARS_MAX: usize = 80;
 const OPERATIONS_MAX: usize = EVENTS_MAX - 2;
 
 /// Tells the operations of the first contradiction.
-pub(super) fn find<'a>(case: &'a Case<'a>) -> Option<Anomaly<'a>> {
-    let found = case.contradictions.first()?;
-    let entries = case.operations(&found.operations);
-    let mut operations: Vec<&Operation> = entries.iter().map(|entry| case.whole(entry).0).collect();
+pub(super) fn find<'a>(records: &'a Records<'a>) -> Option<Anomaly<'a>> {
+    let found = records.contradictions.first()?;
+    let entries = records.operations(&found.operations);
+    let mut operations: Vec<&Operation> =
+        entries.iter().map(|entry| records.whole(entry).0).collect();
     operations.dedup_by_key(|operation| operation.index);
-    let mut draft = Draft::new(case);
+    let mut draft = Draft::new(records);
     let clash = match &*found.anomaly {
-        "duplicate-id" => duplicate(case, found.values.first()?, &operations),
-        "two-leaders-in-a-term" => two_leaders(case, &operations),
+        "duplicate-id" => duplicate(records, found.values.first()?, &operations),
+        "two-leaders-in-a-term" => two_leaders(records, &operations),
         "split-brain" => split_brain(&mut draft, &entries),
-        "term-went-back" => term_went_back(case, &operations),
+        "term-went-back" => term_went_back(records, &operations),
         _ => None,
     };
     if let Some(Clash {
@@ -54,8 +55,8 @@ pub(super) fn find<'a>(case: &'a Case<'a>) -> Option<Anomaly<'a>> {
         .copied()
         .filter(|first| first.f == "echo")
     {
-        let (sent, answer) = (&echo.value, echoed(case.whole(echo).1?));
-        claim = match case.known_node(echo) {
+        let (sent, answer) = (&echo.value, echoed(records.whole(echo).1?));
+        claim = match records.known_node(echo) {
             Some(node) => format!("{node} answered the echo {sent} with {answer}"),
             None => format!("the answer to the echo {sent} was {answer}"),
         };
@@ -86,13 +87,15 @@ fn refused_write(operation: &Operation) -> Option<Symptom<'_>> {
 }
 
 /// Tells the first operations of a run and its faults, whatever the verdict is.
-pub(in crate::analysis::explanation) fn first_operations<'a>(case: &'a Case<'a>) -> Draft<'a> {
-    let mut draft = Draft::new(case);
-    for fault in case.faults.iter().take(EVENTS_MAX / 2) {
+pub(in crate::analysis::explanation) fn first_operations<'a>(
+    records: &'a Records<'a>,
+) -> Draft<'a> {
+    let mut draft = Draft::new(records);
+    for fault in records.faults.iter().take(EVENTS_MAX / 2) {
         draft.fault(fault, None);
     }
     let room = EVENTS_MAX - draft.events.len();
-    for (invocation, _) in case.history.pairs().take(room) {
+    for (invocation, _) in records.history.pairs().take(room) {
         draft.tell(invocation, Tone::Plain);
     }
     draft
@@ -107,19 +110,23 @@ struct Clash<'a> {
 }
 
 /// An identifier was handed out twice.
-fn duplicate<'a>(case: &Case<'_>, id: &Value, receivers: &[&'a Operation]) -> Option<Clash<'a>> {
+fn duplicate<'a>(
+    records: &Records<'_>,
+    id: &Value,
+    receivers: &[&'a Operation],
+) -> Option<Clash<'a>> {
     let first = *receivers.first()?;
     let id = shortened(&id.words(), VALUE_CHARS_MAX);
     // Two nodes that clash show more than one that repeats itself.
     let mut others = receivers.iter();
-    let other = others.find(|op| case.node(op) != case.node(first));
+    let other = others.find(|op| records.node(op) != records.node(first));
     let both = [first, *other.or(receivers.get(1))?];
-    let who = |did| case.who(&both, did);
+    let who = |did| records.who(&both, did);
     let claim = match other {
         Some(_) => format!("{} the id {id}", who(["both handed out", "both got"])),
         None => format!("{} the id {id} twice", who(["handed out", "got"])),
     };
-    let [from, to] = both.map(|op| case.answer(op).map_or(op.time, |done| done.time));
+    let [from, to] = both.map(|op| records.answer(op).map_or(op.time, |done| done.time));
     let after = interval(to.saturating_sub(from));
     Some(Clash {
         operations: both,
@@ -130,16 +137,16 @@ fn duplicate<'a>(case: &Case<'_>, id: &Value, receivers: &[&'a Operation]) -> Op
 }
 
 /// Returns the node that answered the question who leads, the one that it named, and the term.
-fn named(case: &Case<'_>, operation: &Operation) -> Option<[String; 3]> {
-    let answer = case.answer(operation)?;
+fn named(records: &Records<'_>, operation: &Operation) -> Option<[String; 3]> {
+    let answer = records.answer(operation)?;
     let field = |name: &str| answer.value.get(name).map(Value::words);
     Some([field("node")?, field("leader")?, field("term")?])
 }
 
 /// Two nodes were leader of one term.
-fn two_leaders<'a>(case: &Case<'_>, replies: &[&'a Operation]) -> Option<Clash<'a>> {
+fn two_leaders<'a>(records: &Records<'_>, replies: &[&'a Operation]) -> Option<Clash<'a>> {
     let operations = *replies.first_chunk()?;
-    let [first, second] = operations.map(|reply| named(case, reply));
+    let [first, second] = operations.map(|reply| named(records, reply));
     let ([a, first, term], [b, second, _]) = (first?, second?);
     let detail = match (a == b, a == first && b == second) {
         (true, _) => format!("{a} reported first one and then the other"),
@@ -157,9 +164,9 @@ fn two_leaders<'a>(case: &Case<'_>, replies: &[&'a Operation]) -> Option<Clash<'
 
 /// Two reigns overlap, each from its first claim to its last.
 fn split_brain<'a>(draft: &mut Draft<'_>, replies: &[&'a Operation]) -> Option<Clash<'a>> {
-    let case = draft.case;
+    let records = draft.records;
     let [a_first, a_last, b_first, b_last] = *replies.first_chunk()?;
-    let ([a, _, first], [b, _, second]) = (named(case, a_first)?, named(case, b_first)?);
+    let ([a, _, first], [b, _, second]) = (named(records, a_first)?, named(records, b_first)?);
     for (node, term, from, to) in [
         (&a, &first, a_first, a_last),
         (&b, &second, b_first, b_last),
@@ -169,12 +176,12 @@ fn split_brain<'a>(draft: &mut Draft<'_>, replies: &[&'a Operation]) -> Option<C
         draft.mark((event, Tone::Holds, &label), Shape::Span, [node; 2], time);
     }
     let from = a_first.time.max(b_first.time);
-    let mut faults = case.faults.iter();
+    let mut faults = records.faults.iter();
     let partition = faults.rfind(|fault| fault.separates(&a, &b) && fault.is_between(from, from));
     if let Some(partition) = partition {
         draft.fault(partition, Some([&a, &b]));
     }
-    let [a_end, b_end] = [a_last, b_last].map(|last| case.whole(last).0.time);
+    let [a_end, b_end] = [a_last, b_last].map(|last| records.whole(last).0.time);
     let ms = a_end.min(b_end).saturating_sub(from).as_secs_f64() * 1000.0;
     let detail = format!("in terms {first} and {second}, for at least {ms:.0} ms");
     let claim = format!("{a} and {b} led at the same time");
@@ -187,9 +194,9 @@ fn split_brain<'a>(draft: &mut Draft<'_>, replies: &[&'a Operation]) -> Option<C
 }
 
 /// A node answered with a smaller term than before.
-fn term_went_back<'a>(case: &Case<'_>, replies: &[&'a Operation]) -> Option<Clash<'a>> {
+fn term_went_back<'a>(records: &Records<'_>, replies: &[&'a Operation]) -> Option<Clash<'a>> {
     let operations = *replies.first_chunk()?;
-    let [old, new] = operations.map(|reply| named(case, reply));
+    let [old, new] = operations.map(|reply| named(records, reply));
     let ([node, _, old], [_, _, new]) = (old?, new?);
     let claim = format!("{node} went back from term {old} to term {new}");
     Some(Clash {

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use super::{Anomaly, Symptom, Unaware};
 use crate::check::txn::{Dependency, TxnAnalysis, step_in_words};
 use crate::edn::Value;
-use crate::explanation::case::Case;
 use crate::explanation::draft::Draft;
 use crate::explanation::phrases::list;
+use crate::explanation::records::Records;
 use crate::explanation::{Part, Picture, Record, Transaction};
 use crate::history::{Kind, Operation};
 use crate::sort::Sort;
@@ -26,15 +26,15 @@ const ELEMENTS_SHOWN: usize = 5;
 const PART_CHARS_MAX: usize = 34;
 
 /// Tells a cycle of each anomaly that counts, the shortest first.
-pub(super) fn find<'a>(case: &'a Case<'a>) -> Vec<Anomaly<'a>> {
-    let analysis = case.results.workload_as::<TxnAnalysis>();
+pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
+    let analysis = records.results.workload_as::<TxnAnalysis>();
     let mut cycles = analysis.map_or_else(Vec::new, TxnAnalysis::cycles);
     cycles.retain(|(_, links)| (2..=TRANSACTIONS_MAX).contains(&links.len()));
     cycles.order_by_key(|(_, links)| (links.len(), half_seen(links).is_none()));
     let told = cycles.into_iter().filter_map(|(anomaly, links)| {
-        let operations = links.iter().map(|link| case.history.get(link.first));
+        let operations = links.iter().map(|link| records.history.get(link.first));
         let operations = operations.collect::<Option<_>>()?;
-        Some(Cycle { operations, links }.tell(case, anomaly))
+        Some(Cycle { operations, links }.tell(records, anomaly))
     });
     told.collect()
 }
@@ -87,11 +87,11 @@ fn half_seen(links: &[Dependency]) -> Option<usize> {
 
 impl<'a> Cycle<'a> {
     /// Returns what is wrong, and why, in two halves of a sentence. `reasons` say why each transaction comes before the next.
-    fn claim(&self, case: &Case<'_>, reasons: &[String]) -> (String, String) {
+    fn claim(&self, records: &Records<'_>, reasons: &[String]) -> (String, String) {
         let (count, links) = (self.operations.len(), self.links);
         let how_many = ["Two", "Three", "Four", "Five", "Six"][count - 2];
-        let places: BTreeSet<String> = self.operations.iter().map(|op| case.node(op)).collect();
-        let is_known = case.knows_nodes(&self.operations);
+        let places: BTreeSet<String> = self.operations.iter().map(|op| records.node(op)).collect();
+        let is_known = records.knows_nodes(&self.operations);
         let of = if is_known { "on" } else { "of" };
         let subject = format!("{how_many} transactions {of} {}", list(places));
         let contradict = format!("{subject} contradict each other");
@@ -102,7 +102,7 @@ impl<'a> Cycle<'a> {
         };
         if let Some(writer) = half_seen(links) {
             let (seen, missed, reader) = (&links[writer], &links[1 - writer], 1 - writer);
-            let showed = case.who(&[self.operations[reader]], ["exposed", "saw"]);
+            let showed = records.who(&[self.operations[reader]], ["exposed", "saw"]);
             let [version, key, next, other] =
                 [&seen.version, &seen.key, &missed.next, &missed.key].map(words);
             let (writer, reader) = (writer + 1, reader + 1);
@@ -119,10 +119,10 @@ impl<'a> Cycle<'a> {
                 format!("{first}, and {second}"),
             ),
             ["rw", "realtime" | "process"] => {
-                (self.stale(case, 0), format!("{first}, but {second}"))
+                (self.stale(records, 0), format!("{first}, but {second}"))
             }
             ["realtime" | "process", "rw"] => {
-                (self.stale(case, 1), format!("{first}, but {second}"))
+                (self.stale(records, 1), format!("{first}, but {second}"))
             }
             ["wr", "wr"] => (
                 format!("{subject} each read what the other one wrote"),
@@ -133,9 +133,9 @@ impl<'a> Cycle<'a> {
     }
 
     /// Returns the claim that the transaction at this position missed a write that had already been acknowledged.
-    fn stale(&self, case: &Case<'_>, reader: usize) -> String {
+    fn stale(&self, records: &Records<'_>, reader: usize) -> String {
         let link = &self.links[reader];
-        let read = case.who(&[self.operations[reader]], ["returned", "read"]);
+        let read = records.who(&[self.operations[reader]], ["returned", "read"]);
         format!(
             "{read} key {} without the acknowledged value {}",
             words(&link.key),
@@ -143,31 +143,32 @@ impl<'a> Cycle<'a> {
         )
     }
 
-    fn tell(&self, case: &'a Case<'a>, anomaly: &str) -> Anomaly<'a> {
+    fn tell(&self, records: &'a Records<'a>, anomaly: &str) -> Anomaly<'a> {
         let count = self.operations.len();
         let name = |number: usize| format!("T{}", number % count + 1);
-        let (mut draft, mut transactions, mut reasons) = (Draft::new(case), Vec::new(), Vec::new());
+        let (mut draft, mut transactions, mut reasons) =
+            (Draft::new(records), Vec::new(), Vec::new());
         for (number, (operation, link)) in self.operations.iter().zip(self.links).enumerate() {
             let (first, second) = (name(number), name(number + 1));
             let [sentence, reason] = reason(link, &first, &second);
             let but = if number + 1 == count { "But " } else { "" };
-            let proof = proof(case, link).map(|read| {
-                let (client, index) = (case.client(read), read.index);
+            let proof = proof(records, link).map(|read| {
+                let (client, index) = (records.client(read), read.index);
                 format!(" ({client} read them in this order, operation {index})")
             });
             let proof = proof.unwrap_or_default();
             let text = format!("{but}{first} comes before {second}: {sentence}{proof}.");
-            let begin = case.whole(operation).0.time;
+            let begin = records.whole(operation).0.time;
             let record = Record::Operation(operation.index);
-            draft.event(begin, &case.node(operation), text, record);
+            draft.event(begin, &records.node(operation), text, record);
             transactions.push(Transaction {
-                client: case.client(operation) + &case.place(operation, " on "),
+                client: records.client(operation) + &records.place(operation, " on "),
                 parts: self.parts(number),
                 reason,
             });
             reasons.push(sentence);
         }
-        let (claim, detail) = self.claim(case, &reasons);
+        let (claim, detail) = self.claim(records, &reasons);
         draft.picture = Some(Picture::Cycle(transactions));
         Anomaly {
             detail: Some(detail),
@@ -226,9 +227,9 @@ impl<'a> Cycle<'a> {
 }
 
 /// Returns a read that shows the two versions one after the other, which proves their order.
-fn proof<'a>(case: &Case<'a>, link: &Dependency) -> Option<&'a Operation> {
+fn proof<'a>(records: &Records<'a>, link: &Dependency) -> Option<&'a Operation> {
     let (version, next) = (link.version.as_ref()?, link.next.as_ref()?);
-    let mut reads = case.history.clients().filter(|op| op.kind == Kind::Ok);
+    let mut reads = records.history.clients().filter(|op| op.kind == Kind::Ok);
     reads.find(|op| {
         let parts = op.value.as_seq().unwrap_or_default();
         parts.iter().any(|part| match part.as_seq() {

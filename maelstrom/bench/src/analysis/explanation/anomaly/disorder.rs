@@ -7,9 +7,9 @@ use super::{Anomaly, Symptom, Unaware};
 use crate::check::{Contradiction, Flaw};
 use crate::edn::Value;
 use crate::explanation::Tone;
-use crate::explanation::case::Case;
 use crate::explanation::draft::Draft;
 use crate::explanation::phrases::{Use, excerpt};
+use crate::explanation::records::Records;
 use crate::history::{Kind, Operation};
 use crate::sort::Sort;
 
@@ -20,17 +20,17 @@ const LISTS_MAX: usize = 60;
 /// The number of transactions that replaced the same version and are shown.
 const UPDATES_MAX: usize = 3;
 
-pub(super) fn find<'a>(case: &'a Case<'a>) -> Vec<Anomaly<'a>> {
-    let found = &case.contradictions;
+pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
+    let found = &records.contradictions;
     let of = |flaw: Flaw| found.iter().filter(move |found| found.flaw == flaw);
     let mut keys = BTreeSet::new();
     let disputed = of(Flaw::Disordered).filter(|found| keys.insert(found.key.clone()));
     let disputed = disputed.take(KEYS_MAX);
     let mut examples: Vec<Anomaly<'a>> = disputed
-        .filter_map(|found| tell_dispute(case, found))
+        .filter_map(|found| tell_dispute(records, found))
         .collect();
     if examples.is_empty() {
-        examples.extend(of(Flaw::Overwritten).find_map(|found| tell_replaced(case, found)));
+        examples.extend(of(Flaw::Overwritten).find_map(|found| tell_replaced(records, found)));
     }
     examples
 }
@@ -43,9 +43,9 @@ fn elements(list: &Value) -> &[Value] {
 }
 
 /// Tells of the two shortest lists of a key that contradict each other.
-fn tell_dispute<'a>(case: &'a Case<'a>, found: &'a Contradiction) -> Option<Anomaly<'a>> {
+fn tell_dispute<'a>(records: &'a Records<'a>, found: &'a Contradiction) -> Option<Anomaly<'a>> {
     let key = found.key.as_ref()?;
-    let answers = case.history.clients().filter(|op| op.kind == Kind::Ok);
+    let answers = records.history.clients().filter(|op| op.kind == Kind::Ok);
     let reads = answers.flat_map(|read| {
         let steps = read.value.as_seq().unwrap_or_default().iter();
         steps.filter_map(move |step| match step.as_seq()? {
@@ -56,7 +56,7 @@ fn tell_dispute<'a>(case: &'a Case<'a>, found: &'a Contradiction) -> Option<Anom
     let all: Vec<Read<'_>> = reads.collect();
     let mut reads = all.clone();
     reads.order_by_key(|(_, list)| (elements(list).len(), *list));
-    reads.dedup_by(|(a, list), (b, other)| list == other && case.node(a) == case.node(b));
+    reads.dedup_by(|(a, list), (b, other)| list == other && records.node(a) == records.node(b));
     reads.truncate(LISTS_MAX);
     let pairs = reads.iter().enumerate();
     let pairs = pairs.flat_map(|(at, a)| reads[at + 1..].iter().map(move |b| [*a, *b]));
@@ -72,13 +72,13 @@ fn tell_dispute<'a>(case: &'a Case<'a>, found: &'a Contradiction) -> Option<Anom
     let mut later = all.iter().filter(|(read, _)| read.index >= second.index);
     let is_lost = !later.any(|(_, list)| elements(list).contains(parting[0]));
 
-    let (mut draft, name) = (Draft::new(case), key.words());
-    let appends = parting.map(|element| appended(case, key, element));
+    let (mut draft, name) = (Draft::new(records), key.words());
+    let appends = parting.map(|element| appended(records, key, element));
     for (append, element) in appends.iter().zip(parting) {
         if let Some(append) = append {
             let (label, at) = (format!("append {}", element.words()), append.time);
             let did = format!("appended {} to key {name}", element.words());
-            let text = case.deed(append, &did, " on ") + ".";
+            let text = records.deed(append, &did, " on ") + ".";
             draft.operation(append, at, Tone::Plain, [label, text]);
         }
     }
@@ -98,12 +98,12 @@ fn tell_dispute<'a>(case: &'a Case<'a>, found: &'a Contradiction) -> Option<Anom
     });
     let [x, y] = [(x, parting[0]), (y, parting[1])].map(|(list, at)| excerpt(list, Some(at)));
     let events = [(first, &x, Tone::Holds), (second, &y, Tone::Wrong)].map(|(read, list, tone)| {
-        let did = case.deed(read, &format!("read [{list}] from key {name}"), " on ");
+        let did = records.deed(read, &format!("read [{list}] from key {name}"), " on ");
         draft.operation(read, read.time, tone, [format!("read {list}"), did + "."])
     });
     draft.clash(events[0], events[1]);
-    let is_known = case.knows_nodes(&[first, second]);
-    let [a, b] = [first, second].map(|read| case.node(read));
+    let is_known = records.knows_nodes(&[first, second]);
+    let [a, b] = [first, second].map(|read| records.node(read));
     let lost = parting[0].words();
     let claim = match (is_lost, is_known) {
         (false, true) => format!("{a} returned [{x}] for key {name}, but {b} returned [{y}]"),
@@ -124,8 +124,11 @@ fn tell_dispute<'a>(case: &'a Case<'a>, found: &'a Contradiction) -> Option<Anom
 }
 
 /// Returns the transaction that appended an element, or wrote a value.
-fn appended<'a>(case: &Case<'a>, key: &Value, element: &Value) -> Option<&'a Operation> {
-    let mut invocations = case.history.clients().filter(|op| op.kind == Kind::Invoke);
+fn appended<'a>(records: &Records<'a>, key: &Value, element: &Value) -> Option<&'a Operation> {
+    let mut invocations = records
+        .history
+        .clients()
+        .filter(|op| op.kind == Kind::Invoke);
     invocations.find(|op| {
         let mut steps = op.value.as_seq().unwrap_or_default().iter();
         steps.any(|step| {
@@ -135,26 +138,26 @@ fn appended<'a>(case: &Case<'a>, key: &Value, element: &Value) -> Option<&'a Ope
 }
 
 /// Tells of transactions that read one version of a key, and then replaced it.
-fn tell_replaced<'a>(case: &'a Case<'a>, found: &'a Contradiction) -> Option<Anomaly<'a>> {
+fn tell_replaced<'a>(records: &'a Records<'a>, found: &'a Contradiction) -> Option<Anomaly<'a>> {
     let (key, version) = (found.key.as_ref()?, found.values.first()?);
-    let mut operations = case.operations(&found.operations);
+    let mut operations = records.operations(&found.operations);
     operations.truncate(UPDATES_MAX);
     let both: [&Operation; 2] = *operations.first_chunk()?;
-    let mut draft = Draft::new(case);
+    let mut draft = Draft::new(records);
     draft.subject.key = Some(key);
     let unaware = Unaware {
         first: both[0],
         second: both[1],
         key,
         old: None,
-        new: Use::of(case, both[0], key)?.set?,
+        new: Use::of(records, both[0], key)?.set?,
     };
     let events = both.map(|operation| draft.tell(operation, Tone::Wrong));
     for operation in &operations[2..] {
         draft.tell(operation, Tone::Wrong);
     }
     draft.clash(events[0], events[1]);
-    let claim = replaced(case, key, version, &operations);
+    let claim = replaced(records, key, version, &operations);
     Some(Anomaly {
         detail: Some("neither transaction saw what the other wrote".to_owned()),
         symptoms: vec![Symptom::Unaware(unaware)],

@@ -9,9 +9,9 @@ use super::{Anomaly, Symptom, Unaware};
 use crate::check::Contradiction;
 use crate::check::log::LogAnalysis;
 use crate::edn::Value;
-use crate::explanation::case::Case;
 use crate::explanation::draft::Draft;
 use crate::explanation::phrases::{list, told};
+use crate::explanation::records::Records;
 use crate::explanation::{Cell, Event, Grid, GridRow, Picture, Record, Tone};
 use crate::history::{Kind, Operation};
 use crate::sort::Sort;
@@ -39,24 +39,30 @@ const POLL_ANOMALIES: [&str; 7] = [
 /// The number of offsets that were given twice among which the one with the clearest explanation is looked for.
 const CLASHES_MAX: usize = 8;
 
-pub(super) fn find<'a>(case: &'a Case<'a>) -> Vec<Anomaly<'a>> {
-    let mut found = case.contradictions.iter();
+pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
+    let mut found = records.contradictions.iter();
     let clash = found.find(|found| found.anomaly == CLASH);
-    let keys = clash.iter().flat_map(|_| keys(case));
+    let keys = clash.iter().flat_map(|_| keys(records));
     let clashes = keys.flat_map(|key| {
         let mut latest = BTreeMap::new();
-        let sends = View::of_key(case, key).into_iter().filter(|it| it.is_send);
+        let sends = View::of_key(records, key)
+            .into_iter()
+            .filter(|it| it.is_send);
         sends.filter_map(move |it| Some((key, [latest.insert(it.range(), it.clone())?, it])))
     });
     let clashes = clashes.take(CLASHES_MAX);
-    let same_offsets = clashes.map(|(key, pair)| tell_same_offset(case, key, pair.each_ref()));
+    let same_offsets = clashes.map(|(key, pair)| tell_same_offset(records, key, pair.each_ref()));
     // The grid comes first, since it shows more where no cause is known.
-    find_all(case).take(1).chain(same_offsets).collect()
+    find_all(records).take(1).chain(same_offsets).collect()
 }
 
 /// Tells two sends that got the same offset. Other anomalies follow from that.
-fn tell_same_offset<'a>(case: &'a Case<'a>, key: &'a Value, pair: [&View<'a>; 2]) -> Anomaly<'a> {
-    let (mut draft, sends) = (Draft::new(case), pair.map(|send| send.operation));
+fn tell_same_offset<'a>(
+    records: &'a Records<'a>,
+    key: &'a Value,
+    pair: [&View<'a>; 2],
+) -> Anomaly<'a> {
+    let (mut draft, sends) = (Draft::new(records), pair.map(|send| send.operation));
     let (offset, new) = pair[0].messages[0];
     let unaware = Unaware {
         first: sends[0],
@@ -67,11 +73,11 @@ fn tell_same_offset<'a>(case: &'a Case<'a>, key: &'a Value, pair: [&View<'a>; 2]
     };
     let [a, b] = pair.map(|send| {
         let label = format!("{} at offset {offset}", send.messages[0].1.words());
-        let words = [label, send.sent(case, &key.words())];
+        let words = [label, send.sent(records, &key.words())];
         draft.operation(send.operation, send.operation.time, Tone::Wrong, words)
     });
     draft.clash(a, b);
-    let (gave, key) = (case.who(&sends, ["assigned", "got"]), key.words());
+    let (gave, key) = (records.who(&sends, ["assigned", "got"]), key.words());
     let claim = format!("{gave} offset {offset} of key {key} twice");
     Anomaly {
         symptoms: vec![Symptom::Unaware(unaware)],
@@ -80,15 +86,15 @@ fn tell_same_offset<'a>(case: &'a Case<'a>, key: &'a Value, pair: [&View<'a>; 2]
 }
 
 /// Tells each anomaly of a log, the most important first.
-pub(super) fn find_all<'a>(case: &'a Case<'a>) -> impl Iterator<Item = Anomaly<'a>> {
-    let is_log = case.results.workload_as::<LogAnalysis>().is_some();
-    let found = case.contradictions.iter().filter(move |_| is_log);
-    found.filter_map(|found| tell_one(case, found))
+pub(super) fn find_all<'a>(records: &'a Records<'a>) -> impl Iterator<Item = Anomaly<'a>> {
+    let is_log = records.results.workload_as::<LogAnalysis>().is_some();
+    let found = records.contradictions.iter().filter(move |_| is_log);
+    found.filter_map(|found| tell_one(records, found))
 }
 
-fn tell_one<'a>(case: &'a Case<'a>, found: &'a Contradiction) -> Option<Anomaly<'a>> {
+fn tell_one<'a>(records: &'a Records<'a>, found: &'a Contradiction) -> Option<Anomaly<'a>> {
     let key = found.key.as_ref()?;
-    let views: Vec<View<'_>> = View::of_key(case, key);
+    let views: Vec<View<'_>> = View::of_key(records, key);
     let messages = views.iter().flat_map(|view| &view.messages);
     let own = messages.filter(|(_, message)| found.values.contains(message));
     let offsets: BTreeSet<i64> = own.map(|(offset, _)| *offset).collect();
@@ -96,7 +102,7 @@ fn tell_one<'a>(case: &'a Case<'a>, found: &'a Contradiction) -> Option<Anomaly<
         return None;
     }
     let subject = Subject {
-        case,
+        records,
         found,
         offsets,
     };
@@ -114,8 +120,8 @@ fn tell_one<'a>(case: &'a Case<'a>, found: &'a Contradiction) -> Option<Anomaly<
     let rows = rows.map(|(view, event)| GridRow {
         event,
         name: match view.is_send {
-            true => case.deed(view.operation, "sent", " to "),
-            false => case.deed(view.operation, "polled", " "),
+            true => records.deed(view.operation, "sent", " to "),
+            false => records.deed(view.operation, "polled", " "),
         },
         cells: columns.iter().map(|at| subject.cell(view, *at)).collect(),
     });
@@ -125,7 +131,7 @@ fn tell_one<'a>(case: &'a Case<'a>, found: &'a Contradiction) -> Option<Anomaly<
         rows: rows.collect(),
     });
     let seen = chosen.iter().map(|view| subject.event(view));
-    let mut draft = Draft::new(case);
+    let mut draft = Draft::new(records);
     let refusal = refused.map(|(send, _)| subject.refusal(send));
     draft.events = refusal.into_iter().chain(seen).collect();
     draft.picture = Some(picture);
@@ -144,7 +150,7 @@ fn tell_one<'a>(case: &'a Case<'a>, found: &'a Contradiction) -> Option<Anomaly<
             let mut sends = views
                 .iter()
                 .filter(|view| view.is_send && found.values.contains(view.messages[0].1));
-            let began = case.whole(poll.operation).0.index;
+            let began = records.whole(poll.operation).0.index;
             let send = sends.find(|send| {
                 send.operation.index < began && !poll.messages.contains(&send.messages[0])
             })?;
@@ -168,7 +174,7 @@ fn tell_one<'a>(case: &'a Case<'a>, found: &'a Contradiction) -> Option<Anomaly<
 
 /// The messages that the explanation is about.
 struct Subject<'a> {
-    case: &'a Case<'a>,
+    records: &'a Records<'a>,
     found: &'a Contradiction,
     /// The offsets at which operations saw them.
     offsets: BTreeSet<i64>,
@@ -204,7 +210,7 @@ impl<'a> Subject<'a> {
     /// Returns the send whose message was polled although it had been refused, and that message.
     fn refused_send(&self, key: &Value) -> Option<(&'a Operation, &'a Value)> {
         let mut refused = self
-            .case
+            .records
             .history
             .clients()
             .filter(|op| op.kind == Kind::Fail);
@@ -220,10 +226,10 @@ impl<'a> Subject<'a> {
     }
 
     fn refusal(&self, send: &Operation) -> Event {
-        let (at, [_, text]) = told(self.case, send, Default::default());
+        let (at, [_, text]) = told(self.records, send, Default::default());
         Event {
             at,
-            place: self.case.node(send),
+            place: self.records.node(send),
             text,
             record: Record::Operation(send.index),
         }
@@ -247,7 +253,7 @@ impl<'a> Subject<'a> {
     }
 
     fn event(&self, view: &View<'_>) -> Event {
-        let (case, operation) = (self.case, view.operation);
+        let (records, operation) = (self.records, view.operation);
         let seen = self.offsets.iter().filter_map(|offset| {
             let Cell { text, tone } = self.cell(view, *offset);
             let what = if tone == Tone::Missing {
@@ -260,9 +266,9 @@ impl<'a> Subject<'a> {
         let key = self.found.key.as_ref().map(Value::words);
         let key = key.unwrap_or_default();
         let text = if view.is_send {
-            view.sent(case, &key)
+            view.sent(records, &key)
         } else {
-            let did = case.deed(operation, &format!("polled key {key}"), " from ");
+            let did = records.deed(operation, &format!("polled key {key}"), " from ");
             let (first, last) = view.range();
             let range = (first != last).then(|| format!("offsets {first} to {last}"));
             let seen = Some(list(seen)).filter(|seen| !seen.is_empty());
@@ -273,7 +279,7 @@ impl<'a> Subject<'a> {
         let record = Record::Operation(operation.index);
         Event {
             at: operation.time,
-            place: case.node(operation),
+            place: records.node(operation),
             text,
             record,
         }
@@ -281,7 +287,7 @@ impl<'a> Subject<'a> {
 
     /// Returns what is wrong, and the second half of the sentence.
     fn claim(&self, chosen: &[&View<'_>]) -> (String, String) {
-        let (case, found) = (self.case, self.found);
+        let (records, found) = (self.records, self.found);
         let key = found.key.as_ref().map(Value::words).unwrap_or_default();
         let messages = list(found.values.iter().map(Value::words));
         let offsets = list(self.offsets.iter().map(i64::to_string));
@@ -291,10 +297,10 @@ impl<'a> Subject<'a> {
         };
         let (sends, polls) = (of(true), of(false));
         // Where no operation of a kind is shown, the others stand for its nodes.
-        let sent = |did| case.who(if sends.is_empty() { &polls } else { &sends }, did);
+        let sent = |did| records.who(if sends.is_empty() { &polls } else { &sends }, did);
         // Other polls are shown for comparison, and may be right.
-        let last = case.operations(found.operations.last().copied().as_slice());
-        let polled = |did| case.who(&last, did);
+        let last = records.operations(found.operations.last().copied().as_slice());
+        let polled = |did| records.who(&last, did);
         let message = format!("message {messages} of key {key}");
         match &*found.anomaly {
             "lost-write" => {
@@ -311,7 +317,7 @@ impl<'a> Subject<'a> {
                 (format!("{has_no} message {first} of key {key}"), cause)
             }
             "unseen" => {
-                let all = match last_is_never_polled(case) {
+                let all = match last_is_never_polled(records) {
                     true => ", and no poll returned the last message of any key",
                     false => "",
                 };

@@ -5,63 +5,63 @@ use std::collections::BTreeSet;
 use super::{Anomaly, Missing, Symptom};
 use crate::check::set_full::{LostElement, SetAnalysis};
 use crate::explanation::Tone;
-use crate::explanation::case::Case;
 use crate::explanation::draft::Draft;
+use crate::explanation::records::Records;
 use crate::history::Operation;
 
 /// The number of lost values among which the one with the clearest cause is looked for.
 const CANDIDATES: usize = 8;
 
-pub(super) fn find<'a>(case: &'a Case<'a>) -> Vec<Anomaly<'a>> {
-    let Some(analysis) = case.results.workload_as::<SetAnalysis>() else {
+pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
+    let Some(analysis) = records.results.workload_as::<SetAnalysis>() else {
         return Vec::new();
     };
     let mut examples = Vec::new();
     for lost in analysis.lost_elements.iter().take(CANDIDATES) {
-        let sightings = case.sightings(&lost.element);
+        let sightings = records.sightings(&lost.element);
         // The last read of each node may miss the value. The node whose message was dropped tells more than those
         // behind it.
         let mut nodes = BTreeSet::new();
         let last = sightings
             .iter()
             .filter(|sighting| nodes.insert(&sighting.node));
-        let misses = last.filter(|last| !last.has && case.whole(last.read).0.index > lost.known);
+        let misses = last.filter(|last| !last.has && records.whole(last.read).0.index > lost.known);
         let mut reads: Vec<&Operation> = misses.map(|last| last.read).collect();
         if reads.is_empty() {
-            reads.extend(case.history.get(lost.last_absent));
+            reads.extend(records.history.get(lost.last_absent));
         }
         examples.extend(reads.into_iter().filter_map(|read| {
-            let node = case.node(read);
+            let node = records.node(read);
             let shown = sightings.iter().filter(|sighting| sighting.has);
             let shown = shown.max_by_key(|shown| (shown.node == node, shown.read.index));
-            example(case, lost, read, shown.map(|shown| shown.read))
+            example(records, lost, read, shown.map(|shown| shown.read))
         }));
     }
     examples
 }
 
 fn example<'a>(
-    case: &'a Case<'a>,
+    records: &'a Records<'a>,
     lost: &'a LostElement,
     read: &'a Operation,
     shown: Option<&'a Operation>,
 ) -> Option<Anomaly<'a>> {
     let element = &lost.element;
-    let mut adds = case.history.pairs().map(|(add, _)| add);
+    let mut adds = records.history.pairs().map(|(add, _)| add);
     let add = adds.find(|add| add.f != "read" && add.value == *element)?;
-    let mut draft = Draft::new(case);
+    let mut draft = Draft::new(records);
     draft.subject.member = Some(element);
     let added = draft.tell(add, Tone::Plain);
-    let shown = shown.or_else(|| case.history.get(lost.last_present?));
+    let shown = shown.or_else(|| records.history.get(lost.last_present?));
     let holds = shown.map_or(added, |shown| draft.tell(shown, Tone::Holds));
     let wrong = draft.tell(read, Tone::Wrong);
     draft.clash(holds, wrong);
-    let detail = match (case.answer(add), case.known_node(add)) {
+    let detail = match (records.answer(add), records.known_node(add)) {
         (None, _) => "another read had returned it".to_owned(),
         (_, Some(node)) => format!("{node} had acknowledged it"),
         (_, None) => "it had been acknowledged".to_owned(),
     };
-    let lacks = case.who(&[read], ["did not return", "did not read"]);
+    let lacks = records.who(&[read], ["did not return", "did not read"]);
     Some(Anomaly {
         detail: Some(detail),
         symptoms: vec![Symptom::Missing(Missing { element, add, read })],

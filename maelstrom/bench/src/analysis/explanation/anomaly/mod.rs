@@ -12,8 +12,8 @@ mod sum;
 pub(super) use chronicle::first_operations;
 pub(super) use log::view::{View, keys};
 
-use super::case::Case;
 use super::draft::Draft;
+use super::records::Records;
 use crate::edn::Value;
 use crate::history::Operation;
 
@@ -104,16 +104,16 @@ impl<'a> Anomaly<'a> {
 }
 
 /// Returns examples of the run's most important anomaly, the clearest first.
-pub(super) fn examples<'a>(case: &'a Case<'a>) -> Vec<Anomaly<'a>> {
+pub(super) fn examples<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
     let finders: [&dyn Fn() -> Vec<Anomaly<'a>>; 8] = [
-        &|| lost::find(case),
-        &|| register::find(case),
-        &|| disorder::find(case),
-        &|| cycle::find(case),
-        &|| log::find(case),
-        &|| sum::find(case),
-        &|| Vec::from_iter(stock::find(case)),
-        &|| Vec::from_iter(chronicle::find(case)),
+        &|| lost::find(records),
+        &|| register::find(records),
+        &|| disorder::find(records),
+        &|| cycle::find(records),
+        &|| log::find(records),
+        &|| sum::find(records),
+        &|| Vec::from_iter(stock::find(records)),
+        &|| Vec::from_iter(chronicle::find(records)),
     ];
     let mut found = finders.into_iter().map(|find| find());
     found
@@ -122,6 +122,8 @@ pub(super) fn examples<'a>(case: &'a Case<'a>) -> Vec<Anomaly<'a>> {
 }
 
 /// Returns one example of each anomaly that is a cycle of transactions or concerns a log.
-pub(super) fn cycles_and_logs<'a>(case: &'a Case<'a>) -> impl Iterator<Item = Anomaly<'a>> {
-    cycle::find(case).into_iter().chain(log::find_all(case))
+pub(super) fn cycles_and_logs<'a>(records: &'a Records<'a>) -> impl Iterator<Item = Anomaly<'a>> {
+    cycle::find(records)
+        .into_iter()
+        .chain(log::find_all(records))
 }

@@ -3,9 +3,9 @@
 use super::{Anomaly, Symptom, Unaware};
 use crate::check::{Contradiction, Flaw};
 use crate::edn::Value;
-use crate::explanation::case::{Case, interval};
 use crate::explanation::draft::Draft;
 use crate::explanation::phrases::{Use, excerpt};
+use crate::explanation::records::{Records, interval};
 use crate::explanation::{Shape, Tone};
 use crate::history::{Kind, Operation};
 use crate::sort::Sort;
@@ -16,11 +16,11 @@ const OPERATIONS_MAX: usize = 6;
 /// The number of keys among which the one with the clearest explanation is looked for.
 const KEYS_MAX: usize = 6;
 
-pub(super) fn find<'a>(case: &'a Case<'a>) -> Vec<Anomaly<'a>> {
-    let found = &case.contradictions;
+pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
+    let found = &records.contradictions;
     let stale = found.iter().filter(|found| found.flaw == Flaw::Stale);
     let registers = stale.take(KEYS_MAX);
-    let registers = registers.filter_map(|found| Register::new(case, found));
+    let registers = registers.filter_map(|found| Register::new(records, found));
     let mut examples: Vec<Anomaly<'a>> = registers.map(|register| register.tell()).collect();
     examples.order_by_key(|example| example.draft.events.len());
     examples
@@ -49,7 +49,7 @@ impl<'a> Call<'a> {
 
 /// The operations on one key, and the one among them that has no place.
 struct Register<'a> {
-    case: &'a Case<'a>,
+    records: &'a Records<'a>,
     key: &'a Value,
     stuck: Call<'a>,
     /// The operations that began before it was answered.
@@ -73,13 +73,13 @@ struct Plot<'r, 'a> {
 }
 
 impl<'a> Register<'a> {
-    fn new(case: &'a Case<'_>, found: &'a Contradiction) -> Option<Register<'a>> {
+    fn new(records: &'a Records<'_>, found: &'a Contradiction) -> Option<Register<'a>> {
         let (key, proof) = (found.key.as_ref()?, &found.operations[..]);
         let end = *proof.last()?;
-        let pairs = case.history.pairs();
+        let pairs = records.history.pairs();
         let pairs = pairs.take_while(|(invocation, _)| invocation.index < end);
         let calls = pairs.filter_map(|(invocation, completion)| {
-            let used = Use::of(case, invocation, key)?;
+            let used = Use::of(records, invocation, key)?;
             let is_refused = completion.is_some_and(|done| done.kind == Kind::Fail);
             let answer = completion.filter(|done| done.kind == Kind::Ok);
             Some(Call {
@@ -94,7 +94,7 @@ impl<'a> Register<'a> {
         let stuck = calls.position(|call| call.answered() == Some(end))?;
         let stuck = others.remove(stuck);
         Some(Register {
-            case,
+            records,
             key,
             stuck,
             others,
@@ -109,7 +109,7 @@ impl<'a> Register<'a> {
     }
 
     fn tell(&self) -> Anomaly<'a> {
-        let (case, stuck) = (self.case, &self.stuck);
+        let (records, stuck) = (self.records, &self.stuck);
         let plots = [
             Self::invented,
             Self::replaced_twice,
@@ -120,7 +120,7 @@ impl<'a> Register<'a> {
             .iter()
             .find_map(|plot| plot(self))
             .unwrap_or_else(|| self.unexplained());
-        let mut draft = Draft::new(case);
+        let mut draft = Draft::new(records);
         draft.subject.key = Some(self.key);
         for call in &plot.before {
             draft.tell(call.invocation, Tone::Past);
@@ -154,7 +154,7 @@ impl<'a> Register<'a> {
             let event = draft.tell(holds.invocation, Tone::Holds);
             let value = holds.shows().unwrap_or(&Value::Nil).words();
             let has = format!("has {value}");
-            let node = case.node(holds.invocation);
+            let node = records.node(holds.invocation);
             draft.note(event, Shape::Span, Tone::Holds, &has, &node);
             event
         });
@@ -196,7 +196,7 @@ impl<'a> Register<'a> {
         let before: Vec<&Call<'_>> = self.setters(value).collect();
         let by = [first?.invocation, self.stuck.invocation];
         (before.len() == 1).then(|| Plot {
-            claim: replaced(self.case, self.key, value, &by),
+            claim: replaced(self.records, self.key, value, &by),
             before,
             holds: first,
             newer: first,
@@ -242,7 +242,7 @@ impl<'a> Register<'a> {
         let are_reads = self.stuck.used.set.or(other.used.set).is_none();
         // The last operation that set the other value, on the same node if there is one: then a message must have brought
         // the old value back.
-        let node = |call: &Call<'_>| self.case.node(call.invocation);
+        let node = |call: &Call<'_>| self.records.node(call.invocation);
         let current = other.used.found?;
         let setters = self.setters(current).filter(|call| call.answer.is_some());
         let writer = setters.max_by_key(|call| (node(call) == node(&self.stuck), call.answered()));
@@ -274,7 +274,7 @@ impl<'a> Register<'a> {
     fn had(&self, of_node: &str, of_client: &str) -> String {
         let found = excerpt(self.stuck.used.found.unwrap_or(&Value::Nil), None);
         let stuck = self.stuck.invocation;
-        let had = self.case.who(&[stuck], [of_node, of_client]);
+        let had = self.records.who(&[stuck], [of_node, of_client]);
         let found = if found == "nothing" {
             "no value".to_owned()
         } else {
@@ -285,10 +285,15 @@ impl<'a> Register<'a> {
 }
 
 /// Says that several operations replaced the same value.
-pub(super) fn replaced(case: &Case<'_>, key: &Value, value: &Value, by: &[&Operation]) -> String {
+pub(super) fn replaced(
+    records: &Records<'_>,
+    key: &Value,
+    value: &Value,
+    by: &[&Operation],
+) -> String {
     let (key, old) = (key.words(), excerpt(value, None));
-    let is_one = by.iter().all(|op| case.node(op) == case.node(by[0]));
-    let did = |did: &str| case.who(by, [did; 2]);
+    let is_one = by.iter().all(|op| records.node(op) == records.node(by[0]));
+    let did = |did: &str| records.who(by, [did; 2]);
     let was_empty = "which was empty for each of them";
     match (old == "nothing", is_one) {
         (true, _) => format!("{} key {key}, {was_empty}", did("both set")),

@@ -2,25 +2,25 @@
 
 use super::{Anomaly, Symptom};
 use crate::explanation::Tone;
-use crate::explanation::case::Case;
 use crate::explanation::draft::Draft;
+use crate::explanation::records::Records;
 use crate::history::Operation;
 use crate::workload::OrdersAnalysis;
 
 /// The greatest number of restocks and orders that are shown; the last ones matter.
 const MOVEMENTS_MAX: usize = 8;
 
-pub(super) fn find<'a>(case: &'a Case<'a>) -> Option<Anomaly<'a>> {
-    let analysis = case.results.workload_as::<OrdersAnalysis>()?;
-    let is_it = case.contradictions.first()?.anomaly == "oversold";
+pub(super) fn find<'a>(records: &'a Records<'a>) -> Option<Anomaly<'a>> {
+    let analysis = records.results.workload_as::<OrdersAnalysis>()?;
+    let is_it = records.contradictions.first()?.anomaly == "oversold";
     let oversold = analysis.oversold().filter(|_| is_it)?;
     let (product, movements) = (&oversold.product, &oversold.movements);
-    let mut draft = Draft::new(case);
+    let mut draft = Draft::new(records);
     let hidden = movements.len().saturating_sub(MOVEMENTS_MAX);
     let (mut stock, mut sales) = (0, Vec::new());
     for (number, movement) in movements.iter().enumerate() {
         stock += movement.change;
-        let operation = case.history.get(movement.operation);
+        let operation = records.history.get(movement.operation);
         let Some(operation) = operation.filter(|_| number >= hidden) else {
             continue;
         };
@@ -28,7 +28,7 @@ pub(super) fn find<'a>(case: &'a Case<'a>) -> Option<Anomaly<'a>> {
             ..0 => format!("oversold by {}", -stock),
             stock => format!("{stock} left"),
         };
-        let (node, pieces) = (case.node(operation), movement.change.abs());
+        let (node, pieces) = (records.node(operation), movement.change.abs());
         let words = match &movement.order {
             Some(order) => [
                 format!("{order} takes {pieces}: {stock}"),
@@ -48,9 +48,9 @@ pub(super) fn find<'a>(case: &'a Case<'a>) -> Option<Anomaly<'a>> {
         draft.clash(first, last);
     }
     let sellers: Vec<&Operation> = sales.iter().map(|(_, operation)| *operation).collect();
-    let seller = case.node(second);
-    let are_several = sellers.iter().any(|sale| case.node(sale) != seller);
-    let took = are_several.then(|| case.who(&sellers, ["took orders for it"; 2]));
+    let seller = records.node(second);
+    let are_several = sellers.iter().any(|sale| records.node(sale) != seller);
+    let took = are_several.then(|| records.who(&sellers, ["took orders for it"; 2]));
     let claim = format!("{seller} oversold product {product} by {}", -stock);
     Some(Anomaly {
         detail: took,

@@ -3,8 +3,8 @@
 use super::{Anomaly, Symptom};
 use crate::check::counter::CounterAnalysis;
 use crate::explanation::Tone;
-use crate::explanation::case::{Case, amount};
 use crate::explanation::draft::Draft;
+use crate::explanation::records::{Records, amount};
 use crate::history::{Kind, Operation};
 use crate::trace::FaultInterval;
 
@@ -14,36 +14,38 @@ const ADDS_MAX: usize = 4;
 /// The number of wrong reads among which the one with the clearest cause is looked for.
 const READS_MAX: usize = 5;
 
-pub(super) fn find<'a>(case: &'a Case<'a>) -> Vec<Anomaly<'a>> {
-    let Some(analysis) = case.results.workload_as::<CounterAnalysis>() else {
+pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
+    let Some(analysis) = records.results.workload_as::<CounterAnalysis>() else {
         return Vec::new();
     };
     let wrong = analysis.errors.iter().take(READS_MAX);
-    wrong.map(|wrong| example(case, analysis, wrong)).collect()
+    wrong
+        .map(|wrong| example(records, analysis, wrong))
+        .collect()
 }
 
 fn example<'a>(
-    case: &'a Case<'a>,
+    records: &'a Records<'a>,
     analysis: &'a CounterAnalysis,
     wrong: &'a Operation,
 ) -> Anomaly<'a> {
-    let mut draft = Draft::new(case);
-    let adds = case.history.pairs().map(|(operation, _)| operation);
+    let mut draft = Draft::new(records);
+    let adds = records.history.pairs().map(|(operation, _)| operation);
     let adds: Vec<&Operation> = adds.filter(|operation| operation.f == "add").collect();
     if adds.len() <= ADDS_MAX {
         for add in adds {
             draft.tell(add, Tone::Plain);
         }
     }
-    let detail = first_impossible_read(case, wrong).map(|(read, limit)| {
+    let detail = first_impossible_read(records, wrong).map(|(read, limit)| {
         draft.tell(read, Tone::Wrong);
-        let counted = case.who(&[read], ["already returned", "had already read"]);
+        let counted = records.who(&[read], ["already returned", "had already read"]);
         let (value, at) = (&read.value, read.time.as_secs_f64());
         format!(
             "{counted} {value} at {at:.3} s, when the additions so far could only reach {limit}"
         )
     });
-    let kill = last_kill_after_an_add(case).map(|(kill, node)| {
+    let kill = last_kill_after_an_add(records).map(|(kill, node)| {
         format!(
             "{node} was killed at {:.3} s, after it had acknowledged an addition",
             kill.from.as_secs_f64()
@@ -51,7 +53,7 @@ fn example<'a>(
     });
     let right = analysis.final_reads.iter().rev().find(|read| {
         let mut errors = analysis.errors.iter();
-        errors.all(|error| error.index != read.index) && case.node(read) != case.node(wrong)
+        errors.all(|error| error.index != read.index) && records.node(read) != records.node(wrong)
     });
     let holds = right.map(|read| draft.tell(read, Tone::Holds));
     let event = draft.tell(wrong, Tone::Wrong);
@@ -70,7 +72,7 @@ fn example<'a>(
             )
         }
     };
-    let counts = case.who(&[wrong], ["returned", "read"]);
+    let counts = records.who(&[wrong], ["returned", "read"]);
     Anomaly {
         detail: detail.or(kill),
         symptoms: vec![Symptom::WrongSum { read: wrong }],
@@ -83,8 +85,8 @@ fn example<'a>(
 }
 
 /// Returns the last kill of a node that had acknowledged an addition, with that node.
-fn last_kill_after_an_add<'a>(case: &'a Case<'a>) -> Option<(&'a FaultInterval, &'a str)> {
-    let kills = case
+fn last_kill_after_an_add<'a>(records: &'a Records<'a>) -> Option<(&'a FaultInterval, &'a str)> {
+    let kills = records
         .faults
         .iter()
         .rev()
@@ -92,17 +94,23 @@ fn last_kill_after_an_add<'a>(case: &'a Case<'a>) -> Option<(&'a FaultInterval, 
     kills
         .flat_map(|kill| kill.nodes.iter().map(move |node| (kill, node.as_str())))
         .find(|(kill, node)| {
-            let mut earlier = case.history.clients().take_while(|op| op.time <= kill.from);
+            let mut earlier = records
+                .history
+                .clients()
+                .take_while(|op| op.time <= kill.from);
             earlier.any(|op| {
-                op.kind == Kind::Ok && op.f == "add" && amount(op) != 0 && case.node(op) == *node
+                op.kind == Kind::Ok && op.f == "add" && amount(op) != 0 && records.node(op) == *node
             })
         })
 }
 
 /// Returns the first read before the wrong one that exceeds all additions so far, or all subtractions, with that limit.
-fn first_impossible_read<'a>(case: &Case<'a>, wrong: &Operation) -> Option<(&'a Operation, i128)> {
+fn first_impossible_read<'a>(
+    records: &Records<'a>,
+    wrong: &Operation,
+) -> Option<(&'a Operation, i128)> {
     let (mut low, mut high) = (0, 0);
-    let mut operations = case
+    let mut operations = records
         .history
         .clients()
         .take_while(|op| op.index < wrong.index);

@@ -8,14 +8,14 @@ use serde_json::Value as Json;
 use super::service::{self, Overwrite};
 use crate::check::counter::CounterAnalysis;
 use crate::explanation::access::Access;
-use crate::explanation::case::{Case, amount, time};
 use crate::explanation::cause::{Cause, Row};
+use crate::explanation::records::{Records, amount, time};
 use crate::history::{Kind, Operation};
 use crate::trace::{EndpointRole, MessageRow, role, scalars};
 
 /// A wrong read, and the additions of the run.
 struct Count<'a> {
-    case: &'a Case<'a>,
+    records: &'a Records<'a>,
     read: &'a Operation,
     node: String,
     /// The read minus the sum of the acknowledged additions.
@@ -24,31 +24,31 @@ struct Count<'a> {
     adds: Vec<&'a Operation>,
 }
 
-pub(super) fn causes(case: &Case<'_>, read: &Operation) -> Vec<Option<Cause>> {
-    let Some(analysis) = case.results.workload_as::<CounterAnalysis>() else {
+pub(super) fn causes(records: &Records<'_>, read: &Operation) -> Vec<Option<Cause>> {
+    let Some(analysis) = records.results.workload_as::<CounterAnalysis>() else {
         return Vec::new();
     };
-    let adds = case.history.pairs().filter(|(add, done)| {
+    let adds = records.history.pairs().filter(|(add, done)| {
         add.f == "add" && amount(add) != 0 && done.is_none_or(|done| done.kind != Kind::Fail)
     });
     let count = Count {
-        case,
+        records,
         read,
-        node: case.node(read),
+        node: records.node(read),
         error: amount(read) - analysis.certain,
         adds: adds.map(|(add, _)| add).collect(),
     };
     let may_lack = |add: &&&Operation| count.may_lack(amount(add));
     let lacks_any = count.adds.iter().any(|add| may_lack(&add));
     vec![
-        service::lost_update(case, |found| count.loses_add(found)),
+        service::lost_update(records, |found| count.loses_add(found)),
         count
             .adds
             .iter()
             .filter(may_lack)
-            .find_map(|add| service::ignored_refusal(case, add)),
+            .find_map(|add| service::ignored_refusal(records, add)),
         lacks_any
-            .then(|| service::stale_read(case, read, None))
+            .then(|| service::stale_read(records, read, None))
             .flatten(),
         count.overwrote_after_restart(),
         count.stored_twice(),
@@ -87,7 +87,7 @@ impl Count<'_> {
         let own = self
             .adds
             .iter()
-            .filter(|add| self.case.node(add) == self.node);
+            .filter(|add| self.records.node(add) == self.node);
         own.map(|add| amount(add)).sum()
     }
 
@@ -96,9 +96,9 @@ impl Count<'_> {
     fn loses_add(&self, found: &Overwrite<'_>) -> bool {
         let change = |read: Option<&Access>, write: &Access| Some(number(write)? - number(read?)?);
         let is_add = |read: Option<&Access>, write: &Access| {
-            self.adds
-                .iter()
-                .any(|add| change(read, write) == Some(amount(add)) && write.is_of(self.case, add))
+            self.adds.iter().any(|add| {
+                change(read, write) == Some(amount(add)) && write.is_of(self.records, add)
+            })
         };
         let can_cause = match change(found.base, found.lost) {
             Some(lost) => self.may_lack(lost),
@@ -122,9 +122,10 @@ impl Count<'_> {
     }
 
     fn overwrote_after_restart(&self) -> Option<Cause> {
-        let (case, table) = (self.case, self.case.table);
+        let (records, table) = (self.records, self.records.table);
         let only_grows = self.adds.iter().all(|add| amount(add) > 0);
-        case.accesses()
+        records
+            .accesses()
             .iter()
             .filter(|_| only_grows && self.error < 0)
             .find_map(|accesses| {
@@ -133,7 +134,7 @@ impl Count<'_> {
                     let [from, to] =
                         [old, new].map(|write| time(table.rows[write.request].sent_us));
                     let is_lowered = old.node == new.node && number(new)? < number(old)?;
-                    let kill = case
+                    let kill = records
                         .last_kill(&table.endpoints[new.node], from, to)
                         .filter(|_| is_lowered)?;
                     Some(Cause::OverwroteAfterRestart {
@@ -147,8 +148,8 @@ impl Count<'_> {
 
     /// Finds more writes that add an amount than clients asked for, if each write to the key is one addition.
     fn stored_twice(&self) -> Option<Cause> {
-        let (case, table) = (self.case, self.case.table);
-        case.accesses().iter().find_map(|accesses| {
+        let (records, table) = (self.records, self.records.table);
+        records.accesses().iter().find_map(|accesses| {
             let mut applied: BTreeMap<(usize, i128), Vec<Row>> = BTreeMap::new();
             let (mut stored, mut found) = (0, None);
             for write in accesses.iter().filter(|access| !access.is_read) {
@@ -182,12 +183,12 @@ impl Count<'_> {
         message: &MessageRow,
         value: i128,
     ) -> impl Iterator<Item = &Operation> + Clone {
-        let ([sender, _], sent) = (self.case.table.ends(message), time(message.sent_us));
+        let ([sender, _], sent) = (self.records.table.ends(message), time(message.sent_us));
         // Messages have whole microseconds, and a node may send one within the microsecond of the request.
         self.adds.iter().copied().filter(move |add| {
             amount(add) == value
                 && add.time.as_micros() <= sent.as_micros()
-                && self.case.node(add) == sender
+                && self.records.node(add) == sender
         })
     }
 
@@ -204,7 +205,7 @@ impl Count<'_> {
                 other => *sums.entry(path).or_default() += other.as_i64().map_or(0, i128::from),
             }
         }
-        let table = self.case.table;
+        let table = self.records.table;
         let mut deltas: BTreeMap<_, Vec<Delta>> = BTreeMap::new();
         for (row, message) in table.rows.iter().enumerate() {
             let [from, to] = table.ends(message);
@@ -225,7 +226,7 @@ impl Count<'_> {
     /// Returns whether the read is the node's own additions plus every copy that it received.
     fn counts_every_copy(&self, deltas: &[Delta]) -> bool {
         let received = deltas.iter().map(|delta| {
-            let message = &self.case.table.rows[delta.row];
+            let message = &self.records.table.rows[delta.row];
             let copies =
                 i128::from(self.has_arrived(delta)) * (1 + i128::from(message.is_duplicated));
             copies * delta.amount
@@ -234,13 +235,13 @@ impl Count<'_> {
     }
 
     fn has_arrived(&self, delta: &Delta) -> bool {
-        self.case.table.rows[delta.row]
+        self.records.table.rows[delta.row]
             .received_us
             .is_some_and(|at| time(at) <= self.read.time)
     }
 
     fn counted_twice(&self, deltas: &[Delta]) -> Option<Cause> {
-        let table = self.case.table;
+        let table = self.records.table;
         let arrived: Vec<&Delta> = deltas
             .iter()
             .filter(|delta| self.has_arrived(delta))
@@ -305,16 +306,16 @@ impl Count<'_> {
     }
 
     fn own_additions_only(&self) -> Option<Cause> {
-        let table = self.case.table;
+        let table = self.records.table;
         let own = self.own_sum();
         let mut ends = table.rows.iter().map(|row| table.ends(row));
         let has_heard = ends.len() == 0
             || ends.any(|[from, to]| to == self.node && role(from) != EndpointRole::Client);
-        (self.case.knows_nodes(&[self.read]) && own != 0 && own == amount(self.read)).then(|| {
-            Cause::OwnAdditionsOnly {
+        (self.records.knows_nodes(&[self.read]) && own != 0 && own == amount(self.read)).then(
+            || Cause::OwnAdditionsOnly {
                 node: self.node.clone(),
                 has_heard,
-            }
-        })
+            },
+        )
     }
 }

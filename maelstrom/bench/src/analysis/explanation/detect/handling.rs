@@ -3,20 +3,20 @@
 use serde_json::Value as Json;
 
 use crate::edn::Value;
-use crate::explanation::case::{Case, time};
 use crate::explanation::cause::{Cause, Decision, Row};
+use crate::explanation::records::{Records, time};
 use crate::history::Operation;
 use crate::trace::{EndpointRole, MessageTable, role};
 
 /// Finds a message by which a node passed a value on before it returned a definite error for the operation that writes
 /// the value. The message must have arrived, and the node must not have been told that it was rejected.
 pub(super) fn premature_error(
-    case: &Case<'_>,
+    records: &Records<'_>,
     operation: &Operation,
     value: &Value,
 ) -> Option<Cause> {
-    let table = case.table;
-    let request = case.request(operation)?;
+    let table = records.table;
+    let request = records.request(operation)?;
     let error = table.rows[request].answer?;
     let value = value.to_plain_json();
     let was_rejected = |row: Row| {
@@ -36,10 +36,14 @@ pub(super) fn premature_error(
 }
 
 /// Returns where an operation was decided; `None` if that node waited for another server.
-pub(super) fn decision(case: &Case<'_>, operation: &Operation) -> Option<Decision> {
-    let decision = last_hop(case, operation)?;
-    let request = decision.hops.last().copied().or(case.request(operation))?;
-    let table = case.table;
+pub(super) fn decision(records: &Records<'_>, operation: &Operation) -> Option<Decision> {
+    let decision = last_hop(records, operation)?;
+    let request = decision
+        .hops
+        .last()
+        .copied()
+        .or(records.request(operation))?;
+    let table = records.table;
     let answer = table.rows[request].answer?;
     let has_waited = sent_while_handling(table, request, answer).any(|row| {
         let asked = &table.rows[row];
@@ -54,9 +58,9 @@ pub(super) fn decision(case: &Case<'_>, operation: &Operation) -> Option<Decisio
 }
 
 /// Follows an operation to the last node that it was forwarded to.
-pub(super) fn last_hop(case: &Case<'_>, operation: &Operation) -> Option<Decision> {
-    let table = case.table;
-    let mut request = case.request(operation)?;
+pub(super) fn last_hop(records: &Records<'_>, operation: &Operation) -> Option<Decision> {
+    let table = records.table;
+    let mut request = records.request(operation)?;
     let mut hops = Vec::new();
     while let Some(next) = forwarded(table, request) {
         hops.push(next);

@@ -4,8 +4,8 @@ use std::ops::Range;
 
 use super::handling::last_hop;
 use crate::edn::Value;
-use crate::explanation::case::Case;
 use crate::explanation::cause::Cause;
+use crate::explanation::records::Records;
 use crate::history::{Kind, Operation};
 
 /// Identifiers are taken for the time if they differ from it by less than this part of the run.
@@ -25,13 +25,13 @@ const UNITS: [(i128, &str); 4] = [
     (1, "nanoseconds"),
 ];
 
-fn answers<'a>(case: &Case<'a>) -> impl Iterator<Item = &'a Operation> {
-    case.history.clients().filter(|op| op.kind == Kind::Ok)
+fn answers<'a>(records: &Records<'a>) -> impl Iterator<Item = &'a Operation> {
+    records.history.clients().filter(|op| op.kind == Kind::Ok)
 }
 
 /// Checks whether all identifiers follow the wall clock.
-pub(super) fn clock(case: &Case<'_>) -> Option<Cause> {
-    let ids = answers(case).map(|op| {
+pub(super) fn clock(records: &Records<'_>) -> Option<Cause> {
+    let ids = answers(records).map(|op| {
         let id = op
             .value
             .as_int()
@@ -51,25 +51,25 @@ pub(super) fn clock(case: &Case<'_>) -> Option<Cause> {
 
 /// Finds a kill of the node that generated both identifiers, between the two. It does not matter whom the node
 /// consulted in between: what it recovered was not enough.
-pub(super) fn restarted(case: &Case<'_>, both: [&Operation; 2]) -> Option<Cause> {
-    let [first, second] = both.map(|operation| match last_hop(case, operation) {
+pub(super) fn restarted(records: &Records<'_>, both: [&Operation; 2]) -> Option<Cause> {
+    let [first, second] = both.map(|operation| match last_hop(records, operation) {
         Some(decision) => Some(decision.node),
-        None => case.known_node(operation),
+        None => records.known_node(operation),
     });
     let node = first.filter(|node| second.as_ref() == Some(node))?;
-    let kill = case.last_kill(
+    let kill = records.last_kill(
         &node,
-        case.whole(both[0]).0.time,
-        case.answer(both[1])?.time,
+        records.whole(both[0]).0.time,
+        records.answer(both[1])?.time,
     )?;
     Some(Cause::Killed { kill, node })
 }
 
 /// Checks whether the two nodes started with the same identifiers.
-pub(super) fn same_sequence(case: &Case<'_>, both: [&Operation; 2]) -> Option<Cause> {
-    let nodes = [case.known_node(both[0])?, case.known_node(both[1])?];
+pub(super) fn same_sequence(records: &Records<'_>, both: [&Operation; 2]) -> Option<Cause> {
+    let nodes = [records.known_node(both[0])?, records.known_node(both[1])?];
     let [start, other] = nodes.each_ref().map(|node| {
-        let own = answers(case).filter(|op| case.node(op) == *node);
+        let own = answers(records).filter(|op| records.node(op) == *node);
         own.take(SEQUENCE_MIN)
             .map(|op| op.value.clone())
             .collect::<Vec<Value>>()

@@ -8,8 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Map, Value as Json};
 
 use super::counts::{Counts, Format, sum};
-use crate::explanation::case::Case;
 use crate::explanation::cause::{Merge, Rule};
+use crate::explanation::records::Records;
 use crate::history::{Kind, Operation};
 use crate::sort::Sort;
 use crate::trace::{EndpointRole, MessageTable, role};
@@ -26,8 +26,8 @@ const STATES_SEARCHED: usize = 4;
 const OTHERS_MAX: usize = 10;
 
 /// Finds the message after which a node was wrong for the first time.
-pub(super) fn find(case: &Case<'_>) -> Option<Merge> {
-    let run = Run::new(case);
+pub(super) fn find(records: &Records<'_>) -> Option<Merge> {
+    let run = Run::new(records);
     let mut found: Vec<Merge> = Vec::new();
     for format in run.formats() {
         for rule in [Rule::Greater, Rule::Add, Rule::Replace] {
@@ -91,8 +91,8 @@ struct Run<'a> {
 }
 
 impl<'a> Run<'a> {
-    fn new(case: &'a Case<'_>) -> Run<'a> {
-        let table = case.table;
+    fn new(records: &'a Records<'_>) -> Run<'a> {
+        let table = records.table;
         let mut run = Run {
             table,
             steps: Vec::new(),
@@ -101,8 +101,8 @@ impl<'a> Run<'a> {
             bodies: BTreeMap::new(),
         };
         let mut adds = Vec::new();
-        for (invocation, completion) in case.history.pairs() {
-            let Some(request) = case.request(invocation) else {
+        for (invocation, completion) in records.history.pairs() {
+            let Some(request) = records.request(invocation) else {
                 continue;
             };
             let row = &table.rows[request];

@@ -11,8 +11,8 @@ mod service;
 mod set;
 
 use super::anomaly::{Anomaly, Symptom};
-use super::case::Case;
 use super::cause::Cause;
+use super::records::Records;
 use crate::net::Fate;
 use crate::sort::Sort;
 use crate::values::{Facts, ValueFields, element};
@@ -21,7 +21,7 @@ use crate::values::{Facts, ValueFields, element};
 const SUSPECTS_MAX: usize = 2;
 
 /// Returns the possible causes, the most specific first, each with the position of the example that it explains.
-pub(super) fn causes(case: &Case<'_>, examples: &[Anomaly<'_>]) -> Vec<(Cause, usize)> {
+pub(super) fn causes(records: &Records<'_>, examples: &[Anomaly<'_>]) -> Vec<(Cause, usize)> {
     let symptoms = examples.iter().flat_map(|example| &example.symptoms);
     let missing = symptoms.filter_map(|symptom| match symptom {
         Symptom::Missing(missing) => element(missing.element),
@@ -29,55 +29,56 @@ pub(super) fn causes(case: &Case<'_>, examples: &[Anomaly<'_>]) -> Vec<(Cause, u
     });
     let missing: Vec<String> = missing.collect();
     // Both of these read every message, so all examples share them.
-    let learn = || ValueFields::learn(case.history, case.table, Facts::Elements, &missing);
+    let learn = || ValueFields::learn(records.history, records.table, Facts::Elements, &missing);
     let fields = (!missing.is_empty())
         .then(learn)
         .flatten()
-        .filter(|fields| set::explains_reads(case, fields));
+        .filter(|fields| set::explains_reads(records, fields));
     let is_counter = matches!(
         examples.first().and_then(|it| it.symptoms.first()),
         Some(Symptom::WrongSum { .. })
     );
-    let merge = is_counter.then(|| merge::find(case)).flatten();
+    let merge = is_counter.then(|| merge::find(records)).flatten();
 
     let mut causes = Vec::from_iter(merge.map(|merge| (Cause::WrongMerge(merge), 0)));
     for (position, example) in examples.iter().enumerate() {
         for symptom in &example.symptoms {
-            let found = explain(case, symptom, fields.as_ref());
+            let found = explain(records, symptom, fields.as_ref());
             causes.extend(found.into_iter().flatten().map(|cause| (cause, position)));
         }
     }
-    causes.extend(suspects(case, &examples[0]).map(|cause| (cause, 0)));
+    causes.extend(suspects(records, &examples[0]).map(|cause| (cause, 0)));
     causes.order();
     causes
 }
 
 /// Runs the detectors for one symptom.
 fn explain(
-    case: &Case<'_>,
+    records: &Records<'_>,
     symptom: &Symptom<'_>,
     fields: Option<&ValueFields<'_>>,
 ) -> Vec<Option<Cause>> {
     match *symptom {
         Symptom::Missing(missing) => vec![
-            service::lost_update(case, |found| {
-                found.drops(case, missing.add, missing.element)
+            service::lost_update(records, |found| {
+                found.drops(records, missing.add, missing.element)
             }),
-            service::ignored_refusal(case, missing.add),
-            service::stale_read(case, missing.read, Some(missing.element)),
-            fields.and_then(|fields| set::fate(case, fields, missing)),
+            service::ignored_refusal(records, missing.add),
+            service::stale_read(records, missing.read, Some(missing.element)),
+            fields.and_then(|fields| set::fate(records, fields, missing)),
         ],
-        Symptom::WrongSum { read } => counter::causes(case, read),
+        Symptom::WrongSum { read } => counter::causes(records, read),
         Symptom::Unaware(unaware) => {
             let both = [unaware.first, unaware.second];
-            let mut causes = replication::causes(case, unaware);
+            let mut causes = replication::causes(records, unaware);
             causes.extend([
-                service::stale_read(case, unaware.second, None),
-                service::lost_update(case, |found| {
-                    found.is_between(case, both) || found.drops(case, unaware.first, unaware.new)
+                service::stale_read(records, unaware.second, None),
+                service::lost_update(records, |found| {
+                    found.is_between(records, both)
+                        || found.drops(records, unaware.first, unaware.new)
                 }),
             ]);
-            causes.extend(both.map(|operation| service::ignored_refusal(case, operation)));
+            causes.extend(both.map(|operation| service::ignored_refusal(records, operation)));
             causes
         }
         Symptom::Swap {
@@ -85,35 +86,39 @@ fn explain(
             key,
             from,
             to,
-        } => vec![service::unchecked_write(case, operation, [key, from, to])],
+        } => vec![service::unchecked_write(
+            records,
+            operation,
+            [key, from, to],
+        )],
         Symptom::Disordered {
             key,
             reads,
             elements,
-        } => vec![replication::crossed_updates(case, key, reads, elements)],
+        } => vec![replication::crossed_updates(records, key, reads, elements)],
         Symptom::Refused { operation, value } => {
-            vec![handling::premature_error(case, operation, value)]
+            vec![handling::premature_error(records, operation, value)]
         }
         Symptom::SameId(both) => {
             let mut causes = vec![
-                service::lost_update(case, |found| found.is_between(case, both)),
-                ids::restarted(case, both),
-                ids::clock(case),
-                ids::same_sequence(case, both),
+                service::lost_update(records, |found| found.is_between(records, both)),
+                ids::restarted(records, both),
+                ids::clock(records),
+                ids::same_sequence(records, both),
             ];
-            causes.extend(both.map(|operation| service::ignored_refusal(case, operation)));
+            causes.extend(both.map(|operation| service::ignored_refusal(records, operation)));
             causes
         }
-        Symptom::Forgot(both) => vec![replication::killed(case, both)],
-        Symptom::Oversold(both) => vec![replication::split_brain(case, both)],
-        Symptom::Unpolled(unaware) => replication::unpolled(case, unaware),
-        Symptom::BadPolls { key, proof } => polls::causes(case, key, proof),
+        Symptom::Forgot(both) => vec![replication::killed(records, both)],
+        Symptom::Oversold(both) => vec![replication::split_brain(records, both)],
+        Symptom::Unpolled(unaware) => replication::unpolled(records, unaware),
+        Symptom::BadPolls { key, proof } => polls::causes(records, key, proof),
     }
 }
 
 /// Returns the few dropped messages or faults of a small run. Of many faults, those during the anomaly are suspects.
-fn suspects(case: &Case<'_>, anomaly: &Anomaly<'_>) -> impl Iterator<Item = Cause> + use<> {
-    let rows = case.table.rows.iter().enumerate();
+fn suspects(records: &Records<'_>, anomaly: &Anomaly<'_>) -> impl Iterator<Item = Cause> + use<> {
+    let rows = records.table.rows.iter().enumerate();
     let dropped = rows.filter(|(_, row)| matches!(row.fate, Some(Fate::Partitioned | Fate::Lost)));
     let drops: Vec<Cause> = dropped
         .map(|(message, _)| Cause::NeededDrop { message })
@@ -124,9 +129,9 @@ fn suspects(case: &Case<'_>, anomaly: &Anomaly<'_>) -> impl Iterator<Item = Caus
         times().min().unwrap_or_default(),
         times().max().unwrap_or_default(),
     );
-    let faults: Vec<Cause> = (0..case.faults.len())
+    let faults: Vec<Cause> = (0..records.faults.len())
         .filter(|&fault| {
-            case.faults.len() <= SUSPECTS_MAX || case.faults[fault].is_between(from, to)
+            records.faults.len() <= SUSPECTS_MAX || records.faults[fault].is_between(from, to)
         })
         .map(|fault| Cause::NeededFault { fault })
         .collect();

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use crate::edn::Value;
 use crate::explanation::anomaly::{View, keys};
-use crate::explanation::case::Case;
 use crate::explanation::cause::{Cause, PollOrder, PollStart};
+use crate::explanation::records::Records;
 
 /// The fewest skipped messages that show that a node always skips the requested offset, rather than that it lost one.
 const SKIPPED_MIN: usize = 2;
@@ -14,11 +14,11 @@ const SKIPPED_MIN: usize = 2;
 const KEYS_MAX: usize = 10;
 
 /// Looks at the polls of a key. `proof` has the operations that show the anomaly.
-pub(super) fn causes(case: &Case<'_>, key: &Value, proof: &[usize]) -> Vec<Option<Cause>> {
-    let views = View::of_key(case, key);
+pub(super) fn causes(records: &Records<'_>, key: &Value, proof: &[usize]) -> Vec<Option<Cause>> {
+    let views = View::of_key(records, key);
     let (sends, polls): (Vec<&View<'_>>, Vec<&View<'_>>) =
         views.iter().partition(|view| view.is_send);
-    let starts = starts(case, key, &views);
+    let starts = starts(records, key, &views);
     let accused = starts.iter().filter(|poll| proof.contains(&poll.operation));
     let single = accused.rev().find_map(|start| {
         let poll = start.clone();
@@ -28,9 +28,9 @@ pub(super) fn causes(case: &Case<'_>, key: &Value, proof: &[usize]) -> Vec<Optio
         let send = sends
             .iter()
             .find(|send| (poll.asked..poll.first).contains(&send.range().0))?;
-        let operation = case.history.get(poll.operation)?;
-        let (began, node) = (case.whole(operation).0.index, case.node(operation));
-        if send.operation.index > began && case.node(send.operation) == node {
+        let operation = records.history.get(poll.operation)?;
+        let (began, node) = (records.whole(operation).0.index, records.node(operation));
+        if send.operation.index > began && records.node(send.operation) == node {
             return Some(Cause::PollOvertookSend {
                 poll,
                 send: send.operation.index,
@@ -39,28 +39,28 @@ pub(super) fn causes(case: &Case<'_>, key: &Value, proof: &[usize]) -> Vec<Optio
         // The node had the message, unless it was killed since.
         let shown = polls.iter().rfind(|other| {
             other.operation.index < began
-                && case.node(other.operation) == node
+                && records.node(other.operation) == node
                 && other.messages.contains(&send.messages[0])
         })?;
-        let was_killed = case
+        let was_killed = records
             .last_kill(&node, shown.operation.time, operation.time)
             .is_some();
         (!was_killed).then_some(Cause::PollFromWrongOffset { poll })
     });
     vec![
-        skips_requested_offset(case, key),
+        skips_requested_offset(records, key),
         single,
         missorted(&polls, proof),
-        passed_send(case, &sends, &polls, proof),
+        passed_send(records, &sends, &polls, proof),
     ]
 }
 
 /// Returns where each poll of a key should have started, and where it did.
-fn starts(case: &Case<'_>, key: &Value, views: &[View<'_>]) -> Vec<PollStart> {
+fn starts(records: &Records<'_>, key: &Value, views: &[View<'_>]) -> Vec<PollStart> {
     let start = |poll: &View<'_>| {
-        let request = case
+        let request = records
             .table
-            .data(&case.table.rows[case.request(poll.operation)?]);
+            .data(&records.table.rows[records.request(poll.operation)?]);
         Some(PollStart {
             operation: poll.operation.index,
             key: key.clone(),
@@ -76,11 +76,11 @@ fn starts(case: &Case<'_>, key: &Value, views: &[View<'_>]) -> Vec<PollStart> {
 }
 
 /// Checks whether no poll, of this key or another, returns the message at the offset that it asks for.
-fn skips_requested_offset(case: &Case<'_>, key: &Value) -> Option<Cause> {
-    let others = keys(case).into_iter().filter(|other| *other != key);
+fn skips_requested_offset(records: &Records<'_>, key: &Value) -> Option<Cause> {
+    let others = keys(records).into_iter().filter(|other| *other != key);
     let of_existing = |key: &Value| {
-        let views = View::of_key(case, key);
-        let mut starts = starts(case, key, &views);
+        let views = View::of_key(records, key);
+        let mut starts = starts(records, key, &views);
         starts.retain(|poll| {
             views
                 .iter()
@@ -130,14 +130,14 @@ fn missorted(polls: &[&View<'_>], proof: &[usize]) -> Option<Cause> {
 /// Finds a gap within a poll where the send was still in progress. Every gap in the key's polls must be like that,
 /// because a node that skips messages for another reason also hits such a send now and then.
 fn passed_send(
-    case: &Case<'_>,
+    records: &Records<'_>,
     sends: &[&View<'_>],
     polls: &[&View<'_>],
     proof: &[usize],
 ) -> Option<Cause> {
     let mut cause = None;
     for poll in polls {
-        let began = case.whole(poll.operation).0.index;
+        let began = records.whole(poll.operation).0.index;
         let skipped = sends.iter().filter(|send| {
             poll.passes(send.range().0) && !poll.messages.contains(&send.messages[0])
         });

@@ -6,26 +6,26 @@
 use super::handling::{decision, last_hop};
 use crate::edn::Value;
 use crate::explanation::anomaly::Unaware;
-use crate::explanation::case::{Case, time};
 use crate::explanation::cause::{Cause, Decision, Row};
+use crate::explanation::records::{Records, time};
 use crate::history::Operation;
 use crate::trace::{EndpointRole, role};
 use crate::values::{Facts, ValueFields, entry};
 
-pub(super) fn causes(case: &Case<'_>, unaware: Unaware<'_>) -> Vec<Option<Cause>> {
+pub(super) fn causes(records: &Records<'_>, unaware: Unaware<'_>) -> Vec<Option<Cause>> {
     let both = [unaware.first, unaware.second];
     let mut causes = vec![
-        split_brain(case, both),
-        killed(case, both),
-        no_messages(case, both),
+        split_brain(records, both),
+        killed(records, both),
+        no_messages(records, both),
     ];
-    let writer = last_hop(case, unaware.first);
-    let Some((writer, decision)) = writer.zip(decision(case, unaware.second)) else {
+    let writer = last_hop(records, unaware.first);
+    let Some((writer, decision)) = writer.zip(decision(records, unaware.second)) else {
         return causes;
     };
-    causes.push(update_in_transit(case, unaware, &writer, &decision));
+    causes.push(update_in_transit(records, unaware, &writer, &decision));
     if writer.node != decision.node {
-        let mut faults = case.faults.iter();
+        let mut faults = records.faults.iter();
         let partition = faults.position(|fault| {
             fault.separates(&writer.node, &decision.node)
                 && fault.from <= writer.arrived
@@ -49,29 +49,29 @@ pub(super) fn causes(case: &Case<'_>, unaware: Unaware<'_>) -> Vec<Option<Cause>
 }
 
 /// Finds why a node never had a message of a log, or had it no longer.
-pub(super) fn unpolled(case: &Case<'_>, unaware: Unaware<'_>) -> Vec<Option<Cause>> {
+pub(super) fn unpolled(records: &Records<'_>, unaware: Unaware<'_>) -> Vec<Option<Cause>> {
     let both = [unaware.first, unaware.second];
-    let deciders = last_hop(case, unaware.first).zip(decision(case, unaware.second));
+    let deciders = last_hop(records, unaware.first).zip(decision(records, unaware.second));
     let missed = deciders
-        .and_then(|(writer, decision)| update_in_transit(case, unaware, &writer, &decision));
+        .and_then(|(writer, decision)| update_in_transit(records, unaware, &writer, &decision));
     let dropped = missed.filter(|cause| {
-        matches!(cause, Cause::MissedUpdate { message, .. } if case.table.rows[*message].received_us.is_none())
+        matches!(cause, Cause::MissedUpdate { message, .. } if records.table.rows[*message].received_us.is_none())
     });
     vec![
-        killed(case, both),
-        no_messages(case, both),
+        killed(records, both),
+        no_messages(records, both),
         dropped,
-        super::service::ignored_refusal(case, unaware.first),
+        super::service::ignored_refusal(records, unaware.first),
     ]
 }
 
-pub(super) fn split_brain(case: &Case<'_>, both: [&Operation; 2]) -> Option<Cause> {
-    let decisions = [decision(case, both[0])?, decision(case, both[1])?];
+pub(super) fn split_brain(records: &Records<'_>, both: [&Operation; 2]) -> Option<Cause> {
+    let decisions = [decision(records, both[0])?, decision(records, both[1])?];
     // A read changes nothing, so it is no decision that could conflict.
     if both.iter().any(|operation| operation.f == "read") {
         return None;
     }
-    let partition = case.faults.iter().position(|fault| {
+    let partition = records.faults.iter().position(|fault| {
         fault.separates(&decisions[0].node, &decisions[1].node)
             && decisions
                 .iter()
@@ -84,38 +84,42 @@ pub(super) fn split_brain(case: &Case<'_>, both: [&Operation; 2]) -> Option<Caus
 }
 
 /// Finds a kill of the node that handled the first operation, if it then decided the second one alone.
-pub(super) fn killed(case: &Case<'_>, [first, second]: [&Operation; 2]) -> Option<Cause> {
-    let node = match case.table.rows.is_empty() {
-        true => case
+pub(super) fn killed(records: &Records<'_>, [first, second]: [&Operation; 2]) -> Option<Cause> {
+    let node = match records.table.rows.is_empty() {
+        true => records
             .known_node(second)
-            .filter(|node| *node == case.node(first))?,
+            .filter(|node| *node == records.node(first))?,
         false => {
-            let node = decision(case, second)?.node;
-            (last_hop(case, first)?.node == node).then_some(node)?
+            let node = decision(records, second)?.node;
+            (last_hop(records, first)?.node == node).then_some(node)?
         }
     };
-    let kill = case.last_kill(&node, case.whole(first).0.time, case.answer(second)?.time)?;
+    let kill = records.last_kill(
+        &node,
+        records.whole(first).0.time,
+        records.answer(second)?.time,
+    )?;
     Some(Cause::Killed { kill, node })
 }
 
-fn no_messages(case: &Case<'_>, [first, second]: [&Operation; 2]) -> Option<Cause> {
-    let table = case.table;
+fn no_messages(records: &Records<'_>, [first, second]: [&Operation; 2]) -> Option<Cause> {
+    let table = records.table;
     let is_silent =
         !table.rows.is_empty() && !table.rows.iter().any(|row| table.is_between_servers(row));
-    (is_silent && case.node(first) != case.node(second)).then_some(Cause::NoMessages)
+    (is_silent && records.node(first) != records.node(second)).then_some(Cause::NoMessages)
 }
 
 /// Finds the message that would have brought the new value in time, or one that brought the old value back.
 fn update_in_transit(
-    case: &Case<'_>,
+    records: &Records<'_>,
     unaware: Unaware<'_>,
     writer: &Decision,
     decision: &Decision,
 ) -> Option<Cause> {
     let Unaware { key, old, new, .. } = unaware;
-    let table = case.table;
+    let table = records.table;
     let entries = [entry(key, old.unwrap_or(new))?, entry(key, new)?];
-    let fields = ValueFields::learn(case.history, table, Facts::Entries, &entries)?;
+    let fields = ValueFields::learn(records.history, table, Facts::Entries, &entries)?;
     let [with_old, with_new] = entries.map(|entry| {
         let mut rows = fields.rows_with(&entry);
         rows.retain(|&row| {
@@ -166,20 +170,20 @@ fn update_in_transit(
 
 /// Checks whether each of two nodes first received the element that it shows first.
 pub(super) fn crossed_updates(
-    case: &Case<'_>,
+    records: &Records<'_>,
     key: &Value,
     reads: [&Operation; 2],
     [x, y]: [&Value; 2],
 ) -> Option<Cause> {
     let entries = [entry(key, x)?, entry(key, y)?];
-    let fields = ValueFields::learn(case.history, case.table, Facts::Entries, &entries)?;
+    let fields = ValueFields::learn(records.history, records.table, Facts::Entries, &entries)?;
     let [of_x, of_y] = [fields.spread(&entries[0])?, fields.spread(&entries[1])?];
     let nodes = [
-        decision(case, reads[0])?.node,
-        decision(case, reads[1])?.node,
+        decision(records, reads[0])?.node,
+        decision(records, reads[1])?.node,
     ];
     let receipts = |node: &str| {
-        let node = case.endpoint(node)?;
+        let node = records.endpoint(node)?;
         Some([
             (of_x.received.get(&node)?, x),
             (of_y.received.get(&node)?, y),

@@ -4,8 +4,8 @@ use serde_json::Value as Json;
 
 use crate::edn::Value;
 use crate::explanation::access::Access;
-use crate::explanation::case::Case;
 use crate::explanation::cause::Cause;
+use crate::explanation::records::Records;
 use crate::history::Operation;
 use crate::trace::{EndpointRole, MessageRow, MessageTable, role, scalars};
 
@@ -35,27 +35,27 @@ pub(super) struct Overwrite<'a> {
 
 impl Overwrite<'_> {
     /// Returns whether each of the two writes belongs to one of two operations.
-    pub fn is_between(&self, case: &Case<'_>, [a, b]: [&Operation; 2]) -> bool {
-        let are_of = |a, b| self.lost.is_of(case, a) && self.write.is_of(case, b);
+    pub fn is_between(&self, records: &Records<'_>, [a, b]: [&Operation; 2]) -> bool {
+        let are_of = |a, b| self.lost.is_of(records, a) && self.write.is_of(records, b);
         are_of(a, b) || are_of(b, a)
     }
 
     /// Returns whether an element vanished that an operation had put into a collection.
-    pub fn drops(&self, case: &Case<'_>, operation: &Operation, element: &Value) -> bool {
+    pub fn drops(&self, records: &Records<'_>, operation: &Operation, element: &Value) -> bool {
         let element = element.to_plain_json();
         let count = |access: &Access| scalars(&access.value).filter(|it| **it == element).count();
-        let is_own = self.lost.is_of(case, operation) && self.lost.value != element;
+        let is_own = self.lost.is_of(records, operation) && self.lost.value != element;
         is_own && count(self.lost) > count(self.write)
     }
 }
 
 /// Finds the clearest of the overwrites that `is_about` accepts.
 pub(super) fn lost_update(
-    case: &Case<'_>,
+    records: &Records<'_>,
     is_about: impl Fn(&Overwrite<'_>) -> bool,
 ) -> Option<Cause> {
-    let table = case.table;
-    let overwrites = case.accesses().iter().flat_map(|accesses| {
+    let table = records.table;
+    let overwrites = records.accesses().iter().flat_map(|accesses| {
         (0..accesses.len()).filter_map(|at| {
             let (earlier, write) = (&accesses[..at], &accesses[at]);
             let is_blind = table.kinds[table.rows[write.request].kind] == "write";
@@ -91,22 +91,22 @@ pub(super) fn lost_update(
 /// Checks whether a node made a plain write of a client's compare-and-set, when the service held another value than the
 /// expected one.
 pub(super) fn unchecked_write(
-    case: &Case<'_>,
+    records: &Records<'_>,
     cas: &Operation,
     parts: [&Value; 3],
 ) -> Option<Cause> {
-    let table = case.table;
+    let table = records.table;
     let [key, from, to] = parts.map(Value::to_plain_json);
     // A node may turn a numeric key into a string.
     let name = |key: &Json| key.as_str().map_or_else(|| key.to_string(), str::to_owned);
     let key_of = |access: &Access| table.data(&table.rows[access.request]).get("key").map(name);
-    let accesses = case
+    let accesses = records
         .accesses()
         .iter()
         .find(|all| key_of(&all[0]) == Some(name(&key)))?;
     let writes = accesses.iter().filter(|access| !access.is_read);
     let pairs = writes.clone().zip(writes.skip(1));
-    let mut own = pairs.filter(|(_, write)| write.value == to && write.is_of(case, cas));
+    let mut own = pairs.filter(|(_, write)| write.value == to && write.is_of(records, cas));
     let (held, write) = own.next().filter(|(held, _)| held.value != from)?;
     let is_plain = own.next().is_none() && table.kinds[table.rows[write.request].kind] == "write";
     is_plain.then(|| Cause::UncheckedWrite {
@@ -118,12 +118,12 @@ pub(super) fn unchecked_write(
 
 /// Checks whether a node acknowledged a write, although a service had refused its compare-and-set and it had done
 /// nothing else that could store the write.
-pub(super) fn ignored_refusal(case: &Case<'_>, operation: &Operation) -> Option<Cause> {
-    let table = case.table;
-    let request = case
+pub(super) fn ignored_refusal(records: &Records<'_>, operation: &Operation) -> Option<Cause> {
+    let table = records.table;
+    let request = records
         .answer(operation)
         .filter(|done| done.f != "read")
-        .and(case.request(operation))?;
+        .and(records.request(operation))?;
     let (node, end) = (table.rows[request].dest, table.rows[request].answer?);
     let is = |row: &MessageRow, kinds: &[&str]| kinds.contains(&&*table.kinds[row.kind]);
     let mut refusal = None;
@@ -149,15 +149,15 @@ pub(super) fn ignored_refusal(case: &Case<'_>, operation: &Operation) -> Option<
 /// Finds a read of a replaced value that was the last thing a node did with a key during an operation. If an element is
 /// given, only the newer value has it.
 pub(super) fn stale_read(
-    case: &Case<'_>,
+    records: &Records<'_>,
     operation: &Operation,
     element: Option<&Value>,
 ) -> Option<Cause> {
     let element = element.map(Value::to_plain_json);
-    case.accesses().iter().find_map(|accesses| {
+    records.accesses().iter().find_map(|accesses| {
         let last = accesses
             .iter()
-            .rposition(|access| access.is_of(case, operation))?;
+            .rposition(|access| access.is_of(records, operation))?;
         let (read, newer) = (
             &accesses[last],
             accesses[..last].iter().rfind(|access| !access.is_read)?,

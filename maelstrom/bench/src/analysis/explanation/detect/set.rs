@@ -7,8 +7,8 @@ use serde_json::Value as Json;
 
 use crate::edn::Value;
 use crate::explanation::anomaly::Missing;
-use crate::explanation::case::{Case, Sighting, time};
 use crate::explanation::cause::{Cause, Row, Way};
+use crate::explanation::records::{Records, Sighting, time};
 use crate::explanation::spread::Spread;
 use crate::history::Kind;
 use crate::trace::{EndpointRole, MessageRow, MessageTable, role};
@@ -16,14 +16,14 @@ use crate::values::{ValueFields, element};
 
 /// Returns whether the fields account for every followed element that a node shows in its last read. If they do not,
 /// elements also travel in a form that Eddy cannot read, such as ranges, and the absence of a message proves nothing.
-pub(super) fn explains_reads(case: &Case<'_>, fields: &ValueFields<'_>) -> bool {
+pub(super) fn explains_reads(records: &Records<'_>, fields: &ValueFields<'_>) -> bool {
     let mut nodes = BTreeSet::new();
-    let reads = case
+    let reads = records
         .history
         .clients()
         .rev()
         .filter(|op| op.kind == Kind::Ok && op.f == "read");
-    let last_reads = reads.filter_map(|read| Some((case.endpoint(&case.node(read))?, read)));
+    let last_reads = reads.filter_map(|read| Some((records.endpoint(&records.node(read))?, read)));
     let shown: Vec<(usize, BTreeSet<String>)> = last_reads
         .filter(|(node, _)| nodes.insert(*node))
         .map(|(node, read)| {
@@ -50,16 +50,16 @@ pub(super) fn explains_reads(case: &Case<'_>, fields: &ValueFields<'_>) -> bool 
 
 /// Follows the messages that carry an element.
 pub(super) fn fate(
-    case: &Case<'_>,
+    records: &Records<'_>,
     fields: &ValueFields<'_>,
     missing: Missing<'_>,
 ) -> Option<Cause> {
     let spread = fields.spread(&element(missing.element)?)?;
-    let node = case.endpoint(&case.node(missing.read))?;
-    let sightings = case.sightings(missing.element);
+    let node = records.endpoint(&records.node(missing.read))?;
+    let sightings = records.sightings(missing.element);
     if let Some(receipt) = spread.received.get(&node) {
         return Some(after_arrival(
-            case,
+            records,
             missing,
             &sightings,
             spread.way_to(node)?.into(),
@@ -70,23 +70,23 @@ pub(super) fn fate(
     match attempts.last() {
         Some(&last) => {
             let way = spread
-                .way_to(case.table.rows[last].src)
+                .way_to(records.table.rows[last].src)
                 .unwrap_or_default()
                 .into();
             Some(Cause::NeverResent { way, attempts })
         }
-        None => not_forwarded(case.table, &spread, &sightings, node).or(Some(Cause::NeverSent)),
+        None => not_forwarded(records.table, &spread, &sightings, node).or(Some(Cause::NeverSent)),
     }
 }
 
 fn after_arrival(
-    case: &Case<'_>,
+    records: &Records<'_>,
     missing: Missing<'_>,
     sightings: &[Sighting<'_>],
     way: Way,
     received: Duration,
 ) -> Cause {
-    let (node, read_at) = (case.node(missing.read), missing.read.time);
+    let (node, read_at) = (records.node(missing.read), missing.read.time);
     if received >= read_at {
         return Cause::ArrivedLate { way, received };
     }
@@ -100,15 +100,17 @@ fn after_arrival(
         .map(|own| own.read.time);
     // The element vanished between the last read that shows it and the next one, so only a kill in between counts.
     let had = last_shown.unwrap_or(received).max(received);
-    let next_read = own.iter().rfind(|own| case.whole(own.read).0.time > had);
-    if let Some(kill) = case.last_kill(&node, had, next_read.map_or(read_at, |own| own.read.time)) {
+    let next_read = own.iter().rfind(|own| records.whole(own.read).0.time > had);
+    if let Some(kill) =
+        records.last_kill(&node, had, next_read.map_or(read_at, |own| own.read.time))
+    {
         return Cause::KilledWithElement {
             way,
             kill,
             received,
         };
     }
-    match replacement(case, missing.element, &node, &own) {
+    match replacement(records, missing.element, &node, &own) {
         Some(message) => Cause::SetReplaced { way, message },
         None => Cause::Discarded {
             way,
@@ -160,12 +162,12 @@ fn not_forwarded(
 /// Returns the message after which a node that had shown or sent the element has only the elements of that message, and
 /// what clients added since. A node that takes the union would have more.
 fn replacement(
-    case: &Case<'_>,
+    records: &Records<'_>,
     element: &Value,
     node: &str,
     reads: &[&Sighting<'_>],
 ) -> Option<Row> {
-    let table = case.table;
+    let table = records.table;
     let text = |value: &Value| value.to_plain_json().to_string();
     let element = text(element);
     let last_sent = || {
@@ -203,8 +205,10 @@ fn replacement(
         else {
             return false;
         };
-        let adds = case.history.pairs().filter(|(add, done)| {
-            add.f != "read" && done.is_none_or(|done| done.time >= since) && case.node(add) == node
+        let adds = records.history.pairs().filter(|(add, done)| {
+            add.f != "read"
+                && done.is_none_or(|done| done.time >= since)
+                && records.node(add) == node
         });
         let added: BTreeSet<String> = adds.map(|(add, _)| text(&add.value)).collect();
         sets(table, row).iter().any(|set| {

@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use crate::explanation::Tone;
-use crate::explanation::case::time;
 use crate::explanation::cause::{Merge, Row, Rule};
 use crate::explanation::draft::Draft;
+use crate::explanation::records::time;
 
 /// The most additions that are shown before a merge.
 const ADDS_MAX: usize = 4;
@@ -23,10 +23,10 @@ pub(super) fn wrong_merge(draft: &mut Draft<'_>, merge: &Merge) -> String {
             draft.tell_index(add, Tone::Plain);
         }
     }
-    let message = &draft.case.table.rows[merge.message];
-    let [from, to] = draft.case.table.ends(message);
+    let message = &draft.records.table.rows[merge.message];
+    let [from, to] = draft.records.table.ends(message);
     let kill = draft
-        .case
+        .records
         .last_kill(from, Duration::ZERO, time(message.sent_us));
     let restarted = if kill.is_some() { "the restarted " } else { "" };
     let text = format!(
@@ -51,7 +51,7 @@ pub(super) fn wrong_merge(draft: &mut Draft<'_>, merge: &Merge) -> String {
 }
 
 pub(super) fn counted_twice(draft: &mut Draft<'_>, amount: i128, first: Row, again: Row) -> String {
-    let table = draft.case.table;
+    let table = draft.records.table;
     let ([from, to], value) = (table.ends(&table.rows[first]), amount.to_string());
     if first == again {
         let event = draft.delivery(
@@ -80,7 +80,7 @@ pub(super) fn counted_twice(draft: &mut Draft<'_>, amount: i128, first: Row, aga
 }
 
 pub(super) fn dropped(draft: &mut Draft<'_>, amount: i128, message: Row, count: usize) -> String {
-    let table = draft.case.table;
+    let table = draft.records.table;
     let (message, value) = (&table.rows[message], amount.to_string());
     draft.delivery(message, Tone::Wrong, &value, &value);
     draft.culprit(message);

@@ -8,10 +8,10 @@ mod set;
 use serde_json::Value as Json;
 
 use super::anomaly::{Anomaly, Symptom};
-use super::case::{interval, time};
 use super::cause::{Cause, Decision, Row};
 use super::draft::Draft;
 use super::phrases::list;
+use super::records::{interval, time};
 use super::{Evidence, Explanation, Tone};
 use crate::edn::Value;
 
@@ -39,7 +39,7 @@ fn tell(anomaly: &mut Anomaly<'_>, cause: &Cause) -> String {
         return text;
     }
     let draft = &mut anomaly.draft;
-    let (case, table) = (draft.case, draft.case.table);
+    let (records, table) = (draft.records, draft.records.table);
     match cause {
         &Cause::LostUpdate {
             same_read,
@@ -84,7 +84,7 @@ fn tell(anomaly: &mut Anomaly<'_>, cause: &Cause) -> String {
                 tell_hops(draft, decision);
                 &*decision.node
             });
-            draft.fault(&case.faults[*partition], Some([a, b]));
+            draft.fault(&records.faults[*partition], Some([a, b]));
             format!("a partition separated {a} from {b}, and each of them decided alone")
         }
         Cause::IsolatedAnswer {
@@ -92,7 +92,7 @@ fn tell(anomaly: &mut Anomaly<'_>, cause: &Cause) -> String {
             decision,
             writer,
         } => {
-            draft.fault(&case.faults[*partition], Some([writer, &decision.node]));
+            draft.fault(&records.faults[*partition], Some([writer, &decision.node]));
             format!(
                 "{}, while a partition separated it from {writer}",
                 local_answer(draft, decision)
@@ -154,7 +154,7 @@ fn tell(anomaly: &mut Anomaly<'_>, cause: &Cause) -> String {
             )
         }
         Cause::Killed { kill, node } => {
-            draft.fault(&case.faults[*kill], Some([node, node]));
+            draft.fault(&records.faults[*kill], Some([node, node]));
             format!("{node} was killed in between")
         }
         Cause::PollsSkipRequestedOffset { poll } => {
@@ -195,7 +195,7 @@ fn tell(anomaly: &mut Anomaly<'_>, cause: &Cause) -> String {
             format!("{from} sent {kind} to {to}, and {}", table.fate(message))
         }
         Cause::NeededFault { fault } => {
-            let fault = &case.faults[*fault];
+            let fault = &records.faults[*fault];
             draft.fault(fault, None);
             let place = if fault.place.is_empty() {
                 String::new()
@@ -224,11 +224,11 @@ fn entry(key: &Value, value: &Value) -> String {
 
 /// Adds the last messages that forwarded an operation to the node that decided it.
 fn tell_hops(draft: &mut Draft<'_>, decision: &Decision) {
-    let table = draft.case.table;
+    let table = draft.records.table;
     if let Some(&hop) = decision.hops.last() {
         let ([from, to], f) = (
             table.ends(&table.rows[hop]),
-            &draft.case.operation(decision.operation).f,
+            &draft.records.operation(decision.operation).f,
         );
         draft.message(
             &table.rows[hop],
@@ -246,7 +246,7 @@ fn local_answer(draft: &mut Draft<'_>, decision: &Decision) -> String {
     } else {
         "forwarded "
     };
-    let f = &draft.case.operation(decision.operation).f;
+    let f = &draft.records.operation(decision.operation).f;
     format!(
         "{} answered the {forwarded}{f} from its own state",
         decision.node
@@ -254,9 +254,9 @@ fn local_answer(draft: &mut Draft<'_>, decision: &Decision) -> String {
 }
 
 fn premature_error(draft: &mut Draft<'_>, operation: usize, message: Row, error: Row) -> String {
-    let (case, table) = (draft.case, draft.case.table);
+    let (records, table) = (draft.records, draft.records.table);
     let (message, error) = (&table.rows[message], &table.rows[error]);
-    let ([from, to], f) = (table.ends(message), &case.operation(operation).f);
+    let ([from, to], f) = (table.ends(message), &records.operation(operation).f);
     let text = format!("{to} received the {f} from {from}.");
     draft.message(message, Tone::Holds, f, text);
     let code = table.body(error).parse::<Json>().unwrap_or_default()["code"].take();

@@ -1,26 +1,26 @@
 //! Causes that concern the polls of a log.
 
-use crate::explanation::case::time;
 use crate::explanation::cause::{PollOrder, PollStart};
 use crate::explanation::draft::Draft;
+use crate::explanation::records::time;
 use crate::explanation::{Record, Tone};
 
 pub(super) fn start(draft: &mut Draft<'_>, poll: &PollStart) -> String {
-    let case = draft.case;
-    let operation = case.operation(poll.operation);
+    let records = draft.records;
+    let operation = records.operation(poll.operation);
     let (
         node,
         PollStart {
             key, asked, first, ..
         },
-    ) = (case.node(operation), poll);
-    if let Some(request) = case.request(operation) {
+    ) = (records.node(operation), poll);
+    if let Some(request) = records.request(operation) {
         let text = format!(
             "{} asked {node} for key {} from offset {asked}.",
-            case.client(operation),
+            records.client(operation),
             key.words()
         );
-        let message = &case.table.rows[request];
+        let message = &records.table.rows[request];
         draft.event(
             time(message.sent_us),
             &node,
@@ -32,7 +32,7 @@ pub(super) fn start(draft: &mut Draft<'_>, poll: &PollStart) -> String {
 }
 
 pub(super) fn out_of_order(draft: &Draft<'_>, poll: usize, order: PollOrder) -> String {
-    let node = draft.case.node(draft.case.operation(poll));
+    let node = draft.records.node(draft.records.operation(poll));
     let order = match order {
         PollOrder::Descending => "in descending order of their offsets",
         PollOrder::AsStrings => "with their offsets sorted as strings, so that 10 comes before 2",
@@ -43,6 +43,6 @@ pub(super) fn out_of_order(draft: &Draft<'_>, poll: usize, order: PollOrder) -> 
 
 pub(super) fn passed_send(draft: &mut Draft<'_>, send: usize, offset: i64) -> String {
     draft.tell_index(send, Tone::Holds);
-    let node = draft.case.node(draft.case.operation(send));
+    let node = draft.records.node(draft.records.operation(send));
     format!("the poll skipped offset {offset} while its send on {node} was still in progress")
 }

@@ -26,8 +26,8 @@ impl Told<'_> {
 
 /// Adds what a node read from a service or wrote to it, given the row of its request.
 fn tell<'a>(draft: &mut Draft<'a>, request: Row, tone: Tone) -> Told<'a> {
-    let (case, table) = (draft.case, draft.case.table);
-    let mut accesses = case.accesses().iter().flatten();
+    let (records, table) = (draft.records, draft.records.table);
+    let mut accesses = records.accesses().iter().flatten();
     let access = accesses
         .find(|access| access.request == request)
         .expect("a cause refers to an access");
@@ -67,7 +67,7 @@ pub(super) fn lost_update(
     same_read: Option<Row>,
     [read, lost, write]: [Row; 3],
 ) -> String {
-    let rows = &draft.case.table.rows;
+    let rows = &draft.records.table.rows;
     let was_stale = rows[lost].received_us < rows[read].received_us;
     let is_same = same_read.map(|row| tell(draft, row, Tone::Past)).is_some();
     let read = tell(draft, read, Tone::Past);
@@ -117,14 +117,14 @@ pub(super) fn unchecked_write(
 }
 
 pub(super) fn ignored_refusal(draft: &mut Draft<'_>, operation: usize, refusal: Row) -> String {
-    let (case, refusal) = (draft.case, &draft.case.table.rows[refusal]);
-    let [service, node] = case.table.ends(refusal);
+    let (records, refusal) = (draft.records, &draft.records.table.rows[refusal]);
+    let [service, node] = records.table.ends(refusal);
     let text = format!("{service} refused a compare-and-set of {node}");
     draft.tell_index(operation, Tone::Plain);
     draft.message(refusal, Tone::Wrong, "cas refused", format!("{text}."));
     format!(
         "{text}, which still acknowledged the {}",
-        case.operation(operation).f
+        records.operation(operation).f
     )
 }
 
@@ -135,7 +135,7 @@ pub(super) fn overwrote_after_restart(
     kill: usize,
 ) -> String {
     let (old, new) = (tell(draft, old, Tone::Holds), tell(draft, new, Tone::Wrong));
-    draft.fault(&draft.case.faults[kill], Some([new.node; 2]));
+    draft.fault(&draft.records.faults[kill], Some([new.node; 2]));
     let (before, after) = (old.value_or("count"), new.value_or("a lower count"));
     format!(
         "after a restart, {} overwrote its own count of {before} with {after} in {}",
@@ -147,7 +147,7 @@ pub(super) fn stored_twice(draft: &mut Draft<'_>, add: usize, first: Row, again:
     draft.tell_index(add, Tone::Plain);
     tell(draft, first, Tone::Holds);
     let Told { node, service, .. } = tell(draft, again, Tone::Wrong);
-    let amount = &draft.case.operation(add).value;
+    let amount = &draft.records.operation(add).value;
     format!("{node} added {amount} to {service} again, although its first write had succeeded")
 }
 

@@ -1,9 +1,9 @@
 //! The way of an element to a node that lacks it.
 
 use crate::explanation::anomaly::{Anomaly, Missing};
-use crate::explanation::case::{interval, time};
 use crate::explanation::cause::{Cause, Row};
 use crate::explanation::draft::Draft;
+use crate::explanation::records::{interval, time};
 use crate::explanation::spread::failed_attempts;
 use crate::explanation::{Record, Shape, Tone};
 
@@ -17,15 +17,21 @@ pub(super) fn tell(
     cause: &Cause,
 ) -> Option<String> {
     let draft = &mut anomaly.draft;
-    let (case, table) = (draft.case, draft.case.table);
+    let (records, table) = (draft.records, draft.records.table);
     let (value, node, read_at) = (
         missing.element.to_string(),
-        case.node(missing.read),
+        records.node(missing.read),
         missing.read.time,
     );
     let tell_way = |draft: &mut Draft<'_>, rows: &[Row]| {
         let added = draft.tell(missing.add, Tone::Plain);
-        mark(draft, added, &case.node(missing.add), Tone::Holds, &value);
+        mark(
+            draft,
+            added,
+            &records.node(missing.add),
+            Tone::Holds,
+            &value,
+        );
         tell_messages(draft, rows, &value).unwrap_or(added)
     };
     let (verb, text) = match cause {
@@ -45,7 +51,7 @@ pub(super) fn tell(
             received,
         } => {
             tell_way(draft, &way.rows);
-            let kill = &case.faults[*kill];
+            let kill = &records.faults[*kill];
             draft.fault(kill, Some([&node, &node]));
             draft.end_states(&node, kill.from);
             (
@@ -151,7 +157,7 @@ fn mark(draft: &mut Draft<'_>, event: usize, node: &str, tone: Tone, value: &str
 
 /// Adds the last of these messages with the value, and marks their receivers. Returns the last event.
 fn tell_messages(draft: &mut Draft<'_>, rows: &[Row], value: &str) -> Option<usize> {
-    let table = draft.case.table;
+    let table = draft.records.table;
     let mut last = None;
     for &row in &rows[rows.len().saturating_sub(WAY_MAX)..] {
         let message = &table.rows[row];

@@ -101,14 +101,14 @@ fn lost_value_is_told_by_the_message_that_was_dropped() {
              partition dropped the message, and no node sent it again."
         ]
     );
-    let records: Vec<Record> = explanation
+    let shown: Vec<Record> = explanation
         .events
         .iter()
         .map(|event| event.record)
         .collect();
     assert!(
-        records.contains(&Record::Message(4)) && records.contains(&Record::Operation(11)),
-        "{records:?}"
+        shown.contains(&Record::Message(4)) && shown.contains(&Record::Operation(11)),
+        "{shown:?}"
     );
     let Picture::Timeline(timeline) = &explanation.picture else {
         panic!("nodes are drawn over time");

@@ -34,9 +34,9 @@ fn a_stale_read_is_caught() {
          1 invoke read
          1 ok read 1",
         expect![[r#"
-            key 0 is not linearizable: read 1 (process 1, 4.000–5.000 ms) has no place: the register could only hold 2.
-            The 2 operations on the key that ended before it can be ordered.
-            The last to set it to 1 had been write 1 (process 0, 0.000–1.000 ms).
+            key 0 is not linearizable: read 1 (process 1, 4.000–5.000 ms) fits no order of the operations: the register could only hold 2.
+            The 2 operations on this key that ended earlier can be ordered.
+            The last operation that set the value to 1 was write 1 (process 0, 0.000–1.000 ms).
             Whatever the register held before, these operations cannot be ordered:
                 ├─┤      write 2  process 0, 2.000–3.000 ms
                     ├─┤  read 1   process 1, 4.000–5.000 ms  <- impossible
@@ -66,9 +66,9 @@ fn a_lost_cas_is_caught() {
          1 ok cas [1 2]
          2 ok cas [1 3]",
         expect![[r#"
-            key 0 is not linearizable: cas 1 to 3 (process 2, 3.000–5.000 ms) has no place: the register could only hold 2.
-            The 2 operations on the key that ended before it can be ordered.
-            The last to set it to 1 had been write 1 (process 0, 0.000–1.000 ms).
+            key 0 is not linearizable: cas 1 to 3 (process 2, 3.000–5.000 ms) fits no order of the operations: the register could only hold 2.
+            The 2 operations on this key that ended earlier can be ordered.
+            The last operation that set the value to 1 was write 1 (process 0, 0.000–1.000 ms).
             Whatever the register held before, these operations cannot be ordered:
                 ├───┤    cas 1 to 2  process 1, 2.000–4.000 ms
                   ├───┤  cas 1 to 3  process 2, 3.000–5.000 ms  <- impossible
@@ -98,8 +98,8 @@ fn a_denied_write_that_took_effect_is_caught() {
          0 invoke read
          0 ok read 3",
         expect![[r#"
-            key 0 is not linearizable: read 3 (process 0, 4.000–5.000 ms) has no place: the register could only hold 1.
-            The operation on the key that ended before it can be ordered.
+            key 0 is not linearizable: read 3 (process 0, 4.000–5.000 ms) fits no order of the operations: the register could only hold 1.
+            The operation on this key that ended earlier can be ordered.
             It would fit if a failed operation had taken effect: write 3 (process 1, 2.000–3.000 ms).
             These operations, the first on the key, cannot be ordered:
                 ├─┤      write 1  process 0, 0.000–1.000 ms
@@ -139,8 +139,8 @@ fn a_write_without_an_answer_that_takes_effect_twice_is_caught() {
          0 invoke read
          0 ok read 3",
         expect![[r#"
-            key 0 is not linearizable: read 3 (process 0, 8.000–9.000 ms) has no place. The register held 2, and every unanswered operation that could have changed it in time had to take effect before.
-            The 3 operations on the key that ended before it can be ordered.
+            key 0 is not linearizable: read 3 (process 0, 8.000–9.000 ms) fits no order of the operations. The register held 2, and every unanswered operation that could have changed it in time had to take effect before.
+            The 3 operations on this key that ended earlier can be ordered.
             These operations, the first on the key, cannot be ordered:
                 ├─┤              write 1  process 0, 0.000–1.000 ms
                     ├─┤          read 3   process 0, 4.000–5.000 ms
@@ -186,9 +186,9 @@ fn a_split_brain_is_caught() {
          0 ok read 1
          1 ok read 2",
         expect![[r#"
-            key 0 is not linearizable: read 2 (process 1, 5.000–7.000 ms) has no place: the register could only hold 1.
-            The 3 operations on the key that ended before it can be ordered.
-            The last to set it to 2 had been write 2 (process 1, 1.000–3.000 ms).
+            key 0 is not linearizable: read 2 (process 1, 5.000–7.000 ms) fits no order of the operations: the register could only hold 1.
+            The 3 operations on this key that ended earlier can be ordered.
+            The last operation that set the value to 2 was write 2 (process 1, 1.000–3.000 ms).
             Whatever the register held before, these operations cannot be ordered:
                 ├───┤    read 1  process 0, 4.000–6.000 ms
                   ├───┤  read 2  process 1, 5.000–7.000 ms  <- impossible
@@ -222,8 +222,8 @@ fn a_read_from_the_future_is_caught() {
          1 invoke write 1
          1 ok write 1",
         expect![[r#"
-            key 0 is not linearizable: read 1 (process 0, 0.000–1.000 ms) has no place: the register could only hold nil.
-            Only later, at 2.000 ms, process 1 is the first to set it to 1: write 1.
+            key 0 is not linearizable: read 1 (process 0, 0.000–1.000 ms) fits no order of the operations: the register could only hold nil.
+            Only later, at 2.000 ms, does process 1 set it to 1: write 1.
             These operations, the first on the key, cannot be ordered:
                 ├─┤  read 1  process 0, 0.000–1.000 ms  <- impossible
         "#]],
@@ -250,8 +250,8 @@ fn a_value_from_nowhere_is_caught() {
          0 ok read \"1\"
          1 info cas [1 2]",
         expect![[r#"
-            key 0 is not linearizable: read "1" (process 0, 3.000–4.000 ms) has no place: the register could only hold 1 or 2.
-            The operation on the key that ended before it can be ordered.
+            key 0 is not linearizable: read "1" (process 0, 3.000–4.000 ms) fits no order of the operations: the register could only hold 1 or 2.
+            The operation on this key that ended earlier can be ordered.
             No operation sets it to "1".
             These operations, the first on the key, cannot be ordered:
                 ├─┤      write 1   process 0, 0.000–1.000 ms

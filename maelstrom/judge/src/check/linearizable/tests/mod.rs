@@ -58,7 +58,7 @@ fn an_operation_of_another_kind_of_object_is_not_judged() {
          0 ok append 1",
     ));
     assert_eq!(analysis.verdict(), Verdict::Unknown);
-    expect!["key 0 is undecided: no register has the operation {:index 0, :time 0, :type :invoke, :process 0, :f :append, :value [0 1]}"].assert_eq(&analysis.explanation().unwrap_or_default());
+    expect!["key 0 is undecided: a register has no operation {:index 0, :time 0, :type :invoke, :process 0, :f :append, :value [0 1]}"].assert_eq(&analysis.explanation().unwrap_or_default());
 }
 
 #[test]

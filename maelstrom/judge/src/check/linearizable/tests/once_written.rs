@@ -193,8 +193,8 @@ fn contradicting_values_are_shown() {
          1 invoke read
          1 ok read 2",
         expect![[r#"
-            key 0 is not linearizable: read 2 (process 1, 6.000–7.000 ms) has no place.
-            The 3 operations on the key that ended before it can be ordered.
+            key 0 is not linearizable: read 2 (process 1, 6.000–7.000 ms) fits no order of the operations.
+            The 3 operations on this key that ended earlier can be ordered.
             But write 3 had ended when read 2 began, and write 1 when write 3 began: each value would have to come before the other.
             No other operation sets these values, so these operations cannot be ordered:
                 ├─┤              write 1     process 0, 0.000–1.000 ms
@@ -211,8 +211,8 @@ fn contradicting_values_are_shown() {
          1 invoke read
          1 ok read 1",
         expect![[r#"
-            key 0 is not linearizable: read 1 (process 1, 4.000–5.000 ms) has no place.
-            The 2 operations on the key that ended before it can be ordered.
+            key 0 is not linearizable: read 1 (process 1, 4.000–5.000 ms) fits no order of the operations.
+            The 2 operations on this key that ended earlier can be ordered.
             But cas 1 to 2 had ended when read 1 began, and can only come after it.
             No other operation sets these values, so these operations cannot be ordered:
                 ├─┤          write 1     process 0, 0.000–1.000 ms
@@ -226,7 +226,7 @@ fn contradicting_values_are_shown() {
          1 invoke read
          1 ok read 1",
         expect![[r#"
-            key 0 is not linearizable: read 1 (process 1, 2.000–3.000 ms) has no place.
+            key 0 is not linearizable: read 1 (process 1, 2.000–3.000 ms) fits no order of the operations.
             Only a failed operation would have set the value: write 1 (process 0, 0.000–1.000 ms).
             No other operation sets these values, so these operations cannot be ordered:
                 ├─┤  read 1  process 1, 2.000–3.000 ms  <- impossible

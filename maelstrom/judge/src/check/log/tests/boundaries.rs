@@ -131,9 +131,12 @@ fn what_cannot_be_judged_is_unknown_and_says_why() {
             "lists key \"y\" without messages",
         ),
         (r#"1 ok poll [[:poll {"x" [[-1 7]]}]]"#, "offset -1"),
-        (r#"1 ok poll [[:poll {"x" [["0" 7]]}]]"#, "op 3 has a value"),
-        (r#"1 ok poll [[:pull {}]]"#, "op 3 has a value"),
-        (r#"1 ok assign "x""#, "op 3 has a value"),
+        (
+            r#"1 ok poll [[:poll {"x" [["0" 7]]}]]"#,
+            "operation 3 has a value",
+        ),
+        (r#"1 ok poll [[:pull {}]]"#, "operation 3 has a value"),
+        (r#"1 ok assign "x""#, "operation 3 has a value"),
     ];
     for (poll, reason) in cases {
         let analysis = analysis(&format!("{send}\n {poll}"));

@@ -32,7 +32,7 @@ fn acts() -> impl Strategy<Value = Vec<Act>> {
 
 /// Performs the acts one after the other on logs whose *n*th message is at offset `place(n)`; in the
 /// end process 9 polls everything. The logs are correct if `place` ascends.
-fn transcript(acts: &[Act], place: impl Fn(usize) -> usize) -> String {
+fn parsed(acts: &[Act], place: impl Fn(usize) -> usize) -> String {
     let mut lines = Vec::new();
     let mut logs = [0usize; 2];
     let mut positions = [[0usize; 2]; 3];
@@ -81,7 +81,7 @@ proptest! {
 
     #[test]
     fn a_correct_log_is_valid_wherever_its_offsets_are(acts in acts(), gap in 1usize..1 << 40) {
-        prop_assert_eq!(errors(&transcript(&acts, |n| n * gap + gap / 2)), "");
+        prop_assert_eq!(errors(&parsed(&acts, |n| n * gap + gap / 2)), "");
     }
 
     #[test]
@@ -92,15 +92,15 @@ proptest! {
     ) {
         // Two neighbours in each log have changed places.
         let swap = |n: usize| if n == swapped { n + 1 } else if n == swapped + 1 { n - 1 } else { n };
-        let dense = errors(&transcript(&acts, swap));
-        let sparse = errors(&transcript(&acts, |n| swap(n) * gap));
+        let dense = errors(&parsed(&acts, swap));
+        let sparse = errors(&parsed(&acts, |n| swap(n) * gap));
         prop_assert_eq!(dense, sparse);
     }
 
     #[test]
     fn a_send_is_never_missing_unnoticed(acts in acts(), dropped in any::<prop::sample::Index>()) {
         // Forget one of the sends: whatever is polled of it comes from nobody.
-        let text = transcript(&acts, |n| n);
+        let text = parsed(&acts, |n| n);
         let lines: Vec<&str> = text.lines().collect();
         let sends: Vec<usize> =
             (0..lines.len()).filter(|&at| lines[at].contains(":send")).collect();

@@ -1,4 +1,4 @@
-//! Ways on through calls without an answer.
+//! Paths to further states through calls that have no answer.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -10,7 +10,7 @@ use crate::check::object::Model;
 const STEPS_AT_ONCE: usize = 16;
 
 /// Sequences of unanswered calls from a situation, as long as they lead to something new.
-pub(super) struct Detours<S> {
+pub(super) struct UnansweredPaths<S> {
     length: usize,
     /// The sequences of this length.
     latest: Vec<Situation<S>>,
@@ -18,12 +18,12 @@ pub(super) struct Detours<S> {
     known: BTreeMap<Rc<S>, Vec<Used>>,
 }
 
-impl<S: Clone + Ord> Detours<S> {
+impl<S: Clone + Ord> UnansweredPaths<S> {
     /// The empty sequence.
-    pub(super) fn from(at: &Situation<S>) -> Detours<S> {
+    pub(super) fn from(at: &Situation<S>) -> UnansweredPaths<S> {
         let mut here = at.clone();
         here.steps.clear();
-        Detours {
+        UnansweredPaths {
             length: 0,
             latest: vec![here],
             known: BTreeMap::from([(at.state.clone(), vec![at.used.clone()])]),
@@ -39,12 +39,12 @@ impl<M: Model> Search<'_, M> {
         frame: &mut Frame<M::State>,
         may_go_on: &mut dyn FnMut(usize) -> bool,
     ) -> bool {
-        let detours = frame
-            .detours
-            .get_or_insert_with(|| Box::new(Detours::from(&frame.at)));
-        let shorter = std::mem::take(&mut detours.latest);
+        let paths = frame
+            .paths
+            .get_or_insert_with(|| Box::new(UnansweredPaths::from(&frame.at)));
+        let shorter = std::mem::take(&mut paths.latest);
         for at in &shorter {
-            let promising = match detours.length {
+            let promising = match paths.length {
                 0 => None,
                 _ => self.exceptions(at.layer, [&at.state, &frame.at.state]),
             };
@@ -70,11 +70,11 @@ impl<M: Model> Search<'_, M> {
                             return false;
                         }
                     }
-                    let known = detours.known.get(&state);
+                    let known = paths.known.get(&state);
                     if known.is_some_and(|known| known.iter().any(|other| used.includes(other))) {
                         continue;
                     }
-                    if detours.length == self.longest {
+                    if paths.length == self.longest {
                         self.is_limited = true;
                         return false;
                     }
@@ -82,7 +82,7 @@ impl<M: Model> Search<'_, M> {
                     let mut to = at.clone();
                     to.used = used.clone();
                     to.state = Rc::new(state);
-                    detours
+                    paths
                         .known
                         .entry(to.state.clone())
                         .or_default()
@@ -101,12 +101,12 @@ impl<M: Model> Search<'_, M> {
                             frame.moves.push(after);
                         }
                     }
-                    detours.latest.push(next);
+                    paths.latest.push(next);
                 }
             }
         }
-        detours.length += 1;
-        !detours.latest.is_empty()
+        paths.length += 1;
+        !paths.latest.is_empty()
     }
 
     /// The unanswered calls that do something unusual in one of these states; `None` if it may be any.
@@ -117,7 +117,7 @@ impl<M: Model> Search<'_, M> {
         for state in states {
             let step =
                 |call: u32| model.step(state, calls[layout.unanswered[call as usize].call].op);
-            all.extend(self.habits.exceptions(state, count, step)?);
+            all.extend(self.effects.exceptions(state, count, step)?);
         }
         all.sort_unstable();
         Some(all)

@@ -212,7 +212,7 @@ fn an_element_from_nowhere_takes_the_whole_run_down_if_reads_agree_on_it() {
     );
     assert_eq!(phantom.verdict(), Verdict::Unknown);
     assert!(phantom.aborts_run());
-    let why = expect!["nobody appended 7 to x, which was read as [1 7]"];
+    let why = expect!["nobody appended 7 to key x, which was read as [1 7]"];
     why.assert_eq(&phantom.explanation().expect("an explanation"));
 
     let disputed = concurrent(&["[[:append x 1]]", "[[:r x [1 7]]]", "[[:r x [7 1]]]"]);

@@ -156,9 +156,8 @@ fn a_value_that_two_transactions_wrote_gives_no_verdict_once_it_is_read() {
     );
     assert_eq!(read.verdict(), Verdict::Unknown);
     assert!(!read.aborts_run());
-    let why = expect![
-        "1, which was read from x, was written to it by several transactions: operations 3, 4"
-    ];
+    let why =
+        expect!["value 1 was read from key x, but several transactions wrote it: operations 3, 4"];
     why.assert_eq(&read.explanation().expect("an explanation"));
     finds(&[writes[0], writes[1], "[[:r x nil]]"], &[]);
 }
@@ -168,7 +167,7 @@ fn a_value_from_nowhere_is_no_anomaly_of_its_own_but_worth_a_remark() {
     let read = |value| concurrent(&["[[:w x 1]]", "[[:r x 1]]", value]);
     let odd = under("serializable", &read("[[:r x 99]]"));
     assert_finds(&odd, &[]);
-    expect!["1 of 2 reads show a value that no transaction wrote, such as 99 of key x in operation 5; they prove nothing"]
+    expect!["1 of 2 reads returned a value that no transaction wrote, such as value 99 from key x in operation 5; the isolation checker ignores these reads"]
         .assert_eq(&odd.remarks().join("\n"));
     assert!(
         under("serializable", &read("[[:r x nil]]"))
@@ -188,6 +187,6 @@ fn a_cycle_is_explained_link_by_link() {
           T1: write 1 to key x (operation 1, process 0)
           T2: read key x: nothing, write 2 to key x (operation 3, process 1)
           T1 < T2 because T1 had ended at 0.010 s, before T2 began at 0.020 s;
-          but T2 < T1 because T2 read x as nil, over which T1 wrote 1: a contradiction"#]]
+          but T2 < T1 because T2 found key x empty, and did not see T1 write value 1: a contradiction"#]]
     .assert_eq(&text);
 }

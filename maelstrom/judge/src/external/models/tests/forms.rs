@@ -188,7 +188,7 @@ fn what_was_taken_for_granted_is_said_with_the_option_that_changes_it() {
         (
             "register",
             "{:run 17} {:process 0 :type :invoke :f :read} {:process 0 :type :ok :f :read}",
-            "line 1 is no operation",
+            "line 1 is not an operation",
         ),
     ] {
         let notes = notes(model, text, &Options::default());
@@ -232,7 +232,7 @@ fn explanation_has_what_decides() {
                 ":value [[:w 3 11]]",
                 ":value [[:r 3 10]]",
             ],
-            "operation 3 had ended with 11 before operation 5 began with 10",
+            "operation 3 ended with value 11 before operation 5 began and read value 10",
         ),
     ] {
         let entries = (1..).zip(values);

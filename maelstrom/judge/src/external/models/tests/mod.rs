@@ -191,7 +191,7 @@ fn history_of_another_model_gets_no_verdict() {
         (
             "queue",
             "enqueue 1; drain nil -> ?",
-            "not known what a drain took out",
+            "the result of a drain is unknown",
         ),
     ] {
         let judged = judge(model, operations, &Options::default());
@@ -266,7 +266,7 @@ fn explanation_names_the_operations_that_contradict_each_other() {
     let (text, operations) = explained("mutex", "acquire; release; acquire; acquire; release");
     assert_eq!(
         text,
-        "the history is not linearizable: process 3: acquire (from operation 6 to 7) has no place. Just before, the \
+        "the history is not linearizable: process 3: acquire (from operation 6 to 7) fits no order of the operations. Just before, the \
          lock was held.\nThese operations contradict each other, whatever others did:\n  \
          process 1: release (from operation 2 to 3)\n  process 2: acquire (from operation 4 to 5)\n  process 3: acquire (from operation 6 to 7)"
     );
@@ -285,7 +285,7 @@ fn explanation_names_the_operations_that_contradict_each_other() {
     );
     let text = judged.explanation().unwrap();
     assert!(
-        text.starts_with("1 was put in before 2, and taken out after it:\n  process 0: enqueue 1"),
+        text.starts_with("1 was added before 2, and removed after it:\n  process 0: enqueue 1"),
         "{text}"
     );
 }
@@ -313,7 +313,7 @@ fn log_says_when_its_verdict_rests_on_the_last_polls() {
         assert_eq!(judged.verdict(), Verdict::Invalid);
         judged.remarks().concat()
     };
-    assert!(remarks("[0 5]").contains("taken to end with polls"));
+    assert!(remarks("[0 5]").contains("assumed to end with polls"));
     assert_eq!(remarks("[1 6]"), "");
 }
 

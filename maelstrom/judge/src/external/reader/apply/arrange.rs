@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 use anyhow::{Result, bail};
 
 use crate::edn::Cell;
+use crate::external::reader::parse::format::no_history;
+use crate::external::reader::parse::source::at_line;
+use crate::external::reader::{Entry, Field, NO_INDEX, Transcript};
 use crate::history::Kind;
-use crate::history::transcript::parse::format::no_history;
-use crate::history::transcript::parse::source::at_line;
-use crate::history::transcript::{Entry, Field, NO_INDEX, Transcript};
 
 impl Transcript {
     /// Checks the entries against each other, and gives each its type and its time.
@@ -28,7 +28,7 @@ impl Transcript {
     /// # Errors
     ///
     /// Names the first operation without a name, with its line.
-    pub(in crate::history) fn complete(&mut self) -> Result<()> {
+    pub(in crate::external) fn complete(&mut self) -> Result<()> {
         self.letter_case();
         self.fill_in()?;
         if self.dialect.has_operations() {
@@ -39,7 +39,7 @@ impl Transcript {
     }
 
     /// Gives each entry an index, so that indices ascend.
-    pub(in crate::history) fn number(&mut self) {
+    pub(in crate::external) fn number(&mut self) {
         let mut next = 0;
         for entry in &mut self.entries {
             entry.index = match entry.index {

@@ -4,10 +4,10 @@ mod kind;
 mod times;
 
 use crate::edn::{Cell, Cells, Value};
+use crate::external::reader::field::{FIELDS, Field, Named, Rank, is_swap};
+use crate::external::reader::parse::format::path_to_entries;
+use crate::external::reader::{Dialect, Entry, Moment, NO_INDEX, Transcript};
 use crate::history::Kind;
-use crate::history::transcript::field::{FIELDS, Field, Named, Rank, is_swap};
-use crate::history::transcript::parse::format::path_to_entries;
-use crate::history::transcript::{Dialect, Entry, Moment, NO_INDEX, Transcript};
 
 /// The fields of an entry, while it is read. Those that are taken say what the entry means; the others are only kept.
 #[derive(Debug)]

@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 
 use anyhow::{Result, ensure};
 
+use crate::external::reader::dialect::Order;
+use crate::external::reader::pairs::own_client;
+use crate::external::reader::{Entry, Moment, NO_INDEX, Transcript};
 use crate::history::Kind;
-use crate::history::transcript::dialect::Order;
-use crate::history::transcript::pairs::own_client;
-use crate::history::transcript::{Entry, Moment, NO_INDEX, Transcript};
 use crate::sort::Sort;
 
 impl Transcript {
-    pub(in crate::history) fn has_indices(&self) -> bool {
+    pub(in crate::external) fn has_indices(&self) -> bool {
         self.entries.iter().any(|entry| entry.index != NO_INDEX)
     }
 
@@ -20,7 +20,7 @@ impl Transcript {
     /// # Errors
     ///
     /// The entries lack what the dialect's order needs.
-    pub(in crate::history) fn apply_order_by_index(&mut self) -> Result<()> {
+    pub(in crate::external) fn apply_order_by_index(&mut self) -> Result<()> {
         let order = self.dialect.order();
         ensure!(
             !self.has_spans || order.is_none_or(|order| order == Order::Time),
@@ -41,7 +41,7 @@ impl Transcript {
     /// # Errors
     ///
     /// An entry of a client has no time.
-    pub(in crate::history) fn apply_order_by_time(&mut self) -> Result<()> {
+    pub(in crate::external) fn apply_order_by_time(&mut self) -> Result<()> {
         if self.dialect.order() != Some(Order::Time) {
             return Ok(());
         }
@@ -88,7 +88,7 @@ impl Transcript {
 }
 
 /// Sorts entries by index, unless those that have one are in order.
-pub(in crate::history) fn sort_by_index(entries: &mut [Entry]) {
+pub(in crate::external) fn sort_by_index(entries: &mut [Entry]) {
     let indices = entries.iter().map(|entry| entry.index);
     if !indices.filter(|index| *index != NO_INDEX).is_sorted() {
         entries.order_by_key(|entry| entry.index);
@@ -96,7 +96,7 @@ pub(in crate::history) fn sort_by_index(entries: &mut [Entry]) {
 }
 
 /// Sorts entries by time. Returns the line of the first entry whose place the times leave open.
-pub(in crate::history) fn sort_by_time(entries: &mut [Entry]) -> Option<u32> {
+pub(in crate::external) fn sort_by_time(entries: &mut [Entry]) -> Option<u32> {
     // Faults may come without a time.
     let mut latest = Moment::NONE;
     for entry in entries.iter_mut() {

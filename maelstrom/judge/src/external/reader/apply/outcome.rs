@@ -8,15 +8,15 @@ use std::collections::BTreeMap;
 use foldhash::HashMap;
 
 use crate::edn::Cell;
+use crate::external::reader::answer::{AnswerKind, Signal};
+use crate::external::reader::choice::option;
+use crate::external::reader::field::Field;
+use crate::external::reader::{Entry, Further, Transcript};
 use crate::history::Kind;
-use crate::history::transcript::answer::{Said, Signal};
-use crate::history::transcript::choice::option;
-use crate::history::transcript::field::Field;
-use crate::history::transcript::{Entry, Further, Transcript};
 
 /// The meaning of each value of a status, flag or error field.
 #[derive(Debug, Default)]
-pub(in crate::history) struct Signals(HashMap<Occurrence, Option<Signal>>);
+pub(in crate::external) struct Signals(HashMap<Occurrence, Option<Signal>>);
 
 /// A value in one field of one function.
 #[derive(Debug, PartialEq, Eq, Hash)]
@@ -37,11 +37,11 @@ impl Occurrence {
 }
 
 impl Signals {
-    pub(in crate::history::transcript) fn knows(&self, entry: &Entry, field: &Further) -> bool {
+    pub(in crate::external::reader) fn knows(&self, entry: &Entry, field: &Further) -> bool {
         self.0.contains_key(&Occurrence::of(entry, field))
     }
 
-    pub(in crate::history::transcript) fn set(
+    pub(in crate::external::reader) fn set(
         &mut self,
         entry: &Entry,
         field: &Further,
@@ -50,11 +50,7 @@ impl Signals {
         self.0.insert(Occurrence::of(entry, field), signal);
     }
 
-    pub(in crate::history::transcript) fn of(
-        &self,
-        entry: &Entry,
-        field: &Further,
-    ) -> Option<Signal> {
+    pub(in crate::external::reader) fn of(&self, entry: &Entry, field: &Further) -> Option<Signal> {
         *self.0.get(&Occurrence::of(entry, field))?
     }
 
@@ -77,7 +73,7 @@ struct Tally {
 impl Transcript {
     /// Makes the answer of each completion its value, and keeps in the field for the answer what the value was. For some
     /// functions, the dialect says that this field is a status instead.
-    pub(in crate::history) fn apply_answers(&mut self, counterparts: &[u32]) {
+    pub(in crate::external) fn apply_answers(&mut self, counterparts: &[u32]) {
         let mut are_statuses: HashMap<u32, bool> = HashMap::default();
         for (place, begun) in counterparts.iter().enumerate() {
             let entry = self.entries[place];
@@ -103,7 +99,7 @@ impl Transcript {
     }
 
     /// Sets how the operations ended that have returned.
-    pub(in crate::history) fn apply_signals(&mut self, signals: &Signals) {
+    pub(in crate::external) fn apply_signals(&mut self, signals: &Signals) {
         let mut tallies: BTreeMap<u32, Tally> = BTreeMap::new();
         for place in 0..self.entries.len() {
             let entry = self.entries[place];
@@ -117,12 +113,12 @@ impl Transcript {
                 flag = flag.or((field.field == Field::Success).then_some(field.name));
                 Some(signal)
             });
-            let said = Signal::together(own);
+            let answer_kind = Signal::together(own);
             // A write that finds no value is done all the same, unless its status is that.
-            let found_nothing = said == Some(Said::Empty);
-            let kind = said
+            let found_nothing = answer_kind == Some(AnswerKind::Empty);
+            let kind = answer_kind
                 .filter(|_| !(found_nothing && is_missing))
-                .map_or(Kind::Ok, Said::outcome);
+                .map_or(Kind::Ok, AnswerKind::outcome);
             let tally = tallies.entry(entry.function).or_default();
             tally.returned += 1;
             tally.has_ok |= kind == Kind::Ok;
@@ -148,7 +144,7 @@ impl Transcript {
 
 impl Entry {
     /// Whether it is the completion of a client's operation that is not known to have gone wrong.
-    pub(in crate::history) fn has_returned(&self) -> bool {
+    pub(in crate::external) fn has_returned(&self) -> bool {
         self.kind == Some(Kind::Ok) && self.client().is_some()
     }
 }

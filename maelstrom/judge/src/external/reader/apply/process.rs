@@ -7,9 +7,9 @@ use anyhow::Result;
 use foldhash::HashSet;
 
 use crate::edn::Cell;
+use crate::external::reader::parse::source::at_line;
+use crate::external::reader::{Entry, Transcript};
 use crate::history::Kind;
-use crate::history::transcript::parse::source::at_line;
-use crate::history::transcript::{Entry, Transcript};
 
 /// Who an entry says that it is.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -23,7 +23,7 @@ enum Who {
 impl Transcript {
     /// Gives each client a number. Among numbers, a name injects faults as in Jepsen, unless it completes an operation
     /// that a numbered client also has.
-    pub(in crate::history) fn processes(&mut self) -> Result<()> {
+    pub(in crate::external) fn processes(&mut self) -> Result<()> {
         let is_number = |entry: &Entry| entry.process.as_int().is_some_and(|number| number >= 0);
         if self.entries.iter().all(is_number) {
             return Ok(());

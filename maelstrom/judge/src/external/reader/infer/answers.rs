@@ -6,10 +6,10 @@
 use foldhash::HashMap;
 
 use crate::edn::{Cell, Value};
+use crate::external::reader::answer::{AnswerKind, Signal, code, is_word, mentions_outcome};
+use crate::external::reader::choice::{Choice, option, scoped_answer};
+use crate::external::reader::{Field, Transcript};
 use crate::history::Kind;
-use crate::history::transcript::answer::{Said, Signal, code, is_word, mentions_outcome};
-use crate::history::transcript::choice::{Choice, option, scoped_answer};
-use crate::history::transcript::{Field, Transcript};
 
 /// More different texts than these are data, such as tokens, and not words for yes and no.
 const WORDS_MAX: usize = 4;
@@ -31,9 +31,9 @@ pub(crate) enum Besides {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Reading {
     /// The user gave it this meaning.
-    Given(Said),
+    Given(AnswerKind),
     /// It is a known spelling.
-    Known(Said),
+    Known(AnswerKind),
     /// It is not known, and looks like a message.
     Message,
     /// It is not known, and consists of letters only.
@@ -102,9 +102,11 @@ impl Answers {
         }
         let value = transcript.cells.value(answer);
         let given = transcript.dialect.answer_in(&self.scope, &value);
-        let known = given
-            .map(Reading::Given)
-            .or_else(|| transcript.said_in(&self.scope, &value).map(Reading::Known));
+        let known = given.map(Reading::Given).or_else(|| {
+            transcript
+                .answer_kind_in(&self.scope, &value)
+                .map(Reading::Known)
+        });
         let reading = match (known, answer.as_int()) {
             (Some(Reading::Known(_)), _) if unknown_word_in(&value, transcript).is_some() => {
                 Reading::Message
@@ -128,9 +130,9 @@ impl Answers {
             _ => unknown_reading(&value, transcript),
         };
         match reading {
-            Reading::Given(said) | Reading::Known(said) => {
-                self.has_yes |= said == Said::Yes;
-                self.has_success |= said <= Said::Yes;
+            Reading::Given(answer_kind) | Reading::Known(answer_kind) => {
+                self.has_yes |= answer_kind == AnswerKind::Yes;
+                self.has_success |= answer_kind <= AnswerKind::Yes;
             }
             _ => (self.has_success, self.unknown) = (true, self.unknown + 1),
         }
@@ -149,48 +151,48 @@ impl Answers {
     /// How an operation ended that got this answer; `None` if the answer is data.
     pub fn outcome(&self, answer: Cell) -> Option<Kind> {
         match self.meaning(answer.or(Cell::NIL)) {
-            Some(Said::Data) => None,
-            Some(said) => Some(said.outcome()),
+            Some(AnswerKind::Data) => None,
+            Some(answer_kind) => Some(answer_kind.outcome()),
             None => Some(Kind::Info),
         }
     }
 
     /// What an answer means; `None` if that cannot be inferred.
-    pub(super) fn meaning(&self, answer: Cell) -> Option<Said> {
+    pub(super) fn meaning(&self, answer: Cell) -> Option<AnswerKind> {
         let is_flag = matches!(self.besides, Besides::Token | Besides::Found);
         let Some(reading) = self.readings.get(&answer) else {
             return match (answer.as_int(), self.numbers) {
                 // If others were told that they succeeded, `nil` may be a refusal.
-                _ if answer.is_nothing() => {
-                    (self.besides == Besides::Anything || !self.has_success).then_some(Said::Yes)
-                }
-                (Some(number), Some((.., true))) => code(number).or(Some(Said::Data)),
+                _ if answer.is_nothing() => (self.besides == Besides::Anything
+                    || !self.has_success)
+                    .then_some(AnswerKind::Yes),
+                (Some(number), Some((.., true))) => code(number).or(Some(AnswerKind::Data)),
                 (Some(number), Some((least, greatest, _))) if is_flag => {
                     self.flag(number, least, greatest)
                 }
-                _ => Some(Said::Data),
+                _ => Some(AnswerKind::Data),
             };
         };
         match *reading {
-            Reading::Given(said) | Reading::Known(said) => Some(said),
+            Reading::Given(answer_kind) | Reading::Known(answer_kind) => Some(answer_kind),
             _ if self.has_yes => None,
             // If every other status is accounted for, 0 is the usual code for success.
             Reading::Message => {
-                (answer.as_int() == Some(0) && self.unknown == 1).then_some(Said::Yes)
+                (answer.as_int() == Some(0) && self.unknown == 1).then_some(AnswerKind::Yes)
             }
-            Reading::Word => (self.unknown > WORDS_MAX).then_some(Said::Data),
-            Reading::Data => Some(Said::Data),
+            Reading::Word => (self.unknown > WORDS_MAX).then_some(AnswerKind::Data),
+            Reading::Data => Some(AnswerKind::Data),
         }
     }
 
     /// What a number means as the answer to a lock or a compare-and-set, given the range of all such numbers.
-    fn flag(&self, number: i64, least: i64, greatest: i64) -> Option<Said> {
+    fn flag(&self, number: i64, least: i64, greatest: i64) -> Option<AnswerKind> {
         match (number, least, greatest) {
-            (0, 0, 1) | (-1, -1, 0) => Some(Said::No),
-            (1, 0.., 1) | (0, ..0, 0) => Some(Said::Yes),
-            (1.., ..) => Some(Said::Data),
-            _ if self.besides == Besides::Found => (greatest > 1).then_some(Said::Data),
-            _ => (number == 0 && least < 0).then_some(Said::Data),
+            (0, 0, 1) | (-1, -1, 0) => Some(AnswerKind::No),
+            (1, 0.., 1) | (0, ..0, 0) => Some(AnswerKind::Yes),
+            (1.., ..) => Some(AnswerKind::Data),
+            _ if self.besides == Besides::Found => (greatest > 1).then_some(AnswerKind::Data),
+            _ => (number == 0 && least < 0).then_some(AnswerKind::Data),
         }
     }
 
@@ -222,12 +224,12 @@ impl Answers {
                 return transcript.inferred_in(&self.scope, &value);
             }
             let is_given = matches!(self.readings.get(&answer), Some(Reading::Given(_)));
-            let said = self
-                .meaning(answer)
-                .filter(|said| *said != Said::Data && !is_given && !value.is_nil());
-            Vec::from_iter(
-                said.map(|said| Choice::inferred(scoped_answer(&self.scope, said, &value))),
-            )
+            let answer_kind = self.meaning(answer).filter(|answer_kind| {
+                *answer_kind != AnswerKind::Data && !is_given && !value.is_nil()
+            });
+            Vec::from_iter(answer_kind.map(|answer_kind| {
+                Choice::inferred(scoped_answer(&self.scope, answer_kind, &value))
+            }))
         };
         self.distinct().flat_map(choices).collect()
     }
@@ -293,8 +295,8 @@ impl Answers {
 
 /// Asks what an answer means. `place` says where it appears, and `scope` where the options apply.
 pub(super) fn doubt(scope: &str, answer: &Value, place: &str) -> String {
-    let [ok, fail, info] =
-        [Said::Yes, Said::No, Said::Open].map(|said| scoped_answer(scope, said, answer));
+    let [ok, fail, info] = [AnswerKind::Yes, AnswerKind::No, AnswerKind::Open]
+        .map(|answer_kind| scoped_answer(scope, answer_kind, answer));
     format!(
         "it is not known what {} means {place}: say {ok} if the operation took effect, {fail} if it did not, or {info} if \
          it may have",

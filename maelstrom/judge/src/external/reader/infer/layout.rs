@@ -1,9 +1,9 @@
 //! Fields whose usual meaning does not fit the file: a `type` that names operations, or a `return` that is not a time.
 
 use super::{known_type, meanings, values_of};
-use crate::history::transcript::dialect::Dialect;
-use crate::history::transcript::field::{Field, Rank};
-use crate::history::transcript::parse::Table;
+use crate::external::reader::dialect::Dialect;
+use crate::external::reader::field::{Field, Rank};
+use crate::external::reader::parse::Table;
 
 /// Returns the names with an inferred meaning, the most certain one first.
 fn inferred(table: &Table, dialect: &Dialect, field: Field) -> Vec<u32> {

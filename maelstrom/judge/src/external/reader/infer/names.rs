@@ -1,7 +1,7 @@
 //! The known spellings of the names of fields. The list is closed: other names need `--field`.
 
 use crate::edn::look_up;
-use crate::history::transcript::field::{Field, Rank, UNITS, words};
+use crate::external::reader::field::{Field, Rank, UNITS, words};
 
 /// The names of Jepsen.
 const USUAL: [(&str, Field); 7] = [
@@ -109,7 +109,7 @@ const TIME_WORDS: &str =
     "timestamp timeofday datetime time ts at t when date clock wall relative monotonic";
 
 /// What a field of this name says, and how certainly.
-pub(in crate::history) fn classify(name: &str) -> (Field, Rank) {
+pub(in crate::external) fn classify(name: &str) -> (Field, Rank) {
     if name == "edn" {
         return (Field::Edn, Rank::Usual);
     }

@@ -4,16 +4,16 @@ use std::collections::BTreeSet;
 
 use foldhash::HashMap;
 
-use crate::history::transcript::apply::order::{sort_by_index, sort_by_time};
-use crate::history::transcript::choice::option;
-use crate::history::transcript::dialect::Order;
-use crate::history::transcript::pairs::pairs;
-use crate::history::transcript::{Entry, NO_INDEX, Transcript};
+use crate::external::reader::apply::order::{sort_by_index, sort_by_time};
+use crate::external::reader::choice::option;
+use crate::external::reader::dialect::Order;
+use crate::external::reader::pairs::pairs;
+use crate::external::reader::{Entry, NO_INDEX, Transcript};
 
 impl Transcript {
     /// Decides whether the indices give the order. Those that repeat count the entries of each client, and those of whole
     /// operations do not say what overlaps.
-    pub(in crate::history) fn infer_order_by_index(&mut self) {
+    pub(in crate::external) fn infer_order_by_index(&mut self) {
         if self.dialect.order().is_some() || self.has_spans || !self.has_indices() {
             return;
         }
@@ -37,7 +37,7 @@ impl Transcript {
     }
 
     /// Decides whether the times give the order, if nothing else does. The clients must have their numbers.
-    pub(in crate::history) fn infer_order_by_time(&mut self) {
+    pub(in crate::external) fn infer_order_by_time(&mut self) {
         let is_open = self.dialect.order().is_none();
         self.obstacle = (self.unknown_spans()).or_else(|| is_open.then(|| self.unknown_time())?);
         if self.has_spans {

@@ -6,11 +6,11 @@ use foldhash::HashMap;
 
 use super::answers::{Answers, Besides, doubt};
 use crate::edn::{Cell, plain};
+use crate::external::reader::answer::{AnswerKind, Signal, mentions_outcome};
+use crate::external::reader::apply::outcome::Signals;
+use crate::external::reader::field::{Field, is_swap};
+use crate::external::reader::{Further, Transcript};
 use crate::history::Kind;
-use crate::history::transcript::answer::{Said, Signal, mentions_outcome};
-use crate::history::transcript::apply::outcome::Signals;
-use crate::history::transcript::field::{Field, is_swap};
-use crate::history::transcript::{Further, Transcript};
 
 /// What the completions of one function have in `value` and in a field for the answer.
 #[derive(Clone, Copy, Debug, Default)]
@@ -33,7 +33,7 @@ struct Statuses {
 
 impl Transcript {
     /// Finds the functions for which the field for the answer is a status, because `value` holds their answers already.
-    pub(in crate::history) fn infer_statuses_in_answers(&mut self, counterparts: &[u32]) {
+    pub(in crate::external) fn infer_statuses_in_answers(&mut self, counterparts: &[u32]) {
         let mut columns: BTreeMap<u32, Columns> = BTreeMap::new();
         let mut are_words: HashMap<Cell, bool> = HashMap::default();
         for (entry, begun) in self.entries.iter().zip(counterparts) {
@@ -59,7 +59,7 @@ impl Transcript {
                     let word = self.cells.as_name(answer).filter(|word| word.len() > 1);
                     let scope = self.cells.named(columns.name.unwrap_or_default());
                     word.is_some_and(|word| {
-                        self.said_in(scope, &word.into()).is_some()
+                        self.answer_kind_in(scope, &word.into()).is_some()
                             || mentions_outcome(word).is_some()
                     })
                 });
@@ -78,7 +78,7 @@ impl Transcript {
 
     /// Returns the meaning of every value of a status, flag or error field. Adds the inferred ones to the dialect's options,
     /// and notes the first word that is not known.
-    pub(in crate::history) fn infer_signals(&mut self) -> Signals {
+    pub(in crate::external) fn infer_signals(&mut self) -> Signals {
         let (statuses, conditional) = (self.statuses(), self.conditional_functions());
         let (mut signals, mut choices) = (Signals::default(), Vec::new());
         // In Jepsen's histories, an operation that ended ok may have an error as a remark.
@@ -103,7 +103,7 @@ impl Transcript {
                     let status = statuses.get(&field.name);
                     let status = status.filter(|it| it.functions.contains(&entry.function));
                     status.map(|it| {
-                        Signal::Status(it.answers.meaning(field.value).unwrap_or(Said::Open))
+                        Signal::Status(it.answers.meaning(field.value).unwrap_or(AnswerKind::Open))
                     })
                 } else {
                     choices.extend(self.inferred_in_field(name, field.field, &value));

@@ -8,10 +8,10 @@ use std::collections::BTreeSet;
 use foldhash::HashSet;
 
 use crate::edn::Cell;
+use crate::external::reader::choice::option;
+use crate::external::reader::time::Stamp;
+use crate::external::reader::{Entry, Field, Transcript};
 use crate::history::Kind;
-use crate::history::transcript::choice::option;
-use crate::history::transcript::time::Stamp;
-use crate::history::transcript::{Entry, Field, Transcript};
 use crate::sort::Sort;
 
 impl Transcript {
@@ -76,7 +76,7 @@ impl Transcript {
 
     /// Finds out whether entries speak of whole operations, and say in fields of unknown names when these began or ended.
     /// Without both times all operations would overlap, and nearly every history would be valid.
-    pub(in crate::history) fn unknown_spans(&self) -> Option<String> {
+    pub(in crate::external) fn unknown_spans(&self) -> Option<String> {
         let advice = "entries for whole operations need both times";
         if self.has_spans && !self.has_ends {
             return Some(format!(
@@ -111,7 +111,7 @@ impl Transcript {
 
     /// Finds out whether the file lists one client or one operation after the other, with a number or a date in each entry
     /// that ascends for each client and that is not known to be the time.
-    pub(in crate::history) fn unknown_time(&self) -> Option<String> {
+    pub(in crate::external) fn unknown_time(&self) -> Option<String> {
         if !self.has(&[Field::Other]) || self.entries.iter().any(|it| !it.moment.is_none()) {
             return None;
         }

@@ -55,7 +55,7 @@ pub fn read_text(path: &Path) -> Result<String> {
 /// # Errors
 ///
 /// Says which encoding or compression stands in the way, and what to do about it.
-pub(in crate::history) fn stream<'a>(from: impl Read + 'a) -> Result<Box<dyn Read + 'a>> {
+pub(in crate::external) fn stream<'a>(from: impl Read + 'a) -> Result<Box<dyn Read + 'a>> {
     decode(Box::new(from), GZIP_LAYERS)
 }
 

@@ -4,8 +4,8 @@ use anyhow::{Error, Result, anyhow};
 
 use super::scan::{START, Scanner};
 use crate::edn::{Notation, Value};
-use crate::history::transcript::field::Field;
-use crate::history::transcript::infer::names::classify;
+use crate::external::reader::field::Field;
+use crate::external::reader::infer::names::classify;
 
 /// The longest part of a text that an error shows, in characters.
 const SHOWN: usize = 40;
@@ -58,7 +58,7 @@ fn notation(map: &str) -> Notation {
 }
 
 /// The way from a value to the entries somewhere in it, as `jq` takes it: `.history[]`.
-pub(in crate::history) fn path_to_entries(value: &Value) -> Option<String> {
+pub(in crate::external) fn path_to_entries(value: &Value) -> Option<String> {
     if let Some(items) = value.as_seq() {
         return Some(format!("[]{}", path_to_entries(items.first()?)?));
     }
@@ -72,7 +72,7 @@ pub(in crate::history) fn path_to_entries(value: &Value) -> Option<String> {
 }
 
 /// An error that says what Eddy reads.
-pub(in crate::history) fn no_history(found: &str) -> Error {
+pub(in crate::external) fn no_history(found: &str) -> Error {
     anyhow!(
         "this is not a history: {found}. Eddy reads the invocations and completions of operations as EDN, such as \
          {{:type :invoke, :process 0, :f :read, :value nil}}, or as JSON, such as {{\"type\": \"invoke\", \

@@ -25,7 +25,7 @@ const STACK_BYTES: usize = 64 << 20;
 /// Reads a file of at least `long` bytes. Returns nothing if it has to be read from the beginning to the end: because it is compressed or in
 /// another encoding, because no line in the middle begins with an entry, or because something in it is wrong, which
 /// then has to be said.
-pub(in crate::history) fn read(path: &Path, long: u64) -> Result<Option<Table>> {
+pub(in crate::external) fn read(path: &Path, long: u64) -> Result<Option<Table>> {
     let file = File::open(path)?;
     let metadata = file.metadata()?;
     if !metadata.is_file() || metadata.len() < long {

@@ -15,7 +15,7 @@ const BLOCK_ROWS: usize = 1 << 16;
 
 /// The maps of a file, in the order of the text.
 #[derive(Debug, Default)]
-pub(in crate::history) struct Table {
+pub(in crate::external) struct Table {
     pub cells: Cells,
     /// The distinct lists of field names, as numbers of texts. Most files have one or two.
     pub shapes: Vec<Vec<u32>>,
@@ -28,7 +28,7 @@ pub(in crate::history) struct Table {
 
 /// Consecutive rows.
 #[derive(Debug, Default)]
-pub(in crate::history) struct Block {
+pub(in crate::external) struct Block {
     /// The line and the shape of each row.
     rows: Vec<(u32, u32)>,
     values: Vec<Cell>,
@@ -36,7 +36,7 @@ pub(in crate::history) struct Block {
 
 /// One map of a file.
 #[derive(Clone, Copy)]
-pub(in crate::history) struct Row<'t> {
+pub(in crate::external) struct Row<'t> {
     pub line: u32,
     pub shape: usize,
     /// The value of each field of the shape.

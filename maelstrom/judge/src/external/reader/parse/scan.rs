@@ -8,8 +8,8 @@
 use foldhash::HashMap;
 
 use crate::edn::{Cell, Cells, Notation, ParseError, Place, Reader};
-use crate::history::transcript::field::{Field, Rank};
-use crate::history::transcript::infer::names::classify;
+use crate::external::reader::field::{Field, Rank};
+use crate::external::reader::infer::names::classify;
 
 /// The names of fields, and their order in the latest entry.
 #[derive(Debug, Default)]

@@ -19,7 +19,7 @@ const PIECE: usize = 1 << 19;
 pub const MAX_ENTRY_BYTES: usize = 64 << 20;
 
 /// Parses a file, on two threads if it is long.
-pub(in crate::history) fn parse_file(path: &Path) -> Result<Table> {
+pub(in crate::external) fn parse_file(path: &Path) -> Result<Table> {
     match halves::read(path, LONG)? {
         Some(table) => Ok(table),
         None => parse(None, &mut *encoding::stream(File::open(path)?)?),
@@ -27,7 +27,7 @@ pub(in crate::history) fn parse_file(path: &Path) -> Result<Table> {
 }
 
 /// Parses text in UTF-8, in a notation that may be known.
-pub(in crate::history) fn parse(
+pub(in crate::external) fn parse(
     notation: Option<Notation>,
     source: &mut dyn Read,
 ) -> Result<Table> {
@@ -146,6 +146,6 @@ fn too_long(bytes: &[u8], line: u32, fault: Option<ParseError>) -> anyhow::Error
 }
 
 /// An error with its line.
-pub(in crate::history) fn at_line(line: u32, why: impl Into<String>) -> anyhow::Error {
+pub(in crate::external) fn at_line(line: u32, why: impl Into<String>) -> anyhow::Error {
     anyhow!(why.into()).context(format!("line {line}"))
 }

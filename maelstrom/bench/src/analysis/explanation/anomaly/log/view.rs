@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use crate::edn::Value;
-use crate::explanation::case::Case;
 use crate::explanation::phrases::list;
+use crate::explanation::records::Records;
 use crate::history::{Kind, Operation};
 
 /// What an operation saw of a log: its messages by offset.
@@ -17,9 +17,9 @@ pub(in crate::analysis::explanation) struct View<'a> {
 
 impl<'a> View<'a> {
     /// Returns what each acknowledged operation saw of a key, in the order of completion.
-    pub fn of_key(case: &Case<'a>, key: &Value) -> Vec<View<'a>> {
+    pub fn of_key(records: &Records<'a>, key: &Value) -> Vec<View<'a>> {
         let mut views = Vec::new();
-        for operation in case.history.clients().filter(|op| op.kind == Kind::Ok) {
+        for operation in records.history.clients().filter(|op| op.kind == Kind::Ok) {
             let (mut sent, mut polled) = (Vec::new(), Vec::new());
             for part in operation.value.as_seq().unwrap_or_default() {
                 match part.as_seq() {
@@ -49,10 +49,10 @@ impl<'a> View<'a> {
     }
 
     /// Tells a send in a sentence.
-    pub fn sent(&self, case: &Case<'_>, key: &str) -> String {
+    pub fn sent(&self, records: &Records<'_>, key: &str) -> String {
         let sent = list(self.messages.iter().map(|(_, message)| message.words()));
         let offsets = list(self.messages.iter().map(|(offset, _)| offset.to_string()));
-        let did = case.deed(self.operation, &format!("sent {sent} to key {key}"), " on ");
+        let did = records.deed(self.operation, &format!("sent {sent} to key {key}"), " on ");
         format!("{did}, at offset {offsets}.")
     }
 
@@ -64,8 +64,8 @@ impl<'a> View<'a> {
 }
 
 /// Returns the keys to which messages were sent.
-pub(in crate::analysis::explanation) fn keys<'a>(case: &Case<'a>) -> BTreeSet<&'a Value> {
-    let answers = case.history.clients().filter(|op| op.kind == Kind::Ok);
+pub(in crate::analysis::explanation) fn keys<'a>(records: &Records<'a>) -> BTreeSet<&'a Value> {
+    let answers = records.history.clients().filter(|op| op.kind == Kind::Ok);
     let parts = answers.flat_map(|op| op.value.as_seq().unwrap_or_default());
     let keys = parts.filter_map(|part| match part.as_seq()? {
         [_, key, _] => Some(key),
@@ -75,12 +75,12 @@ pub(in crate::analysis::explanation) fn keys<'a>(case: &Case<'a>) -> BTreeSet<&'
 }
 
 /// Returns whether there are several keys, and no poll ever returned the last message of any.
-pub(super) fn last_is_never_polled(case: &Case<'_>) -> bool {
-    let keys = keys(case);
+pub(super) fn last_is_never_polled(records: &Records<'_>) -> bool {
+    let keys = keys(records);
     let is_unpolled = |key: &&Value| {
         // The last offsets that were polled, and that were given to sends.
         let mut last = [None; 2];
-        for view in View::of_key(case, key) {
+        for view in View::of_key(records, key) {
             let last = &mut last[usize::from(view.is_send)];
             *last = (*last).max(Some(view.range().1));
         }

@@ -5,7 +5,7 @@ use rand_chacha::ChaCha8Rng;
 
 use super::{Case, keyed, spans, to_edn};
 use crate::check::Verdict;
-use crate::check::models::Options;
+use crate::external::models::Options;
 use crate::history::Kind;
 
 const BALANCES: [&[i64]; 7] = [

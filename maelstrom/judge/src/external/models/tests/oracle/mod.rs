@@ -16,8 +16,8 @@ use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
 use crate::check::Verdict;
-use crate::check::models::{Judge, Keys, MODELS, NamedModel, Options};
 use crate::check::tests::cases;
+use crate::external::models::{Judge, Keys, MODELS, NamedModel, Options};
 use crate::history::{Kind, Transcript};
 
 /// When an operation ran and how it ended.

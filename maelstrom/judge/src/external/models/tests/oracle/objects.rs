@@ -8,7 +8,7 @@ use super::settings::INITIAL;
 use super::transactions::{self, Txns, definition};
 use super::{Case, Span, any_execution, eventual, keyed, spans, to_edn};
 use crate::check::Verdict;
-use crate::check::models::{CasReturns, Keys, Options};
+use crate::external::models::{CasReturns, Keys, Options};
 use crate::history::Kind;
 
 /// Returns the functions of a model. A function that is listed twice is twice as likely.

@@ -6,9 +6,9 @@ use rand::RngExt;
 use rand::seq::IndexedRandom;
 use rand_chacha::ChaCha8Rng;
 
-use crate::check::models::consistency::unsupported;
-use crate::check::models::{CasReturns, Judge, Keys, NamedModel, Options, consistency_names};
 use crate::edn::Value;
+use crate::external::models::consistency::unsupported;
+use crate::external::models::{CasReturns, Judge, Keys, NamedModel, Options, consistency_names};
 
 /// The value that `--initial` sets. No client writes it.
 pub(super) const INITIAL: i64 = 9;

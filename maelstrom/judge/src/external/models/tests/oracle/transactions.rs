@@ -8,9 +8,9 @@ use rand_chacha::ChaCha8Rng;
 use super::settings::INITIAL;
 use super::{Case, Span, any_execution, respects, spans, to_edn};
 use crate::check::Verdict;
-use crate::check::models::Options;
 use crate::check::txn::model_names;
 use crate::edn::Value;
+use crate::external::models::Options;
 use crate::history::Kind;
 
 /// A read or a write. A register's value is a list of at most one element, and the initial value is the empty list.

@@ -1,8 +1,8 @@
 //! The times of an entry: one moment, or the start and the end of a whole operation.
 
 use super::{Draft, Field, Moment, Named, Transcript};
+use crate::external::reader::time::Stamp;
 use crate::history::Kind;
-use crate::history::transcript::time::Stamp;
 
 impl Draft {
     /// Whether an entry speaks of a whole operation, with the times at which it began and ended. Beside the `time` of a file
