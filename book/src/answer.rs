@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use eddy_bench::check::set_full::SetAnalysis;
 use eddy_bench::drawing;
+use eddy_bench::explanation::Explanation;
 use eddy_bench::nemesis::Faults;
 use eddy_bench::net::Latency;
 use eddy_bench::recording::Recording;
 use eddy_bench::simulation::{Load, Run, Simulation, ms, secs};
-use eddy_bench::story;
 use eddy_bench::trace::MessageTable;
 use glomers::Context;
 use serde::Serialize;
@@ -104,7 +104,7 @@ impl Answer {
     /// Says what happened in the run of a question.
     pub(crate) fn of(run: &Run, question: Complete) -> Answer {
         let table = run.message_table();
-        let story = story::Story::of(run.results(), run.history(), Some(&table));
+        let story = Explanation::of(run.results(), run.history(), Some(&table));
         let recording = (!question.brief).then(|| {
             let Recording { columns, bodies } = Recording::of(run, &table, story.as_ref());
             let bodies = bodies.into_iter().map(Cow::into_owned);
@@ -209,8 +209,8 @@ fn figures(run: &Run, table: &MessageTable) -> Vec<Figure> {
         .collect()
 }
 
-impl From<story::Story> for Story {
-    fn from(story: story::Story) -> Story {
+impl From<Explanation> for Story {
+    fn from(story: Explanation) -> Story {
         let events = story.events.iter().map(|event| Event {
             time: event.at.as_micros() as u64,
             text: event.text.clone(),

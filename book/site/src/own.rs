@@ -140,14 +140,14 @@ fn question(options: &str) -> Result<BTreeMap<&'static str, serde_json::Value>> 
     Ok(question)
 }
 
-/// Returns what a challenge asks for, and what its checker demands: the parts of its protocol that are not about the
+/// Returns what a challenge asks for, and what its checker requires: the parts of its protocol that are not about the
 /// command line.
 pub fn task(repository: &Path, protocol: &str) -> Result<[String; 2]> {
     let text =
         fs::read_to_string(repository.join(protocol)).with_context(|| protocol.to_owned())?;
     let mut sections = text.split("\n## ");
     let task = sections.next().unwrap_or_default().to_owned();
-    let demands = sections.find_map(|section| section.strip_prefix("What the checker demands\n"));
+    let demands = sections.find_map(|section| section.strip_prefix("What the checker requires\n"));
     let demands = demands.with_context(|| format!("{protocol} does not say what is demanded"))?;
     Ok([task, demands.to_owned()])
 }

@@ -3,8 +3,8 @@
 use std::fmt;
 use std::path::Path;
 
+use eddy_bench::explanation::Explanation;
 use eddy_bench::simulation::Run;
-use eddy_bench::story::Story;
 use eddy_bench::trace::MessageTable;
 use serde_json::{Map, Value as Json};
 
@@ -62,7 +62,7 @@ impl Report {
         details.extend(section("Metrics", metrics(run)));
 
         let mut verdict = vec![format!("Verdict: {}", run.verdict().name())];
-        if let Some(story) = Story::of(run.results(), run.history(), Some(&table)) {
+        if let Some(story) = Explanation::of(run.results(), run.history(), Some(&table)) {
             verdict.push(wrapped(&story.headline(), 0));
             verdict.extend(story.lines().iter().map(|line| wrapped(line, TIME_WIDTH)));
         } else if let Some(explanation) = run.results().explanation() {

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
 use eddy_bench::edn::Value;
+use eddy_bench::explanation::{Facts, Spread, ValueFields, element, entry};
 use eddy_bench::simulation::Run;
-use eddy_bench::story::{Facts, Spread, ValueFields, element, entry};
 use eddy_bench::trace::{EndpointRole, MessageRow, MessageTable, role};
 use serde::Deserialize;
 

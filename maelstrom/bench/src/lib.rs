@@ -49,9 +49,3 @@ pub use search::test::Test;
 
 use eddy_judge::sort;
 pub use eddy_judge::{chart, edn, history};
-
-/// The former name of [`explanation`].
-#[doc(hidden)]
-pub mod story {
-    pub use crate::explanation::{Explanation as Story, *};
-}

@@ -6,11 +6,11 @@ use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
 use std::thread;
 
 use anyhow::{Context as _, Result};
+use eddy_bench::explanation::Explanation;
 use eddy_bench::host::Interrupts;
 use eddy_bench::recording::Recording;
 use eddy_bench::simulation::{Run, secs};
 use eddy_bench::steering::Schedule;
-use eddy_bench::story::Story;
 use maud::html;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
@@ -244,7 +244,7 @@ pub(crate) fn play_with(
 /// Returns a run as the page takes it.
 fn answer(run: &Run) -> Json {
     let table = run.message_table();
-    let story = Story::of(run.results(), run.history(), Some(&table));
+    let story = Explanation::of(run.results(), run.history(), Some(&table));
     let Recording { columns, bodies } = Recording::of(run, &table, story.as_ref());
     let failure = run.failure().map(|failure| format!("{failure:#}"));
     json!({

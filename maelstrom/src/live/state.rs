@@ -13,7 +13,7 @@ use super::news::News;
 use crate::history::{Operation, Process};
 use crate::steering::{Command, ScheduledCommand};
 use crate::workload::{AnyWorkload, Settings};
-use eddy_bench::story::value_in_words;
+use eddy_bench::explanation::value_in_words;
 use eddy_bench::trace::{EndpointRole, Faults, MessageEvent, NodeState, role, shortened};
 
 /// The number of warnings that are kept.

@@ -51,7 +51,7 @@ pub(super) fn judge(
 
 fn summary(results: &Results, until: Duration) -> Json {
     let is_wrong = results.verdict() == Verdict::Invalid;
-    let headline = results.story().map(|story| story.headline() + "\n");
+    let headline = results.explained().map(|story| story.headline() + "\n");
     let explanation = results.reasons_so_far().filter(|_| is_wrong);
     let explanation = explanation.map(|reasons| headline.unwrap_or_default() + &reasons);
     // A checker that gave up will not judge what follows either, such as when an element was appended twice to a list.

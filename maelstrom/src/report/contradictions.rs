@@ -8,9 +8,9 @@ use crate::check::Results;
 /// The maximum number of contradictions that a page shows.
 const MAX_CONTRADICTIONS: usize = 50;
 
-/// Returns the story of a run as the first of its contradictions, and then those that the checker found.
+/// Returns the explanation of a run as the first of its contradictions, and then those that the checker found.
 pub(super) fn all(results: &Results) -> Vec<Contradiction> {
-    let told = results.story().map(Contradiction::of_story);
+    let told = results.explained().map(Contradiction::of_explanation);
     let found = results.contradictions().into_iter();
     let found = found.map(|found| Contradiction::new(found.anomaly, found.text, found.operations));
     told.into_iter().chain(limited(found)).collect()

@@ -3,13 +3,13 @@
 mod unsuccessful;
 mod warnings;
 
+use eddy_bench::explanation::Explanation;
 use eddy_bench::store::{LOGS_FILE, value_at};
-use eddy_bench::story::Story;
 use eddy_bench::trace::{latencies, rounded};
 use maud::{Markup, PreEscaped, html};
 
 use super::links::Links;
-use super::{MESSAGES_FILE, Material, RunSummary, anomalies, charts, modules, page, story};
+use super::{MESSAGES_FILE, Material, RunSummary, anomalies, charts, explanation, modules, page};
 use crate::check::{Results, Verdict};
 use crate::edn::{Float, Value};
 use crate::history::History;
@@ -23,7 +23,7 @@ const STYLE: &str = "#tip { position: fixed; z-index: 3; margin: 0; padding: .2r
 .meaning { display: grid; grid-template-columns: repeat(auto-fit, minmax(17rem, 1fr)); gap: 0 2.5rem; }
 .meaning h2 { font-size: 1rem; margin: .4rem 0 0; } .meaning p { margin: .1rem 0 .6rem; }";
 
-/// The maximum number of pictures beside that of the story.
+/// The maximum number of pictures beside that of the explanation.
 const MAX_FURTHER: usize = 5;
 
 /// The files that may be in the directory, with their descriptions.
@@ -60,7 +60,7 @@ pub(super) fn page(
         Some(Verdict::Valid) if warnings::prove_bug(summary.warnings) => page::VALID_WITH_BUG,
         Some(verdict) => verdict.name(),
     };
-    let story = results.and_then(Results::story);
+    let story = results.and_then(Results::explained);
     let content = html! {
         @match story {
             Some(story) => {
@@ -68,8 +68,8 @@ pub(super) fn page(
                     (page::badge(name)) " "
                     span.quiet { (summary.description) }
                 }
-                (story::heading(story))
-                (story::figure(story, &material.links))
+                (explanation::heading(story))
+                (explanation::figure(story, &material.links))
                 (meaning(summary.workload, &story.anomaly))
             }
             None => {
@@ -92,7 +92,7 @@ pub(super) fn page(
         (plots(material, usual_plots, results))
         (file_list(files))
         pre #tip hidden {}
-        @if story.is_some() { (modules::run("story.js", &story::MODULES)) }
+        @if story.is_some() { (modules::run("story.js", &explanation::MODULES)) }
         script { (PreEscaped(include_str!("assets/plots.js"))) }
     };
     let title = format!("{} · {name} · {}", summary.workload, summary.description);
@@ -102,10 +102,10 @@ pub(super) fn page(
 
 fn why(summary: &RunSummary<'_>, results: Option<&Results>, links: &Links<'_>) -> Markup {
     let failure = summary.failure.map(|failure| format!("{failure:#}"));
-    // The page begins with the sentence of the story, and says what its anomaly means beside it.
+    // The page begins with the sentence of the explanation, and says what its anomaly means beside it.
     let reason = failure.or_else(|| results.and_then(Results::reasons));
     let told = results
-        .and_then(Results::story)
+        .and_then(Results::explained)
         .map(|story| &*story.anomaly);
     let terms = results.map_or_else(Vec::new, Results::terms).into_iter();
     let terms = terms.filter(|term| Some(&**term) != told);
@@ -161,14 +161,14 @@ fn meaning(workload: &str, anomaly: &str) -> Markup {
     }
 }
 
-/// Shows the cycles and logs of other anomalies than that of the story.
+/// Shows the cycles and logs of other anomalies than that of the explanation.
 fn further(results: &Results, history: &History) -> Markup {
-    let further = Story::further(results, history);
+    let further = Explanation::further(results, history);
     html! {
         @if !further.is_empty() { h2 { "Further anomalies" } }
         @for told in further.iter().take(MAX_FURTHER) {
             h3 { (told.anomaly) }
-            (story::pictures(told))
+            (explanation::pictures(told))
             ol.events { @for event in &told.events { li { (event.text) } } }
         }
     }

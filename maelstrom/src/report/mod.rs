@@ -23,6 +23,7 @@ mod compare;
 mod contradictions;
 mod details;
 mod distribution;
+mod explanation;
 mod index;
 mod lamport;
 mod latency;
@@ -33,7 +34,6 @@ pub(crate) mod page;
 mod plot;
 mod rate;
 mod runs;
-mod story;
 mod timeline;
 
 use std::collections::BTreeSet;
@@ -47,12 +47,12 @@ use anyhow::{Context, Result};
 pub use browse::Browser;
 pub(crate) use browse::decoded;
 pub use compare::Comparison;
+use eddy_bench::explanation::{Explanation, paths};
 use eddy_bench::recording;
 use eddy_bench::store::{DrawPages, STATES_FILE};
 pub use eddy_bench::store::{
     LineStream, MESSAGES_FILE, RunDirectory, RunEntry, RunRecord, RunResults, RunState, RunSummary,
 };
-use eddy_bench::story::{Story, paths};
 use eddy_bench::trace::{FaultInterval, NodeState, fault_intervals};
 pub use eddy_bench::trace::{MessageRow, MessageTable};
 pub(crate) use messages::player_page;
@@ -198,14 +198,14 @@ pub fn explain(
     if let Some(results) = results {
         // A cause such as "it was never sent again" cannot be read from a part of the messages.
         let whole = messages.as_ref().filter(|table| !table.is_truncated());
-        results.tell_story(summary.history, whole);
+        results.explain(summary.history, whole);
         // Drawing warns if they cannot be read.
         results.show_states(&read_states(directory).unwrap_or_default());
         let log = RunDirectory::open(directory).node_log();
         results.quote_log(summary.history, &log.unwrap_or_default());
         // Without a cause, Eddy could not follow the values, or a replay refuted what their paths suggest.
         let has_cause = results
-            .story()
+            .explained()
             .is_some_and(|story| story.cause_name.is_some());
         if let Some(table) = whole.filter(|_| has_cause) {
             let values = results.workload().values_to_trace();
@@ -249,10 +249,10 @@ fn node_logs(directory: &Path) -> Vec<String> {
     names.map(str::to_owned).collect()
 }
 
-/// Returns the operations that the story and the findings name. The story ends with the contradiction, so its last one
+/// Returns the operations that the explanation and the findings name. The explanation ends with the contradiction, so its last one
 /// is the first.
 fn anomalous_operations(results: &Results) -> Vec<usize> {
-    let told = results.story().map(Story::operations);
+    let told = results.explained().map(Explanation::operations);
     let told = told.into_iter().flat_map(|told| told.into_iter().rev());
     let findings = results.findings().into_iter();
     let mut known = BTreeSet::new();

@@ -8,9 +8,9 @@ use crate::check::{Results, Verdict};
 use crate::history::History;
 use crate::net::Journal;
 use crate::report::{self, MessageTable, RunDirectory, RunRecord, RunResults, RunSummary};
+use eddy_bench::explanation::Replay;
 use eddy_bench::host::Interrupts;
 use eddy_bench::runner::{Warning, WarningKind};
-use eddy_bench::story::Replay;
 
 /// A run that was judged.
 pub struct Finished {
@@ -103,7 +103,7 @@ impl Judged {
         );
         if let Some(messages) = messages.filter(|table| !table.is_truncated()) {
             self.console.say("Looking for the cause");
-            results.test_story(history, &messages, replay);
+            results.explain_by_replay(history, &messages, replay);
         }
     }
 

@@ -97,7 +97,7 @@ fn of_simulation(spec: &TestSpec, seed: Seed, run: &Run) -> RunResult {
         }
     } else {
         if results.verdict() != Verdict::Valid {
-            results.tell_story(run.history(), Some(&run.message_table()));
+            results.explain(run.history(), Some(&run.message_table()));
         }
         checked(
             &results,

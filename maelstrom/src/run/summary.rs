@@ -172,7 +172,7 @@ impl Summary<'_> {
     /// Returns why the verdict is not `valid`, in at most `room` lines: the story of what went wrong, and
     /// then what the checkers say.
     fn cause(&self, room: usize) -> Vec<String> {
-        let story = self.results.story().into_iter();
+        let story = self.results.explained().into_iter();
         let told = story.flat_map(|story| {
             [story.headline()]
                 .into_iter()

@@ -29,7 +29,7 @@ fn histories_are_judged_one_by_one_and_the_worst_verdict_counts() {
             &[
                 "valid.edn: valid",
                 "invalid.json: invalid",
-                "7 was taken out, and nothing had put it in",
+                "7 was removed, but never added",
             ],
         );
     eddy.run("check --model stack invalid.json")

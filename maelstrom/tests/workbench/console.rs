@@ -93,7 +93,7 @@ fn results_are_whole(eddy: &Eddy) {
     assert_eq!(results["seed"], 7);
     assert_eq!(results["options"]["rate"], 40.0);
     let text = results["explanation"]["text"].as_str().expect("a text");
-    assert!(text.contains("no echo ended ok"), "{text}");
+    assert!(text.contains("no echo succeeded"), "{text}");
     let warning = &results["warnings"][0];
     assert_eq!(warning["kind"], "malformed-reply");
     let first = warning["first"].as_str().expect("a text");

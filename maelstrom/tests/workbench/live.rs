@@ -205,7 +205,7 @@ fn new_processes_go_through_the_past_and_differences_are_named() {
     assert!(
         state["notes"]
             .to_string()
-            .contains("answers are as they were"),
+            .contains("answers match the earlier run"),
         "{state}"
     );
     assert_eq!(cluster.post("commands", &json!({ "do": "stop" })).0, 200);

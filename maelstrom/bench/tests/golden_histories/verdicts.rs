@@ -259,11 +259,11 @@ fn snapshot_of_explanations() {
     };
     for run in recordings() {
         let mut results = check(&run);
-        results.tell_story(&run.history, None);
+        results.explain(&run.history, None);
         let mut lines = vec![results.explanation().unwrap_or_default(), String::new()];
         lines.extend(
             results
-                .story()
+                .explained()
                 .into_iter()
                 .flat_map(eddy_bench::explanation::Explanation::lines),
         );

@@ -13,7 +13,7 @@ pub(super) fn bugs(warnings: &[Warning]) -> Markup {
     html! {
         @if prove_bug(warnings) {
             section.bugs {
-                h2 { "The nodes have a bug that the verdict does not cover" }
+                h2 { "Warnings that prove a bug" }
                 (list(warnings.iter().filter(|warning| warning.kind.proves_bug())))
             }
         }

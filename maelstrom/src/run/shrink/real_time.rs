@@ -126,7 +126,7 @@ fn confirm<T>(candidates: Vec<T>, mut measure: impl FnMut(&T) -> Trials) -> Opti
 
 /// Returns the kinds of fault that belong to the story of a failure, such as `partition`.
 fn faults_of(finished: &Finished) -> BTreeSet<String> {
-    let story = finished.results.story();
+    let story = finished.results.explained();
     story.map_or_else(BTreeSet::new, |story| story.faults(&finished.history))
 }
 

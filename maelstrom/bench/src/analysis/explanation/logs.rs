@@ -146,7 +146,7 @@ mod tests {
         let history = history(operations);
         let settings = Settings::new(&GSet, ["n0", "n1", "n2"].map(str::to_owned).to_vec());
         let mut results = check(&history, &GSet, &settings, None);
-        results.tell_story(&history, None);
+        results.explain(&history, None);
         let lines = lines.iter().map(|&(at_ms, node, text)| LogLine {
             at_us: 1000 * at_ms,
             next_message: 0,

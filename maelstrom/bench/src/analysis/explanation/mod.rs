@@ -102,7 +102,7 @@ impl Explanation {
     /// each further anomaly.
     pub fn further(results: &Results, history: &History) -> Vec<Explanation> {
         let records = Records::new(results, history, None);
-        let told = results.story().map(|explanation| &*explanation.anomaly);
+        let told = results.explained().map(|explanation| &*explanation.anomaly);
         let further =
             anomaly::cycles_and_logs(&records).filter(|anomaly| Some(&*anomaly.name) != told);
         further

@@ -9,7 +9,7 @@ impl Results {
     /// Explains what went wrong from the records of the run. An interrupted run gets an explanation only if its
     /// history proves an anomaly.
     #[doc(hidden)]
-    pub fn tell_story(&mut self, history: &History, messages: Option<&MessageTable>) {
+    pub fn explain(&mut self, history: &History, messages: Option<&MessageTable>) {
         let explain = || Explanation::of(self, history, messages);
         self.explained = self.workload_counts().then(explain).flatten();
         let clients = messages
@@ -20,10 +20,15 @@ impl Results {
         self.name_clients(clients.collect());
     }
 
-    /// Explains a deterministic run, and tests the cause by replays. [`tell_story`](Results::tell_story) keeps the
+    /// Explains a deterministic run, and tests the cause by replays. [`explain`](Results::explain) keeps the
     /// outcome.
     #[doc(hidden)]
-    pub fn test_story(&mut self, history: &History, messages: &MessageTable, replay: Replay<'_>) {
+    pub fn explain_by_replay(
+        &mut self,
+        history: &History,
+        messages: &MessageTable,
+        replay: Replay<'_>,
+    ) {
         if !self.is_interrupted() {
             self.explained = Explanation::tested(self, history, messages, replay);
             self.is_explanation_tested = true;

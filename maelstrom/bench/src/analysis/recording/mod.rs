@@ -84,7 +84,7 @@ impl Contradiction {
     }
 
     /// Returns what an explanation tells.
-    pub fn of_story(explanation: &Explanation) -> Contradiction {
+    pub fn of_explanation(explanation: &Explanation) -> Contradiction {
         Contradiction {
             events: explanation.events.clone(),
             ..Contradiction::new(
@@ -226,7 +226,7 @@ impl<'a> Recording<'a> {
         table: &'a MessageTable,
         explanation: Option<&Explanation>,
     ) -> Recording<'a> {
-        let explained = explanation.map(Contradiction::of_story);
+        let explained = explanation.map(Contradiction::of_explanation);
         let found = results
             .findings()
             .into_iter()

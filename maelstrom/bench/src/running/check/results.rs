@@ -147,7 +147,7 @@ impl Results {
 
     /// The explanation of what went wrong, if one was derived.
     #[doc(hidden)]
-    pub fn story(&self) -> Option<&Explanation> {
+    pub fn explained(&self) -> Option<&Explanation> {
         self.explained.as_ref()
     }
 

@@ -117,7 +117,7 @@ mod tests {
         let ends = "2 info read nil :error :net-timeout :final? true\n1 ok read [1 2] :final? true";
         assert_eq!(
             found(&[ANSWERED, lost, read, ends].concat()),
-            ["n0 has answered nothing since 0.020 s: 2 requests"]
+            ["n0 has not answered since 0.020 s (2 requests)"]
         );
         let answers = "2 ok read [1 2] :final? true\n1 ok read [1 2] :final? true";
         assert!(found(&[ANSWERED, lost, read, answers].concat()).is_empty());
@@ -140,6 +140,6 @@ mod tests {
             "0 invoke add 3\n0 info add 3 :error \"indeterminate: error 13: no\"\n".repeat(9);
         assert!(found(&error).is_empty());
         let silent = "0 invoke add 3\n0 fail add 3 :error :net-timeout\n".repeat(9);
-        assert_eq!(found(&silent), ["n0 has answered nothing: 9 requests"]);
+        assert_eq!(found(&silent), ["n0 never answered (9 requests)"]);
     }
 }

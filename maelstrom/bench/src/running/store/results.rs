@@ -67,7 +67,7 @@ impl RunResults<'_> {
             ("explanation", self.explanation()),
             (
                 "story",
-                json!(self.results.story().map(Explanation::to_json)),
+                json!(self.results.explained().map(Explanation::to_json)),
             ),
             ("node-logs", self.node_logs()),
             ("seed", json!(record.map(|record| record.seed))),

@@ -71,7 +71,7 @@ pub trait Workload: Send + Sync {
     /// What clients do and what they demand, in one line.
     fn summary(&self) -> &str;
 
-    /// The protocol as a page of Markdown: messages with examples, what the checker demands, the
+    /// The protocol as a page of Markdown: messages with examples, what the checker requires, the
     /// official challenges, hints. `eddy workloads NAME` prints it.
     fn protocol(&self) -> &str;
 

@@ -18,7 +18,7 @@ pub fn story(run: &Run) -> Vec<String> {
 /// Explains a failing run, and tests the cause by replays. `perform` must perform the same run whenever it is called.
 pub fn explain(perform: impl Fn() -> Run) -> Option<Explanation> {
     let run = trial::explained(&Reduction::default(), &|| drop(perform()))?;
-    run.results().story().cloned()
+    run.results().explained().cloned()
 }
 
 /// Gives a reduced run an explanation whose cause was tested. `replay` performs the run with another reduction.
@@ -29,7 +29,7 @@ pub(super) fn test_cause(
 ) {
     let table = run.message_table();
     run.results
-        .test_story(&run.outcome.history, &table, &|intervention| {
+        .explain_by_replay(&run.outcome.history, &table, &|intervention| {
             replay(Reduction {
                 intervention: Some(intervention),
                 ..reduction.clone()

@@ -336,7 +336,7 @@ impl Run {
         let (warnings, has_pages) = store::draw(directory.path(), &summary, &mut results);
         problems.extend(warnings);
         if !has_pages {
-            results.tell_story(history, Some(&self.message_table()));
+            results.explain(history, Some(&self.message_table()));
             results.show_states(self.states());
             results.quote_log(history, &self.outcome.log);
         }

@@ -246,10 +246,10 @@ mod tests {
         };
         assert_eq!(
             headline(1_800_000_000_010, 20),
-            "n0 and n1 both handed out the id 1800000000030: ids are the time in milliseconds."
+            "n0 and n1 both handed out the id 1800000000030: the ids are timestamps in milliseconds."
         );
         // A counter can keep pace with a clock.
-        assert!(!headline(5010, 20).contains("the time"));
-        assert!(!headline(1_800_000_000_010, 1).contains("the time"));
+        assert!(!headline(5010, 20).contains("timestamps"));
+        assert!(!headline(1_800_000_000_010, 1).contains("timestamps"));
     }
 }

@@ -259,7 +259,8 @@ mod tests {
         let told = tell(&TxnListAppend, history, &[]).headline();
         let expected = |writer, reader| {
             format!(
-                "n1 showed only a part of transaction T{writer}: T{reader} saw its 1 in key 1, but not its 1 in key 2."
+                "n1 exposed only a part of transaction T{writer}: T{reader} saw its write of value 1 to key 1, but not its \
+                 write of value 1 to key 2."
             )
         };
         assert!([expected(1, 2), expected(2, 1)].contains(&told), "{told}");

@@ -386,7 +386,7 @@ mod tests {
         ];
         assert_eq!(
             tell(&Kafka, history, &log).headline(),
-            "n0 and n1 gave offset 0 of key k twice: the nodes sent each other no message."
+            "n0 and n1 assigned offset 0 of key k twice: the nodes sent each other no messages."
         );
     }
 

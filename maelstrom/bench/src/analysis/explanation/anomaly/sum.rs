@@ -132,6 +132,19 @@ mod tests {
     use crate::workload::GCounter;
 
     #[test]
+    fn wrong_sum_without_a_known_cause_mentions_the_kill() {
+        let history = "
+            0 invoke add 5
+            0 ok add 5
+            nemesis info kill :one
+            nemesis info kill {\"n0\" :killed}
+            1 invoke read nil :final? true
+            1 ok read 0 :final? true";
+        let headline = tell(&GCounter, history, &[]).headline();
+        assert!(headline.contains("n0 was killed at"), "{headline}");
+    }
+
+    #[test]
     fn wrong_sum_is_told_by_the_first_read_beyond_all_additions() {
         let history = "
             0 invoke add 5
@@ -144,8 +157,7 @@ mod tests {
             1 ok read 11 :final? true";
         assert_eq!(
             tell(&GCounter, history, &[]).headline(),
-            "n1 counts 11 in the end instead of 6: n1 already counted 10 at 0.030 s, when the additions so far could \
-             not go beyond 5."
+            "n1 returned a final value of 11 instead of 6: n1 already returned 10 at 0.030 s, when the additions so far could only reach 5."
         );
     }
 }

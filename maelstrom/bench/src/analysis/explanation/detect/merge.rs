@@ -285,12 +285,12 @@ mod tests {
     fn wrong_sum_is_told_by_the_message_that_was_merged_wrongly() {
         assert_eq!(
             told(r#""sum":3"#, 4),
-            "n1 counts 4 in the end instead of 7: n1 had 4, received 3 from n0, and then counted 4 instead of 7, \
+            "n1 returned a final value of 4 instead of 7: n1 had 4, received 3 from n0, and then counted 4 instead of 7, \
              as if the larger sum included the smaller one."
         );
         assert_eq!(
             told(r#""sum":3"#, 3),
-            "n1 counts 3 in the end instead of 7: n1 had 4, received 3 from n0, and then counted 3 instead of 7, \
+            "n1 returned a final value of 3 instead of 7: n1 had 4, received 3 from n0, and then counted 3 instead of 7, \
              as if the last message to arrive were always the newest and complete."
         );
     }

@@ -44,6 +44,14 @@ fn adds([first, second]: [i64; 2], read: &str) -> String {
     )
 }
 
+#[test]
+fn random_values_that_force_a_fresh_read_are_no_lost_update() {
+    let cause = |values| told(&GCounter, &adds([3, 4], "4"), &race("n1", values)).cause_name;
+    assert_eq!(cause(["0", "3", "4"]), Some("lost-update"));
+    assert_eq!(cause(["0", "918273645", "546372819"]), None);
+    assert_eq!(cause(["null", "\"n0-a\"", "\"n1-b\""]), None);
+}
+
 /// The messages of `n0` and another node, which read the same value from `lin-kv` and then each write one.
 fn race(other: &str, [old, first, second]: [&str; 3]) -> String {
     format!(
@@ -92,7 +100,7 @@ fn lost_element_is_told_by_the_write_without_it() {
     };
     assert_eq!(
         cause("[4]").unwrap(),
-        "n0 and n1 both read [] from lin-kv, and n1 wrote [4] over the [3] of n0"
+        "n0 and n1 both read [] from lin-kv, n0 wrote [3], and n1 overwrote that with [4]"
     );
     assert!(!cause("[3,4]").unwrap().contains("wrote"));
 }
@@ -105,7 +113,10 @@ fn same_offset_shows_the_reads_and_writes_of_the_log() {
         0 ok send [[:send "k" [0 5]]]
         1 ok send [[:send "k" [0 6]]]"#;
     let explanation = told(&Kafka, history, &race("n1", ["[]", "[5]", "[6]"]));
-    assert_eq!(explanation.claim, "n0 and n1 gave offset 0 of key k twice");
+    assert_eq!(
+        explanation.claim,
+        "n0 and n1 assigned offset 0 of key k twice"
+    );
     assert!(
         explanation
             .lines()
@@ -123,7 +134,7 @@ fn refused_compare_and_set_is_a_cause_unless_it_was_repeated() {
     };
     assert_eq!(
         cause("").unwrap(),
-        "lin-kv refused a compare-and-set of n0, which acknowledged the add all the same"
+        "lin-kv refused a compare-and-set of n0, which still acknowledged the add"
     );
     assert_eq!(cause("\n3 n0 lin-kv cas\n4 lin-kv n0 cas_ok"), None);
 }
@@ -187,7 +198,7 @@ fn lists_in_different_orders_are_told_by_the_copies_that_crossed() {
         61 n1 c1 txn_ok"#;
     assert_eq!(
         told(&TxnListAppend, history, messages).cause.unwrap(),
-        "1 came to n0 first, and 2 to n1, and each kept that order"
+        "n0 received element 1 first, n1 received element 2 first, and each kept its order"
     );
 }
 
@@ -207,7 +218,7 @@ fn compare_and_set_in_two_steps_is_told_by_the_value_that_it_did_not_expect() {
         34 lin-kv n1 write_ok"#;
     assert_eq!(
         told(&LinKv, history, messages).cause.unwrap(),
-        "n1 changed 1 to 3 with a plain write, when lin-kv already held the 2 of n0"
+        "n1 changed 1 to 3 with a plain write, when lin-kv already held value 2 from n0"
     );
 }
 
@@ -241,7 +252,7 @@ fn first_update_is_lost_by_a_node_that_found_no_key() {
         told(&GCounter, &adds([3, 4], "4"), &messages)
             .cause
             .unwrap(),
-        "n0 and n1 both read nothing from lin-kv, and n1 wrote 4 over the 3 of n0"
+        "n0 and n1 both read nothing from lin-kv, n0 wrote 3, and n1 overwrote that with 4"
     );
 }
 

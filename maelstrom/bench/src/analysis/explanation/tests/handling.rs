@@ -96,5 +96,5 @@ fn order_of_a_missorted_poll_is_named() {
     };
     assert!(cause("[1 5] [10 7] [2 6]").contains("sorted as strings"));
     assert!(cause("[10 7] [2 6] [1 5]").contains("descending"));
-    assert!(cause("[2 6] [1 5] [10 7]").contains("out of the order"));
+    assert!(cause("[2 6] [1 5] [10 7]").contains("out of offset order"));
 }

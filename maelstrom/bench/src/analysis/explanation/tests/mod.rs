@@ -97,7 +97,7 @@ fn lost_value_is_told_by_the_message_that_was_dropped() {
     assert_eq!(
         paths(&notation::history(LOST), &table, &[8.into()]),
         [
-            "The path of 8: a client to n1 at 0.040 s, n1 to n0 at 0.041 s. n2 never got it: n1 sent it once, a \
+            "The path of value 8: a client to n1 at 0.040 s, n1 to n0 at 0.041 s. n2 never got it: n1 sent it once, a \
              partition dropped the message, and no node sent it again."
         ]
     );
@@ -174,7 +174,7 @@ fn without_messages_only_what_the_history_shows_is_said() {
     let explanation = tell(&Broadcast, LOST, &[]);
     assert_eq!(
         explanation.headline(),
-        "n2 does not show the value 8: n1 had acknowledged it."
+        "n2 did not return the value 8: n1 had acknowledged it."
     );
 }
 
@@ -218,8 +218,8 @@ fn node_that_is_not_known_is_left_out() {
     assert_eq!(
         tell(&LinKv, register),
         [
-            "Client 2 still found 7 in key 3, 10 ms after 8 had been written.",
-            "Client 0 wrote 7 to key 3. Client 1 wrote 8 to key 3. Client 2 read 7 in key 3."
+            "Client 2 still found value 7 for key 3, 10 ms after value 8 had been written.",
+            "Client 0 wrote value 7 to key 3. Client 1 wrote value 8 to key 3. Client 2 read value 7 from key 3."
         ]
     );
 }
@@ -250,8 +250,7 @@ fn stale_read_is_told_by_the_copy_that_came_late() {
     let explanation = tell(&LinKv, history, &log);
     assert_eq!(
         explanation.headline(),
-        "n1 still had 7 in key 3, 10 ms after 8 had been written: n1 answered the read from its own state, and the \
-         message with 8 from n0 arrived 21 ms later."
+        "n1 still had value 7 for key 3, 10 ms after value 8 had been written: n1 answered the read from its own state, and the message with value 8 from n0 arrived 21 ms later."
     );
     // The same without a copy to that node.
     let log = log.map(|line| line.replace("\"n0\",\"n1\"", "\"n0\",\"n2\""));
@@ -268,7 +267,7 @@ fn value_that_was_never_written_is_no_stale_read() {
     let explanation = tell(&LinKv, "2 invoke read [3 nil]\n2 ok read [3 9]", &[]);
     assert_eq!(
         explanation.headline(),
-        "n2 had 9 in key 3: no client had written it."
+        "n2 had value 9 for key 3: no client had written it."
     );
 }
 
@@ -278,7 +277,7 @@ fn duplicate_id_is_told_by_both_nodes() {
     let explanation = tell(&UniqueIds, history, &[]);
     assert_eq!(
         explanation.headline(),
-        "n0 and n1 both handed out the id 5: 20 ms apart."
+        "n0 and n1 both handed out the id 5: the replies were 20 ms apart."
     );
     let history = "
         0 invoke generate nil
@@ -320,7 +319,7 @@ fn addition_of_the_missing_amount_is_not_blamed() {
     let explanation = tell(&GCounter, history, &[]);
     assert_eq!(
         explanation.headline(),
-        "n2 counts 5 in the end instead of 8."
+        "n2 returned a final value of 5 instead of 8."
     );
 }
 
@@ -336,11 +335,13 @@ fn cycle_names_the_read_that_proves_the_order() {
     let explanation = tell(&TxnListAppend, history, &[]);
     assert_eq!(
         explanation.headline(),
-        "Two transactions on n0 and n1 did not see each other's writes: T1 read key 1 without the 1 of T2, and T2 \
-         read key 2 without the 1 of T1."
+        "Two transactions on n0 and n1 did not see each other's writes: T1 read key 1 and missed value 1, which T2 wrote, and T2 \
+         read key 2 and missed value 1, which T1 wrote."
     );
     assert!(
-        explanation.events[0].text.contains("without the 1 of T2"),
+        explanation.events[0]
+            .text
+            .contains("missed value 1, which T2 wrote"),
         "{explanation:#?}"
     );
     let Picture::Cycle(transactions) = &explanation.picture else {
@@ -388,7 +389,7 @@ fn split_brain_is_told_by_two_reigns() {
     let explanation = tell(&LeaderElection, &history, &[]);
     assert_eq!(
         explanation.headline(),
-        "n0 and n1 led at the same time: in the terms 1 and 2, for at least 10 ms."
+        "n0 and n1 led at the same time: in terms 1 and 2, for at least 10 ms."
     );
 }
 
@@ -404,17 +405,14 @@ fn oversold_product_is_told_by_its_stock() {
     let explanation = tell(&Orders, history, &[]);
     assert_eq!(
         explanation.headline(),
-        "n1 sold 1 more of p than there were: n0 and n1 took orders for it."
+        "n1 oversold product p by 1: n0 and n1 took orders for it."
     );
     let texts: Vec<&str> = explanation
         .events
         .iter()
         .map(|event| &*event.text)
         .collect();
-    assert!(
-        texts[2].ends_with("2 of p: 1 more than there were."),
-        "{texts:?}"
-    );
+    assert!(texts[2].ends_with("2 of p: oversold by 1."), "{texts:?}");
 }
 
 #[test]
@@ -531,7 +529,7 @@ fn lost_update_is_told_by_the_two_reads_of_the_same_value() {
     let explanation = tell(&GCounter, history, &log);
     assert_eq!(
         explanation.headline(),
-        "n2 counts 1 in the end instead of 4: n0 and n1 both read 0 from seq-kv, and n1 wrote 1 over the 3 of n0."
+        "n2 returned a final value of 1 instead of 4: n0 and n1 both read 0 from seq-kv, n0 wrote 3, and n1 overwrote that with 1."
     );
 }
 
@@ -549,7 +547,7 @@ fn lists_in_different_orders_are_no_cycle() {
     let explanation = tell(&TxnListAppend, history, &[]);
     assert_eq!(
         explanation.headline(),
-        "n0 has the list of key 1 as 1 2, and n1 as 2 1."
+        "n0 returned [1 2] for key 1, but n1 returned [2 1]."
     );
     assert!(matches!(explanation.picture, Picture::Timeline(_)));
     let log = [
@@ -577,6 +575,6 @@ fn partition_is_not_blamed_without_messages() {
     let explanation = tell(&Orders, history, &[]);
     assert_eq!(
         explanation.headline(),
-        "n1 sold 1 more of p than there were: n0 and n1 took orders for it."
+        "n1 oversold product p by 1: n0 and n1 took orders for it."
     );
 }

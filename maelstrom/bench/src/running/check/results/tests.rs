@@ -42,8 +42,11 @@ fn the_worst_verdict_is_the_verdict() {
     assert_eq!(invalid.workload().verdict(), Verdict::Unknown);
     assert_eq!(invalid.verdict(), Verdict::Invalid);
     let text = invalid.explanation().unwrap();
-    assert!(text.starts_with("workload: no element is stable"), "{text}");
-    assert!(text.contains("\nstats: no add ended ok"), "{text}");
+    assert!(
+        text.starts_with("workload: no value became stable"),
+        "{text}"
+    );
+    assert!(text.contains("\nstats: no add succeeded"), "{text}");
 
     let mut attached = check(ECHO, Echo);
     assert_eq!(attached.verdict(), Verdict::Valid);
@@ -74,7 +77,7 @@ fn failed_statistics_are_distinguished_from_the_model() {
         text.ends_with("workload: valid; its checker found no anomaly"),
         "{text}"
     );
-    assert!(text.contains("stats: no cas ended ok"), "{text}");
+    assert!(text.contains("stats: no cas succeeded"), "{text}");
 }
 
 #[test]

@@ -81,7 +81,10 @@ fn every_page_names_its_workload_and_lists_anomalies() {
     for workload in built_in() {
         let (name, page) = (workload.name(), workload.protocol());
         assert!(page.starts_with(&format!("# {name}\n")), "{name}");
-        assert!(page.contains("| anomaly | meaning |"), "{name}");
+        assert!(
+            page.contains("| anomaly | meaning |") || page.contains("`eddy anomalies`"),
+            "{name}"
+        );
     }
 }
 

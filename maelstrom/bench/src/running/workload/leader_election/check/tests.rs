@@ -124,7 +124,7 @@ fn final_answers_must_agree() {
         analysis
             .explanation()
             .unwrap()
-            .contains("n1 named no leader")
+            .contains("n1 reported no leader")
     );
 }
 

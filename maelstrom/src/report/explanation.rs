@@ -4,7 +4,7 @@
 //! Without scripts the page has the picture and all sentences; with them the arrow keys walk through both.
 
 use eddy_bench::drawing::{Layout, draw};
-use eddy_bench::story::{Event, Record, Story};
+use eddy_bench::explanation::{Event, Explanation, Record};
 use maud::{Markup, PreEscaped, html};
 
 use super::links::Links;
@@ -18,8 +18,8 @@ pub(super) const MODULES: [Module; 3] = files! {
     "assets/story": "story.js" "walk.js" "export.js";
 };
 
-/// Returns the sentence of a story as the heading of a page.
-pub(super) fn heading(story: &Story) -> Markup {
+/// Returns the sentence of an explanation as the heading of a page.
+pub(super) fn heading(story: &Explanation) -> Markup {
     html! {
         h1.claim {
             @match &story.cause {
@@ -31,8 +31,8 @@ pub(super) fn heading(story: &Story) -> Markup {
     }
 }
 
-/// Returns the picture of a story with its events.
-pub(super) fn figure(story: &Story, links: &Links<'_>) -> Markup {
+/// Returns the picture of an explanation with its events.
+pub(super) fn figure(story: &Explanation, links: &Links<'_>) -> Markup {
     html! {
         style id="story-style" { (PreEscaped(STYLE)) }
         figure.story id="story" data-name=(story.anomaly) {
@@ -55,13 +55,13 @@ pub(super) fn figure(story: &Story, links: &Links<'_>) -> Markup {
     }
 }
 
-/// Returns the picture of a further story, without controls.
-pub(super) fn pictures(story: &Story) -> Markup {
+/// Returns the picture of a further explanation, without controls.
+pub(super) fn pictures(story: &Explanation) -> Markup {
     html! { div.story { (drawings(story)) } }
 }
 
 /// Returns the picture for wide and for narrow screens, of which the page shows one.
-fn drawings(story: &Story) -> Markup {
+fn drawings(story: &Explanation) -> Markup {
     let drawn = |layout| PreEscaped(draw(story, layout));
     html! {
         div.wide { (drawn(Layout::Wide)) }
