@@ -22,6 +22,10 @@ impl Supervisor {
         match *self {}
     }
 
+    pub fn divert_temporary_files(&self, _: &Path) {
+        match *self {}
+    }
+
     pub fn start(&self, _: Command, _: u64, _: Duration) -> Result<Guest, Error> {
         match *self {}
     }
@@ -67,6 +71,10 @@ impl Guest {
     }
 
     pub fn refused_calls(&self) -> Vec<&'static str> {
+        match *self {}
+    }
+
+    pub fn has_created_real_files(&self) -> bool {
         match *self {}
     }
 

@@ -108,6 +108,15 @@ impl Supervisor {
         self.0.mount(directory, name)
     }
 
+    /// Keeps the temporary files that guests create in `/tmp` in `directory`, which should be mounted.
+    /// Their names come from the seed, so a replay would collide with the files of the run before it.
+    ///
+    /// This is for programs that ignore `TMPDIR`, as Java does. It applies to a new name that is
+    /// created as by `mkstemp` or `mkdtemp`. Other files in `/tmp` stay real.
+    pub fn divert_temporary_files(&self, directory: &Path) {
+        self.0.divert_temporary_files(directory);
+    }
+
     /// Starts a program at the virtual time `now`, stopped before its first instruction.
     ///
     /// The standard streams of `command` are replaced by pipes. Its arguments and environment are
@@ -186,6 +195,12 @@ impl Guest {
     /// simulated. Runtimes fall back from these calls, but they may explain why a guest exited.
     pub fn refused_calls(&self) -> Vec<&'static str> {
         self.0.refused_calls()
+    }
+
+    /// Returns whether the guest has created a file or a directory outside the mounted directories.
+    /// A later run may find that file, and behave differently.
+    pub fn has_created_real_files(&self) -> bool {
+        self.0.has_created_real_files()
     }
 
     /// Returns how often the guest has stopped for the supervisor. Stops dominate its run time.

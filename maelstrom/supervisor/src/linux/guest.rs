@@ -58,6 +58,7 @@ pub struct Guest {
     /// The number of consecutive runs that ended in a suspension.
     pub(super) suspensions: u32,
     pub(super) has_listened: bool,
+    pub(super) has_created_real_files: bool,
     /// The ports to which the guest believes that its sockets are bound.
     pub(super) ports: BTreeMap<Inode, u16>,
     pub(super) exit_status: Option<ExitStatus>,
@@ -93,6 +94,7 @@ impl Guest {
             next_timeout: None,
             suspensions: 0,
             has_listened: false,
+            has_created_real_files: false,
             ports: BTreeMap::new(),
             exit_status: None,
             refused: BTreeSet::new(),
@@ -181,6 +183,10 @@ impl Guest {
 
     pub fn refused_calls(&self) -> Vec<&'static str> {
         self.refused.iter().copied().collect()
+    }
+
+    pub fn has_created_real_files(&self) -> bool {
+        self.has_created_real_files
     }
 
     pub fn stops(&self) -> u64 {

@@ -64,6 +64,10 @@ impl Supervisor {
             .map_err(failed("read a directory"))
     }
 
+    pub fn divert_temporary_files(&self, directory: &Path) {
+        self.0.mounts.borrow_mut().temporary = Some(directory.to_owned());
+    }
+
     pub fn start(&self, command: Command, seed: u64, now: Duration) -> Result<Guest, Error> {
         Guest::start(Rc::clone(&self.0), command, seed, now)
     }

@@ -1,7 +1,7 @@
 //! The directories that guests see under a fixed name, and the virtual times of the files in them.
 
-use std::collections::BTreeMap;
-use std::ffi::OsStr;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ffi::{OsStr, OsString};
 use std::fs::{self, Metadata};
 use std::io;
 use std::os::unix::ffi::OsStrExt;
@@ -12,6 +12,8 @@ use std::time::Duration;
 use rustix::fs::Stat;
 
 use crate::WALL_CLOCK_ORIGIN;
+
+const TMP: &str = "/tmp";
 
 /// Identifies a file, whatever its names are.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -66,6 +68,9 @@ struct Mount {
 #[derive(Default)]
 pub struct Mounts {
     mounts: Vec<Mount>,
+    /// The directory for temporary files that guests create in `/tmp`, and the names of those files.
+    pub temporary: Option<PathBuf>,
+    diverted: BTreeSet<OsString>,
     /// Every file in the mounted directories. An entry outlives its file, until a guest creates
     /// another file with the same inode.
     files: BTreeMap<Inode, Times>,
@@ -93,8 +98,22 @@ impl Mounts {
         Ok(())
     }
 
-    /// Translates a guest's path, if it is in a mounted directory.
+    /// Diverts a temporary file that a guest is about to create, if it is a new name in `/tmp`.
+    pub fn divert(&mut self, path: &Path) {
+        if path.parent() == Some(Path::new(TMP)) && path.symlink_metadata().is_err() {
+            self.diverted.extend(path.file_name().map(OsStr::to_owned));
+        }
+    }
+
+    /// Translates a guest's path, if it is in a mounted directory or diverted.
     pub fn real_path(&self, path: &Path) -> Option<PathBuf> {
+        let name = path
+            .strip_prefix(TMP)
+            .ok()
+            .and_then(|rest| rest.iter().next());
+        if name.is_some_and(|name| self.diverted.contains(name)) {
+            return replace_prefix(path, Path::new(TMP), self.temporary.as_ref()?);
+        }
         self.mounts
             .iter()
             .find_map(|mount| replace_prefix(path, &mount.shown, &mount.real))
@@ -129,16 +148,15 @@ impl Mounts {
         self.files.contains_key(&Inode::from(&directory))
     }
 
-    /// Records that a file was created at `path`.
-    pub fn note_creation(&mut self, path: &Path, now: Duration) {
-        let Ok(file) = path.symlink_metadata() else {
-            return;
-        };
-        if self.note_entry(path, now) {
-            self.files.insert(Inode::from(&file), Times::all(now));
-        } else {
+    /// Records that a file was created at `path`. Returns whether it is in a mounted directory.
+    pub fn note_creation(&mut self, path: &Path, now: Duration) -> bool {
+        let is_mounted = self.note_entry(path, now);
+        if let Ok(file) = path.symlink_metadata() {
             self.files.remove(&Inode::from(&file));
+            self.files
+                .extend(is_mounted.then(|| (Inode::from(&file), Times::all(now))));
         }
+        is_mounted
     }
 }
 

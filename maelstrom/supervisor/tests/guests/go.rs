@@ -55,7 +55,8 @@ fn reading_os_stdin_takes_less_than_half_the_stops_of_a_blocking_read() {
     let Some(program) = program() else { return };
     let polled = stops_per_line(case(program, "stdin"));
     let wrapped = stops_per_line(shell(&format!("exec {program:?} stdin")));
-    assert!(polled < 2.5, "{polled}");
+    // On aarch64, Go 1.19 does not find the vDSO, and stops for each read of the clock.
+    assert!(polled < 2.0 || cfg!(target_arch = "aarch64"), "{polled}");
     assert!(wrapped > 2.0 * polled, "{wrapped}, {polled}");
 }
 

@@ -1,9 +1,10 @@
 //! A guest depends on nothing hidden, and does not disturb real files or other guests.
 
 use std::fs;
+use std::path::Path;
 use std::time::{Duration, UNIX_EPOCH};
 
-use eddy_supervisor::WALL_CLOCK_ORIGIN;
+use eddy_supervisor::{Supervisor, WALL_CLOCK_ORIGIN};
 
 use crate::{Directory, case, finish, mounted_output, output, shell, start};
 
@@ -42,6 +43,34 @@ fn mounted_directory_has_one_name_and_one_order() {
         mounted_output(shell(script), &Directory::new(), 0),
         "/mounted\n/mounted/a\nc e b d a\n"
     );
+}
+
+#[test]
+fn temporary_names_in_tmp_replay_and_leave_nothing() {
+    let script =
+        "f=$(mktemp -p /tmp); d=$(mktemp -d -p /tmp); echo $f $d > $f; cp $f $d/copy; cat $d/copy";
+    let [first, replay] = [1, 1].map(|seed| mounted_output(shell(script), &Directory::new(), seed));
+    assert_eq!(first, replay);
+    let left = first
+        .split_whitespace()
+        .map(|path| Path::new(path).exists());
+    assert_eq!(Vec::from_iter(left), [false; 2]);
+}
+
+#[test]
+fn only_a_new_file_outside_the_mounts_is_reported() {
+    let (mounted, outside) = (Directory::new(), Directory::new());
+    let creates_real_files = |directory: &Path| {
+        let supervisor = Supervisor::new().unwrap();
+        supervisor.mount(&mounted.0, Path::new("/mounted")).unwrap();
+        let command = shell(&format!("echo > {directory:?}/file"));
+        let mut guest = supervisor.start(command, 0, Duration::ZERO).unwrap();
+        finish(&mut guest).unwrap();
+        guest.has_created_real_files()
+    };
+    assert!(!creates_real_files(Path::new("/mounted")));
+    assert!(creates_real_files(&outside.0));
+    assert!(!creates_real_files(&outside.0));
 }
 
 #[test]

@@ -140,6 +140,7 @@ fn mounted_output(command: Command, directory: &Directory, seed: u64) -> String 
     supervisor
         .mount(&directory.0, Path::new("/mounted"))
         .unwrap();
+    supervisor.divert_temporary_files(&directory.0);
     output_of(supervisor.start(command, seed, Duration::ZERO).unwrap())
 }
 

@@ -67,7 +67,7 @@ impl Guest {
         match existing {
             _ if result < 0 => {}
             Some(file) => mounts.note_write(Inode::from(&file), now),
-            None => mounts.note_creation(&path, now),
+            None => self.has_created_real_files |= !mounts.note_creation(&path, now),
         }
         Ok(Outcome::returning(result))
     }
@@ -98,7 +98,12 @@ impl Guest {
 
     /// Handles `fstat`, `fstatat` and `statx`.
     pub(super) fn stat(&mut self, id: Id, call: Sysno) -> Handled {
-        let arguments = self.translate(id, call)?.arguments;
+        let translated = self.translate(id, call)?;
+        // Interpreters look at hundreds of files when they start, and this saves a stop for each.
+        if !translated.is_changed && translated.path(1).is_some_and(Path::is_absolute) {
+            return Ok(Outcome::PROCEED);
+        }
+        let arguments = translated.arguments;
         let result = self.perform(id, call, &arguments)?;
         if result != 0 {
             return Ok(Outcome::returning(result));

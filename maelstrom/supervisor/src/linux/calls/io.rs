@@ -69,7 +69,10 @@ impl Guest {
             return Ok(Outcome::Yield(Resume::Return(bytes.len() as i64)));
         }
         match file.file_type() {
-            FileType::Socket if is_internet(&file)? => return Err(Abort::Errno(libc::ENETUNREACH)),
+            // Such a socket cannot be connected, so only a call with an address could send.
+            FileType::Socket if !is_plain && is_internet(&file)? => {
+                return Err(Abort::Errno(libc::ENETUNREACH));
+            }
             FileType::Fifo | FileType::Socket => {}
             _ => return Ok(self.note_write(&file)),
         }

@@ -93,6 +93,12 @@ impl Guest {
         };
         for (slot, index) in path_indices(call).iter().copied().enumerate() {
             let path = read_path(tracee, arguments[index]);
+            if let Some(path) = path
+                .as_ref()
+                .filter(|_| creates_temporary_file(call, arguments))
+            {
+                self.shared.mounts.borrow_mut().divert(path);
+            }
             let real = path.as_deref().and_then(|path| self.real_path(path));
             if let Some(real) = &real {
                 translated.arguments[index] = self.pass_path(slot, real)?;
@@ -167,7 +173,7 @@ impl Guest {
             match call {
                 _ if result != 0 => {}
                 Sysno::mkdirat | Sysno::mknodat | Sysno::symlinkat => {
-                    mounts.note_creation(&path, now);
+                    self.has_created_real_files |= !mounts.note_creation(&path, now);
                 }
                 Sysno::truncate => mounts.note_write(Inode::from(&path.metadata()?), now),
                 _ => drop(mounts.note_entry(&path, now)),
@@ -209,6 +215,16 @@ impl Guest {
         bytes.truncate(capacity);
         tracee.write(buffer, &bytes)?;
         Ok(Outcome::returning(bytes.len() as i64))
+    }
+}
+
+/// Returns whether a call creates a file as `mkstemp` does, or a directory as `mkdtemp` does.
+fn creates_temporary_file(call: Sysno, arguments: [u64; 6]) -> bool {
+    const EXCLUSIVE: i32 = libc::O_CREAT | libc::O_EXCL;
+    match call {
+        Sysno::openat => arguments[2] as i32 & EXCLUSIVE == EXCLUSIVE,
+        Sysno::mkdirat => arguments[2] as u32 == libc::S_IRWXU,
+        _ => false,
     }
 }
 

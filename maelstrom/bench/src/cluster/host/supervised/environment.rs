@@ -50,6 +50,7 @@ impl Machine {
         let supervisor = Supervisor::new().map_err(|error| CannotSimulate::here(&error))?;
         supervisor.mount(&data, Path::new(DATA))?;
         supervisor.mount(&temporary, Path::new(TEMPORARY))?;
+        supervisor.divert_temporary_files(&temporary);
         Ok(Machine {
             supervisor,
             _scratch: scratch,

@@ -76,7 +76,7 @@ impl SupervisedHost {
     /// [`ProcessHost::new`](super::ProcessHost::new) puts them; without `log_dir` there are no log files, and
     /// the data directories are temporary.
     ///
-    /// The first host for a command starts the program once without a message, so that its caches are full.
+    /// The first host for a command starts the program without a message, so that it fills its caches.
     ///
     /// # Errors
     ///

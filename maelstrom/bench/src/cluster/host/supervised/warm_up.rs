@@ -16,21 +16,39 @@ use crate::host::{Command, Interrupted, Interrupts};
 /// The virtual time in which a program has to read its input. A node has as long to answer `init`.
 const MAX_START: Duration = Duration::from_secs(10);
 
+/// The most starts. A start that creates a file is followed by another, because `uv run` fills its cache in two steps.
+/// A program that creates a file each time gains nothing from more.
+const MAX_STARTS: usize = 3;
+
 /// The programs that this process has started, with their arguments.
 static STARTED: Mutex<BTreeSet<(PathBuf, Vec<String>)>> = Mutex::new(BTreeSet::new());
 
-/// Runs a program until it reads its input, unless this process has done so before. It receives no message, and its
-/// output is discarded. If it fails, the run itself will fail too, and report why.
+/// Starts a program until its caches are full, unless this process has done so before. The program receives no message,
+/// and its output is discarded. If it fails, the run itself will fail too, and report why.
 pub(super) fn warm_up(command: &Command, file_name: &str, interrupts: &Interrupts) -> Result<()> {
     // Runs on other threads wait until the caches are full.
     let mut started = STARTED.lock().unwrap_or_else(PoisonError::into_inner);
     if !started.insert((command.program.clone(), command.arguments.clone())) {
         return Ok(());
     }
+    for _ in 0..MAX_STARTS {
+        if !start_creates_files(command, file_name, interrupts)? {
+            break;
+        }
+    }
+    Ok(())
+}
+
+/// Runs a program until it reads its input. Returns whether it created a file that outlasts the run.
+fn start_creates_files(
+    command: &Command,
+    file_name: &str,
+    interrupts: &Interrupts,
+) -> Result<bool> {
     let machine = Machine::new(None, &[file_name.to_owned()])?;
     let node = caching_command(command, file_name);
     let Ok(mut guest) = machine.supervisor.start(node, 0, Duration::ZERO) else {
-        return Ok(());
+        return Ok(false);
     };
     guest.write_stdin(b" ");
     while let Some(now) = guest.next_wake().filter(|now| *now < MAX_START) {
@@ -43,5 +61,5 @@ pub(super) fn warm_up(command: &Command, file_name: &str, interrupts: &Interrupt
         guest.take_stdout();
         guest.take_stderr();
     }
-    Ok(())
+    Ok(guest.has_created_real_files())
 }
