@@ -21,7 +21,16 @@ pub fn first_differing_message(first: &[u8], replay: &[u8]) -> Result<Option<Str
     if first == replay {
         return Ok(None);
     }
-    let tables = [MessageTable::read(first)?, MessageTable::read(replay)?];
+    let mut tables = [MessageTable::read(first)?, MessageTable::read(replay)?];
+    // Times count from the end of the set-up, or from the first message if the run aborted before that.
+    if let [Some(start), Some(replay_start)] = tables
+        .each_ref()
+        .map(|table| Some(table.rows.first()?.sent_us))
+    {
+        for row in &mut tables[1].rows {
+            row.sent_us += start - replay_start;
+        }
+    }
     let count = tables[0].rows.len().max(tables[1].rows.len());
     let differing = (0..count)
         .map(|index| (index, tables.each_ref().map(|table| Sent::at(table, index))))
@@ -104,6 +113,15 @@ mod tests {
              first run: 0.001000 s  n0 → n1 {\"id\":1}\n  \
              replay:    0.001000 s  n0 → n1 {\"id\":2}"
         );
+    }
+
+    #[test]
+    fn run_that_aborts_during_init_differs_only_where_it_ends() {
+        let replay = b"[-8600,0,\"n0\",\"n1\",null,{}]\n[-7600,1,\"n0\",\"n1\",null,{}]\n";
+        let text = first_differing_message(&log(&["{}"]), replay)
+            .unwrap()
+            .unwrap();
+        assert!(text.starts_with("message 2 is the first"), "{text}");
     }
 
     #[test]
