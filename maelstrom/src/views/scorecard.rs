@@ -14,8 +14,7 @@ use crate::table::{Table, wrapped};
 /// The greatest length of a program's name in the text table, with which it fits 100 columns.
 const PROGRAM_CHARS_MAX: usize = 21;
 
-const METHOD: &str =
-    "Each metric is that of the worst run. The results of the Glomers solution are simulated.";
+const METHOD: &str = "Each metric is that of the worst run. Ours are those of the hardened solutions, in simulation.";
 
 /// The scorecard.
 pub struct Card {
