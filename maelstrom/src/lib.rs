@@ -78,6 +78,7 @@ mod exit;
 mod harness;
 mod http;
 mod live;
+mod programs;
 mod report;
 mod results;
 mod run;

@@ -64,23 +64,23 @@ struct Starter {
 impl Language {
     /// Returns the starter for a directory, or why there is none.
     fn starter(self, options: &NewOptions) -> Result<Starter, String> {
-        let ([(file, text)], build) = match self {
+        let (files, build): (&[(&str, &str)], _) = match self {
             Language::Rust => {
                 let source = Source::find(options.glomers.as_deref())?;
                 return Ok(rust::starter(&options.directory, &source));
             }
-            Language::Python => (files! { "../../starters/python": "node.py"; }, None),
-            Language::Javascript => (files! { "../../starters/javascript": "node.js"; }, None),
+            Language::Python => (&files! { "../../starters/python": "node.py"; }, None),
+            Language::Javascript => (&files! { "../../starters/javascript": "node.js"; }, None),
             Language::Go => (
-                files! { "../../starters/go": "node.go"; },
-                Some("go build -o node node.go"),
+                &files! { "../../starters/go": "node.go" "go.mod"; },
+                Some("go build -o node"),
             ),
             Language::Java => (
-                files! { "../../starters/java": "Node.java"; },
+                &files! { "../../starters/java": "Node.java"; },
                 Some(JAVA_BUILD),
             ),
             Language::Cpp => (
-                files! { "../../starters/cpp": "node.cpp"; },
+                &files! { "../../starters/cpp": "node.cpp"; },
                 Some("c++ -std=c++17 -O2 -pthread -o node node.cpp"),
             ),
         };
@@ -88,9 +88,12 @@ impl Language {
             return Err("--glomers is only for nodes in Rust".to_owned());
         }
         Ok(Starter {
-            files: vec![(file, text.to_owned())],
+            files: files
+                .iter()
+                .map(|&(file, text)| (file, text.to_owned()))
+                .collect(),
             build,
-            run: format!("./{}", build.map_or(file, |_| "node")),
+            run: format!("./{}", build.map_or(files[0].0, |_| "node")),
             later: &[],
         })
     }
@@ -112,7 +115,7 @@ pub(super) fn run(options: &NewOptions) -> Result<u8> {
         fs::write(&file, text).with_context(|| file.display().to_string())?;
         print(&format!("wrote {}", file.display()));
     }
-    if options.lang != Language::Rust {
+    if starter.build.is_none() {
         make_executable(&directory.join(starter.files[0].0))?;
     }
     print(&next_steps(directory, &starter));

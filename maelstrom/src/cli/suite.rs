@@ -14,6 +14,7 @@ use crate::Workbench;
 use crate::exit::{EXIT_CRASH, exit_code};
 use crate::harness::{Harness, Request, Storage, Task};
 use crate::history::read_text;
+use crate::programs::expand_home;
 use crate::results::Bench;
 use crate::suite::{GoalUse, Suite, directory_of_eddy};
 use crate::views::{json, junit, suites};
@@ -217,7 +218,7 @@ fn tasks(options: &SuiteOptions, workbench: &Workbench) -> Result<Vec<Task>> {
         let program = options
             .bin
             .clone()
-            .unwrap_or_else(|| directory.join(&suite.bin));
+            .unwrap_or_else(|| directory.join(expand_home(suite.bin.clone())));
         Ok(Task {
             storage,
             ..Task::new(suite, &program, workbench)?

@@ -19,8 +19,6 @@ const METHOD: &str = "Each metric is that of the worst run. Ours are those of th
 /// The scorecard.
 pub struct Card {
     pub lines: Vec<Line>,
-    /// What the reader should know about the programs.
-    pub notes: Vec<String>,
 }
 
 /// A challenge on the scorecard.
@@ -191,7 +189,6 @@ impl Card {
         notes.extend(SuiteResult::load_caveat(
             self.lines.iter().filter_map(Line::result),
         ));
-        notes.extend(self.notes.iter().cloned());
         notes.push(self.summary());
         format!("{}\n{}", table.to_text(), wrapped(&notes.join("\n"), ""))
     }

@@ -50,7 +50,7 @@ const LANGUAGES: [Language; 5] = [
         name: "go",
         tools: &["go"],
         file: "node.go",
-        build: "go build -o node node.go",
+        build: "go build -o node",
         program: "node",
         forward: [
             "\tswitch request[\"type\"]",

@@ -151,7 +151,6 @@ impl Challenge {
         };
         let card = Card {
             lines: self.suites.iter().zip(results).map(line).collect(),
-            notes: Vec::new(),
         };
         if output == Output::Json {
             return print(&format!("{:#}", card.to_json()));

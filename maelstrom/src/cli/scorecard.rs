@@ -1,10 +1,8 @@
 //! `eddy scorecard`: challenges 1 to 6c on a directory of programs.
 
-mod programs;
-
 use std::path::PathBuf;
 
-use anyhow::{Result, bail};
+use anyhow::Result;
 use clap::Args;
 use eddy_bench::stderr::say;
 
@@ -14,14 +12,14 @@ use super::usage;
 use crate::Workbench;
 use crate::exit::exit_code;
 use crate::harness::{Harness, Request, Task};
+use crate::programs::{Program, Programs};
 use crate::results::Bench;
 use crate::suite::Suite;
 use crate::views::scorecard::{Attempt, Card, Line};
-use programs::{Program, Programs, fly_name};
 
 const EXAMPLES: &str = "\
-Programs are found by Fly.io's names (maelstrom-echo, maelstrom-unique-ids, maelstrom-broadcast,
-maelstrom-counter, maelstrom-kafka, maelstrom-txn), by the names of the workloads, or in scorecard.toml:
+Run it in the root of your repository, after your usual build. Programs are found by their paths, such as
+maelstrom-echo, target/debug/unique_ids or 3b-broadcast/main. To choose them yourself, write a scorecard.toml:
 
   broadcast = \"bin/gossip\"
   3e = \"python3 gossip.py --interval 500\"
@@ -36,7 +34,7 @@ Exit codes: 0 every attempted challenge is solved, 1 one is not, 254 bad argumen
 #[derive(Args)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct ScorecardOptions {
-    /// The directory of your programs
+    /// Your repository, or the directory of your programs
     #[arg(value_name = "DIR", default_value = ".")]
     directory: PathBuf,
 
@@ -75,14 +73,6 @@ pub(super) fn run(options: &ScorecardOptions, workbench: &Workbench) -> Result<u
     say(&harness.announcement);
     let results = harness.run()?;
     let code = exit_code(&results);
-    let mut missing: Vec<String> = challenges
-        .iter()
-        .filter(|(_, program)| program.is_none())
-        .map(|(suite, _)| fly_name(suite))
-        .collect();
-    missing.dedup();
-    let notes =
-        (!missing.is_empty()).then(|| format!("Programs not found: {}.", missing.join(", ")));
     let mut results = results.into_iter();
     let line = |(suite, program): (Suite, Option<Program>)| Line {
         suite,
@@ -93,7 +83,6 @@ pub(super) fn run(options: &ScorecardOptions, workbench: &Workbench) -> Result<u
     };
     let card = Card {
         lines: challenges.into_iter().map(line).collect(),
-        notes: Vec::from_iter(notes),
     };
     print(&if options.json {
         format!("{:#}", card.to_json())
@@ -126,7 +115,7 @@ fn tasks(
         .collect()
 }
 
-/// Returns the selected challenges, each with its program if it has one.
+/// Returns the selected challenges, each with its program if it has one, and reports the executables that are not used.
 fn challenges(options: &ScorecardOptions) -> Result<Vec<(Suite, Option<Program>)>> {
     let mut suites = Suite::official();
     let programs = Programs::open(&options.directory, options.file.as_deref(), &suites)?;
@@ -137,20 +126,9 @@ fn challenges(options: &ScorecardOptions) -> Result<Vec<(Suite, Option<Program>)
         }
         suites.retain(|suite| selected.iter().any(|other| other.name == suite.name));
     }
-    let found = suites
-        .iter()
-        .map(|suite| programs.find(suite))
-        .collect::<Result<Vec<_>>>()?;
-    if found.iter().all(Option::is_none) {
-        let mut names: Vec<String> = suites.iter().map(fly_name).collect();
-        names.dedup();
-        bail!(
-            "there is no program for any challenge in {}: expected executables such as {}, or a {} that names \
-             them (see --help)",
-            options.directory.display(),
-            names.join(", "),
-            programs::FILE
-        );
+    let selection = programs.select(&suites)?;
+    if !selection.notes.is_empty() {
+        say(&selection.notes);
     }
-    Ok(suites.into_iter().zip(found).collect())
+    Ok(suites.into_iter().zip(selection.programs).collect())
 }
