@@ -131,7 +131,8 @@ fn collect_files(directory: &Path, depth: usize, files: &mut Vec<PathBuf>) {
 
 fn is_searched(directory: &Path) -> bool {
     // Maelstrom's release comes with solutions of its own, and Cargo keeps build scripts in `build`.
-    let is_maelstrom = directory.join("lib/maelstrom.jar").exists();
+    let is_maelstrom =
+        directory.join("demo/ruby").is_dir() || directory.join("lib/maelstrom.jar").exists();
     let is_cargo_internal =
         directory.ends_with("build") && directory.with_file_name(".fingerprint").exists();
     let is_ignored = IGNORED_DIRECTORIES
