@@ -168,18 +168,20 @@ impl Programs {
         let mut challenge = suite.challenge.as_deref()?.chars();
         let wanted_number = u8::try_from(challenge.next()?.to_digit(10)?).ok()?;
         let wanted_part = challenge.next();
-        match candidate.purpose {
-            Purpose::Challenge { number, part } if number == wanted_number => match part {
-                None => Some(Fit::Challenge),
-                Some(_) if part == wanted_part => Some(Fit::Part),
-                Some(later) => (part > wanted_part).then_some(Fit::LaterPart(later)),
-            },
-            _ => {
-                let implemented = self.answers.get(&candidate.path)?.as_ref().ok()?;
-                implemented
-                    .contains(&wanted_number)
-                    .then_some(Fit::Answered)
+        let (part, otherwise) = match (candidate.purpose, self.answers.get(&candidate.path)) {
+            (Purpose::Challenge { number, part }, _) if number == wanted_number => {
+                (part, Fit::Challenge)
             }
+            (_, Some(Ok(implemented))) if implemented.contains(&wanted_number) => (
+                names::named_part(Path::new(&candidate.name), wanted_number),
+                Fit::Answered,
+            ),
+            _ => return None,
+        };
+        match part {
+            None => Some(otherwise),
+            Some(_) if part == wanted_part => Some(Fit::Part),
+            Some(later) => (part > wanted_part).then_some(Fit::LaterPart(later)),
         }
     }
 

@@ -41,31 +41,47 @@ pub(super) enum Purpose {
     Unknown,
 }
 
-/// Returns what a relative path says. A workload's name counts more than a number, and a file's name more than those
-/// of its directories.
+/// Returns what a relative path says. A workload's name counts more than a number. A path that names two workloads,
+/// such as `kafka/target/debug/echo`, says nothing.
 pub(super) fn purpose(path: &Path) -> Purpose {
-    let names: Vec<Vec<String>> = path
+    let names = names(path);
+    let is_named = |words: &&Vec<String>| {
+        is_other_workload(words) || words.iter().any(|word| workload(word).is_some())
+    };
+    if names
         .iter()
+        .find(is_named)
+        .is_some_and(|words| is_other_workload(words))
+    {
+        return Purpose::OtherWorkload;
+    }
+    let mut workloads: Vec<u8> = names
+        .iter()
+        .filter_map(|words| words.iter().find_map(|word| workload(word)))
+        .collect();
+    workloads.dedup();
+    let number = match workloads[..] {
+        [] => names.iter().find_map(|words| challenge_number(words)),
+        [number] => Some(number),
+        _ => None,
+    };
+    number.map_or(Purpose::Unknown, |number| Purpose::Challenge {
+        number,
+        part: named_part(path, number),
+    })
+}
+
+/// Returns the part of a challenge that a path names.
+pub(super) fn named_part(path: &Path, number: u8) -> Option<char> {
+    names(path).iter().find_map(|words| part(number, words))
+}
+
+/// Returns the words of a file's name, and then those of each directory above it.
+fn names(path: &Path) -> Vec<Vec<String>> {
+    path.iter()
         .rev()
         .map(|name| words(&name.to_string_lossy()))
-        .collect();
-    let mut number = None;
-    for words in &names {
-        if is_other_workload(words) {
-            return Purpose::OtherWorkload;
-        }
-        number = words.iter().find_map(|word| workload(word));
-        if number.is_some() {
-            break;
-        }
-    }
-    match number.or_else(|| names.iter().find_map(|words| challenge_number(words))) {
-        Some(number) => Purpose::Challenge {
-            number,
-            part: names.iter().find_map(|words| part(number, words)),
-        },
-        None => Purpose::Unknown,
-    }
+        .collect()
 }
 
 /// Splits a file's name into lowercase words and numbers: `ch3aFaultTolerant.py` gives `ch 3 a fault tolerant`.
@@ -169,6 +185,7 @@ mod tests {
             ("target/x86_64-unknown-linux-gnu/release/txn", "6"),
             ("challenge_4_pn_counter/main", "other"),
             ("txn-list-append", "other"),
+            ("kafka-b/target/debug/echo", "unknown"),
             ("v2/python3-node", "unknown"),
             ("target/release/gossip-glomers", "unknown"),
         ] {

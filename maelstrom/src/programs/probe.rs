@@ -1,4 +1,4 @@
-//! Asks a program which challenges it implements, by sending it one request of each.
+//! Asks a program which challenges it implements, by sending it the first requests of each.
 
 use std::io::{BufRead, BufReader, Write};
 use std::os::unix::process::CommandExt;
@@ -19,33 +19,25 @@ const START_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long a program may take to react to a request. Only a program that ignores the request takes this long.
 const REPLY_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Returns whether a file mentions Maelstrom's protocol. No other file is run to find out what it is.
+/// Returns whether a file mentions Maelstrom's protocol, or starts a Java program, which may. No other file is run to find out what it is.
 pub(super) fn mentions_protocol(file: &Path) -> bool {
     let bytes = fs::read(file).unwrap_or_default();
     let text = String::from_utf8_lossy(&bytes);
-    ["in_reply_to", "init_ok", "node_ids"]
+    ["in_reply_to", "init_ok", "node_ids", "exec java "]
         .iter()
         .any(|word| text.contains(word))
 }
 
-/// Returns the numbers of the challenges whose first request the program handles.
+/// Returns the numbers of the challenges that the program implements.
 ///
 /// # Errors
 ///
 /// The program cannot be started.
 pub(super) fn implemented_challenges(program: &Path) -> Result<Vec<u8>> {
-    let requests = [
-        json!({"type": "echo", "echo": "hello"}),
-        json!({"type": "generate"}),
-        json!({"type": "broadcast", "message": 1}),
-        json!({"type": "add", "delta": 1}),
-        json!({"type": "send", "key": "1", "msg": 1}),
-        json!({"type": "txn", "txn": [["w", 1, 1]]}),
-    ];
-    // Many programs exit on a request that they do not know, so each request gets a process of its own.
+    // Many programs exit on a request that they do not know, so each challenge gets a process of its own.
     let outcomes = thread::scope(|scope| {
-        requests
-            .map(|request| scope.spawn(move || handles(program, request)))
+        questions()
+            .map(|question| scope.spawn(move || answers(program, question)))
             .map(|probe| probe.join().expect("a probe does not panic"))
     });
     let mut implemented = Vec::new();
@@ -57,38 +49,77 @@ pub(super) fn implemented_challenges(program: &Path) -> Result<Vec<u8>> {
     Ok(implemented)
 }
 
-/// Returns whether a one-node cluster acknowledges the request, or turns to a service to handle it.
-fn handles(program: &Path, request: Value) -> Result<bool> {
-    let mut node = Node::start(program)?;
-    node.send(
-        1,
-        json!({"type": "init", "node_id": "n0", "node_ids": ["n0"]}),
-    );
-    let is_ready = node
-        .receive(START_TIMEOUT, |message| message["body"]["in_reply_to"] == 1)
-        .is_some();
-    if !is_ready {
-        return Ok(false);
-    }
-    let kind = request["type"].as_str().unwrap_or_default().to_owned();
-    if kind == "broadcast" {
-        node.send(2, json!({"type": "topology", "topology": {"n0": []}}));
-        node.receive(REPLY_TIMEOUT, |message| message["body"]["in_reply_to"] == 2);
-    }
-    // A node that polls a service on a timer would otherwise seem to implement every challenge.
-    let services: &[&str] = match &*kind {
-        "add" => &["seq-kv"],
-        "send" => &["lin-kv"],
-        _ => &[],
+/// The requests that show whether a program implements a challenge.
+struct Question {
+    requests: Vec<Value>,
+    /// The field that the reply to the last request must have.
+    field: &'static str,
+    /// The service that a solution may call before it replies. Such a call counts as an answer.
+    service: Option<&'static str>,
+}
+
+/// Returns the questions for challenges 1 to 6.
+fn questions() -> [Question; 6] {
+    let question = |field, service, requests| Question {
+        requests,
+        field,
+        service,
     };
-    node.send(3, request);
-    let reaction = node.receive(REPLY_TIMEOUT, |message| {
-        message["body"]["in_reply_to"] == 3
-            || services.iter().any(|service| message["dest"] == *service)
-    });
-    Ok(reaction.is_some_and(|message| {
-        message["dest"] != "c1" || message["body"]["type"] == format!("{kind}_ok")
-    }))
+    let topology = json!({"type": "topology", "topology": {"n0": []}});
+    let read = || json!({"type": "read"});
+    [
+        question("echo", None, vec![json!({"type": "echo", "echo": "hello"})]),
+        question("id", None, vec![json!({"type": "generate"})]),
+        question(
+            "messages",
+            None,
+            vec![topology, json!({"type": "broadcast", "message": 1}), read()],
+        ),
+        question(
+            "value",
+            Some("seq-kv"),
+            vec![json!({"type": "add", "delta": 1}), read()],
+        ),
+        question(
+            "offset",
+            Some("lin-kv"),
+            vec![json!({"type": "send", "key": "1", "msg": 1})],
+        ),
+        question(
+            "txn",
+            None,
+            vec![json!({"type": "txn", "txn": [["w", 1, 1]]})],
+        ),
+    ]
+}
+
+/// Returns whether a one-node cluster of the program answers a question.
+fn answers(program: &Path, question: Question) -> Result<bool> {
+    let mut node = Node::start(program)?;
+    let init = json!({"type": "init", "node_id": "n0", "node_ids": ["n0"]});
+    let mut reply = Value::Null;
+    for (msg_id, request) in (1..).zip([init].into_iter().chain(question.requests)) {
+        let acknowledgement = format!("{}_ok", request["type"].as_str().unwrap_or_default());
+        node.send(msg_id, request);
+        let timeout = if msg_id == 1 {
+            START_TIMEOUT
+        } else {
+            REPLY_TIMEOUT
+        };
+        let is_service_call = |message: &Value| {
+            question
+                .service
+                .is_some_and(|service| message["dest"] == service)
+        };
+        match node.receive(timeout, |message| {
+            message["body"]["in_reply_to"] == msg_id || is_service_call(message)
+        }) {
+            Some(message) if is_service_call(&message) => return Ok(true),
+            Some(message) if message["body"]["type"] == acknowledgement => reply = message,
+            _ => return Ok(false),
+        }
+    }
+    Ok(reply["body"].get(question.field).is_some())
 }
 
 /// A running program, which is killed with its children when this is dropped.

@@ -11,10 +11,12 @@ const COMPILED: &str = "\x7fELF";
 const NODE: &str = r#"#!/bin/sh
 # exec is what marks a shell script as a node.
 exec 2>/dev/null
+id=0
 while read -r line; do
-    for step in init:1 topology:2 echo:3 broadcast:3; do
-        case $line in *"\"type\":\"${step%:*}\""*)
-            echo "{\"dest\":\"c1\",\"body\":{\"type\":\"${step%:*}_ok\",\"in_reply_to\":${step#*:}}}"
+    id=$((id + 1))
+    for type in init topology echo broadcast read; do
+        case $line in *"\"type\":\"$type\""*)
+            echo "{\"body\":{\"type\":\"${type}_ok\",\"in_reply_to\":$id,\"echo\":1,\"messages\":[]}}"
             continue 2
         esac
     done

@@ -127,16 +127,16 @@ fn node_without_retries_solves_3b_but_not_3c() {
         return;
     }
     let place = workplace();
-    let card = eddy(&place, "scorecard --only 2,3b,3c --seeds 1 --json", 1);
+    let card = eddy(&place, "scorecard --only 3b,3c,4 --seeds 1 --json", 1);
     let card: Json = serde_json::from_str(&card).unwrap();
     let rows = card["challenges"].as_array().unwrap();
     let statuses: Vec<&Json> = rows.iter().map(|row| &row["status"]).collect();
     assert_eq!(
         statuses,
-        ["not attempted", "solved", "not solved"],
+        ["solved", "not solved", "not attempted"],
         "{card:#}"
     );
-    assert!(rows[1]["metrics"]["msgs/op"]["ours"].as_f64().unwrap() > 0.0);
+    assert!(rows[0]["metrics"]["msgs/op"]["ours"].as_f64().unwrap() > 0.0);
     assert!(!place.path().join("store").exists());
 }
 
@@ -247,7 +247,7 @@ fn scorecard_and_ranking_apply_the_limits_on_maelstrom() {
 fn bad_arguments_are_refused_with_what_was_expected() {
     let place = workplace();
     for (arguments, expected) in [
-        ("scorecard --only 4", "maelstrom-counter"),
+        ("scorecard --only 4", "there is no program"),
         ("scorecard maelstrom-broadcast", "is not a directory"),
         ("scorecard --only 7", "there is no suite 7"),
         ("rank echo", "expected one of broadcast-3d"),
