@@ -57,7 +57,8 @@ pub fn reference_run<M: IntoNode + 'static>(
     }
     let mut simulation = Simulation::new(seed)
         .nodes(settings.nodes.len(), make)
-        .latency(spec.latency);
+        .latency(spec.latency)
+        .check_convergence();
     for name in spec.options.faults() {
         let fault = spec.faults.find(&name).expect("the test has its faults");
         simulation = simulation.nemesis(fault.schedule(spec.options.nemesis_interval));
