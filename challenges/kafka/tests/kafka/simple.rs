@@ -68,6 +68,14 @@ fn random_faults_other_than_crashes_and_duplicates_lose_no_message() {
         .without(&[FaultKind::Kill, FaultKind::Duplication]);
     swarm.for_each(3, |drawn| {
         let simulation = drawn.simulation().nodes(drawn.nodes, node);
-        simulation.run(drawn.load()).assert_valid();
+        let run = simulation.check_convergence().run(drawn.load());
+        run.assert_valid();
+        assert!(
+            !run.warnings()
+                .iter()
+                .any(|warning| warning.kind.disproves_solution()),
+            "{:?}",
+            run.warnings()
+        );
     });
 }
