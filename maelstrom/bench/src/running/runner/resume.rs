@@ -195,6 +195,7 @@ impl Run<'_> {
             self.repeat_fault(fault)?;
         }
         self.repeat_until(end, &mut answers)?;
+        self.await_late_answers(&mut answers)?;
         self.take_over(past, on_the_way)?;
         let differences = answers.differences(&self.plan.settings.nodes);
         if differences.is_empty() {
@@ -204,6 +205,24 @@ impl Run<'_> {
         }
         for difference in differences {
             self.observer.warning(&difference);
+        }
+        Ok(())
+    }
+
+    /// Waits briefly for recorded replies that the nodes have not sent yet, so that a slow node is not reported as a
+    /// different one.
+    fn await_late_answers(&mut self, answers: &mut Answers) -> Result<()> {
+        /// On a busy machine, a process can wait this long for a core.
+        const TIMEOUT: Duration = Duration::from_secs(2);
+        const POLL_INTERVAL: Duration = Duration::from_millis(10);
+        let deadline = self.host.now() + TIMEOUT;
+        while self.host.now() < deadline
+            && answers
+                .then
+                .keys()
+                .any(|key| !answers.now.contains_key(key))
+        {
+            self.repeat_until(self.host.now() + POLL_INTERVAL, answers)?;
         }
         Ok(())
     }
