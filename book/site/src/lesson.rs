@@ -271,7 +271,7 @@ impl<'a, 't> Writer<'a, 't> {
         let mut words = info.split_whitespace();
         let markup = match words.next() {
             Some("rust") => self.rust_block(words.next(), code),
-            Some("json") => html! { pre { code { (highlight::json(code)) } } },
+            Some("json") => html! { pre { code { (rows(code, highlight::json)) } } },
             Some("console") => self.output_block(code),
             _ => html! { pre { code { (code) } } },
         };
@@ -281,7 +281,7 @@ impl<'a, 't> Writer<'a, 't> {
     fn rust_block(&mut self, file: Option<&str>, code: &str) -> Markup {
         html! {
             figure.code {
-                pre { code { (highlight::rust(code)) } }
+                pre { code { (rows(code, highlight::rust)) } }
                 @if let Some((place, address)) = self.around.place(file, code) {
                     figcaption { a href={ (address) "#L" (place.line) } { (place.file.display()) ", line " (place.line) } }
                 }
@@ -295,9 +295,19 @@ impl<'a, 't> Writer<'a, 't> {
         let command = self.command(prompt.trim_start_matches("$ "), true);
         html! {
             figure.code {
-                pre.output { samp { (code) } }
+                pre.output { samp { (rows(code, |line| html! { (line) })) } }
                 @if let Some(command) = command { figcaption { (command) } }
             }
+        }
+    }
+}
+
+/// Renders each line as a row that wraps below its own indentation. The text column is narrower than the code.
+fn rows(code: &str, render: impl Fn(&str) -> Markup) -> Markup {
+    html! {
+        @for line in code.split_inclusive('\n') {
+            @let indentation = line.len() - line.trim_start_matches(' ').len();
+            span.code-row style={ "--indentation:" (indentation) } { (render(line)) }
         }
     }
 }
@@ -364,7 +374,7 @@ mod tests {
         for part in [
             r#"<span class="keyword">fn</span> f"#,
             r#"{&quot;a&quot;: <span class="text">&quot;b&quot;</span>}"#,
-            "Verdict: invalid\n</samp></pre><figcaption><button",
+            "Verdict: invalid\n</span></samp></pre><figcaption><button",
         ] {
             assert!(html.contains(part), "{html}");
         }
