@@ -12,6 +12,7 @@ use eddy::check;
 use eddy::edn::Value as Edn;
 use eddy::history::{self, History, Kind, Operation, Process};
 use eddy::internal::{self, RunSummary};
+use eddy::simulation::{Warning, WarningKind};
 use eddy::workload::{self, Settings};
 use rig::{Reports, count, gossip, parse, unpack};
 use serde_json::Value as Json;
@@ -137,6 +138,35 @@ fn unwritable_report_is_a_warning_and_leaves_the_verdict() {
     assert_eq!(results.verdict(), verdict);
     let perf = results.attached("perf").unwrap();
     assert!(perf.to_string().contains("latency-raw.svg"), "{perf}");
+}
+
+#[test]
+fn valid_run_is_not_green_if_a_warning_proves_a_bug() {
+    let run = gossip(20.0);
+    let page = |kind| {
+        let directory = tempfile::tempdir().unwrap();
+        let summary = RunSummary {
+            workload: "broadcast",
+            description: "",
+            command: None,
+            history: run.history(),
+            journal: None,
+            failure: None,
+            warnings: &[Warning {
+                kind,
+                node: None,
+                count: 1,
+                first: "the example".to_owned(),
+            }],
+        };
+        internal::write(directory.path(), &summary, Some(&mut run.results().clone()));
+        let page = fs::read_to_string(directory.path().join("index.html")).unwrap();
+        assert!(page.contains("the example"), "{page}");
+        page
+    };
+    let is_green = |kind| page(kind).contains("class=\"verdict valid\"");
+    assert!(!is_green(WarningKind::TwoLeaders));
+    assert!(is_green(WarningKind::LateReply));
 }
 
 #[test]

@@ -231,7 +231,7 @@ mod tests {
                 r#"{"at":1,"do":"cut","groups":[["n0"],["n0"]]}"#,
                 "in two groups",
             ),
-            (r#"{"at":1,"do":"traffic","rate":-1}"#, "from 0 on"),
+            (r#"{"at":1,"do":"traffic","rate":-1}"#, "non-negative"),
             (r#"{"at":1,"do":"pace","pace":2}"#, "from 0 to 1"),
             (
                 r#"{"at":1,"do":"drop","message":{"from":"n0","to":"c1","nth":1}}"#,
