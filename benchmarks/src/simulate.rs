@@ -16,6 +16,10 @@ const CHALLENGE_3C: &str =
     "-w broadcast --node-count 5 --time-limit 20 --rate 10 --nemesis partition";
 const CHALLENGE_3D: &str = "-w broadcast --node-count 25 --time-limit 20 --rate 100 --latency 100";
 
+/// Five Raft nodes with partitions, at six times Maelstrom's default rate.
+const RAFT: &str =
+    "-w lin-kv --node-count 5 --concurrency 2n --time-limit 20 --rate 30 --nemesis partition";
+
 const REPLAYS: usize = 20;
 
 /// A test of one node.
@@ -61,10 +65,24 @@ pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
         ..go_3c
     };
 
+    let raft_script = sources.join("raft.py");
+    let python_raft = Test {
+        node: &python,
+        options: RAFT,
+        arguments: &[&raft_script.to_string_lossy()],
+    };
+
     compare_speed(table, "3c, Go", go_3c, rounds, 100.0)?;
     let (real, simulated) = compare_speed(table, "3d, Go", go_3d, rounds, 10.0)?;
     compare_metrics(table, &real, &simulated)?;
     compare_speed(table, "3c, Python", python_3c, rounds, 20.0)?;
+    compare_speed(
+        table,
+        "Raft, Python with asyncio",
+        python_raft,
+        rounds,
+        10.0,
+    )?;
 
     let seeds = go_3c.run("--simulate --seeds 100")?.seconds;
     table.row("100 seeds of 3c, Go", "s", &[seeds], Target::AtMost(15.0));
