@@ -116,7 +116,7 @@ pub(crate) fn can_simulate() -> bool {
     let has_python = Command::new("python3").arg("--version").output().is_ok();
     let is_possible = has_python && eddy_bench::host::SupervisedHost::check_available().is_ok();
     if !is_possible {
-        eddy_bench::skip::skipped("python3, or ptrace on x86-64 Linux");
+        eddy_bench::skip::skipped("python3, or ptrace on Linux");
     }
     is_possible
 }

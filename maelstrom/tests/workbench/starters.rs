@@ -120,7 +120,7 @@ fn assert_passes(language: &Language, directory: &Path, workload: &str) {
 /// Simulates the same seed twice, with requests that overlap inside the node.
 fn assert_replays(language: &Language, directory: &Path) {
     if SupervisedHost::check_available().is_err() {
-        return eddy_bench::skip::skipped("ptrace on x86-64 Linux");
+        return eddy_bench::skip::skipped("ptrace on Linux");
     }
     let messages = || {
         assert_runs(

@@ -240,7 +240,7 @@ int main(int count, char **arguments) {
     CASE("chatter") chatter();
     CASE("exec") spawn(execute_later, NULL), pthread_exit(NULL);
     CASE("crash") spawn(execute_later, NULL), abort();
-    CASE("flood") for (;;) puts("a line of output that is printed over and over");
+    CASE("flood") for (;;) printf("%999s\n", "over and over");
     CASE("spin") for (;;) {}
     CASE("crawl") for (puts("started"), fflush(stdout);; usleep(1)) for (volatile int i = 0; i < 1000000; i++) {}
     CASE("unsupported") syscall(SYS_msgget, 0, 0);
