@@ -246,7 +246,7 @@ mod tests {
             Some(0.0)
         );
         for (mistake, expected) in [
-            (("max = 5", "maximum = 5"), "there is no figure maximum"),
+            (("max = 5", "maximum = 5"), "there is no metric maximum"),
             (("Lee'", "Lee"), "unclosed quote"),
             (("options =", "option ="), "unknown field `option`"),
             (("bin = \"node\"", ""), "missing field `bin`"),

@@ -116,7 +116,7 @@ fn order_and_consistency_are_honoured() {
     std::fs::write(eddy.path("queue.jsonl"), text).expect("it is written");
     for (options, code, says) in [
         ("", 0, "valid"),
-        ("--order file", 1, "taken out before it was put in"),
+        ("--order file", 1, "removed before it was added"),
         (
             "--order file --consistency Strong_Session_Serializable",
             0,

@@ -142,14 +142,16 @@ fn unwritable_report_is_a_warning_and_leaves_the_verdict() {
 
 #[test]
 fn valid_run_is_not_green_if_a_warning_proves_a_bug() {
-    let run = gossip(20.0);
+    let text = "0 invoke add 1\n0 ok add 1\n0 invoke read nil\n0 ok read [1]";
+    let history = eddy_judge::notation::history(text);
+    let settings = Settings::of_history(&workload::GSet);
     let page = |kind| {
         let directory = tempfile::tempdir().unwrap();
         let summary = RunSummary {
-            workload: "broadcast",
+            workload: "g-set",
             description: "",
             command: None,
-            history: run.history(),
+            history: &history,
             journal: None,
             failure: None,
             warnings: &[Warning {
@@ -159,7 +161,8 @@ fn valid_run_is_not_green_if_a_warning_proves_a_bug() {
                 first: "the example".to_owned(),
             }],
         };
-        internal::write(directory.path(), &summary, Some(&mut run.results().clone()));
+        let mut results = check::check(&history, &workload::GSet, &settings, None);
+        internal::write(directory.path(), &summary, Some(&mut results));
         let page = fs::read_to_string(directory.path().join("index.html")).unwrap();
         assert!(page.contains("the example"), "{page}");
         page
