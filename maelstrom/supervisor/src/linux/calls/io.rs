@@ -62,7 +62,7 @@ impl Guest {
         let is_plain = matches!(call, Sysno::write | Sysno::writev | Sysno::sendto)
             && (call != Sysno::sendto || arguments[4] == 0);
         if is_plain && let Some(output) = self.streams.output_of(&file) {
-            let bytes = gather(tracee, call, arguments)?;
+            let bytes = gather(tracee, &spans(tracee, call, arguments)?, 0, MAX_TRANSFER)?;
             // Earlier untraced writes are still in the pipe.
             output.drain();
             output.bytes.extend(&bytes);
@@ -77,7 +77,7 @@ impl Guest {
             _ => return Ok(self.note_write(&file)),
         }
         if is_plain && may_block(&file, call, arguments)? {
-            return self.write_in_pieces(id, file, &gather(tracee, call, arguments)?);
+            return self.write_in_pieces(id, file, &spans(tracee, call, arguments)?);
         }
         if file.poll(PollFlags::OUT)?.is_empty() {
             return self.await_file(id, call, file, PollFlags::OUT);
@@ -87,7 +87,9 @@ impl Guest {
 
     /// Performs a blocking write for the guest. It may be larger than the pipe, so the reader has
     /// to run between its pieces.
-    fn write_in_pieces(&mut self, id: Id, file: Descriptor, bytes: &[u8]) -> Handled {
+    fn write_in_pieces(&mut self, id: Id, file: Descriptor, spans: &[Span]) -> Handled {
+        let tracee = self.thread(id).tracee;
+        let total: usize = spans.iter().map(|span| span.length).sum();
         let mut written = std::mem::take(&mut self.thread(id).written);
         loop {
             let events = file.poll(PollFlags::OUT)?;
@@ -97,17 +99,16 @@ impl Guest {
                 let on_signal = (written == 0).then_some(Resume::Proceed);
                 return self.block(id, Wait::new(event, Resume::Retry).on_signal(on_signal));
             }
-            let rest = &bytes[written.min(bytes.len())..];
             let result = if events != PollFlags::OUT {
                 None
             } else if file.file_type() == FileType::Socket {
-                socket::send(file.as_fd(), rest).ok()
+                socket::send(file.as_fd(), &gather(tracee, spans, written, MAX_TRANSFER)?).ok()
             } else {
-                rustix::io::write(&file, &rest[..rest.len().min(libc::PIPE_BUF)]).ok()
+                rustix::io::write(&file, &gather(tracee, spans, written, libc::PIPE_BUF)?).ok()
             };
             match result {
-                Some(count) if count < rest.len() => written += count,
-                Some(_) => return Ok(Outcome::Yield(Resume::Return(bytes.len() as i64))),
+                Some(count) if written + count < total => written += count,
+                Some(_) => return Ok(Outcome::Yield(Resume::Return(total as i64))),
                 // The guest's own call reports the error, and raises SIGPIPE.
                 None if written == 0 => return Ok(Outcome::PROCEED),
                 None => return Ok(Outcome::returning(written as i64)),
@@ -183,13 +184,23 @@ fn spans(tracee: Tracee, call: Sysno, arguments: [u64; 6]) -> Result<Vec<Span>, 
         .collect())
 }
 
-/// Returns the bytes of a write.
-fn gather(tracee: Tracee, call: Sysno, arguments: [u64; 6]) -> Result<Vec<u8>, Abort> {
+/// Returns up to `limit` bytes of a write, after the first `skipped`.
+fn gather(
+    tracee: Tracee,
+    spans: &[Span],
+    mut skipped: usize,
+    limit: usize,
+) -> Result<Vec<u8>, Abort> {
     let mut bytes = Vec::new();
-    for span in spans(tracee, call, arguments)? {
+    for span in spans {
+        let offset = skipped.min(span.length);
+        skipped -= offset;
         let start = bytes.len();
-        bytes.resize((start + span.length).min(MAX_TRANSFER), 0);
-        tracee.read(span.address, &mut bytes[start..])?;
+        bytes.resize((start + span.length - offset).min(limit), 0);
+        tracee.read(
+            span.address.wrapping_add(offset as u64),
+            &mut bytes[start..],
+        )?;
     }
     Ok(bytes)
 }
