@@ -38,7 +38,8 @@ fn cpp_random_device_replays() {
 
 #[test]
 fn python_replays() {
-    assert_seed_decides_script("python3", &[source("threads.py").to_str().unwrap()]);
+    // Without -B, the first run could fill a cold cache for the second.
+    assert_seed_decides_script("python3", &["-B", source("threads.py").to_str().unwrap()]);
 }
 
 #[test]
