@@ -80,6 +80,28 @@ impl<'a> Records<'a> {
         })
     }
 
+    /// Describes the last kill of a node that had acknowledged an addition to a counter.
+    pub fn kill_after_an_add(&self) -> Option<String> {
+        let has_added = |node: &String, until: Duration| {
+            let mut earlier = self.history.clients().take_while(|op| op.time <= until);
+            earlier.any(|op| {
+                op.kind == Kind::Ok && op.f == "add" && amount(op) != 0 && self.node(op) == *node
+            })
+        };
+        let mut kills = self
+            .faults
+            .iter()
+            .rev()
+            .filter(|fault| fault.name == "kill");
+        kills.find_map(|kill| {
+            let node = kill.nodes.iter().find(|node| has_added(node, kill.from))?;
+            let at = kill.from.as_secs_f64();
+            Some(format!(
+                "{node} was killed at {at:.3} s, after it had acknowledged an addition"
+            ))
+        })
+    }
+
     /// Returns the last reads of a set, the latest first.
     pub fn sightings(&self, element: &Value) -> Vec<Sighting<'a>> {
         let reads = self

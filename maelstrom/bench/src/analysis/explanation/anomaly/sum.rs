@@ -6,7 +6,6 @@ use crate::explanation::Tone;
 use crate::explanation::draft::Draft;
 use crate::explanation::records::{Records, amount};
 use crate::history::{Kind, Operation};
-use crate::trace::FaultInterval;
 
 /// The most additions of a run that are all shown.
 const ADDS_MAX: usize = 4;
@@ -45,12 +44,6 @@ fn example<'a>(
             "{counted} {value} at {at:.3} s, when the additions so far could only reach {limit}"
         )
     });
-    let kill = last_kill_after_an_add(records).map(|(kill, node)| {
-        format!(
-            "{node} was killed at {:.3} s, after it had acknowledged an addition",
-            kill.from.as_secs_f64()
-        )
-    });
     let right = analysis.final_reads.iter().rev().find(|read| {
         let mut errors = analysis.errors.iter();
         errors.all(|error| error.index != read.index) && records.node(read) != records.node(wrong)
@@ -74,7 +67,7 @@ fn example<'a>(
     };
     let counts = records.who(&[wrong], ["returned", "read"]);
     Anomaly {
-        detail: detail.or(kill),
+        detail: detail.or_else(|| records.kill_after_an_add()),
         symptoms: vec![Symptom::WrongSum { read: wrong }],
         ..Anomaly::new(
             "wrong-sum",
@@ -82,26 +75,6 @@ fn example<'a>(
             draft,
         )
     }
-}
-
-/// Returns the last kill of a node that had acknowledged an addition, with that node.
-fn last_kill_after_an_add<'a>(records: &'a Records<'a>) -> Option<(&'a FaultInterval, &'a str)> {
-    let kills = records
-        .faults
-        .iter()
-        .rev()
-        .filter(|fault| fault.name == "kill");
-    kills
-        .flat_map(|kill| kill.nodes.iter().map(move |node| (kill, node.as_str())))
-        .find(|(kill, node)| {
-            let mut earlier = records
-                .history
-                .clients()
-                .take_while(|op| op.time <= kill.from);
-            earlier.any(|op| {
-                op.kind == Kind::Ok && op.f == "add" && amount(op) != 0 && records.node(op) == *node
-            })
-        })
 }
 
 /// Returns the first read before the wrong one that exceeds all additions so far, or all subtractions, with that limit.

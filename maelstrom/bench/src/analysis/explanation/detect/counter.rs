@@ -133,7 +133,10 @@ impl Count<'_> {
                 writes.clone().zip(writes.skip(1)).find_map(|(old, new)| {
                     let [from, to] =
                         [old, new].map(|write| time(table.rows[write.request].sent_us));
-                    let is_lowered = old.node == new.node && number(new)? < number(old)?;
+                    let is_lowered = old.node == new.node
+                        && number(new)? < number(old)?
+                        && self.may_hold_count(old)
+                        && self.may_hold_count(new);
                     let kill = records
                         .last_kill(&table.endpoints[new.node], from, to)
                         .filter(|_| is_lowered)?;

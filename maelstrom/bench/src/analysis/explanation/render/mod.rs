@@ -21,8 +21,16 @@ pub(super) fn explanation(
     cause: Option<&Cause>,
     evidence: Option<Evidence>,
 ) -> Explanation {
+    // These causes say that additions are missing, and a kill may be why no node sent them again.
+    let kill = matches!(
+        cause,
+        Some(Cause::AdditionsDropped { .. } | Cause::OwnAdditionsOnly { .. })
+    )
+    .then(|| anomaly.draft.records.kill_after_an_add())
+    .flatten()
+    .map_or_else(String::new, |kill| format!("; {kill}"));
     let text = cause
-        .map(|cause| tell(&mut anomaly, cause))
+        .map(|cause| tell(&mut anomaly, cause) + &kill)
         .or(anomaly.detail);
     Explanation {
         cause_name: cause.map(Cause::name),
