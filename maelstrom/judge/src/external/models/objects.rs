@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use foldhash::HashMap;
 
 use super::canonical::{Call, Parts, expectation};
+use super::judged::Judged;
 use super::operations::{Attempt, Function, Role, find};
 use super::replies::Replies;
 use super::survey::Survey;
@@ -153,7 +154,8 @@ impl<'t> Objects<'t> {
         };
         let pairing = Pairing::of(&transcript, model)?;
         let (mut notes, mut choices) = (Vec::new(), pairing.choices.clone());
-        let keys = wrapping::unwrap(&mut transcript, &pairing, options, &mut notes, &mut choices);
+        let keys = wrapping::unwrap(&mut transcript, &pairing, options, &mut notes, &mut choices)
+            .map_err(|question| Box::new(Judged::unknown(question)) as Box<dyn Analysis>)?;
         let survey = Survey::of(
             &transcript,
             &pairing,

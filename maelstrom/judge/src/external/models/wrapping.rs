@@ -4,6 +4,7 @@
 //! that is how arguments are written.
 
 use std::borrow::Cow;
+use std::collections::BTreeSet;
 
 use foldhash::HashMap;
 
@@ -11,7 +12,7 @@ use super::objects::{Pair, Pairing};
 use super::operations::Role;
 use super::{Keys, Options};
 use crate::edn::{Cell, Cells, Value};
-use crate::external::reader::{Choice, Field, Transcript};
+use crate::external::reader::{Choice, Field, Transcript, option};
 use crate::sort::Sort;
 
 /// The fields that a map of arguments may have.
@@ -35,14 +36,32 @@ enum Wrapping {
 }
 
 /// Takes arguments out of their wrapping. Returns where the keys are then, if that follows from it.
+///
+/// # Errors
+///
+/// The wrapping has a field that is not known and may hold the keys. The error asks the user about it.
 pub(super) fn unwrap(
     transcript: &mut Cow<'_, Transcript>,
     pairing: &Pairing,
     options: &Options<'_>,
     notes: &mut Vec<String>,
     choices: &mut Vec<Choice>,
-) -> Option<Keys> {
-    let (wrapping, has_keys) = find(transcript, pairing, options, notes)?;
+) -> Result<Option<Keys>, String> {
+    let Some((wrapping, has_keys)) = find(transcript, pairing, options, notes) else {
+        return Ok(None);
+    };
+    let lacks_keys =
+        !has_keys && !transcript.has(&[Field::Key]) && options.keys != Some(Keys::None);
+    if wrapping == Wrapping::Fields
+        && lacks_keys
+        && let Some(name) = possible_key(transcript, pairing)
+    {
+        return Err(format!(
+            "if the field {name:?} of the arguments is a key, say {}. If not, say {}",
+            option("field", "key", name),
+            option("field", "ignore", name)
+        ));
+    }
     let places = pairing
         .pairs(transcript)
         .map(|pair| (pair.places, pair.role));
@@ -69,7 +88,26 @@ pub(super) fn unwrap(
             }
         }
     }
-    Some(if has_keys { Keys::Value } else { Keys::None }).filter(|_| !transcript.has(&[Field::Key]))
+    let keys = if has_keys { Keys::Value } else { Keys::None };
+    Ok((!transcript.has(&[Field::Key])).then_some(keys))
+}
+
+/// Returns an unknown field that all maps of arguments have, and whose values differ and repeat, as those of a key do.
+fn possible_key<'t>(transcript: &'t Transcript, pairing: &Pairing) -> Option<&'t str> {
+    let maps: Vec<_> = pairing
+        .pairs(transcript)
+        .filter_map(|pair| map_in(pair.begun.value, &transcript.cells)?.as_map())
+        .collect();
+    maps.first()?.keys().find_map(|field| {
+        let name = field
+            .as_name()
+            .filter(|name| matches!(transcript.meaning(name), Field::Other | Field::Label))?;
+        let values: BTreeSet<&Value> = maps
+            .iter()
+            .map(|map| map.get(field))
+            .collect::<Option<_>>()?;
+        (1 < values.len() && values.len() < maps.len()).then_some(name)
+    })
 }
 
 /// The wrapping that all arguments have, and whether it holds keys.
