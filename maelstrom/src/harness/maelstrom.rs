@@ -5,10 +5,11 @@ use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, bail, ensure};
 use eddy_bench::host::{Interrupted, Interrupts};
+use eddy_bench::runner::audit_history;
 use eddy_bench::store::RunDirectory;
 
 use crate::results::{RunResult, StoredRun};
-use crate::spec::TestOptions;
+use crate::spec::{TestOptions, TestSpec};
 use crate::suite::{Suite, is_executable};
 
 /// The path at which `maelstrom/install-upstream` installs it, relative to the project's root.
@@ -120,8 +121,8 @@ impl Maelstrom {
     /// # Errors
     ///
     /// The run left no results, or the user interrupted it.
-    pub fn run(&self, program: &Path, suite: &Suite) -> Result<RunResult> {
-        let program = std::path::absolute(program)?;
+    pub fn run(&self, spec: &TestSpec, suite: &Suite) -> Result<RunResult> {
+        let program = std::path::absolute(spec.options.program())?;
         let directory = Path::new(WORKING_DIRECTORY);
         std::fs::create_dir_all(directory).with_context(|| directory.display().to_string())?;
         let latest = directory.join("store/latest");
@@ -147,7 +148,13 @@ impl Maelstrom {
             .filter(|after| Some(after) != before.as_ref());
         if let Some(run) = stored.as_deref().map(RunDirectory::open) {
             let history = run.has_history().then(|| run.history()).transpose()?;
-            if let Some(result) = StoredRun::read(&run, &history.unwrap_or_default()).result {
+            let history = history.unwrap_or_default();
+            if let Some(mut result) = StoredRun::read(&run, &history).result {
+                result.warnings.extend(audit_history(
+                    spec.workload.name(),
+                    &history,
+                    &spec.settings,
+                ));
                 return Ok(result);
             }
         }

@@ -168,9 +168,7 @@ impl Harness {
     /// Performs one run. Returns `None` if the user interrupts it.
     fn perform(&self, job: &Job, seed: Seed, is_stored: bool) -> Option<RunResult> {
         let ended = match (&self.maelstrom, job.bench) {
-            (Some(maelstrom), Bench::Maelstrom) => {
-                maelstrom.run(job.spec.options.program(), &job.suite)
-            }
+            (Some(maelstrom), Bench::Maelstrom) => maelstrom.run(&job.spec, &job.suite),
             (_, Bench::Simulated) if !is_stored => run::in_memory(&job.spec, seed),
             _ => run::stored(&job.spec, seed),
         };

@@ -18,6 +18,6 @@ pub use eddy_bench::metrics::{Figure, Metrics};
 pub use load::Load;
 pub use reference::{Reference, ReferenceRun};
 pub use run::{Ending, RunResult, first_statement};
-pub use stored::{StoredRun, stored_warnings};
+pub use stored::StoredRun;
 pub use suite::SuiteResult;
 pub use targets::{Spread, beside_limits, bound, number, shown};

@@ -1,8 +1,6 @@
 //! The results of runs in a store, of Eddy or of Maelstrom.
 
-use eddy_bench::runner::{Warning, WarningKind};
 use eddy_bench::store::{RunDirectory, RunEntry, RunRecord, RunState};
-use serde_json::Value as Json;
 
 use super::{Metrics, RunResult};
 use crate::history::History;
@@ -26,7 +24,7 @@ impl StoredRun {
         let result = match (&entry.results, &entry.state) {
             (Some(results), _) => Some(RunResult {
                 explanation: explanation.or_else(|| entry.cause.clone()),
-                warnings: warnings(&json),
+                warnings: directory.warnings(),
                 ..RunResult::checked(Metrics::read(results, history))
             }),
             (None, RunState::BrokeOff(reason)) => Some(RunResult::aborted(reason.clone())),
@@ -66,22 +64,4 @@ impl StoredRun {
             }
         }
     }
-}
-
-/// Returns the warnings of a stored run.
-pub fn stored_warnings(directory: &RunDirectory) -> Vec<Warning> {
-    warnings(&directory.results_json().unwrap_or_default())
-}
-
-fn warnings(results: &Json) -> Vec<Warning> {
-    let warning = |json: &Json| {
-        Some(Warning {
-            kind: WarningKind::from_name(json["kind"].as_str()?)?,
-            node: json["node"].as_str().map(str::to_owned),
-            count: json["count"].as_u64()?,
-            first: json["first"].as_str()?.to_owned(),
-        })
-    };
-    let listed = results["warnings"].as_array().into_iter().flatten();
-    listed.filter_map(warning).collect()
 }

@@ -16,7 +16,6 @@ use crate::Workbench;
 use crate::check::{self, Availability};
 use crate::history;
 use crate::report::{self, MESSAGES_FILE, RunDirectory, RunResults, RunSummary};
-use crate::results::stored_warnings;
 use crate::run::Summary;
 use crate::spec::Output;
 use eddy_bench::stderr::say;
@@ -114,8 +113,6 @@ pub(super) fn run(options: &AnalyzeOptions, bench: &Workbench) -> Result<u8> {
         }
     };
     let page = reports.as_ref().map(|reports| reports.file("index.html"));
-    // The history alone does not show what the run warned about.
-    let warnings = input.run.as_ref().map(stored_warnings).unwrap_or_default();
     let json = || {
         let whole = RunResults {
             results: &results,
