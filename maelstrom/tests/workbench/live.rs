@@ -178,7 +178,7 @@ fn interrupt_ends_a_cluster_in_order_and_a_crash_does_not() {
     assert_eq!(cluster.post("nodes/n0", &echo).1["echo"], 1);
     cluster.interrupt();
     let text = cluster.end();
-    assert!(text.contains("nodes that ended by themselves"), "{text}");
+    assert!(text.contains("nodes that exited"), "{text}");
     let schedule = std::fs::read_to_string(eddy.path("store/latest/schedule.jsonl")).unwrap();
     assert!(
         schedule.trim_end().ends_with(r#""do":"stop"}"#),

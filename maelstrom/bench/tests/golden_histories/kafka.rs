@@ -79,7 +79,7 @@ fn every_verdict_that_is_not_valid_explains_itself() {
                 for error in analysis.errors().keys() {
                     assert!(explanation.contains(error.name()), "{explanation}");
                 }
-                assert!(explanation.contains("op "), "{explanation}");
+                assert!(explanation.contains("operation "), "{explanation}");
             }
         }
     }
@@ -91,7 +91,7 @@ fn skipping_poll_is_explained_by_the_two_polls_around_the_gap() {
     let run = runs.find(|run| run.name == "kafka-service-two");
     assert_eq!(
         checked(&run.unwrap()).explanation().unwrap(),
-        "poll-skip (1): process 1 polled key \"7\" at offset 5 (message 6) in op 306, then at \
-         offset 8 (message 9) in op 341; offsets 6..7 (messages 7, 8) were skipped"
+        "poll-skip (1): process 1 polled key \"7\" at offset 5 (message 6) in operation 306, then at \
+         offset 8 (message 9) in operation 341; offsets 6..7 (messages 7, 8) were skipped"
     );
 }
