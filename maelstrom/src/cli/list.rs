@@ -32,9 +32,10 @@ pub(super) fn run(options: &ListOptions) -> Result<u8> {
         0 => usize::MAX,
         number => number,
     };
-    match options.json {
-        true => print(&format!("{:#}", runs_json(&options.store, number))),
-        false => print(list_runs(&options.store, number).trim_end()),
+    if options.json {
+        print(&format!("{:#}", runs_json(&options.store, number)))
+    } else {
+        print(list_runs(&options.store, number).trim_end())
     }
     Ok(0)
 }

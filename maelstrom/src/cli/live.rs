@@ -230,11 +230,12 @@ fn accept(spec: TestSpec) -> Result<TestSpec, String> {
                 .to_owned(),
         );
     }
-    match threads >= nodes {
-        true => Ok(spec),
-        false => Err(format!(
+    if threads >= nodes {
+        Ok(spec)
+    } else {
+        Err(format!(
             "a live cluster needs at least one client thread for each node: {threads} is less than {nodes}"
-        )),
+        ))
     }
 }
 

@@ -244,12 +244,13 @@ impl Run<'_> {
             Some(id) if id.as_u64() == Some(msg_id) => None,
             Some(id) if id.as_u64().is_some_and(|id| id < msg_id) => {
                 let is_late = given_up.remove(&(client, id.as_u64().unwrap_or_default()));
-                Some(match is_late {
-                    true => (
+                Some(if is_late {
+                    (
                         WarningKind::LateReply,
                         "a reply after the client's timeout".into(),
-                    ),
-                    false => (WarningKind::DuplicateReply, "a second reply".into()),
+                    )
+                } else {
+                    (WarningKind::DuplicateReply, "a second reply".into())
                 })
             }
             None | Some(Json::Null) => {

@@ -65,7 +65,7 @@ impl RunDirectory {
         )
     }
 
-    /// Returns what the nodes logged, with times. It is empty for runs of Maelstrom and of earlier versions.
+    /// Returns what the nodes logged, with times. It is empty for a run without `logs.jsonl`, such as Maelstrom's.
     ///
     /// # Errors
     ///

@@ -255,9 +255,10 @@ fn keys_in_values(functions: &[Function], seen: &[Seen], notes: &mut Vec<String>
         }
         // An entry for a whole operation has no question that would tell.
         let is_whole = seen.iter().map(|seen| seen.whole).sum::<usize>() == asked_nothing;
-        let (taken, otherwise) = match is_whole {
-            true => ("as keys with values; if there is one object", "none"),
-            false => ("as a whole; if they begin with a key", "value"),
+        let (taken, otherwise) = if is_whole {
+            ("as keys with values; if there is one object", "none")
+        } else {
+            ("as a whole; if they begin with a key", "value")
         };
         notes.push(format!(
             "values such as [1 2] were read {taken}, say --keys {otherwise}"

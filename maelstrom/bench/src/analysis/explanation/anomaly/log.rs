@@ -119,9 +119,10 @@ fn tell_one<'a>(records: &'a Records<'a>, found: &'a Contradiction) -> Option<An
     let rows = chosen.iter().zip(refused.iter().len()..);
     let rows = rows.map(|(view, event)| GridRow {
         event,
-        name: match view.is_send {
-            true => records.deed(view.operation, "sent", " to "),
-            false => records.deed(view.operation, "polled", " "),
+        name: if view.is_send {
+            records.deed(view.operation, "sent", " to ")
+        } else {
+            records.deed(view.operation, "polled", " ")
         },
         cells: columns.iter().map(|at| subject.cell(view, *at)).collect(),
     });

@@ -85,14 +85,13 @@ pub(super) fn split_brain(records: &Records<'_>, both: [&Operation; 2]) -> Optio
 
 /// Finds a kill of the node that handled the first operation, if it then decided the second one alone.
 pub(super) fn killed(records: &Records<'_>, [first, second]: [&Operation; 2]) -> Option<Cause> {
-    let node = match records.table.rows.is_empty() {
-        true => records
+    let node = if records.table.rows.is_empty() {
+        records
             .known_node(second)
-            .filter(|node| *node == records.node(first))?,
-        false => {
-            let node = decision(records, second)?.node;
-            (last_hop(records, first)?.node == node).then_some(node)?
-        }
+            .filter(|node| *node == records.node(first))?
+    } else {
+        let node = decision(records, second)?.node;
+        (last_hop(records, first)?.node == node).then_some(node)?
     };
     let kill = records.last_kill(
         &node,

@@ -165,11 +165,12 @@ fn finding(key: &Value, register: &Register<'_>, circle: &[&Value]) -> Finding {
     let mut words = format!("the versions of key {key} form a cycle, so they have no order");
     let mut operations = Vec::new();
     for (old, new, [a, b]) in steps.into_iter().skip_while(|step| step.1 != new) {
-        words += &match a == b {
-            true => format!("\noperation {a} read value {old} and then wrote value {new}"),
-            false => format!(
+        words += &if a == b {
+            format!("\noperation {a} read value {old} and then wrote value {new}")
+        } else {
+            format!(
                 "\noperation {a} ended with value {old} before operation {b} began and read value {new}"
-            ),
+            )
         };
         operations.extend([a, b]);
     }
