@@ -32,6 +32,7 @@
 #![expect(clippy::print_stderr, reason = "the harness of tests captures it")]
 
 mod control;
+mod delta_debug;
 mod difference;
 mod excerpt;
 mod explain;

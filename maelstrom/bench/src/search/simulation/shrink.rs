@@ -2,21 +2,22 @@
 //!
 //! First, only the operations and faults that show the failure are tried. Then the failing run is replayed with parts
 //! of it left out: faults, time, nodes, clients, operations,
-//! affected messages. What still fails is kept and reduced further, lists by delta debugging (Zeller
-//! and Hildebrandt, "Simplifying and isolating failure-inducing input", 2002). Everything is
-//! deterministic; the search ends when nothing smaller fails, or its budget is used up.
+//! affected messages. What still fails is kept and reduced further, lists by
+//! [delta debugging](super::delta_debug). Everything is deterministic;
+//! the search ends when nothing smaller fails, or its budget is used up.
 //!
 //! A smaller run must be the same failure. So it asks of nodes only what correct ones can do: the recovery and the
 //! final phase stay whole. And it must not fail because of a kind of fault that has no part in the original failure.
 //!
-//! The search takes any function that replays a run with a reduction. For a scenario in a test, that function is a
-//! [trial](super::trial).
+//! The search takes any function that replays a run with a reduction. For a scenario in a test, that function is
+//! a [trial](super::trial).
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 use anyhow::Result;
 
+use super::delta_debug::{Tested, delta_debug};
 use super::excerpt::Witnesses;
 use super::reduction::Reduction;
 use super::trial::{self, Observed, probe, with_reduction};
@@ -362,38 +363,30 @@ impl Search<'_> {
         }
     }
 
-    /// Reduces one list of decisions by delta debugging: first nothing is kept, then ever smaller parts
-    /// are left out.
+    /// Reduces one list of decisions. The empty list is tried first.
     fn reduce_list(
         &mut self,
         list: fn(&mut Reduction) -> &mut Kept,
         count: fn(DecisionCounts) -> u64,
     ) {
-        let mut items: Vec<u64> = match list(&mut self.best) {
+        let items: Vec<u64> = match list(&mut self.best) {
             Kept::All => (0..count(self.observed.decisions)).collect(),
             Kept::Only(indices) => indices.iter().copied().collect(),
         };
-        let attempt = |search: &mut Self, items: &[u64]| {
-            let mut candidate = search.best.clone();
-            *list(&mut candidate) = Kept::Only(items.iter().copied().collect());
-            search.try_out(candidate)
-        };
-        if items.is_empty() || attempt(self, &[]) {
-            return;
-        }
-        let mut size = items.len().div_ceil(2);
-        while size > 0 && self.left > 0 {
-            let mut start = 0;
-            while start < items.len() && self.left > 0 {
-                let end = (start + size).min(items.len());
-                let rest = [&items[..start], &items[end..]].concat();
-                if attempt(self, &rest) {
-                    items = rest;
-                } else {
-                    start = end;
-                }
+        let mut test = |items: Vec<u64>| {
+            if self.left == 0 {
+                return Tested::OutOfBudget;
             }
-            size = if size == 1 { 0 } else { size.div_ceil(2) };
+            let mut candidate = self.best.clone();
+            *list(&mut candidate) = Kept::Only(items.iter().copied().collect());
+            if self.try_out(candidate) {
+                Tested::Fails(items)
+            } else {
+                Tested::Passes
+            }
+        };
+        if !items.is_empty() && matches!(test(Vec::new()), Tested::Passes) {
+            delta_debug(items, test);
         }
     }
 }

@@ -7,6 +7,7 @@ use crate::edn::json_text;
 use crate::history::{Kind, Operation, Process};
 use crate::panics::quietly;
 use crate::service;
+use crate::simulation::delta_debug::{Tested, delta_debug};
 use crate::simulation::scenario::Scenario;
 use crate::text::shortened;
 use serde_json::Value as Json;
@@ -65,32 +66,23 @@ pub(super) fn shorten(scope: &Scope, steps: Vec<Step>, scenario: &impl Fn(&Order
     let Some(original) = perform(steps.clone()) else {
         return steps;
     };
-    let fails = |steps: Vec<Step>| {
-        let failed = perform(steps);
-        failed.filter(|failed| failed.judgement.is_like(&original.judgement))
+    // The search gets the steps in reverse, because those after the failure are the most likely to be unnecessary.
+    let reversed = |steps: Vec<Step>| -> Vec<Step> { steps.into_iter().rev().collect() };
+    let test = |steps| match perform(reversed(steps)) {
+        Some(failed) if failed.judgement.is_like(&original.judgement) => {
+            Tested::Fails(reversed(failed.steps))
+        }
+        _ => Tested::Passes,
     };
-    let mut best = original.steps.clone();
+    let mut best = reversed(original.steps.clone());
     for _ in 0..ROUNDS_MAX {
         let before = best.len();
-        let mut size = best.len().div_ceil(2);
-        while size > 0 {
-            // From the end, since what happens after the failure is not needed.
-            let mut end = best.len();
-            while end > 0 {
-                let start = end.saturating_sub(size);
-                let rest = [&best[..start], &best[end..]].concat();
-                if let Some(failed) = fails(rest) {
-                    best = failed.steps;
-                }
-                end = start.min(best.len());
-            }
-            size /= 2;
-        }
+        best = delta_debug(best, test);
         if best.len() == before {
             break;
         }
     }
-    best
+    reversed(best)
 }
 
 /// Performs a schedule. Returns how it failed, if it did.
