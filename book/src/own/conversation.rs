@@ -9,7 +9,7 @@ use eddy_bench::seed::Seed;
 use serde::Serialize;
 use serde_json::{Map, Value as Json, json};
 
-use super::elsewhere::{Elsewhere, Exchange};
+use super::remote_host::{Exchange, RemoteHost};
 use crate::answer::{Answer, answer_on, prepare, validate};
 use crate::catalog;
 use crate::network::Network;
@@ -101,7 +101,7 @@ impl Suspended {
         let (simulation, load) = prepare(&question);
         validate(&simulation, &load)?;
         let exchange = Rc::new(RefCell::new(Exchange::default()));
-        let mut host = Elsewhere::new(Rc::clone(&exchange), Seed(question.seed));
+        let mut host = RemoteHost::new(Rc::clone(&exchange), Seed(question.seed));
         let run = async move {
             let nodes = question.setting.nodes;
             let run = simulation.run_elsewhere(nodes, &mut host, load).await;

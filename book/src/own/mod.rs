@@ -4,7 +4,7 @@
 //! [`Conversation`] first returns what happens to the nodes, goes on with what they did, and has the answer in the end.
 
 mod conversation;
-mod elsewhere;
+mod remote_host;
 
 pub use conversation::Conversation;
-pub use elsewhere::{Acted, Happening, NodeEvent};
+pub use remote_host::{Acted, Happening, NodeEvent};

@@ -11,7 +11,7 @@ type Figures = [(String, f64)];
 /// Returns the figures that a suite could set targets for.
 pub(super) fn of(run: &Run) -> Vec<(String, f64)> {
     let metrics = Metrics::read(&run.results().to_edn(), run.history());
-    let figures = metrics.figures.into_iter();
+    let figures = metrics.values.into_iter();
     figures
         .map(|(figure, value)| (figure.name().to_owned(), value))
         .collect()

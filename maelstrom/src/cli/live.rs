@@ -19,7 +19,7 @@ use crate::report::RunDirectory;
 use crate::run::{Audience, Judged, judge_run};
 use crate::spec::values::{Concurrency, parse_interval};
 use crate::spec::{ENDLESS_TIME_LIMIT, TestOptions, TestSpec};
-use eddy_bench::runner::Past;
+use eddy_bench::runner::RecordedPrefix;
 
 /// The end of `eddy live --help`.
 pub(super) const EXAMPLES: &str = "\
@@ -65,7 +65,7 @@ pub(super) fn run(options: LiveOptions, bench: &Workbench) -> Result<u8> {
     if options.from.is_none() && options.test.bin.is_none() {
         return challenge::run(&options.test, port, bench).map_err(usage);
     }
-    let (options, past) = options.begin().map_err(usage)?;
+    let (options, prefix) = options.begin().map_err(usage)?;
     let options = with_fair_model(options);
     let spec = options.resolve(bench).and_then(accept).map_err(usage)?;
     if spec.options.is_simulated() {
@@ -82,7 +82,7 @@ pub(super) fn run(options: LiveOptions, bench: &Workbench) -> Result<u8> {
     let audience = Audience {
         live: &live,
         commands,
-        past,
+        prefix,
     };
     let finished = judge_run(
         &spec,
@@ -108,7 +108,7 @@ pub(super) fn run(options: LiveOptions, bench: &Workbench) -> Result<u8> {
 
 impl LiveOptions {
     /// Returns the options of the run, and its past with the command that goes on from there, if it has one.
-    fn begin(self) -> Result<(TestOptions, Option<(Past, String)>)> {
+    fn begin(self) -> Result<(TestOptions, Option<(RecordedPrefix, String)>)> {
         let (Some(from), Some(at)) = (self.from, self.at) else {
             return Ok((self.test, None));
         };
@@ -117,7 +117,7 @@ impl LiveOptions {
         let record = record.filter(|record| record.known_seed().is_some());
         let record =
             record.with_context(|| format!("{}: expected a run of Eddy", from.display()))?;
-        let past = Past::read(&run, at)?;
+        let prefix = RecordedPrefix::read(&run, at)?;
         let shape = record.latency_dist.and_then(|shape| shape.parse().ok());
         let program = record.program.first().map(PathBuf::from);
         let options = TestOptions {
@@ -143,7 +143,7 @@ impl LiveOptions {
         let (from, at) = (from.display(), at.as_secs_f64());
         let bin = options.program().display();
         let command = format!("eddy live --from {from} --at {at} --bin {bin}");
-        Ok((options, Some((past, command))))
+        Ok((options, Some((prefix, command))))
     }
 }
 

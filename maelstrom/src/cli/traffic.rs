@@ -16,7 +16,7 @@ use crate::check::Verdict;
 use crate::report::{
     MESSAGES_FILE, MessageTable, RunDirectory, RunEntry, RunRecord, RunState, read_table,
 };
-use crate::results::Figure;
+use crate::results::Metric;
 use crate::spec::{Conditions, official_tests};
 use crate::table::{aligned, wrapped};
 
@@ -114,7 +114,7 @@ fn latency_limit_ms(record: &RunRecord) -> Option<f64> {
     official_tests()
         .iter()
         .filter(|test| test.conditions == conditions)
-        .filter_map(|test| test.suite.limits.get(&Figure::Max).copied())
+        .filter_map(|test| test.suite.limits.get(&Metric::Max).copied())
         .reduce(f64::min)
 }
 

@@ -4,7 +4,7 @@ use anyhow::{Result, anyhow, bail};
 
 use super::{Request, Storage, Task, maelstrom};
 use crate::Workbench;
-use crate::results::{Bench, Figure};
+use crate::results::{Bench, Metric};
 use crate::seed::Seed;
 use crate::spec::{Seeds, TestSpec, command_line_without_seed};
 use crate::suite::{GoalUse, Suite};
@@ -61,7 +61,7 @@ impl Job {
         if !suite.limits.is_empty() {
             spec.official = spec.challenges();
         }
-        if request.limits_messages && suite.limits.contains_key(&Figure::MsgsPerOp) {
+        if request.limits_messages && suite.limits.contains_key(&Metric::MsgsPerOp) {
             spec.message_limit = Some((HOPELESS_MSGS_PER_OP * operations(&spec.settings)) as u64);
         }
         // A user's own suite, and ours beyond the challenges, measure a program rather than search for its bugs. The

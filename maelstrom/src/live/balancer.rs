@@ -40,7 +40,7 @@ impl Balancer {
 
 #[cfg(test)]
 mod tests {
-    use super::super::news::now;
+    use super::super::updates::now;
     use super::*;
 
     #[test]

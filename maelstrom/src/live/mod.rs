@@ -3,21 +3,21 @@
 //! The run is an ordinary one, which takes [commands](crate::steering) and reports what happens:
 //!
 //! ```text
-//! page, curl → server → commands → run → news → state → stream → page
-//!                                           ↘ operations → verdict so far
+//! page, curl → server → commands → run → updates → state → stream → page
+//!                                              ↘ operations → verdict so far
 //! ```
 
 mod balancer;
-mod computed;
 mod faults;
-mod figures;
 mod guard;
-mod insight;
-mod news;
+mod metrics;
 mod page;
 mod server;
+mod simulated;
 mod state;
 mod stream;
+mod tracker;
+mod updates;
 mod verdict;
 
 use std::path::{Path, PathBuf};
@@ -29,11 +29,11 @@ use std::time::Duration;
 use anyhow::Result;
 use serde_json::Value as Json;
 
-pub use computed::play;
-pub(crate) use computed::{Question, Setting, Variant, play_with, show};
-pub(crate) use news::Reporter;
+pub use simulated::play;
+pub(crate) use simulated::{Question, Setting, Variant, play_with, show};
+pub(crate) use updates::Reporter;
 
-use self::news::now;
+use self::updates::now;
 use crate::http::Server;
 use crate::steering::{Given, Person};
 use crate::workload::{AnyWorkload, Settings};
@@ -53,7 +53,7 @@ pub(crate) struct Live {
     settings: Settings,
     guard: Guard,
     commands: Sender<Given>,
-    /// The run's end of the news.
+    /// The run's end of the queue of updates.
     pub reporter: Reporter,
     /// The directory of the run, and how to wake it. Set as soon as the run has a host.
     run: OnceLock<(PathBuf, Wake)>,
@@ -136,19 +136,19 @@ impl Live {
         });
         loop {
             thread::sleep(TICK);
-            let news = self.reporter.take();
+            let updates = self.reporter.take();
             // The judge ends only if a checker panics outside of its guard.
-            if !news.operations.is_empty() {
-                let _ = operations.send(news.operations.clone());
+            if !updates.operations.is_empty() {
+                let _ = operations.send(updates.operations.clone());
             }
-            self.tell(news);
+            self.tell(updates);
         }
     }
 
     /// Brings the state up to date, and tells those who watch.
-    fn tell(&self, news: news::News) {
+    fn tell(&self, updates: updates::Updates) {
         let mut state = self.state();
-        let changes = state.take(news);
+        let changes = state.take(updates);
         if self.stream.is_wanted() {
             let part = changes.with(state.summary(now()));
             drop(state);

@@ -45,15 +45,15 @@ pub(super) fn page(live: &Live) -> String {
 }
 
 fn bar(workload: &str) -> Markup {
-    let figure = |id: &str, what: &str| html! { div { dt { (what) } dd id=(id) { "–" } } };
+    let metric = |id: &str, what: &str| html! { div { dt { (what) } dd id=(id) { "–" } } };
     html! {
         header {
             h1 { (workload) " " span.quiet { "live" } }
             dl {
-                (figure("rate", "operations/s"))
-                (figure("cost", "messages/operation"))
-                (figure("median", "ms median"))
-                (figure("slowest", "ms 99 %"))
+                (metric("rate", "operations/s"))
+                (metric("cost", "messages/operation"))
+                (metric("median", "ms median"))
+                (metric("slowest", "ms 99 %"))
             }
             a id="verdict" class="verdict running" href="#why" { "no verdict yet" }
             button id="stop" title="Heals all faults, runs the final operations and checks the history" { "End the run" }

@@ -21,8 +21,8 @@ use std::time::Duration;
 use serde_json::{Value as Json, json};
 
 use super::Live;
-use super::news::now;
 use super::page;
+use super::updates::now;
 use crate::http::{Method, Request, Response, Site};
 use crate::report::decoded;
 use crate::steering::{self, Command, Given};

@@ -1,4 +1,4 @@
-//! The state of a running cluster, as it follows from the news of the run.
+//! The state of a running cluster, as it follows from the run's updates.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -7,9 +7,9 @@ use serde_json::{Value as Json, json};
 
 use super::balancer::Balancer;
 use super::faults::{self, micros};
-use super::figures::Figures;
-use super::insight::{self, Insight};
-use super::news::News;
+use super::metrics::Metrics;
+use super::tracker::{self, Tracker};
+use super::updates::Updates;
 use crate::history::{Operation, Process};
 use crate::steering::{Command, ScheduledCommand};
 use crate::workload::{AnyWorkload, Settings};
@@ -37,9 +37,9 @@ pub(super) struct State {
     pace: f64,
     traffic: f64,
     open: BTreeMap<Process, Operation>,
-    figures: Figures,
+    metrics: Metrics,
     faults: Faults,
-    insight: Box<dyn Insight>,
+    tracker: Box<dyn Tracker>,
     /// What each node said last of its state.
     said: BTreeMap<String, Json>,
     notes: Vec<String>,
@@ -64,7 +64,7 @@ pub(super) struct Changes {
 impl State {
     pub fn new(workload: AnyWorkload, settings: Settings, now: Instant) -> State {
         State {
-            insight: insight::of(workload.name(), &settings),
+            tracker: tracker::of(workload.name(), &settings),
             traffic: workload.traffic(&settings),
             balancer: Balancer::new(settings.nodes.len()),
             workload,
@@ -74,7 +74,7 @@ impl State {
             latest: Duration::ZERO,
             pace: 1.0,
             open: BTreeMap::new(),
-            figures: Figures::default(),
+            metrics: Metrics::default(),
             faults: Faults::default(),
             said: BTreeMap::new(),
             notes: Vec::new(),
@@ -84,16 +84,16 @@ impl State {
         }
     }
 
-    /// Returns the time of the run, which goes on between its news.
+    /// Returns the time of the run, which goes on between its updates.
     pub fn now(&self, now: Instant) -> Duration {
         let (time, at) = self.clock;
         let passed = now.saturating_duration_since(at).mul_f64(self.pace);
         self.latest.max(time + passed)
     }
 
-    /// Takes news. Returns what is new for those who watch.
-    pub fn take(&mut self, news: News) -> Changes {
-        let lines = String::from_utf8_lossy(&news.messages);
+    /// Applies updates. Returns what is new for those who watch.
+    pub fn take(&mut self, updates: Updates) -> Changes {
+        let lines = String::from_utf8_lossy(&updates.messages);
         let mut changes = Changes {
             stride: 1,
             ..Changes::default()
@@ -107,10 +107,10 @@ impl State {
                 self.take_message(&event, &mut changes);
             }
         }
-        for operation in news.operations {
+        for operation in updates.operations {
             self.take_operation(operation, &mut changes);
         }
-        for ScheduledCommand { at, command } in &news.commands {
+        for ScheduledCommand { at, command } in &updates.commands {
             match command {
                 Command::Pace { pace } => self.pace = *pace,
                 Command::Traffic { rate } => self.traffic = *rate,
@@ -119,17 +119,17 @@ impl State {
             let told = json!({ "at": micros(*at), "command": command });
             changes.commands.push(told);
         }
-        self.commands.extend(news.commands);
-        for NodeState { at_us, node, state } in news.states {
+        self.commands.extend(updates.commands);
+        for NodeState { at_us, node, state } in updates.states {
             // What is said is a JSON object.
             let state: Json = serde_json::from_str(&state).unwrap_or_default();
             self.said
                 .insert(node, json!({ "at": at_us, "state": state }));
         }
-        self.notes.extend(news.notes);
+        self.notes.extend(updates.notes);
         let old = self.notes.len().saturating_sub(NOTES_MAX);
         self.notes.drain(..old);
-        self.clock = news.clock.unwrap_or(self.clock);
+        self.clock = updates.clock.unwrap_or(self.clock);
         changes
     }
 
@@ -150,7 +150,7 @@ impl State {
                     self.latest = self.latest.max(time);
                     let is_client = |end| role(end) == EndpointRole::Client;
                     if !is_client(src) && !is_client(dest) {
-                        self.figures.message(time);
+                        self.metrics.message(time);
                     }
                 }
                 // A client's request tells whose operation it is, so it is never left out.
@@ -180,11 +180,11 @@ impl State {
         changes.operations.push(self.entry(&operation, of));
         if let Some(invocation) = invocation {
             let latency = operation.time.saturating_sub(invocation.time);
-            self.figures.end(operation.time, operation.kind, latency);
-            self.insight.end(node, &invocation, &operation);
+            self.metrics.end(operation.time, operation.kind, latency);
+            self.tracker.end(node, &invocation, &operation);
         } else {
-            self.figures.begin(operation.time);
-            self.insight.begin(node, &operation.f);
+            self.metrics.begin(operation.time);
+            self.tracker.begin(node, &operation.f);
             self.open.insert(operation.process, operation);
         }
     }
@@ -227,7 +227,7 @@ impl State {
     pub fn summary(&mut self, now: Instant) -> Json {
         let now = self.now(now);
         let nodes = self.settings.nodes.iter().map(|node| {
-            let knowledge = self.insight.of_node(node);
+            let knowledge = self.tracker.of_node(node);
             let state = faults::state_of(&self.faults, node);
             let said = self.said.get(node);
             (
@@ -243,9 +243,9 @@ impl State {
             "pace": self.pace,
             "traffic": self.traffic,
             "nodes": nodes,
-            "figures": self.figures.at(now),
+            "figures": self.metrics.at(now),
             "faults": faults::to_json(&self.faults),
-            "table": self.insight.table(now),
+            "table": self.tracker.table(now),
             "verdict": self.verdict,
             "notes": self.notes,
             "is-over": self.is_over,

@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::task::{Poll, Waker};
 use std::time::{Duration, Instant};
 
-use super::news::now;
+use super::updates::now;
 use crate::http::{Bytes, Events};
 
 /// The number of parts that are kept: half a minute. A page that is slower misses some.

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use serde_json::{Value as Json, json};
 
-use super::news::now;
+use super::updates::now;
 use crate::check::{Results, Verdict, check};
 use crate::edn::Value;
 use crate::history::{History, Operation};

@@ -13,7 +13,7 @@ use serde_json::{Value as Json, json};
 use super::runs::{end_of, is_run};
 use super::{RunDirectory, RunRecord, page};
 use crate::history::History;
-use crate::results::{Assessment, Figure, Metrics, RunResult, StoredRun};
+use crate::results::{Assessment, Metric, Metrics, RunResult, StoredRun};
 use crate::spec::{Conditions, applicable_options, official_tests};
 use crate::table::{Table, aligned, wrapped};
 
@@ -44,7 +44,7 @@ pub struct Comparison {
     pub addresses: Vec<String>,
 }
 
-/// A part of a comparison, such as the figures.
+/// A part of a comparison, such as the metrics.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Section {
     /// The title.
@@ -140,7 +140,7 @@ impl Comparison {
         let sections = [
             ("runs", identity(&runs), None),
             ("options that differ", options(&runs), None),
-            ("figures", figures(&runs), None),
+            ("figures", metrics(&runs), None),
             ("latencies of ok operations (ms)", latencies(&runs), note),
         ];
         let addresses = directories.iter().map(|run| {
@@ -374,14 +374,14 @@ fn options(runs: &[Run]) -> Vec<ComparedRow> {
         .collect()
 }
 
-fn figures(runs: &[Run]) -> Vec<ComparedRow> {
+fn metrics(runs: &[Run]) -> Vec<ComparedRow> {
     let metrics = runs.iter().filter_map(Run::metrics);
-    let own = metrics.flat_map(|metrics| metrics.figures.keys());
-    let own = own.filter(|figure| matches!(figure, Figure::Workload(_)));
-    let own: BTreeSet<&Figure> = own.collect();
-    let rows = Figure::COMMON.iter().chain(own).filter_map(|figure| {
-        let value = |run: &Run| run.metrics()?.figures.get(figure).copied();
-        compared(figure.name(), runs.iter().map(value))
+    let own = metrics.flat_map(|metrics| metrics.values.keys());
+    let own = own.filter(|metric| matches!(metric, Metric::Workload(_)));
+    let own: BTreeSet<&Metric> = own.collect();
+    let rows = Metric::COMMON.iter().chain(own).filter_map(|metric| {
+        let value = |run: &Run| run.metrics()?.values.get(metric).copied();
+        compared(metric.name(), runs.iter().map(value))
     });
     let operations = |run: &Run| Some(run.history.pairs().count() as f64);
     let operations = compared("operations", runs.iter().map(operations));

@@ -1,4 +1,4 @@
-//! The first page of a run: the verdict and its reason, the figures, and links to everything else.
+//! The first page of a run: the verdict and its reason, the metrics, and links to everything else.
 
 mod unsuccessful;
 mod warnings;
@@ -9,7 +9,7 @@ use eddy_bench::trace::{latencies, rounded};
 use maud::{Markup, PreEscaped, html};
 
 use super::links::Links;
-use super::{MESSAGES_FILE, Material, RunSummary, anomalies, charts, explanation, modules, page};
+use super::{MESSAGES_FILE, RunSummary, Sources, anomalies, charts, explanation, modules, page};
 use crate::check::{Results, Verdict};
 use crate::edn::{Float, Value};
 use crate::history::History;
@@ -46,12 +46,12 @@ const FILES: [(&str, &str); 11] = [
 
 /// Returns the page of a run, beside which these files were written.
 pub(super) fn page(
-    material: &Material<'_>,
+    sources: &Sources<'_>,
     usual_plots: &[String],
     results: Option<&Results>,
     files: &[String],
 ) -> String {
-    let summary = material.summary;
+    let summary = sources.summary;
     let verdict = results
         .filter(|_| summary.failure.is_none())
         .map(Results::verdict);
@@ -69,7 +69,7 @@ pub(super) fn page(
                     span.quiet { (summary.description) }
                 }
                 (explanation::heading(story))
-                (explanation::figure(story, &material.links))
+                (explanation::figure(story, &sources.links))
                 (meaning(summary.workload, &story.anomaly))
             }
             None => {
@@ -79,24 +79,24 @@ pub(super) fn page(
         }
         (warnings::bugs(summary.warnings))
         @if let Some(command) = summary.command { pre title="The command that replays the run" { (command) } }
-        @if let Some(results) = results { (log_excerpt(results, &material.links)) }
-        (why(summary, results, &material.links))
+        @if let Some(results) = results { (log_excerpt(results, &sources.links)) }
+        (why(summary, results, &sources.links))
         @if let Some(results) = results {
             (further(results, summary.history))
         }
         (warnings::others(summary.warnings, &results.map_or_else(Vec::new, Results::remarks)))
         (unsuccessful::table(summary.history))
-        @if let Some(results) = results { (figures(results, summary.history)) }
+        @if let Some(results) = results { (metrics(results, summary.history)) }
         h2 { "Plots" }
         p.quiet { "Point at a plot for values. Click on an operation to open it in the timeline." }
-        (plots(material, usual_plots, results))
+        (plots(sources, usual_plots, results))
         (file_list(files))
         pre #tip hidden {}
         @if story.is_some() { (modules::run("story.js", &explanation::MODULES)) }
         script { (PreEscaped(include_str!("assets/plots.js"))) }
     };
     let title = format!("{} · {name} · {}", summary.workload, summary.description);
-    let nav = page::nav("index.html", material.links.has_messages());
+    let nav = page::nav("index.html", sources.links.has_messages());
     page::render(&title, STYLE, &nav, &content)
 }
 
@@ -175,9 +175,9 @@ fn further(results: &Results, history: &History) -> Markup {
 }
 
 /// Draws all plots, the workload's own first.
-fn plots(material: &Material<'_>, usual: &[String], results: Option<&Results>) -> Markup {
-    let history = material.summary.history;
-    let faults = &material.faults;
+fn plots(sources: &Sources<'_>, usual: &[String], results: Option<&Results>) -> Markup {
+    let history = sources.summary.history;
+    let faults = &sources.faults;
     let mut shown = results.map_or_else(Vec::new, |results| results.workload().charts(history));
     let title = "Latency of successful operations";
     shown.push(latencies(title, history, None, faults));
@@ -190,7 +190,7 @@ fn plots(material: &Material<'_>, usual: &[String], results: Option<&Results>) -
     }
 }
 
-fn figures(results: &Results, history: &History) -> Markup {
+fn metrics(results: &Results, history: &History) -> Markup {
     let stats = results.stats();
     let counts = stats.by_f.iter().map(|(f, counts)| (f.as_str(), counts));
     let edn = results.to_edn();

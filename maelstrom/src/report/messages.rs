@@ -3,7 +3,7 @@
 //! The page contains its data as compressed columns. Its modules in `assets/player` draw the cluster,
 //! the bar of time, and the messages over time; it needs only a browser.
 
-use eddy_bench::recording::{Material, Recording};
+use eddy_bench::recording::{Recording, Sources};
 use eddy_bench::trace::{Log, NodeState};
 use maud::{Markup, PreEscaped, html};
 
@@ -40,7 +40,7 @@ pub(crate) fn player_page(
 }
 
 /// Returns the page of a run's messages.
-pub(super) fn page(shown: &Material<'_, '_>, states: &[NodeState], log: &Log) -> String {
+pub(super) fn page(shown: &Sources<'_, '_>, states: &[NodeState], log: &Log) -> String {
     let [columns, bodies] = Recording::new(shown)
         .with_states(states)
         .with_log(log)

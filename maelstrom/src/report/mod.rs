@@ -6,7 +6,7 @@
 //!
 //! | file | what it shows |
 //! |---|---|
-//! | `index.html` | the verdict and its reason, the figures, the plots, and links to all other files |
+//! | `index.html` | the verdict and its reason, the metrics, the plots, and links to all other files |
 //! | `messages.html` | every message, over time |
 //! | `messages.svg` | the first messages, as a Lamport diagram |
 //! | `timeline.html` | the operations of each process, over time |
@@ -64,7 +64,7 @@ use crate::check::Results;
 use crate::edn::Value;
 
 /// The data from which all pages of a run are drawn.
-struct Material<'a> {
+struct Sources<'a> {
     summary: &'a RunSummary<'a>,
     faults: Vec<FaultInterval>,
     links: Links<'a>,
@@ -101,7 +101,7 @@ pub fn draw(
         .as_deref()
         .map_or_else(Vec::new, contradictions::all);
     let anomalies = results.as_deref().map(anomalous_operations);
-    let material = Material {
+    let sources = Sources {
         summary,
         faults: fault_intervals(summary.history),
         links,
@@ -121,10 +121,10 @@ pub fn draw(
         let path = directory.join(name);
         fs::write(&path, text).with_context(|| format!("{}", path.display()))
     };
-    let (history, faults, links) = (summary.history, &material.faults, &material.links);
+    let (history, faults, links) = (summary.history, &sources.faults, &sources.links);
     // The timeline, the plots and the messages of a large run take seconds each.
     let (timeline, player, plots) = thread::scope(|scope| {
-        let (workload, anomalies) = (summary.workload, &material.anomalies);
+        let (workload, anomalies) = (summary.workload, &sources.anomalies);
         let of_operations = scope.spawn(|| {
             let timeline = timeline::page(workload, history, faults, anomalies, links);
             let saved = save("timeline.html", &timeline);
@@ -135,7 +135,7 @@ pub fn draw(
             (saved, plots.map(|plot| plot(&timings, faults)))
         });
         let player = messages.map(|table| {
-            let shown = recording::Material {
+            let shown = recording::Sources {
                 workload,
                 history,
                 table,
@@ -174,7 +174,7 @@ pub fn draw(
             // Write them last, when they record all other reports.
             files.extend(["results.edn", "results.json"].map(str::to_owned));
         }
-        let page = index::page(&material, &plots, results.as_deref(), &files);
+        let page = index::page(&sources, &plots, results.as_deref(), &files);
         save("index.html", &page)
     });
     note(&mut warnings, page);

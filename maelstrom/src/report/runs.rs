@@ -8,7 +8,7 @@ use serde_json::{Value as Json, json};
 
 use super::{RunDirectory, RunEntry};
 use crate::history::History;
-use crate::results::{Figure, StoredRun, shown};
+use crate::results::{Metric, StoredRun, shown};
 use crate::table::Table;
 
 /// Returns the directories of all runs in a store, the newest first. A run has none in it, although the results of
@@ -31,7 +31,7 @@ pub fn find_runs(store: &Path) -> Vec<PathBuf> {
     runs
 }
 
-/// Returns a table of the newest `number` runs of a store: of each its verdict, its figures, who or what it is, and
+/// Returns a table of the newest `number` runs of a store: of each its verdict, its metrics, who or what it is, and
 /// in a second line why it failed.
 pub fn list_runs(store: &Path, number: usize) -> String {
     let runs = find_runs(store);
@@ -84,7 +84,7 @@ pub(super) fn end_of(run: &StoredRun) -> String {
 
 fn line(path: &Path, run: &StoredRun) -> Vec<String> {
     let entry = &run.entry;
-    let operations = entry.figure(&["stats", "count"]);
+    let operations = entry.metric(&["stats", "count"]);
     let record = entry.record.as_ref();
     let label = record.and_then(|record| record.label.clone());
     let description = record.map(|record| record.description.clone());
@@ -92,7 +92,7 @@ fn line(path: &Path, run: &StoredRun) -> Vec<String> {
         path.display().to_string(),
         end_of(run),
         operations.map_or("–".to_owned(), |count| count.to_string()),
-        shown(&Figure::Ok, entry.figure(&["availability", "ok-fraction"])),
+        shown(&Metric::Ok, entry.metric(&["availability", "ok-fraction"])),
         label.unwrap_or("–".to_owned()),
         entry.program.clone(),
         description.unwrap_or_else(|| entry.workload.clone()),

@@ -5,7 +5,7 @@ use std::slice;
 use eddy_bench::runner::WarningKind;
 
 use super::targets::missed;
-use super::{Ending, Figure, Load, RunResult};
+use super::{Ending, Load, Metric, RunResult};
 use crate::suite::Suite;
 
 /// What runs show about a program.
@@ -76,7 +76,7 @@ impl Assessment {
 /// simulated tests show that it is fast enough. For any other program, such a run is all that is known.
 pub(super) fn is_slow_only_under_load(suite: &Suite, runs: &[RunResult]) -> bool {
     let mut counts = suite.limits.clone();
-    counts.retain(|figure, _| matches!(figure, Figure::Ok | Figure::MsgsPerOp));
+    counts.retain(|metric, _| matches!(metric, Metric::Ok | Metric::MsgsPerOp));
     let is_excused = |run: &RunResult| {
         let limits = if run.load.is_some_and(Load::is_busy) {
             &counts

@@ -14,7 +14,7 @@ mod targets;
 
 pub use assessment::Assessment;
 pub use bench::Bench;
-pub use eddy_bench::metrics::{Figure, Metrics};
+pub use eddy_bench::metrics::{Metric, Metrics};
 pub use load::Load;
 pub use reference::{Reference, ReferenceRun};
 pub use run::{Ending, RunResult, first_statement};

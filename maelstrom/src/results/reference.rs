@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Bench, Figure, Metrics, RunResult, SuiteResult};
+use super::{Bench, Metric, Metrics, RunResult, SuiteResult};
 use crate::check::Verdict;
 use crate::suite::Suite;
 
@@ -90,26 +90,26 @@ impl Reference {
 impl ReferenceRun {
     /// Keeps the results of a run that the scorecard and the ranking show.
     pub(crate) fn of(run: &RunResult) -> ReferenceRun {
-        let value = |figure: Figure| {
-            let value = run.metrics()?.figures.get(&figure)?;
+        let value = |metric: Metric| {
+            let value = run.metrics()?.values.get(&metric)?;
             Some((value * 1e5).round() / 1e5)
         };
         ReferenceRun {
             seed: run.seed,
             correct: run.flaw().is_none(),
-            ok_fraction: value(Figure::Ok),
-            msgs_per_op: value(Figure::MsgsPerOp),
-            median_ms: value(Figure::Median),
-            max_ms: value(Figure::Max),
+            ok_fraction: value(Metric::Ok),
+            msgs_per_op: value(Metric::MsgsPerOp),
+            median_ms: value(Metric::Median),
+            max_ms: value(Metric::Max),
         }
     }
 
     fn to_metrics(&self) -> Metrics {
         let values = [
-            (Figure::Ok, self.ok_fraction),
-            (Figure::MsgsPerOp, self.msgs_per_op),
-            (Figure::Median, self.median_ms),
-            (Figure::Max, self.max_ms),
+            (Metric::Ok, self.ok_fraction),
+            (Metric::MsgsPerOp, self.msgs_per_op),
+            (Metric::Median, self.median_ms),
+            (Metric::Max, self.max_ms),
         ];
         Metrics {
             verdict: if self.correct {
@@ -119,9 +119,9 @@ impl ReferenceRun {
             },
             length: Duration::ZERO,
             operations: 0,
-            figures: values
+            values: values
                 .into_iter()
-                .filter_map(|(figure, value)| Some((figure, value?)))
+                .filter_map(|(metric, value)| Some((metric, value?)))
                 .collect(),
             unmeasured: BTreeSet::new(),
         }

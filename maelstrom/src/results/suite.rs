@@ -4,7 +4,7 @@ use std::slice;
 
 use super::assessment::is_slow_only_under_load;
 use super::targets::{missed, worst};
-use super::{Assessment, Bench, Figure, RunResult};
+use super::{Assessment, Bench, Metric, RunResult};
 use crate::suite::{GoalUse, Suite};
 use crate::workload::Settings;
 
@@ -71,8 +71,8 @@ impl SuiteResult {
     }
 
     /// Returns the worst value of a metric in any run.
-    pub fn worst(&self, figure: &Figure) -> Option<f64> {
-        worst(&self.runs, figure)
+    pub fn worst(&self, metric: &Metric) -> Option<f64> {
+        worst(&self.runs, metric)
     }
 
     /// Returns a sentence for each goal that a run misses, unless the goals are waived.
@@ -162,13 +162,13 @@ impl SuiteResult {
 impl SuiteResult {
     /// Creates the result of a built-in suite with a valid run for each list of metrics.
     pub fn example(suite: &str, runs: &[&[(&str, f64)]]) -> SuiteResult {
-        let run = |figures: &&[(&str, f64)]| {
+        let run = |metrics: &&[(&str, f64)]| {
             let named = |&(name, value): &(&str, f64)| (name.to_owned().try_into().unwrap(), value);
             RunResult::checked(super::Metrics {
                 verdict: crate::check::Verdict::Valid,
                 length: std::time::Duration::ZERO,
                 operations: 0,
-                figures: figures.iter().map(named).collect(),
+                values: metrics.iter().map(named).collect(),
                 unmeasured: Default::default(),
             })
         };
@@ -186,7 +186,7 @@ impl SuiteResult {
         let mut result =
             SuiteResult::example("3d", &runs.iter().map(Vec::as_slice).collect::<Vec<_>>());
         result.suite.args.clear();
-        result.suite.goals = [(Figure::Ok, 1.0), (Figure::MsgsPerOp, 1.1)].into();
+        result.suite.goals = [(Metric::Ok, 1.0), (Metric::MsgsPerOp, 1.1)].into();
         result
     }
 }
@@ -199,7 +199,7 @@ mod tests {
     #[test]
     fn misspelt_target_is_reported_with_the_metric_that_was_meant() {
         let mut result = SuiteResult::example("echo", &[&[("lost-count", 0.0)]]);
-        result.suite.goals = [(Figure::Workload("lost-cout".into()), 0.0)].into();
+        result.suite.goals = [(Metric::Workload("lost-cout".into()), 0.0)].into();
         assert_eq!(
             result.missed_goals(),
             ["the run has no metric lost-cout; did you mean lost-count?"]

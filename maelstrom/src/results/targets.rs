@@ -6,7 +6,7 @@ use eddy_bench::names::similar;
 use eddy_bench::text::rounded;
 use serde::Serialize;
 
-use super::{Figure, Metrics, RunResult};
+use super::{Metric, Metrics, RunResult};
 use crate::history::quantile;
 use crate::suite::Suite;
 
@@ -20,10 +20,10 @@ pub struct Spread {
 
 impl Spread {
     /// Returns the spread of a metric over the runs that measured it, or `None` if none did.
-    pub fn of(runs: &[RunResult], figure: &Figure) -> Option<Spread> {
+    pub fn of(runs: &[RunResult], metric: &Metric) -> Option<Spread> {
         let mut values: Vec<f64> = runs
             .iter()
-            .filter_map(|run| run.metrics()?.figures.get(figure).copied())
+            .filter_map(|run| run.metrics()?.values.get(metric).copied())
             .collect();
         values.sort_unstable_by(f64::total_cmp);
         Some(Spread {
@@ -35,9 +35,9 @@ impl Spread {
 }
 
 /// Returns the worst value of a metric in any run.
-pub(super) fn worst(runs: &[RunResult], figure: &Figure) -> Option<f64> {
-    let spread = Spread::of(runs, figure)?;
-    Some(if figure.is_least() {
+pub(super) fn worst(runs: &[RunResult], metric: &Metric) -> Option<f64> {
+    let spread = Spread::of(runs, metric)?;
+    Some(if metric.is_least() {
         spread.min
     } else {
         spread.max
@@ -49,24 +49,24 @@ pub(super) fn worst(runs: &[RunResult], figure: &Figure) -> Option<f64> {
 /// A run misses the target of a metric that it lacks, unless it reports that it had nothing to measure.
 pub(super) fn missed(
     runs: &[RunResult],
-    targets: &BTreeMap<Figure, f64>,
+    targets: &BTreeMap<Metric, f64>,
     kind: &str,
 ) -> Vec<String> {
-    let miss = |(figure, &target): (&Figure, &f64)| {
+    let miss = |(metric, &target): (&Metric, &f64)| {
         let lacking = runs.iter().filter_map(RunResult::metrics).find(|metrics| {
-            !metrics.figures.contains_key(figure) && !metrics.unmeasured.contains(figure)
+            !metrics.values.contains_key(metric) && !metrics.unmeasured.contains(metric)
         });
         if let Some(metrics) = lacking {
-            return Some(no_such_metric(figure, metrics));
+            return Some(no_such_metric(metric, metrics));
         }
-        let value = worst(runs, figure).filter(|&v| !figure.is_within(v, target))?;
-        let mut shown = number(figure, value);
+        let value = worst(runs, metric).filter(|&v| !metric.is_within(v, target))?;
+        let mut shown = number(metric, value);
         // Rounding must not make a miss look like a hit.
-        if shown.parse().is_ok_and(|v| figure.is_within(v, target)) {
+        if shown.parse().is_ok_and(|v| metric.is_within(v, target)) {
             shown = rounded(value, 7);
         }
-        let side = if figure.is_least() { "below" } else { "above" };
-        let (name, unit) = in_words(figure);
+        let side = if metric.is_least() { "below" } else { "above" };
+        let (name, unit) = in_words(metric);
         Some(format!(
             "{name} is {shown}{unit}, {side} {kind} of {target}{unit}"
         ))
@@ -75,23 +75,23 @@ pub(super) fn missed(
 }
 
 /// Returns a metric as the subject of a sentence, and its unit.
-fn in_words(figure: &Figure) -> (&str, &str) {
-    match figure {
-        Figure::Ok => ("the fraction of successful operations", ""),
-        Figure::Median => ("the median latency", " ms"),
-        Figure::P95 => ("the 95th percentile latency", " ms"),
-        Figure::P99 => ("the 99th percentile latency", " ms"),
-        Figure::Max => ("the maximum latency", " ms"),
-        Figure::Lag => ("the lag", " ms"),
-        Figure::MsgsPerOp | Figure::Workload(_) => (figure.name(), ""),
+fn in_words(metric: &Metric) -> (&str, &str) {
+    match metric {
+        Metric::Ok => ("the fraction of successful operations", ""),
+        Metric::Median => ("the median latency", " ms"),
+        Metric::P95 => ("the 95th percentile latency", " ms"),
+        Metric::P99 => ("the 99th percentile latency", " ms"),
+        Metric::Max => ("the maximum latency", " ms"),
+        Metric::Lag => ("the lag", " ms"),
+        Metric::MsgsPerOp | Metric::Workload(_) => (metric.name(), ""),
     }
 }
 
-fn no_such_metric(figure: &Figure, metrics: &Metrics) -> String {
-    let name = figure.name();
-    let similar = similar(name, metrics.figures.keys().map(Figure::name));
-    match (figure, similar.first()) {
-        (Figure::Workload(_), Some(nearest)) => {
+fn no_such_metric(metric: &Metric, metrics: &Metrics) -> String {
+    let name = metric.name();
+    let similar = similar(name, metrics.values.keys().map(Metric::name));
+    match (metric, similar.first()) {
+        (Metric::Workload(_), Some(nearest)) => {
             format!("the run has no metric {name}; did you mean {nearest}?")
         }
         _ => format!("the run has no metric {name}"),
@@ -100,29 +100,29 @@ fn no_such_metric(figure: &Figure, metrics: &Metrics) -> String {
 
 /// Returns the metrics of a run beside Fly.io's limits for a suite, or `None` if there are no limits.
 pub fn beside_limits(suite: &Suite, metrics: &Metrics) -> Option<String> {
-    let beside = |(figure, &limit): (&Figure, &f64)| {
-        let value = metrics.figures.get(figure).copied();
-        let is_met = value.is_some_and(|value| figure.is_within(value, limit));
+    let beside = |(metric, &limit): (&Metric, &f64)| {
+        let value = metrics.values.get(metric).copied();
+        let is_met = value.is_some_and(|value| metric.is_within(value, limit));
         let mark = if is_met { "✓" } else { "✗ MISSED" };
         format!(
             "{} {} {} {mark}",
-            figure.name(),
-            shown(figure, value),
-            bound(figure, limit)
+            metric.name(),
+            shown(metric, value),
+            bound(metric, limit)
         )
     };
-    let figures: Vec<String> = suite.limits.iter().map(beside).collect();
+    let metrics: Vec<String> = suite.limits.iter().map(beside).collect();
     let name = &suite.name;
-    (!figures.is_empty()).then(|| format!("official targets of {name}: {}", figures.join(", ")))
+    (!metrics.is_empty()).then(|| format!("official targets of {name}: {}", metrics.join(", ")))
 }
 
 /// Returns the value of a metric, with as many decimals as are worth reading.
-pub fn number(figure: &Figure, value: f64) -> String {
-    match figure {
+pub fn number(metric: &Metric, value: f64) -> String {
+    match metric {
         // A nearly perfect run must not look perfect.
-        Figure::Ok if value > 0.999 => rounded(value, 5),
-        Figure::Ok => rounded(value, 3),
-        Figure::MsgsPerOp if value < 1000.0 => format!("{value:.2}"),
+        Metric::Ok if value > 0.999 => rounded(value, 5),
+        Metric::Ok => rounded(value, 3),
+        Metric::MsgsPerOp if value < 1000.0 => format!("{value:.2}"),
         _ if value < 10.0 => rounded(value, 2),
         _ if value < 100.0 => rounded(value, 1),
         _ => rounded(value, 0),
@@ -130,13 +130,13 @@ pub fn number(figure: &Figure, value: f64) -> String {
 }
 
 /// Returns the value of a metric as [`number`] does, or a dash if it was not measured.
-pub fn shown(figure: &Figure, value: Option<f64>) -> String {
-    value.map_or("–".to_owned(), |value| number(figure, value))
+pub fn shown(metric: &Metric, value: Option<f64>) -> String {
+    value.map_or("–".to_owned(), |value| number(metric, value))
 }
 
 /// Returns a target, such as `≤ 30`.
-pub fn bound(figure: &Figure, target: f64) -> String {
-    let sign = if figure.is_least() { "≥" } else { "≤" };
+pub fn bound(metric: &Metric, target: f64) -> String {
+    let sign = if metric.is_least() { "≥" } else { "≤" };
     format!("{sign} {target}")
 }
 

@@ -11,7 +11,7 @@ mod replay;
 mod result;
 pub mod shrink;
 mod summary;
-mod unjudged;
+mod unchecked;
 mod warnings;
 
 pub use changed_program::variation_that_still_fails;

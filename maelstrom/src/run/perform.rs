@@ -7,7 +7,7 @@ use anyhow::Result;
 
 use super::recorder::{Recorder, SCHEDULE_FILE, note};
 use super::replay::note_replay;
-use super::{Finished, Judged, unjudged};
+use super::{Finished, Judged, unchecked};
 use crate::check::{self, Results, Verdict};
 use crate::live::Live;
 use crate::report::{self, RunDirectory, RunRecord, RunSummary};
@@ -16,7 +16,7 @@ use crate::seed::Seed;
 use crate::spec::{RunPlan, TestSpec, Verbosity, ends_all_runs, record};
 use crate::steering::Person;
 use eddy_bench::host::{self, Interrupted, Interrupts, ProcessHost, SupervisedHost};
-use eddy_bench::runner::{self, Observer, Outcome, Past, Plan};
+use eddy_bench::runner::{self, Observer, Outcome, Plan, RecordedPrefix};
 
 /// Up to this many operations per second, nodes in real time are asked to report their state. Above it, reporting would
 /// distort the latencies.
@@ -30,7 +30,7 @@ pub struct Audience<'a> {
     pub commands: Person,
     /// What happened before, and the command that goes on from there again, if the run goes on from a moment of an
     /// earlier one.
-    pub past: Option<(Past, String)>,
+    pub prefix: Option<(RecordedPrefix, String)>,
 }
 
 /// The error of a run in which a node crashed or did not start.
@@ -103,13 +103,16 @@ pub fn judge_run(
     }
     let run = RunPlan::new(&repeated, seed).map_err(anyhow::Error::msg)?;
     let mut record = record(&run, &command);
-    if let Some((_, repeat)) = audience.iter().find_map(|audience| audience.past.as_ref()) {
+    if let Some((_, repeat)) = audience
+        .iter()
+        .find_map(|audience| audience.prefix.as_ref())
+    {
         record.command = Some(repeat.clone());
     }
     let mut unwritten = Vec::new();
     note(&mut unwritten, directory.begin(&record));
     let output = spec.options.output();
-    unjudged::prepare(&interrupts, &directory, &record, true, output);
+    unchecked::prepare(&interrupts, &directory, &record, true, output);
     let reporter = audience
         .as_ref()
         .map(|audience| audience.live.reporter.clone());
@@ -155,10 +158,10 @@ pub fn judge_run(
         let _ = console.finish();
         return Err(failure);
     }
-    unjudged::prepare(&interrupts, &directory, &record, is_interrupted, output);
+    unchecked::prepare(&interrupts, &directory, &record, is_interrupted, output);
     if is_interrupted {
         // Whoever interrupts a run may kill it before it is judged.
-        unjudged::write(&directory, &record, true);
+        unchecked::write(&directory, &record, true);
     }
     console.begin_analysis(outcome.history.len());
     let results = judge(&run, &outcome, is_interrupted);
@@ -240,7 +243,7 @@ fn observe(
     if let Some(audience) = audience {
         let waker = host.waker()?;
         audience.live.attach(directory.path(), move || waker.wake());
-        plan.past = audience.past.map(|(past, _)| past);
+        plan.prefix = audience.prefix.map(|(prefix, _)| prefix);
         plan.steering = Some(Box::new(audience.commands));
     }
     Ok(runner::run(plan, &mut host, recorder))

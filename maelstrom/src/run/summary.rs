@@ -1,4 +1,4 @@
-//! The end of a run on one screen: what was run, its figures, the verdict and its cause, and where to
+//! The end of a run on one screen: what was run, its metrics, the verdict and its cause, and where to
 //! look next.
 
 use std::path::{Path, PathBuf};
@@ -110,7 +110,7 @@ impl Summary<'_> {
 
     fn lines(&self) -> Vec<String> {
         let verdict = self.results.verdict();
-        let mut lines = vec![self.run.description.to_owned(), self.figures()];
+        let mut lines = vec![self.run.description.to_owned(), self.metrics()];
         lines.extend(self.results.targets().iter().cloned());
         lines.push(verdict.name().to_uppercase());
         let tail = self.tail(verdict);
@@ -191,8 +191,8 @@ impl Summary<'_> {
         lines
     }
 
-    /// Returns the figures of the run, in one line.
-    fn figures(&self) -> String {
+    /// Returns the metrics of the run, in one line.
+    fn metrics(&self) -> String {
         let stats = &self.results.stats().overall;
         let mut text = counted(stats.total(), "operation");
         let edn = self.results.to_edn();

@@ -20,7 +20,7 @@ use anyhow::{Context, Result, bail};
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer};
 
-use eddy_bench::metrics::Figure;
+use eddy_bench::metrics::Metric;
 pub use programs::{directory_of_eddy, is_executable};
 
 /// The built-in suites.
@@ -45,10 +45,10 @@ pub struct Suite {
     pub options: Vec<String>,
     /// The limits that Fly.io sets.
     #[serde(default, rename = "fly")]
-    pub limits: BTreeMap<Figure, f64>,
+    pub limits: BTreeMap<Metric, f64>,
     /// The goals of the suite's author. In built-in suites, they are this project's goals for its final solution.
     #[serde(default, rename = "ours")]
-    pub goals: BTreeMap<Figure, f64>,
+    pub goals: BTreeMap<Metric, f64>,
     /// What missing a goal means.
     #[serde(skip)]
     pub goal_use: GoalUse,
@@ -197,17 +197,17 @@ impl Suite {
     }
 
     /// Returns the value that a metric must reach: the strictest of the targets that apply.
-    pub fn target(&self, figure: &Figure) -> Option<f64> {
+    pub fn target(&self, metric: &Metric) -> Option<f64> {
         let goal = self
             .goals
-            .get(figure)
+            .get(metric)
             .filter(|_| self.goal_use.is_enforced());
-        let targets = self.limits.get(figure).into_iter().chain(goal).copied();
-        targets.reduce(|a, b| if figure.is_within(a, b) { a } else { b })
+        let targets = self.limits.get(metric).into_iter().chain(goal).copied();
+        targets.reduce(|a, b| if metric.is_within(a, b) { a } else { b })
     }
 
     /// Returns the metrics that have a limit or a goal.
-    pub fn figures_asked(&self) -> BTreeSet<&Figure> {
+    pub fn targeted_metrics(&self) -> BTreeSet<&Metric> {
         self.limits.keys().chain(self.goals.keys()).collect()
     }
 }
@@ -242,7 +242,7 @@ mod tests {
         assert_eq!(suites[0].options, ["-w", "echo", "--label", "Ann Lee"]);
         assert_eq!(suites[0].args, ["--name", "two words"]);
         assert_eq!(
-            suites[0].target(&Figure::Workload("lost-count".into())),
+            suites[0].target(&Metric::Workload("lost-count".into())),
             Some(0.0)
         );
         for (mistake, expected) in [
@@ -285,24 +285,24 @@ mod tests {
     #[test]
     fn strictest_target_counts_unless_goals_are_waived() {
         let mut suite = Suite::named("3d").unwrap().remove(0);
-        suite.goals.insert(Figure::MsgsPerOp, 1.1);
-        assert_eq!(suite.target(&Figure::MsgsPerOp), Some(1.1));
-        assert_eq!(suite.target(&Figure::P99), None);
+        suite.goals.insert(Metric::MsgsPerOp, 1.1);
+        assert_eq!(suite.target(&Metric::MsgsPerOp), Some(1.1));
+        assert_eq!(suite.target(&Metric::P99), None);
         suite.goal_use = GoalUse::Waived;
-        assert_eq!(suite.target(&Figure::MsgsPerOp), Some(30.0));
-        assert_eq!(suite.target(&Figure::Ok), None);
+        assert_eq!(suite.target(&Metric::MsgsPerOp), Some(30.0));
+        assert_eq!(suite.target(&Metric::Ok), None);
     }
 
     #[test]
-    fn workload_figure_is_read_by_name_and_nil_is_unmeasured() {
+    fn workload_metric_is_read_by_name_and_nil_is_unmeasured() {
         let results = crate::edn::parse(
             "{:valid? true, :workload {:valid? true, :split-brain-ms 0.0, :failover-median-ms nil}}",
         );
         let history = eddy_judge::notation::history("");
         let metrics = Metrics::read(&results.unwrap(), &history);
-        let figure = |name: &str| Figure::try_from(name.to_owned()).unwrap();
-        assert_eq!(metrics.figures[&figure("split-brain-ms")], 0.0);
-        assert!(metrics.unmeasured.contains(&figure("failover-median-ms")));
-        assert!(Figure::try_from("medain".to_owned()).is_err());
+        let metric = |name: &str| Metric::try_from(name.to_owned()).unwrap();
+        assert_eq!(metrics.values[&metric("split-brain-ms")], 0.0);
+        assert!(metrics.unmeasured.contains(&metric("failover-median-ms")));
+        assert!(Metric::try_from("medain".to_owned()).is_err());
     }
 }

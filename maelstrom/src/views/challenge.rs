@@ -7,14 +7,14 @@ use eddy_bench::text::counted;
 
 use super::conditions;
 use super::scorecard::{Attempt, Line};
-use crate::results::{Assessment, Bench, Figure, RunResult, SuiteResult};
+use crate::results::{Assessment, Bench, Metric, RunResult, SuiteResult};
 use crate::simulation::WarningKind;
 use crate::spec::{TestSpec, quoted, this_program};
 use crate::suite::Suite;
 use crate::table::{Table, aligned, wrapped};
 
 /// The metrics of a test with several nodes.
-const FIGURES: [Figure; 3] = [Figure::MsgsPerOp, Figure::Median, Figure::Max];
+const METRICS: [Metric; 3] = [Metric::MsgsPerOp, Metric::Median, Metric::Max];
 
 /// The most kinds of warning that are shown.
 const WARNINGS_MAX: usize = 3;
@@ -102,8 +102,8 @@ impl Screen<'_> {
     fn metrics(&self, result: &SuiteResult) -> Option<String> {
         result.runs.iter().find_map(RunResult::metrics)?;
         let mut table = Table::new(["worst run", "yours", "Fly.io's limit", "our solution"]);
-        let figures: &[Figure] = if self.line.has_peers() { &FIGURES } else { &[] };
-        let comparisons = self.line.comparisons(figures);
+        let metrics: &[Metric] = if self.line.has_peers() { &METRICS } else { &[] };
+        let comparisons = self.line.comparisons(metrics);
         comparisons.iter().for_each(|it| table.push(it.cells()));
         (!comparisons.is_empty()).then(|| table.to_text())
     }

@@ -8,7 +8,7 @@ use eddy_bench::runner::Warning;
 use jiff::Zoned;
 use serde_json::{Value as Json, json};
 
-use crate::results::{Figure, RunResult, SuiteResult};
+use crate::results::{Metric, RunResult, SuiteResult};
 
 /// Writes the results of suites to a file, by default a new one in the store. Returns its path.
 ///
@@ -40,9 +40,9 @@ pub fn write_file(path: &Path, text: &str) -> Result<()> {
 fn of_suite(result: &SuiteResult) -> Json {
     let suite = &result.suite;
     let targets: BTreeMap<&str, f64> = suite
-        .figures_asked()
+        .targeted_metrics()
         .into_iter()
-        .filter_map(|figure| Some((figure.name(), suite.target(figure)?)))
+        .filter_map(|metric| Some((metric.name(), suite.target(metric)?)))
         .collect();
     let has_metrics = result.runs.iter().any(|run| run.metrics().is_some());
     let rate = match (&result.settings, result.low_rate()) {
@@ -75,7 +75,7 @@ pub(super) fn of_runs(runs: &[RunResult]) -> Json {
         let mut json = match run.metrics() {
             Some(metrics) => json!({
                 "valid?": metrics.verdict.to_edn().to_json(),
-                "figures": by_name(&metrics.figures),
+                "figures": by_name(&metrics.values),
             }),
             None => json!({ "valid?": null, "problem": run.explanation }),
         };
@@ -88,9 +88,9 @@ pub(super) fn of_runs(runs: &[RunResult]) -> Json {
     runs.iter().map(of_run).collect()
 }
 
-pub(super) fn by_name(values: &BTreeMap<Figure, f64>) -> BTreeMap<&str, f64> {
+pub(super) fn by_name(values: &BTreeMap<Metric, f64>) -> BTreeMap<&str, f64> {
     values
         .iter()
-        .map(|(figure, value)| (figure.name(), *value))
+        .map(|(metric, value)| (metric.name(), *value))
         .collect()
 }

@@ -4,12 +4,12 @@ use eddy_bench::drawing::frontier::{Frontier, Kind, Limit, Point, Span};
 use eddy_bench::text::{counted, shortened};
 use serde_json::{Value as Json, json};
 
-use crate::results::{Assessment, Bench, Figure, Spread, SuiteResult, bound, number};
+use crate::results::{Assessment, Bench, Metric, Spread, SuiteResult, bound, number};
 use crate::suite::Suite;
 use crate::table::{Table, wrapped};
 
 /// The metrics of the table. The chart has the first on its x axis, and a panel for each of the others.
-const FIGURES: [Figure; 3] = [Figure::MsgsPerOp, Figure::Median, Figure::Max];
+const METRICS: [Metric; 3] = [Metric::MsgsPerOp, Metric::Median, Metric::Max];
 
 /// The greatest length of a program's name, with which the table fits 100 columns.
 const NAME_CHARS_MAX: usize = 22;
@@ -33,8 +33,8 @@ pub struct Entry {
 }
 
 impl Entry {
-    fn span(&self, figure: &Figure) -> Option<Span> {
-        let Spread { min, median, max } = Spread::of(&self.result.runs, figure)?;
+    fn span(&self, metric: &Metric) -> Option<Span> {
+        let Spread { min, median, max } = Spread::of(&self.result.runs, metric)?;
         Some(Span {
             low: min,
             median,
@@ -42,11 +42,11 @@ impl Entry {
         })
     }
 
-    fn cell(&self, figure: &Figure) -> String {
-        let Some(span) = self.span(figure) else {
+    fn cell(&self, metric: &Metric) -> String {
+        let Some(span) = self.span(metric) else {
             return "–".to_owned();
         };
-        let [low, median, high] = [span.low, span.median, span.high].map(|v| number(figure, v));
+        let [low, median, high] = [span.low, span.median, span.high].map(|v| number(metric, v));
         if low == high {
             median
         } else {
@@ -104,7 +104,7 @@ impl Ranking {
     /// Returns the table, with the program that needs the most messages first.
     pub fn to_text(&self) -> String {
         let mut header = vec!["  program".to_owned()];
-        header.extend(FIGURES.iter().map(|figure| figure.name().to_owned()));
+        header.extend(METRICS.iter().map(|metric| metric.name().to_owned()));
         header.extend(
             self.suites
                 .iter()
@@ -113,7 +113,7 @@ impl Ranking {
         let mut table = Table::new(header);
         let mut entries: Vec<&Entry> = self.entries.iter().collect();
         let cost = |entry: &Entry| {
-            let span = entry.span(&Figure::MsgsPerOp);
+            let span = entry.span(&Metric::MsgsPerOp);
             span.map_or(f64::INFINITY, |span| span.median)
         };
         entries.sort_by(|a, b| cost(b).total_cmp(&cost(a)));
@@ -123,7 +123,7 @@ impl Ranking {
                 "{marker} {}",
                 shortened(&entry.name, NAME_CHARS_MAX)
             )];
-            cells.extend(FIGURES.iter().map(|figure| entry.cell(figure)));
+            cells.extend(METRICS.iter().map(|metric| entry.cell(metric)));
             cells.extend(self.suites.iter().map(|suite| {
                 let mark = match entry.assessment(suite) {
                     _ if !entry.result.is_correct() => "wrong",
@@ -136,12 +136,12 @@ impl Ranking {
             table.push(cells);
         }
         for suite in self.with_limits() {
-            let limit = |figure: &Figure| Some(bound(figure, *suite.limits.get(figure)?));
+            let limit = |metric: &Metric| Some(bound(metric, *suite.limits.get(metric)?));
             let mut cells = vec![format!("  Fly.io's limit, {}", suite.short_name())];
             cells.extend(
-                FIGURES
+                METRICS
                     .iter()
-                    .map(|figure| limit(figure).unwrap_or_default()),
+                    .map(|metric| limit(metric).unwrap_or_default()),
             );
             table.push(cells);
         }
@@ -177,7 +177,7 @@ impl Ranking {
 
     /// Returns the chart. A program without metrics has no point.
     pub fn to_svg(&self) -> String {
-        let [msgs_per_op, latencies @ ..] = &FIGURES;
+        let [msgs_per_op, latencies @ ..] = &METRICS;
         let point = |entry: &Entry| {
             Some(Point {
                 name: entry
@@ -194,7 +194,7 @@ impl Ranking {
             })
         };
         let limit = |suite: &Suite| {
-            let of = |figure: &Figure| suite.limits.get(figure).copied();
+            let of = |metric: &Metric| suite.limits.get(metric).copied();
             Some(Limit {
                 name: format!("Fly.io's limit, {}", suite.short_name()),
                 msgs_per_op: of(msgs_per_op)?,
@@ -222,8 +222,8 @@ impl Ranking {
                 "caveat": entry.result.caveat(),
                 "correct": entry.result.is_correct(),
             });
-            for figure in &FIGURES {
-                json["metrics"][figure.name()] = json!(Spread::of(&entry.result.runs, figure));
+            for metric in &METRICS {
+                json["metrics"][metric.name()] = json!(Spread::of(&entry.result.runs, metric));
             }
             for suite in &self.suites {
                 json["status"][suite.short_name()] = json!(entry.assessment(suite).name());

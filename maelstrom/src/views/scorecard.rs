@@ -7,7 +7,7 @@ use serde_json::{Value as Json, json};
 
 use super::json::of_runs;
 use super::note_assessment;
-use crate::results::{Assessment, Bench, Figure, Reference, SuiteResult, bound, shown};
+use crate::results::{Assessment, Bench, Metric, Reference, SuiteResult, bound, shown};
 use crate::suite::Suite;
 use crate::table::{Table, wrapped};
 
@@ -37,7 +37,7 @@ pub struct Attempt {
 
 /// A metric of the program beside the limit and our solution.
 pub(super) struct Comparison {
-    figure: Figure,
+    metric: Metric,
     own: Option<f64>,
     limit: Option<f64>,
     ours: Option<f64>,
@@ -45,14 +45,14 @@ pub(super) struct Comparison {
 
 impl Comparison {
     pub(super) fn cells(&self) -> [String; 4] {
-        let figure = &self.figure;
+        let metric = &self.metric;
         [
-            figure.name().to_owned(),
-            shown(figure, self.own),
+            metric.name().to_owned(),
+            shown(metric, self.own),
             self.limit
-                .map(|limit| bound(figure, limit))
+                .map(|limit| bound(metric, limit))
                 .unwrap_or_default(),
-            shown(figure, self.ours),
+            shown(metric, self.ours),
         ]
     }
 }
@@ -83,7 +83,7 @@ impl Line {
     }
 
     /// Returns the worst value in any run of these metrics and of those that have a limit.
-    pub(super) fn comparisons(&self, figures: &[Figure]) -> Vec<Comparison> {
+    pub(super) fn comparisons(&self, metrics: &[Metric]) -> Vec<Comparison> {
         let Some(result) = self.result() else {
             return Vec::new();
         };
@@ -92,12 +92,12 @@ impl Line {
             .find(|reference| reference.args == self.suite.args)
             .map(|reference| reference.to_result(&self.suite, result.runs.len()));
         let limits = &self.suite.limits;
-        let others = figures.iter().filter(|figure| !limits.contains_key(figure));
-        let comparison = |figure: &Figure| Comparison {
-            figure: figure.clone(),
-            own: result.worst(figure),
-            limit: limits.get(figure).copied(),
-            ours: solution.as_ref().and_then(|ours| ours.worst(figure)),
+        let others = metrics.iter().filter(|metric| !limits.contains_key(metric));
+        let comparison = |metric: &Metric| Comparison {
+            metric: metric.clone(),
+            own: result.worst(metric),
+            limit: limits.get(metric).copied(),
+            ours: solution.as_ref().and_then(|ours| ours.worst(metric)),
         };
         limits.keys().chain(others).map(comparison).collect()
     }
@@ -109,7 +109,7 @@ impl Line {
     }
 
     fn metrics(&self) -> Vec<Comparison> {
-        self.comparisons(self.has_peers().then_some(Figure::MsgsPerOp).as_slice())
+        self.comparisons(self.has_peers().then_some(Metric::MsgsPerOp).as_slice())
     }
 
     /// Returns the columns of the metrics, each with a line for each metric.
@@ -127,7 +127,7 @@ impl Line {
             .iter()
             .map(|it| {
                 let values = json!({ "worst": it.own, "limit": it.limit, "ours": it.ours });
-                (it.figure.name().to_owned(), values)
+                (it.metric.name().to_owned(), values)
             })
             .collect();
         json!({

@@ -10,7 +10,7 @@ use serde_json::{Value as Json, json};
 use super::json::by_name;
 use crate::check::Verdict;
 use crate::exit::EXIT_CRASH;
-use crate::results::{Figure, RunResult, Spread};
+use crate::results::{Metric, RunResult, Spread};
 use crate::run::{WHY_REPLAYS_DIFFER, bug_line, verdict_line};
 use crate::seed::Seed;
 use crate::simulation::{Shard, ShardResult, WarningKind};
@@ -111,12 +111,12 @@ impl Report<'_> {
         }
     }
 
-    fn spreads(&self) -> BTreeMap<&Figure, Spread> {
+    fn spreads(&self) -> BTreeMap<&Metric, Spread> {
         let metrics = self.results.iter().filter_map(RunResult::metrics);
-        let figures: BTreeSet<&Figure> = metrics.flat_map(|it| it.figures.keys()).collect();
-        figures
+        let metrics: BTreeSet<&Metric> = metrics.flat_map(|it| it.values.keys()).collect();
+        metrics
             .into_iter()
-            .filter_map(|figure| Some((figure, Spread::of(self.results, figure)?)))
+            .filter_map(|metric| Some((metric, Spread::of(self.results, metric)?)))
             .collect()
     }
 
@@ -245,7 +245,7 @@ impl Report<'_> {
                 "verdict": result.outcome(),
                 "anomalies": result.failure_kinds(),
                 "operations": result.operations,
-                "metrics": result.metrics().map(|it| by_name(&it.figures)).unwrap_or_default(),
+                "metrics": result.metrics().map(|it| by_name(&it.values)).unwrap_or_default(),
                 "warnings": BTreeSet::from_iter(result.warnings.iter().map(|it| it.kind.name())),
                 "replay-difference": difference(result),
             })

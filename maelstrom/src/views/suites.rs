@@ -7,12 +7,12 @@ use eddy_bench::text::counted;
 
 use super::note_assessment;
 use crate::check::Verdict;
-use crate::results::{Assessment, Figure, RunResult, SuiteResult, bound, shown};
+use crate::results::{Assessment, Metric, RunResult, SuiteResult, bound, shown};
 use crate::suite::{GoalUse, Suite};
 use crate::table::{LINE_WIDTH, Table, wrapped};
 
 /// The metrics that are shown without a target, the most important first, as far as there is room.
-const USUAL: [Figure; 3] = [Figure::MsgsPerOp, Figure::Median, Figure::Max];
+const USUAL: [Metric; 3] = [Metric::MsgsPerOp, Metric::Median, Metric::Max];
 
 /// Returns a table for each program, what the marks in them mean, and the outcome of all suites.
 pub fn to_text(results: &[SuiteResult]) -> String {
@@ -29,7 +29,7 @@ pub fn to_text(results: &[SuiteResult]) -> String {
             .iter()
             .filter(|it| it.suite.bin == program)
             .collect();
-        let with_usual = |count: usize| table(&group, &figures(&group, count), has_bench_column);
+        let with_usual = |count: usize| table(&group, &metrics(&group, count), has_bench_column);
         let table = (1..=USUAL.len())
             .rev()
             .map(with_usual)
@@ -76,22 +76,22 @@ pub fn links(results: &[SuiteResult], json: &Path, are_built_in: bool) -> String
 
 /// Returns the metrics that have targets, and the first `usual` of the usual ones. The fraction of successful operations
 /// is left out if there is nothing to see.
-fn figures(group: &[&SuiteResult], usual: usize) -> Vec<Figure> {
-    let mut figures: BTreeSet<&Figure> = group.iter().flat_map(|it| targeted(it)).collect();
-    figures.extend(&USUAL[..usual]);
+fn metrics(group: &[&SuiteResult], usual: usize) -> Vec<Metric> {
+    let mut metrics: BTreeSet<&Metric> = group.iter().flat_map(|it| targeted(it)).collect();
+    metrics.extend(&USUAL[..usual]);
     let is_notable = |result: &&SuiteResult| {
-        result.suite.limits.contains_key(&Figure::Ok)
-            || result.worst(&Figure::Ok).is_some_and(|ok| ok < 1.0)
+        result.suite.limits.contains_key(&Metric::Ok)
+            || result.worst(&Metric::Ok).is_some_and(|ok| ok < 1.0)
     };
     if group.iter().any(is_notable) {
-        figures.insert(&Figure::Ok);
+        metrics.insert(&Metric::Ok);
     } else {
-        figures.remove(&Figure::Ok);
+        metrics.remove(&Metric::Ok);
     }
-    figures.into_iter().cloned().collect()
+    metrics.into_iter().cloned().collect()
 }
 
-fn targeted(result: &SuiteResult) -> impl Iterator<Item = &Figure> {
+fn targeted(result: &SuiteResult) -> impl Iterator<Item = &Metric> {
     let suite = &result.suite;
     let goals = suite
         .goals
@@ -100,24 +100,24 @@ fn targeted(result: &SuiteResult) -> impl Iterator<Item = &Figure> {
     suite.limits.keys().chain(goals)
 }
 
-fn header(figures: &[Figure], has_bench_column: bool, has_flags: bool) -> Vec<&str> {
+fn header(metrics: &[Metric], has_bench_column: bool, has_flags: bool) -> Vec<&str> {
     let mut header = vec!["suite"];
     header.extend(has_bench_column.then_some("bench"));
     header.push("verdict");
-    header.extend(figures.iter().map(Figure::name));
+    header.extend(metrics.iter().map(Metric::name));
     header.push("");
     header.extend(has_flags.then_some("flags"));
     header
 }
 
-fn table(group: &[&SuiteResult], figures: &[Figure], has_bench_column: bool) -> Table {
+fn table(group: &[&SuiteResult], metrics: &[Metric], has_bench_column: bool) -> Table {
     let has_flags = group.iter().any(|it| !it.suite.args.is_empty());
-    let mut table = Table::new(header(figures, has_bench_column, has_flags));
+    let mut table = Table::new(header(metrics, has_bench_column, has_flags));
     for result in group {
         let mut cells = vec![result.suite.name.clone()];
         cells.extend(has_bench_column.then(|| result.bench.name().to_owned()));
         cells.push(verdict(result));
-        cells.extend(figures.iter().map(|figure| cell(result, figure)));
+        cells.extend(metrics.iter().map(|metric| cell(result, metric)));
         cells.extend([outcome(result).to_owned(), result.suite.args.join(" ")]);
         table.push(cells);
         notes(&mut table, result);
@@ -126,22 +126,22 @@ fn table(group: &[&SuiteResult], figures: &[Figure], has_bench_column: bool) -> 
 }
 
 /// Returns the worst value of a metric with its limit and its goal, such as `1.06 ≤ 30 (1.1)`.
-fn cell(result: &SuiteResult, figure: &Figure) -> String {
-    let (suite, value) = (&result.suite, result.worst(figure));
+fn cell(result: &SuiteResult, metric: &Metric) -> String {
+    let (suite, value) = (&result.suite, result.worst(metric));
     let mark = |target: f64| {
-        if value.is_some_and(|value| !figure.is_within(value, target)) {
+        if value.is_some_and(|value| !metric.is_within(value, target)) {
             " ✗"
         } else {
             ""
         }
     };
-    let mut text = shown(figure, value);
-    if let Some(&limit) = suite.limits.get(figure) {
-        text += &format!(" {}{}", bound(figure, limit), mark(limit));
+    let mut text = shown(metric, value);
+    if let Some(&limit) = suite.limits.get(metric) {
+        text += &format!(" {}{}", bound(metric, limit), mark(limit));
     }
     if let Some(&goal) = suite
         .goals
-        .get(figure)
+        .get(metric)
         .filter(|_| suite.goal_use != GoalUse::Waived)
     {
         text += &format!(" ({goal}{})", mark(goal));

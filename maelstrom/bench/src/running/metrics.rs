@@ -1,4 +1,4 @@
-//! The figures of a run, read from its results and its history, whichever bench wrote them.
+//! The metrics of a run, read from its results and its history, whichever harness wrote them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -10,10 +10,10 @@ use crate::edn::Value;
 use crate::history::History;
 use crate::store::{stable_latency, value_at};
 
-/// A figure of a run, for which a suite may set a target.
+/// A metric of a run, for which a suite may set a target.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
 #[serde(try_from = "String")]
-pub enum Figure {
+pub enum Metric {
     /// The fraction of operations that ended ok.
     Ok,
     /// Messages between servers for each operation.
@@ -28,34 +28,34 @@ pub enum Figure {
     Max,
     /// Kafka's worst realtime lag, in ms.
     Lag,
-    /// A figure of the workload's own analysis, by its key under `:workload` in the results, such
+    /// A metric of the workload's own analysis, by its key under `:workload` in the results, such
     /// as `failover-median-ms`. Targets are upper bounds.
     Workload(String),
 }
 
-impl Figure {
-    /// The figures that any workload may have, in the order of the table.
-    pub const COMMON: [Figure; 7] = [
-        Figure::Ok,
-        Figure::MsgsPerOp,
-        Figure::Median,
-        Figure::P95,
-        Figure::P99,
-        Figure::Max,
-        Figure::Lag,
+impl Metric {
+    /// The metrics that any workload may have, in the order of the table.
+    pub const COMMON: [Metric; 7] = [
+        Metric::Ok,
+        Metric::MsgsPerOp,
+        Metric::Median,
+        Metric::P95,
+        Metric::P99,
+        Metric::Max,
+        Metric::Lag,
     ];
 
     /// Returns the name in tables and in JSON.
     pub fn name(&self) -> &str {
         match self {
-            Figure::Ok => "ok-fraction",
-            Figure::MsgsPerOp => "msgs/op",
-            Figure::Median => "median ms",
-            Figure::P95 => "95th ms",
-            Figure::P99 => "99th ms",
-            Figure::Max => "max ms",
-            Figure::Lag => "lag ms",
-            Figure::Workload(name) => name,
+            Metric::Ok => "ok-fraction",
+            Metric::MsgsPerOp => "msgs/op",
+            Metric::Median => "median ms",
+            Metric::P95 => "95th ms",
+            Metric::P99 => "99th ms",
+            Metric::Max => "max ms",
+            Metric::Lag => "lag ms",
+            Metric::Workload(name) => name,
         }
     }
 
@@ -69,30 +69,30 @@ impl Figure {
 
     /// Returns whether targets are lower bounds.
     pub fn is_least(&self) -> bool {
-        *self == Figure::Ok
+        *self == Metric::Ok
     }
 }
 
-impl TryFrom<String> for Figure {
+impl TryFrom<String> for Metric {
     type Error = String;
 
     /// Parses the name under which a suite sets a target. Names with a hyphen are the workload's.
-    fn try_from(name: String) -> Result<Figure, String> {
+    fn try_from(name: String) -> Result<Metric, String> {
         Ok(match &*name {
-            "ok" => Figure::Ok,
-            "msgs_per_op" => Figure::MsgsPerOp,
-            "median" => Figure::Median,
-            "p95" => Figure::P95,
-            "p99" => Figure::P99,
-            "max" => Figure::Max,
-            "lag" => Figure::Lag,
-            _ if name.contains('-') => Figure::Workload(name),
+            "ok" => Metric::Ok,
+            "msgs_per_op" => Metric::MsgsPerOp,
+            "median" => Metric::Median,
+            "p95" => Metric::P95,
+            "p99" => Metric::P99,
+            "max" => Metric::Max,
+            "lag" => Metric::Lag,
+            _ if name.contains('-') => Metric::Workload(name),
             _ => return Err(format!("there is no metric {name}")),
         })
     }
 }
 
-/// The figures of one run.
+/// The metrics of one run.
 #[derive(Clone, Debug)]
 pub struct Metrics {
     /// The verdict.
@@ -101,25 +101,25 @@ pub struct Metrics {
     pub length: Duration,
     /// The number of operations that clients began.
     pub operations: usize,
-    /// The figures; those that the workload does not have are missing.
-    pub figures: BTreeMap<Figure, f64>,
-    /// The figures of the workload that this run could not measure, such as the time of a failover
+    /// The metrics; those that the workload does not have are missing.
+    pub values: BTreeMap<Metric, f64>,
+    /// The metrics of the workload that this run could not measure, such as the time of a failover
     /// if no leader failed.
-    pub unmeasured: BTreeSet<Figure>,
+    pub unmeasured: BTreeSet<Metric>,
 }
 
 impl Metrics {
-    /// Reads the figures from a results map with upstream's keys and the history that it is about.
+    /// Reads the metrics from a results map with Maelstrom's keys and the history that it is about.
     pub fn read(results: &Value, history: &History) -> Metrics {
-        let mut figures = BTreeMap::new();
+        let mut values = BTreeMap::new();
         let number = |path: &str| value_at(results, path).and_then(Value::as_number);
-        let mut note = |figure, value: Option<f64>| {
-            figures.extend(value.map(|value| (figure, value)));
+        let mut note = |metric, value: Option<f64>| {
+            values.extend(value.map(|value| (metric, value)));
         };
-        note(Figure::Ok, number("availability ok-fraction"));
-        note(Figure::MsgsPerOp, number("net servers msgs-per-op"));
+        note(Metric::Ok, number("availability ok-fraction"));
+        note(Metric::MsgsPerOp, number("net servers msgs-per-op"));
         let seconds = number("workload worst-realtime-lag lag");
-        note(Figure::Lag, seconds.map(|seconds| seconds * 1000.0));
+        note(Metric::Lag, seconds.map(|seconds| seconds * 1000.0));
         // A run in which no value became stable has no stable latency. That of its requests would flatter it.
         let has_stable = ["workload stable-count", "workload stable-latencies"]
             .iter()
@@ -129,28 +129,28 @@ impl Metrics {
             true => stable_latency(results, quantile),
             false => latencies.quantile_ms(quantile),
         };
-        note(Figure::Median, quantile(0.5));
-        note(Figure::P95, quantile(0.95));
-        note(Figure::P99, quantile(0.99));
-        note(Figure::Max, quantile(1.0));
+        note(Metric::Median, quantile(0.5));
+        note(Metric::P95, quantile(0.95));
+        note(Metric::P99, quantile(0.99));
+        note(Metric::Max, quantile(1.0));
         let mut unmeasured = BTreeSet::new();
         let own = results.get("workload").and_then(Value::as_map);
         for (key, value) in own.into_iter().flatten() {
             let name = key.as_keyword().filter(|name| name.contains('-'));
-            let Some(figure) = name.map(|name| Figure::Workload(name.to_owned())) else {
+            let Some(metric) = name.map(|name| Metric::Workload(name.to_owned())) else {
                 continue;
             };
             if let Some(value) = value.as_number() {
-                figures.insert(figure, value);
+                values.insert(metric, value);
             } else if value.is_nil() {
-                unmeasured.insert(figure);
+                unmeasured.insert(metric);
             }
         }
         Metrics {
             verdict: Verdict::of_results(results),
             operations: history.pairs().count(),
             length: history.end(),
-            figures,
+            values,
             unmeasured,
         }
     }

@@ -175,7 +175,7 @@ impl Test {
     }
 
     /// Performs the run and checks it. The standard error of processes is kept until the run ends,
-    /// and its last lines are part of the failure of a run that broke off.
+    /// and its last lines are part of the failure of a run that aborted.
     ///
     /// # Errors
     ///

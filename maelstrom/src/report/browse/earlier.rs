@@ -5,7 +5,7 @@
 use std::path::Path;
 
 use anyhow::{Context, Result};
-use eddy_bench::recording::Material;
+use eddy_bench::recording::Sources;
 use eddy_bench::trace::fault_intervals;
 
 use crate::report::links::Links;
@@ -42,7 +42,7 @@ fn draw(run: &RunDirectory, name: &str) -> Result<String> {
             &links,
         ));
     }
-    let shown = Material {
+    let shown = Sources {
         workload: &record.workload,
         history: &history,
         table: &table,

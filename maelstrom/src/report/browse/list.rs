@@ -49,8 +49,8 @@ fn row(run: &Run) -> Markup {
         (Some(median), Some(greatest)) => format!("{median} / {greatest}"),
         _ => String::new(),
     };
-    let figure = |path: &[&str]| shown(run.stored.entry.figure(path));
-    let ok = run.stored.entry.figure(&["availability", "ok-fraction"]);
+    let metric = |path: &[&str]| shown(run.stored.entry.metric(path));
+    let ok = run.stored.entry.metric(&["availability", "ok-fraction"]);
     let seed = run
         .stored
         .entry
@@ -72,14 +72,14 @@ fn row(run: &Run) -> Markup {
                 (badge(run.stored.status()))
                 @if let Some(cause) = run.stored.cause() { div.cause { (cause) } }
             }
-            td.n data-name="operations" { (figure(&["stats", "count"])) }
+            td.n data-name="operations" { (metric(&["stats", "count"])) }
             td.n data-name="ok %" { (shown(ok.map(|ok| 100.0 * ok))) }
-            td.n data-name="msgs/op" { (figure(&["net", "servers", "msgs-per-op"])) }
+            td.n data-name="msgs/op" { (metric(&["net", "servers", "msgs-per-op"])) }
             td.n data-name="stable ms" { (stable) }
         }
     }
 }
 
-fn shown(figure: Option<f64>) -> String {
-    figure.map_or(String::new(), |figure| rounded(figure, 2))
+fn shown(metric: Option<f64>) -> String {
+    metric.map_or(String::new(), |metric| rounded(metric, 2))
 }

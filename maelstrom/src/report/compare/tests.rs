@@ -25,7 +25,7 @@ fn run(place: &std::path::Path, text: &str, rate: f64, is_judged: bool) -> RunDi
 }
 
 #[test]
-fn different_options_figures_latencies_and_verdicts_are_compared() {
+fn different_options_metrics_latencies_and_verdicts_are_compared() {
     let place = tempfile::tempdir().unwrap();
     let good = "0 invoke add 1\n0 ok add 1\n0 invoke read nil\n0 ok read [1]";
     let bad = "0 invoke add 1\n0 ok add 1\n0 invoke read nil\n1 invoke add 2\n1 fail add 2\n0 ok read [1]";

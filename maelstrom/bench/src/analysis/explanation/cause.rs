@@ -98,29 +98,35 @@ pub(super) enum Cause {
     },
     /// A node was killed after it had received an element.
     KilledWithElement {
-        way: Way,
+        way: DeliveryPath,
         kill: usize,
         received: Duration,
     },
     /// A node replaced its set with one that it received.
-    SetReplaced { way: Way, message: Row },
+    SetReplaced { way: DeliveryPath, message: Row },
     /// Every message that carried an element to a node was dropped.
-    NeverResent { way: Way, attempts: Vec<Row> },
+    NeverResent {
+        way: DeliveryPath,
+        attempts: Vec<Row>,
+    },
     /// A node received an element and does not show it.
     Discarded {
-        way: Way,
+        way: DeliveryPath,
         received: Duration,
         was_shown: bool,
     },
     /// A neighbour had an element and never sent it to a node.
     NotForwarded {
         is_only_in_topology: bool,
-        way: Way,
+        way: DeliveryPath,
         neighbour: String,
         shown_by: usize,
     },
     /// An element reached a node after its last read.
-    ArrivedLate { way: Way, received: Duration },
+    ArrivedLate {
+        way: DeliveryPath,
+        received: Duration,
+    },
     /// No node sent an element to a node.
     NeverSent,
     /// A poll returned a later offset while the send of an earlier one was still in progress.
@@ -147,14 +153,14 @@ pub(super) enum Cause {
 
 /// The messages that carried an element to a node. A shorter way sorts first.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Way {
+pub(super) struct DeliveryPath {
     pub length: usize,
     pub rows: Vec<Row>,
 }
 
-impl From<Vec<Row>> for Way {
-    fn from(rows: Vec<Row>) -> Way {
-        Way {
+impl From<Vec<Row>> for DeliveryPath {
+    fn from(rows: Vec<Row>) -> DeliveryPath {
+        DeliveryPath {
             length: rows.len(),
             rows,
         }

@@ -36,7 +36,7 @@ impl<'a> ValueFields<'a> {
     pub fn spread(&self, value: &str) -> Option<Spread<'a>> {
         Some(Spread::new(
             self.table,
-            self.givers(value)?,
+            self.origins(value)?,
             &self.rows_with(value),
         ))
     }
@@ -44,8 +44,8 @@ impl<'a> ValueFields<'a> {
 
 impl<'a> Spread<'a> {
     /// Follows the messages of these rows, which carry the value.
-    fn new(table: &'a MessageTable, givers: &BTreeMap<usize, i64>, rows: &[usize]) -> Spread<'a> {
-        let given = givers.iter().map(|(&node, &at_us)| (node, at_us, None));
+    fn new(table: &'a MessageTable, origins: &BTreeMap<usize, i64>, rows: &[usize]) -> Spread<'a> {
+        let given = origins.iter().map(|(&node, &at_us)| (node, at_us, None));
         let brought = rows.iter().filter_map(|&row| {
             let message = &table.rows[row];
             Some((message.dest, message.received_us?, Some(row)))

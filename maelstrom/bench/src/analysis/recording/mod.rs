@@ -44,7 +44,7 @@ const MAX_LOG_BYTES: usize = 20 << 20;
 const MAX_SEARCHED_BYTES: usize = 512 << 10;
 
 /// What a recording is made of.
-pub struct Material<'a, 'm> {
+pub struct Sources<'a, 'm> {
     /// The name of the workload.
     pub workload: &'a str,
     /// The operations of the clients.
@@ -147,15 +147,15 @@ pub struct Columns<'a> {
 
 impl<'a> Recording<'a> {
     /// Writes the recording of a run.
-    pub fn new(material: &Material<'a, '_>) -> Recording<'a> {
-        let &Material {
+    pub fn new(sources: &Sources<'a, '_>) -> Recording<'a> {
+        let &Sources {
             workload,
             history,
             table,
             faults,
             contradictions,
             logs,
-        } = material;
+        } = sources;
         let time = |index: usize| history.get(index).map(|op| op.time.as_micros() as i64);
         let cited = contradictions.iter().flat_map(|found| &found.operations);
         let cited: BTreeSet<usize> = cited.copied().collect();
@@ -231,7 +231,7 @@ impl<'a> Recording<'a> {
             .findings()
             .into_iter()
             .map(|finding| Contradiction::new(finding.anomaly, finding.text, finding.operations));
-        Recording::new(&Material {
+        Recording::new(&Sources {
             workload,
             history,
             table,

@@ -5,16 +5,19 @@
 //! to that node before. Explanations use all such fields, because they must not overlook a message. Counting needs
 //! certainty, so [`reads`] narrows them down to the fields that the clients' reads confirm.
 
+mod candidates;
+mod encoding;
 mod reads;
+mod requests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::Value as Json;
-
-use crate::edn::Value;
-use crate::history::{History, Kind, Operation};
-use crate::trace::{EndpointRole, MessageRow, MessageTable, role};
+use crate::history::History;
+use crate::trace::MessageTable;
+use encoding::BETWEEN;
+pub use encoding::{element, entry};
 pub(super) use reads::{Sightings, is_reply};
+use requests::{Origins, given};
 
 /// The number of messages of each type from which the contents of a field are sampled.
 const SAMPLED_MESSAGES: usize = 40;
@@ -25,9 +28,6 @@ const REFERENCE_VALUES: usize = 6;
 /// The number of values that are followed to find all fields of a set. A field with 5% of the values is found 96% of
 /// the time.
 const SET_SAMPLE: usize = 64;
-
-/// The maximum length of an array that may be an entry of a store, such as `["w", 3, 7]`.
-const TUPLE_MAX: usize = 5;
 
 /// The maximum number of values whose way is followed to test the fields.
 const PROBES_MAX: usize = 24;
@@ -41,25 +41,8 @@ pub enum Facts {
     Entries,
 }
 
-/// Separates the key of an entry from its value.
-const BETWEEN: char = '\n';
-
-/// Returns an entry of a store as [`ValueFields`] follows it; `None` if its key or value is no number or text.
-pub fn entry(key: &Value, value: &Value) -> Option<String> {
-    let [key, value] = [key, value].map(|part| text(&part.to_plain_json()));
-    Some(format!("{}{BETWEEN}{}", key?, value?))
-}
-
-/// Returns an element of a set as [`ValueFields`] follows it; `None` if it is no number or text.
-pub fn element(value: &Value) -> Option<String> {
-    text(&value.to_plain_json())
-}
-
 /// A field of one type of messages: the index of the type, and the way to the field, such as `.seen[]`.
 type Field = (usize, String);
-
-/// The nodes that clients sent a value to, with the time at which it arrived, in microseconds.
-pub(super) type Givers = BTreeMap<usize, i64>;
 
 /// The rows and fields in which values occur, in the order of sending.
 type Occurrences = BTreeMap<String, Vec<(usize, Field)>>;
@@ -69,7 +52,7 @@ pub struct ValueFields<'a> {
     facts: Facts,
     pub(super) table: &'a MessageTable,
     /// Every value that clients sent, as text.
-    given: BTreeMap<String, Givers>,
+    given: BTreeMap<String, Origins>,
     /// The rows and fields in which the followed values occur, in the order of sending.
     occurrences: Occurrences,
     /// The values whose occurrences are complete.
@@ -105,7 +88,7 @@ impl<'a> ValueFields<'a> {
         table: &'a MessageTable,
         end: usize,
         facts: Facts,
-        given: BTreeMap<String, Givers>,
+        given: BTreeMap<String, Origins>,
         values: &[String],
     ) -> Option<ValueFields<'a>> {
         let traffic: Vec<usize> = (0..end)
@@ -150,12 +133,12 @@ impl<'a> ValueFields<'a> {
     }
 
     /// Returns the nodes that clients sent a value to, each with the time at which it arrived.
-    pub(super) fn givers(&self, value: &str) -> Option<&Givers> {
+    pub(super) fn origins(&self, value: &str) -> Option<&Origins> {
         self.given.get(value)
     }
 
     /// Returns every value that clients sent, with the nodes that received it.
-    pub(super) fn given(&self) -> &BTreeMap<String, Givers> {
+    pub(super) fn given(&self) -> &BTreeMap<String, Origins> {
         &self.given
     }
 
@@ -262,155 +245,12 @@ impl<'a> ValueFields<'a> {
         }
         None
     }
-
-    /// Returns what a message's data holds that may be a value, with the fields.
-    fn values(&self, row: usize) -> Vec<(Field, String)> {
-        let (message, mut found) = (&self.table.rows[row], Vec::new());
-        self.collect(&Json::Object(self.table.data(message)), "", &mut found);
-        let found = found.into_iter();
-        let found = found.map(|(path, text)| ((message.kind, path), text));
-        found.collect()
-    }
-
-    fn collect(&self, value: &Json, path: &str, found: &mut Vec<(String, String)>) {
-        let is_element = self.facts == Facts::Elements;
-        if !is_element {
-            found.extend(entries_in(value, path));
-        }
-        match value {
-            Json::Object(entries) => {
-                for (name, value) in entries {
-                    if is_element {
-                        found.push((format!("{path}{{}}"), name.clone()));
-                    }
-                    // The entries of a map from values or nodes to something are one field.
-                    let is_key =
-                        self.given.contains_key(name) || self.table.endpoints.contains(name);
-                    let step = if is_key { "*" } else { name };
-                    self.collect(value, &format!("{path}.{step}"), found);
-                }
-            }
-            // A short list within a list is a tuple, whose positions are different fields.
-            Json::Array(items)
-                if is_element && path.ends_with("[]") && items.len() <= TUPLE_MAX =>
-            {
-                for (position, item) in items.iter().enumerate() {
-                    self.collect(item, &format!("{path}.{position}"), found);
-                }
-            }
-            Json::Array(items) => {
-                let path = format!("{path}[]");
-                let items = items.iter();
-                items.for_each(|item| self.collect(item, &path, found));
-            }
-            scalar if is_element => found.extend(text(scalar).map(|text| (path.to_owned(), text))),
-            _ => {}
-        }
-    }
 }
 
 /// Returns the fields in which values occur.
 fn fields_of(occurrences: &Occurrences) -> BTreeSet<Field> {
     let all = occurrences.values().flatten();
     all.map(|(_, field)| field.clone()).collect()
-}
-
-/// Returns each two parts of a value that may be a key and its value, with their field.
-fn entries_in(value: &Json, path: &str) -> Vec<(String, String)> {
-    let parts: Vec<(String, &Json)> = match value {
-        Json::Object(entries) => entries.keys().cloned().zip(entries.values()).collect(),
-        Json::Array(items) if items.len() <= TUPLE_MAX => {
-            (0..).map(|at| at.to_string()).zip(items).collect()
-        }
-        _ => return Vec::new(),
-    };
-    let mut found = Vec::new();
-    for (name, part) in &parts {
-        let others = parts.iter().filter(|(other, _)| other != name);
-        let beside =
-            others.filter_map(|(other, key)| Some((format!("{path}.{other}.{name}"), text(key)?)));
-        let named = value
-            .is_object()
-            .then(|| (format!("{path}{{}}"), name.clone()));
-        // A list stands for each of its elements.
-        let values = part
-            .as_array()
-            .map_or(std::slice::from_ref(*part), Vec::as_slice);
-        for (field, key) in beside.chain(named) {
-            let values = values.iter().filter_map(text);
-            found.extend(values.map(|value| (field.clone(), format!("{key}{BETWEEN}{value}"))));
-        }
-    }
-    found
-}
-
-/// Returns a number or a text as text: as the name of an entry both look the same.
-fn text(value: &Json) -> Option<String> {
-    match value {
-        // Some JSON libraries write 7 back as `7.0`.
-        Json::Number(number) => Some(number.to_string().trim_end_matches(".0").to_owned()),
-        Json::String(text) => Some(text.clone()),
-        _ => None,
-    }
-}
-
-/// Returns the elements or entries that a request adds or sets.
-fn added(facts: Facts, request: &Operation) -> Vec<String> {
-    let (f, value) = (&*request.f, &request.value);
-    let entry_of = |step: &Value| match step.as_seq()? {
-        [name, key, value] if name.as_keyword() != Some("r") => entry(key, value),
-        _ => None,
-    };
-    let one = match (f, value.as_seq()) {
-        _ if facts == Facts::Elements => element(value),
-        ("txn" | "send", Some(steps)) => return steps.iter().filter_map(entry_of).collect(),
-        ("write", Some([key, value])) => entry(key, value),
-        ("cas", Some([key, change])) => change
-            .as_seq()
-            .and_then(|change| entry(key, change.last()?)),
-        _ => None,
-    };
-    one.into_iter().collect()
-}
-
-/// Returns the element that a client's request adds to a set, for messages that name no operation.
-fn added_by_message(table: &MessageTable, row: &MessageRow) -> Option<String> {
-    let field = match &*table.kinds[row.kind] {
-        "broadcast" => "message",
-        "add" => "element",
-        _ => return None,
-    };
-    text(table.data(row).get(field)?)
-}
-
-/// Returns the values that clients sent in the rows before `end`, with the nodes that received them.
-fn given(
-    history: &History,
-    table: &MessageTable,
-    facts: Facts,
-    end: usize,
-) -> BTreeMap<String, Givers> {
-    let mut given: BTreeMap<String, Givers> = BTreeMap::new();
-    for row in &table.rows[..end] {
-        let is_request = role(&table.endpoints[row.src]) == EndpointRole::Client;
-        let Some(at) = row.received_us.filter(|_| is_request) else {
-            continue;
-        };
-        let values = match row.operation.and_then(|index| history.get(index)) {
-            Some(request) if request.kind == Kind::Invoke => added(facts, request),
-            None if facts == Facts::Elements => Vec::from_iter(added_by_message(table, row)),
-            _ => Vec::new(),
-        };
-        for value in values {
-            let first = given
-                .entry(value)
-                .or_default()
-                .entry(row.dest)
-                .or_insert(at);
-            *first = at.min(*first);
-        }
-    }
-    given
 }
 
 #[cfg(test)]

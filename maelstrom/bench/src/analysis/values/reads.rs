@@ -8,7 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value as Json;
 
-use super::{Field, ValueFields, text};
+use super::encoding::text;
+use super::{Field, ValueFields};
 use crate::trace::{EndpointRole, MessageRow, MessageTable, role};
 
 /// When each node first showed each value that a client had given to another node, by value and endpoint.
@@ -49,7 +50,7 @@ impl ValueFields<'_> {
                 .and_then(Json::as_array);
             for value in shown.into_iter().flatten().filter_map(text) {
                 if self
-                    .givers(&value)
+                    .origins(&value)
                     .is_some_and(|nodes| !nodes.contains_key(&row.src))
                 {
                     sightings

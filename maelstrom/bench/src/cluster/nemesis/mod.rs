@@ -4,9 +4,9 @@
 //! compose: a run may have any number of them, each with its own times, and several of one kind of
 //! fault. The kinds that have a name on the command line are listed in [`Faults`].
 
-mod by_hand;
 mod catalog;
 mod forecast;
+mod manual;
 mod network;
 mod partition;
 mod process;
@@ -24,7 +24,7 @@ pub use partition::{Partition, PartitionKind};
 pub use process::{ClockSkew, Kill, Pause, Target};
 pub(crate) use process::{action_called, crash};
 
-use by_hand::ByHand;
+use manual::ManualFaults;
 
 use crate::decisions::Kept;
 use crate::edn::Value;
@@ -246,7 +246,7 @@ impl fmt::Display for Schedule {
 #[derive(Default)]
 pub struct Nemesis {
     schedules: Vec<Schedule>,
-    by_hand: ByHand,
+    manual: ManualFaults,
     kept_starts: Kept,
     start_count: u64,
 }
@@ -323,22 +323,22 @@ impl Nemesis {
         command: &Command,
         cx: &mut FaultContext<'_>,
     ) -> Vec<FaultRecord> {
-        self.by_hand.follow(command, cx)
+        self.manual.follow(command, cx)
     }
 
     /// Takes over the faults that were in force at the end of these entries of a history, as if they had been
     /// started by hand.
     pub(crate) fn adopt(
         &mut self,
-        past: &[Operation],
+        history: &[Operation],
         cx: &mut FaultContext<'_>,
     ) -> Vec<FaultRecord> {
-        self.by_hand.adopt(past, cx)
+        self.manual.adopt(history, cx)
     }
 
     /// Stops every fault and cancels all further ones.
     pub fn heal(&mut self, cx: &mut FaultContext<'_>) -> Vec<FaultRecord> {
-        let mut records = self.by_hand.end_all(cx);
+        let mut records = self.manual.end_all(cx);
         for schedule in &mut self.schedules {
             (schedule.active, schedule.next_at) = (false, None);
             records.push(schedule.fault.stop(cx));

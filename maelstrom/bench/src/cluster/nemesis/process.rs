@@ -50,14 +50,14 @@ impl fmt::Display for Target {
 }
 
 /// What is done to a node: the function of its record, the state of the node after it, and the action.
-pub(super) type Deed = (&'static str, &'static str, fn(usize) -> Action);
+pub(super) type Transition = (&'static str, &'static str, fn(usize) -> Action);
 
 /// What stops a node, and what lets it go on.
-pub(super) const KILL: [Deed; 2] = [
+pub(super) const KILL: [Transition; 2] = [
     ("kill", "killed", Action::Kill),
     ("start", "started", Action::Restart),
 ];
-pub(super) const PAUSE: [Deed; 2] = [
+pub(super) const PAUSE: [Transition; 2] = [
     ("pause", "paused", Action::Pause),
     ("resume", "resumed", Action::Resume),
 ];
@@ -110,12 +110,12 @@ impl Pause {
 /// Stops nodes, and lets them go on later.
 struct Stop {
     target: Target,
-    deeds: [Deed; 2],
+    deeds: [Transition; 2],
     nodes: Vec<usize>,
 }
 
 impl Stop {
-    fn new(target: Target, deeds: [Deed; 2]) -> Stop {
+    fn new(target: Target, deeds: [Transition; 2]) -> Stop {
         Stop {
             target,
             deeds,
@@ -145,7 +145,7 @@ pub(super) fn record(
     cx: &mut FaultContext<'_>,
     nodes: &[usize],
     request: Value,
-    (f, state, action): Deed,
+    (f, state, action): Transition,
 ) -> FaultRecord {
     cx.actions.extend(nodes.iter().copied().map(action));
     let entry = |&node: &usize| (Value::from(cx.nodes[node].as_str()), Value::keyword(state));

@@ -34,7 +34,7 @@ impl Net {
     }
 
     /// Lets a message that was on its way in an earlier run arrive in this one.
-    pub(crate) fn adopt_on_the_way(&mut self, now: Duration, message: Message) {
+    pub(crate) fn adopt_in_flight(&mut self, now: Duration, message: Message) {
         let latency = self.latency.draw(&mut self.latency_rng);
         self.enqueue(now, now + latency, message);
     }

@@ -36,7 +36,7 @@ pub struct InFlight(Rc<RefCell<Messages>>);
 
 #[derive(Debug, Default)]
 struct Messages {
-    by_number: BTreeMap<u64, OnTheWay>,
+    by_number: BTreeMap<u64, PendingMessage>,
     /// The times and numbers of the messages that are not held.
     due: BTreeSet<(Duration, u64)>,
     /// The messages that were dropped by hand, and are not yet in the journal.
@@ -46,7 +46,7 @@ struct Messages {
 }
 
 #[derive(Debug)]
-struct OnTheWay {
+struct PendingMessage {
     message: Message,
     /// When the message arrives; `None` while it is held.
     due: Option<Duration>,
@@ -165,7 +165,7 @@ impl Messages {
         let number = self.next_number;
         self.next_number += 1;
         self.due.extend(due.map(|due| (due, number)));
-        let on_the_way = OnTheWay { message, due };
+        let on_the_way = PendingMessage { message, due };
         self.by_number.insert(number, on_the_way);
     }
 
@@ -182,7 +182,7 @@ impl Messages {
     }
 
     fn remove(&mut self, number: u64) -> Option<Message> {
-        let OnTheWay { message, due } = self.by_number.remove(&number)?;
+        let PendingMessage { message, due } = self.by_number.remove(&number)?;
         if let Some(due) = due {
             self.due.remove(&(due, number));
         }

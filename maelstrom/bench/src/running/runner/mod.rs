@@ -63,7 +63,7 @@ use workers::Worker;
 pub use audit::audit_history;
 pub use outcome::Outcome;
 pub use plan::{NoopObserver, Observer, Plan};
-pub use resume::Past;
+pub use resume::RecordedPrefix;
 pub use warnings::{Warning, WarningKind};
 
 /// Performs a run.
@@ -213,12 +213,12 @@ impl<'a> Run<'a> {
     }
 
     async fn perform(&mut self) -> Result<()> {
-        let past = self.plan.past.take();
-        let has_past = past.is_some();
-        match past {
-            Some(past) => {
+        let prefix = self.plan.prefix.take();
+        let has_prefix = prefix.is_some();
+        match prefix {
+            Some(prefix) => {
                 self.observer.milestone("Replaying the earlier run");
-                self.go_through(past)?;
+                self.replay_prefix(prefix)?;
             }
             None => {
                 self.observer.milestone("Setting up nodes");
@@ -238,8 +238,8 @@ impl<'a> Run<'a> {
             main = Box::new(Pinned::new(self.plan.pinned_operations.clone(), main));
         }
         let mut begin = self.now();
-        if has_past {
-            self.skip_past(&mut *main);
+        if has_prefix {
+            self.skip_prefix(&mut *main);
             begin = Duration::ZERO;
         }
         self.main_phase(main, begin).await?;

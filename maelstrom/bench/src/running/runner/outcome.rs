@@ -31,7 +31,7 @@ pub struct Outcome {
     pub warnings: Vec<Warning>,
     /// The time at which the run ended, from the same origin as the history's times.
     pub ended_at: Duration,
-    /// Why the run broke off; the history is incomplete then.
+    /// Why the run aborted; the history is incomplete then.
     pub failure: Option<anyhow::Error>,
 }
 

@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::rc::Rc;
 use std::time::Duration;
 
-use super::Past;
+use super::RecordedPrefix;
 use crate::decisions::Kept;
 use crate::generator::{Generator, Invocation, PinnedOperation};
 use crate::history::Operation;
@@ -47,7 +47,7 @@ pub struct Plan {
     /// The faults.
     pub nemesis: Nemesis,
     /// What happened before, if the run goes on from a moment of an earlier one.
-    pub past: Option<Past>,
+    pub prefix: Option<RecordedPrefix>,
     /// The source of commands, if the run follows any.
     pub steering: Option<Box<dyn Steering>>,
     /// How the services behave.
@@ -87,7 +87,7 @@ impl Plan {
             in_flight: None,
             faults: Rc::default(),
             nemesis: Nemesis::default(),
-            past: None,
+            prefix: None,
             steering: None,
             services: ServiceOptions::default(),
             seed,

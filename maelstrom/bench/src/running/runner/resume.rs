@@ -22,7 +22,7 @@ use crate::trace::MessageEvent;
 
 /// What happened in a run up to a moment.
 #[derive(Debug)]
-pub struct Past {
+pub struct RecordedPrefix {
     /// The moment, counted from the beginning of the history.
     at: Duration,
     /// The log of messages.
@@ -30,13 +30,13 @@ pub struct Past {
     operations: Vec<Operation>,
 }
 
-impl Past {
+impl RecordedPrefix {
     /// Reads the beginning of a run.
     ///
     /// # Errors
     ///
     /// The run has no log of messages, or ended before `at`.
-    pub fn read(run: &RunDirectory, at: Duration) -> Result<Past> {
+    pub fn read(run: &RunDirectory, at: Duration) -> Result<RecordedPrefix> {
         let path = run.file(MESSAGES_FILE);
         let messages = std::fs::read_to_string(&path).with_context(|| {
             format!(
@@ -54,7 +54,7 @@ impl Past {
                 at.as_secs_f64()
             );
         }
-        Ok(Past {
+        Ok(RecordedPrefix {
             at,
             messages,
             operations: history.iter().filter(|op| op.time <= at).cloned().collect(),
@@ -121,17 +121,17 @@ impl Answers {
 }
 
 impl Run<'_> {
-    /// Starts the nodes, and hands them what they received in the past.
-    pub(super) fn go_through(&mut self, past: Past) -> Result<()> {
+    /// Starts the nodes, and hands them what they received in the prefix.
+    pub(super) fn replay_prefix(&mut self, prefix: RecordedPrefix) -> Result<()> {
         for node in 0..self.plan.settings.nodes.len() {
             self.host.start(node)?;
         }
-        let faults = past.operations.iter().filter(|op| !op.is_client());
+        let faults = prefix.operations.iter().filter(|op| !op.is_client());
         let mut faults = faults.peekable();
         let mut answers = Answers::default();
-        let mut on_the_way: BTreeMap<u64, Message> = BTreeMap::new();
+        let mut in_flight: BTreeMap<u64, Message> = BTreeMap::new();
         let mut end = Duration::MAX;
-        for line in past.messages.lines() {
+        for line in prefix.messages.lines() {
             // The last line of a run that was killed may be cut off.
             let Ok(Some(event)) = MessageEvent::parse(line) else {
                 continue;
@@ -152,7 +152,7 @@ impl Run<'_> {
                 MessageEvent::HistoryBegan(_) => {
                     self.origin = at;
                     self.net.begin_history(at);
-                    end = at + past.at;
+                    end = at + prefix.at;
                 }
                 MessageEvent::Sent {
                     id,
@@ -162,7 +162,7 @@ impl Run<'_> {
                     body,
                     ..
                 } => {
-                    let ends = [self.past_endpoint(&src), self.past_endpoint(&dest)];
+                    let ends = [self.recorded_endpoint(&src), self.recorded_endpoint(&dest)];
                     let [src, to] = ends;
                     if self.net.role(src) == Role::Node {
                         let sets = self.plan.workload.sets();
@@ -175,28 +175,28 @@ impl Run<'_> {
                         body: body.into(),
                     };
                     self.net.adopt_sent(at, &message, operation);
-                    on_the_way.insert(id, message);
+                    in_flight.insert(id, message);
                 }
                 MessageEvent::Ended { id, fate, .. } => {
-                    self.net.adopt_ended(at, id, fate, on_the_way.get(&id));
+                    self.net.adopt_ended(at, id, fate, in_flight.get(&id));
                     if fate == Fate::Duplicated {
                         continue;
                     }
-                    if let Some(message) = on_the_way.remove(&id).filter(|_| fate == Fate::Received)
+                    if let Some(message) = in_flight.remove(&id).filter(|_| fate == Fate::Received)
                     {
                         self.receive_again(message);
                     }
                 }
             }
         }
-        let end = self.origin + past.at;
+        let end = self.origin + prefix.at;
         for fault in faults {
             self.repeat_until(self.origin + fault.time, &mut answers)?;
             self.repeat_fault(fault)?;
         }
         self.repeat_until(end, &mut answers)?;
         self.await_late_answers(&mut answers)?;
-        self.take_over(past, on_the_way)?;
+        self.take_over(prefix, in_flight)?;
         let differences = answers.differences(&self.plan.settings.nodes);
         if differences.is_empty() {
             let count = answers.then.len();
@@ -259,8 +259,8 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Returns the endpoint with this name. Clients of the past are gone.
-    fn past_endpoint(&mut self, name: &str) -> EndpointId {
+    /// Returns the endpoint with this name. The clients of the prefix are gone.
+    fn recorded_endpoint(&mut self, name: &str) -> EndpointId {
         match self.net.resolve(name) {
             Ok(endpoint) => endpoint,
             Err(SendError::Gone(_) | SendError::Unknown(_)) => {
@@ -287,11 +287,15 @@ impl Run<'_> {
         }
     }
 
-    /// Makes the past that of this run: its history, and what was on its way.
-    fn take_over(&mut self, past: Past, on_the_way: BTreeMap<u64, Message>) -> Result<()> {
+    /// Adopts the history of the prefix, and its messages in flight.
+    fn take_over(
+        &mut self,
+        prefix: RecordedPrefix,
+        in_flight: BTreeMap<u64, Message>,
+    ) -> Result<()> {
         let mut open: BTreeMap<Process, Operation> = BTreeMap::new();
         let threads = self.threads.len() as u64;
-        for operation in past.operations {
+        for operation in prefix.operations {
             if let Process::Client(process) = operation.process {
                 self.threads
                     .continue_as((process % threads) as usize, process);
@@ -302,13 +306,13 @@ impl Run<'_> {
             }
             self.record(operation);
         }
-        // The clients of the past are gone, so nobody learns how these ended.
+        // The clients of the prefix are gone, so nobody learns how these ended.
         for (process, invocation) in open {
             if let Process::Client(id) = process {
                 self.threads.abandon((id % threads) as usize);
             }
             self.record(Operation {
-                time: past.at,
+                time: prefix.at,
                 value: invocation.value,
                 extra: invocation.extra,
                 ..entry(process, Kind::Info, invocation.f)
@@ -322,18 +326,18 @@ impl Run<'_> {
             .collect();
         self.with_faults(|nemesis, cx| nemesis.adopt(&faults, cx))?;
         let now = self.host.now();
-        for message in on_the_way.into_values() {
+        for message in in_flight.into_values() {
             let is_client = |end| self.net.role(end) == Role::Client;
             if !is_client(message.src) && !is_client(message.dest) {
-                self.net.adopt_on_the_way(now, message);
+                self.net.adopt_in_flight(now, message);
             }
         }
         self.net.forget_clients();
         Ok(())
     }
 
-    /// Draws the operations of the past from a generator again, so that it does not repeat them.
-    pub(super) fn skip_past(&mut self, generator: &mut dyn Generator) {
+    /// Generates and discards the operations of the prefix, so that the generator does not repeat them.
+    pub(super) fn skip_prefix(&mut self, generator: &mut dyn Generator) {
         let invocations = self.history.clients().filter(|op| op.kind == Kind::Invoke);
         let mut left = invocations.count();
         let threads = Threads::new(self.threads.len());

@@ -137,13 +137,13 @@ impl WarningKind {
 
     /// Returns a count with its label: `1 late reply`, `3 late replies`.
     pub fn counted(self, count: u64) -> String {
-        let Words {
+        let Labels {
             singular, plural, ..
         } = self.words();
         format!("{count} {}", if count == 1 { singular } else { plural })
     }
 
-    fn words(self) -> Words {
+    fn words(self) -> Labels {
         use WarningKind::*;
         let (name, singular, plural) = match self {
             ErrorReply => ("error-reply", "error reply", "error replies"),
@@ -278,7 +278,7 @@ impl WarningKind {
                 "committed offsets that another node never listed",
             ),
         };
-        Words {
+        Labels {
             name,
             singular,
             plural,
@@ -338,7 +338,7 @@ impl WarningKind {
 }
 
 /// What a kind of warning is called.
-struct Words {
+struct Labels {
     name: &'static str,
     singular: &'static str,
     plural: &'static str,

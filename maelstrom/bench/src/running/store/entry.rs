@@ -83,13 +83,13 @@ impl RunEntry {
             "started": record.map(|record| &record.started),
             "seed": record.and_then(RunRecord::known_seed),
             "description": record.map(|record| &record.description),
-            "operations": self.figure(&["stats", "count"]).map(|count| count as u64),
-            "ok-fraction": self.figure(&["availability", "ok-fraction"]),
+            "operations": self.metric(&["stats", "count"]).map(|count| count as u64),
+            "ok-fraction": self.metric(&["availability", "ok-fraction"]),
         })
     }
 
     /// Returns a number of the results, such as the one at `["stats", "count"]`.
-    pub fn figure(&self, path: &[&str]) -> Option<f64> {
+    pub fn metric(&self, path: &[&str]) -> Option<f64> {
         value_at(self.results.as_ref()?, &path.join(" "))?.as_number()
     }
 }

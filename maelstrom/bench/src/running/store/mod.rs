@@ -2,7 +2,7 @@
 //!
 //! A run writes `test.json` before it starts and `history.edn` while it goes on, so that a run
 //! whose program was killed can still be judged. [`RunDirectory::state`] distinguishes runs that
-//! have finished, that still run, that broke off and that died.
+//! have finished, that still run, that aborted and that died.
 
 mod entry;
 mod files;
@@ -51,7 +51,7 @@ const LOG: &str = "eddy.log";
 /// The name of the same file in runs of upstream.
 const LOG_UPSTREAM: &str = "jepsen.log";
 
-/// The file with the reason why a run broke off.
+/// The file with the reason why a run aborted.
 const FAILURE: &str = "failure.txt";
 
 /// The directory of one run: `store/<workload>/<time>/`, or any other directory.
@@ -65,7 +65,7 @@ const FAILURE: &str = "failure.txt";
 /// | `states.jsonl` | what nodes said of their state, if any did | during the run |
 /// | `logs.jsonl` | the other lines on stderr with their times, if there are any | during the run |
 /// | `history.jsonl`, `history.txt` | the same in other forms | after the run |
-/// | `failure.txt` | why the run broke off | after a run that broke off |
+/// | `failure.txt` | why the run aborted | after a run that aborted |
 /// | `results.edn`, `results.json` | the verdict and everything behind it | after the analysis |
 #[derive(Debug)]
 pub struct RunDirectory {
@@ -85,7 +85,7 @@ pub enum RunState {
     Running,
     /// It has results.
     Finished,
-    /// It broke off, for this reason.
+    /// It aborted, for this reason.
     BrokeOff(String),
     /// The program that performed it ended without results: it was killed, or the disk was full.
     Died,
@@ -252,7 +252,7 @@ impl RunDirectory {
         warnings
     }
 
-    /// Records the reason why a run broke off.
+    /// Records the reason why a run aborted.
     ///
     /// # Errors
     ///
@@ -276,13 +276,13 @@ impl RunDirectory {
     /// # Errors
     ///
     /// A file cannot be written.
-    pub fn write_unjudged(
+    pub fn write_unchecked(
         &self,
         record: &RunRecord,
         is_interrupted: bool,
         why: &str,
     ) -> Result<serde_json::Value> {
-        let (edn, json) = results::unjudged(record, is_interrupted, why);
+        let (edn, json) = results::unchecked(record, is_interrupted, why);
         self.write("results.edn", &format!("{edn:#}\n"))?;
         self.write("results.json", &format!("{json:#}\n"))?;
         Ok(json)

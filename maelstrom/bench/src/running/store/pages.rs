@@ -33,7 +33,7 @@ pub struct RunSummary<'a> {
     pub history: &'a History,
     /// The messages that were kept in memory, for runs without a log of messages.
     pub journal: Option<&'a Journal>,
-    /// The reason why the run broke off, if it did.
+    /// The reason why the run aborted, if it did.
     pub failure: Option<&'a anyhow::Error>,
     /// What the user should know whatever the verdict is.
     pub warnings: &'a [Warning],

@@ -129,7 +129,7 @@ impl RunDirectory {
         }
     }
 
-    /// Returns whether the history is only the beginning of a run: the run was interrupted, broke off, or still
+    /// Returns whether the history is only the beginning of a run: the run was interrupted, aborted, or still
     /// goes on. Maelstrom writes a history only after the last operation. See also
     /// [`operation_count`](RunDirectory::operation_count).
     pub fn is_cut_off(&self) -> bool {

@@ -56,7 +56,7 @@ impl RunResults<'_> {
         let mut json = self.results.to_json();
         let metrics = Metrics::read(&self.results.to_edn(), self.history);
         let figures: BTreeMap<&str, f64> = metrics
-            .figures
+            .values
             .iter()
             .map(|(figure, value)| (figure.name(), *value))
             .collect();
@@ -124,7 +124,7 @@ impl RunResults<'_> {
 }
 
 /// The results of a run that was not judged: the content of `results.edn` and of `results.json`.
-pub(super) fn unjudged(
+pub(super) fn unchecked(
     record: &RunRecord,
     is_interrupted: bool,
     why: &str,

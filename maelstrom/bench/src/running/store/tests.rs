@@ -104,7 +104,7 @@ fn record_of(run: &RunDirectory) -> RunRecord {
 fn run_that_was_not_judged_has_an_unknown_verdict_and_the_reason() {
     let (_place, run) = directory();
     let json = run
-        .write_unjudged(&record(), true, "nobody waited")
+        .write_unchecked(&record(), true, "nobody waited")
         .unwrap();
     assert_eq!(json["verdict"], "unknown");
     assert_eq!(json["interrupted"], true);
@@ -128,7 +128,7 @@ fn history_is_cut_off_unless_the_run_came_to_its_end() {
     run.write_history(&history(ECHO));
     assert!(!run.is_cut_off(), "killed during the analysis");
     for is_interrupted in [true, false] {
-        run.write_unjudged(&record(), is_interrupted, "nobody waited")
+        run.write_unchecked(&record(), is_interrupted, "nobody waited")
             .unwrap();
         assert_eq!(run.is_cut_off(), is_interrupted);
     }
@@ -257,7 +257,7 @@ fn entry_of_a_run_of_upstream_has_the_verdict_of_its_results() {
     write("{:stats {:valid? true, :count 9},\n :valid? true}");
     let entry = RunEntry::read(&run);
     assert_eq!((entry.status(), entry.cause.as_deref()), ("valid", None));
-    assert_eq!(entry.figure(&["stats", "count"]), Some(9.0));
+    assert_eq!(entry.metric(&["stats", "count"]), Some(9.0));
     write("{:workload {:valid? false, :anomaly-types (:G1a :G1c)}, :valid? false}");
     let entry = RunEntry::read(&run);
     assert_eq!(entry.status(), "invalid");

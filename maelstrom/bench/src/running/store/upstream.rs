@@ -1,4 +1,4 @@
-//! What the log of an upstream run says about it: its options, and why it broke off.
+//! What the log of an upstream run says about it: its options, and why it aborted.
 //!
 //! Upstream keeps the options in a binary file, and prints them at the beginning of `jepsen.log`: after
 //! `Running test:` follows a map with one entry per line or more, of which only the simple ones can be read back.
@@ -73,7 +73,7 @@ pub(super) fn record(log: &Path) -> Option<RunRecord> {
     Some(record)
 }
 
-/// Returns why the run with this log broke off; `None` if the log does not say so.
+/// Returns why the run with this log aborted; `None` if the log does not say so.
 pub(super) fn failure(log: &Path) -> Option<String> {
     let text = part(log, SeekFrom::End(-(SEARCHED_BYTES as i64)))?;
     let (_, failure) = text.rsplit_once("Test crashed!")?;

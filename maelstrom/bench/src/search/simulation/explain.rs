@@ -1,6 +1,6 @@
 //! What happened in a small run, as a list of events.
 
-use super::{Reduction, Run, trial};
+use super::{Reduction, Run, reduced_run};
 use crate::explanation::Explanation;
 use crate::recording::Recording;
 use crate::trace::MessageTable;
@@ -17,7 +17,7 @@ pub fn story(run: &Run) -> Vec<String> {
 
 /// Explains a failing run, and tests the cause by replays. `perform` must perform the same run whenever it is called.
 pub fn explain(perform: impl Fn() -> Run) -> Option<Explanation> {
-    let run = trial::explained(&Reduction::default(), &|| drop(perform()))?;
+    let run = reduced_run::explained(&Reduction::default(), &|| drop(perform()))?;
     run.results().explained().cloned()
 }
 

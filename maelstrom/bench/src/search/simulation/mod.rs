@@ -40,6 +40,7 @@ pub mod explore;
 mod fault_kind;
 mod load;
 mod parallel;
+mod reduced_run;
 mod reduction;
 mod run;
 mod same_failure;
@@ -50,7 +51,6 @@ mod shard;
 mod shrink;
 mod swarm;
 mod tally;
-mod trial;
 mod watchdog;
 
 use std::cell::RefCell;
@@ -271,7 +271,7 @@ impl Simulation {
         if let Some(order) = self.order.take() {
             return explore::perform(self, load, &order);
         }
-        let reduction = trial::next_reduction();
+        let reduction = reduced_run::next_reduction();
         let is_reduced = reduction.is_some();
         if let Some(reduction) = reduction {
             self.reduce(reduction, &mut load);
@@ -284,7 +284,7 @@ impl Simulation {
         }
         let run = self.run_on(&mut host, load);
         if is_reduced {
-            trial::observe(run, has_scripts)
+            reduced_run::observe(run, has_scripts)
         } else {
             run
         }
@@ -302,7 +302,7 @@ impl Simulation {
             .take()
             .map(|commands| commands.with_commands(reduction.kept_commands(commands.clone())));
         self.recording = Recording::All;
-        self.watches_states |= trial::is_reported();
+        self.watches_states |= reduced_run::is_reported();
         self.reduction = reduction;
     }
 
@@ -380,8 +380,8 @@ impl Simulation {
         let description = self.describe(&load);
         tally::announce(self.seed, &description);
         if let Err(problem) = self.validate(&load) {
-            if trial::is_probing() {
-                trial::leave();
+            if reduced_run::is_probing() {
+                reduced_run::leave();
             }
             panic!("{problem:#}");
         }

@@ -196,7 +196,7 @@ impl Run {
         assert_eq!(self.virtual_time, other.virtual_time, "seed {seed}");
     }
 
-    /// Returns the verdict, which is invalid if the run broke off.
+    /// Returns the verdict, which is invalid if the run aborted.
     pub fn verdict(&self) -> Verdict {
         match self.outcome.failure {
             Some(_) => Verdict::Invalid,
@@ -204,7 +204,7 @@ impl Run {
         }
     }
 
-    /// Returns why the run broke off, if it did.
+    /// Returns why the run aborted, if it did.
     pub fn failure(&self) -> Option<&anyhow::Error> {
         self.outcome.failure.as_ref()
     }

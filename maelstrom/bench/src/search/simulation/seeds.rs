@@ -16,12 +16,12 @@ use std::sync::Mutex;
 use std::sync::mpsc::channel;
 
 use super::parallel::on_all_cores;
+use super::reduced_run;
 use super::reduction::Reduction;
 use super::scenario::{Failure, Scenario};
 use super::shard::Shard;
 use super::shrink::{self, Smallest};
 use super::tally::{self, Totals};
-use super::trial;
 use super::watchdog::Watchdog;
 use crate::seed::Seed;
 
@@ -55,7 +55,7 @@ pub fn for_seeds(count: u64, scenario: impl Fn(Seed) + Sync) -> Totals {
     let is_replay = replayed.is_some();
     let (total, mut failure) = match replayed {
         Some(reduction) => {
-            trial::with_reduction(reduction, || run_all(&seeds, &described, &scenario))
+            reduced_run::with_reduction(reduction, || run_all(&seeds, &described, &scenario))
         }
         None => run_all(&seeds, &described, &scenario),
     };
@@ -93,7 +93,7 @@ fn is_repeatable(failure: &Failure, scenario: &impl Fn(Seed)) -> bool {
         run,
         ..Reduction::default()
     };
-    let repeated = trial::probe(whole, &|| scenario(failure.seed));
+    let repeated = reduced_run::probe(whole, &|| scenario(failure.seed));
     repeated.is_some_and(|repeated| repeated.fingerprint == fingerprint)
 }
 

@@ -1,16 +1,15 @@
 //! The smallest run that fails in the same way.
 //!
 //! First, only the operations and faults that show the failure are tried. Then the failing run is replayed with parts
-//! of it left out: faults, time, nodes, clients, operations,
-//! affected messages. What still fails is kept and reduced further, lists by
-//! [delta debugging](super::delta_debug). Everything is deterministic;
-//! the search ends when nothing smaller fails, or its budget is used up.
+//! of it left out: faults, time, nodes, clients, operations and affected messages. What still fails is kept and reduced
+//! further, lists by [`delta_debug`]. The search is deterministic. It ends when nothing smaller fails, or when its
+//! budget is used up.
 //!
 //! A smaller run must be the same failure. So it asks of nodes only what correct ones can do: the recovery and the
 //! final phase stay whole. And it must not fail because of a kind of fault that has no part in the original failure.
 //!
 //! The search takes any function that replays a run with a reduction. For a scenario in a test, that function is
-//! a [trial](super::trial).
+//! in [`reduced_run`].
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -19,8 +18,8 @@ use anyhow::Result;
 
 use super::delta_debug::{Tested, delta_debug};
 use super::excerpt::Witnesses;
+use super::reduced_run::{self, Observed, probe, with_reduction};
 use super::reduction::Reduction;
-use super::trial::{self, Observed, probe, with_reduction};
 use super::{Run, is_same_failure};
 use crate::decisions::{DecisionCounts, Kept};
 use crate::host::Interrupted;
@@ -66,7 +65,7 @@ pub(super) fn smallest(
 ) -> Option<Smallest> {
     let Shrunk { reduction, trials } = search_scenario(run, budget, scenario)?;
     let command = format!("EDDY_SHRUNK='{reduction}' {replay}");
-    let mut smallest = trial::explained(&reduction, scenario)?;
+    let mut smallest = reduced_run::explained(&reduction, scenario)?;
     let explanation = super::explain::tell(&smallest);
     smallest
         .results
@@ -80,7 +79,7 @@ pub(super) fn smallest(
             .chain(explanation.replay_summary())
             .chain(smallest.results.log_lines())
             .collect(),
-        page: Some(trial::write_page(&smallest, &command)),
+        page: Some(reduced_run::write_page(&smallest, &command)),
         command,
     })
 }
@@ -223,14 +222,14 @@ struct Search<'a> {
 
 impl Search<'_> {
     fn round(&mut self) {
-        while self.reduce_to_scene() {}
+        while self.reduce_to_excerpt() {}
         self.reduce_list(|reduction| &mut reduction.faults, |it| it.faults);
         self.reduce_list(|reduction| &mut reduction.commands, |_| 0);
         self.reduce_time();
         self.reduce_nodes();
         self.reduce_clients();
         // The run may fail in another place by now.
-        while self.reduce_to_scene() {}
+        while self.reduce_to_excerpt() {}
         self.reduce_list(|reduction| &mut reduction.operations, |it| it.operations);
         self.unpin_skipped();
         self.reduce_list(|reduction| &mut reduction.messages, |it| it.messages);
@@ -267,7 +266,7 @@ impl Search<'_> {
 
     /// Tries the [excerpts](super::excerpt) of the run until one of them fails, unless they have been tried.
     /// Returns whether one failed.
-    fn reduce_to_scene(&mut self) -> bool {
+    fn reduce_to_excerpt(&mut self) -> bool {
         if self
             .tried_witnesses
             .replace(self.observed.witnesses.clone())

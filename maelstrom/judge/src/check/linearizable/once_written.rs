@@ -9,14 +9,14 @@
 //!
 //! A call that was never answered took effect if its value was needed, and else may be left out.
 
-mod past;
+mod prefix;
 
 use std::collections::BTreeSet;
 
 use super::model::Symbol;
 use super::problem::Call;
 use super::register::NIL;
-use past::Past;
+use prefix::Prefix;
 
 /// The calls on a register to which every value is written once at most.
 pub(super) struct OnceWritten<'a> {
@@ -93,7 +93,7 @@ impl<'a> OnceWritten<'a> {
     /// Returns an order of the calls that took effect, or the first call that has no place.
     pub fn decide(&self) -> Result<Vec<usize>, Misfit> {
         let mut conflict = match self.until(usize::MAX) {
-            Ok((past, blocks)) => return Ok(past.order(blocks)),
+            Ok((prefix, blocks)) => return Ok(prefix.order(blocks)),
             Err(conflict) => conflict,
         };
         // A conflict proves that there is no order once its last call has returned. Mostly, there still was one
@@ -120,13 +120,13 @@ impl<'a> OnceWritten<'a> {
     }
 
     /// The blocks of the calls before a moment. What returned later had not been answered yet.
-    fn until(&self, end: usize) -> Result<(Past<'_>, Vec<Block>), Conflict> {
-        let past = Past::new(self, end)?;
-        let mut blocks = past.blocks()?;
+    fn until(&self, end: usize) -> Result<(Prefix<'_>, Vec<Block>), Conflict> {
+        let prefix = Prefix::new(self, end)?;
+        let mut blocks = prefix.blocks()?;
         blocks.sort_unstable_by_key(|block| block.returned.0);
         match crossing(&blocks) {
-            Some([first, second]) => Err(past.interleaved(first, second)),
-            None => Ok((past, blocks)),
+            Some([first, second]) => Err(prefix.interleaved(first, second)),
+            None => Ok((prefix, blocks)),
         }
     }
 }

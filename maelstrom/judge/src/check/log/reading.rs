@@ -1,4 +1,4 @@
-//! Reading a transcript: from the values of a history's operations to numbered keys and messages.
+//! Parses the values of a history's operations into numbered keys and messages.
 
 use super::parsed::{Key, KeyFacts, Logs, ParsedHistory, Record, Step};
 use super::{Rules, Undecided};

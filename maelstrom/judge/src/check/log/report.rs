@@ -84,7 +84,7 @@ pub(super) fn text(found: &[Explained]) -> String {
     lines.join("\n")
 }
 
-/// Describes what was found in a transcript.
+/// Describes what was found in a history.
 pub(super) struct Report<'a, 'h> {
     pub(super) parsed: &'a ParsedHistory<'h>,
     pub(super) orders: &'a [VersionOrder],

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Anomaly, Symptom, Unaware};
+use super::{Anomaly, MissedWrite, Symptom};
 use crate::check::txn::{Dependency, TxnAnalysis, step_in_words};
 use crate::edn::Value;
 use crate::explanation::draft::Draft;
@@ -189,7 +189,7 @@ impl<'a> Cycle<'a> {
                 link.relation == "rw" && ["realtime", "process", "rw"].contains(&back.relation)
             })
             .filter_map(|(link, _, reader, writer)| {
-                Some(Symptom::Unaware(Unaware {
+                Some(Symptom::MissedWrite(MissedWrite {
                     first: writer,
                     second: reader,
                     key: link.key.as_ref()?,

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::register::replaced;
-use super::{Anomaly, Symptom, Unaware};
+use super::{Anomaly, MissedWrite, Symptom};
 use crate::check::{Contradiction, Flaw};
 use crate::edn::Value;
 use crate::explanation::Tone;
@@ -83,7 +83,7 @@ fn tell_dispute<'a>(records: &'a Records<'a>, found: &'a Contradiction) -> Optio
         }
     }
     let unaware = appends[0].zip(appends[1]).map(|(first, second)| {
-        Symptom::Unaware(Unaware {
+        Symptom::MissedWrite(MissedWrite {
             first,
             second,
             key,
@@ -145,7 +145,7 @@ fn tell_replaced<'a>(records: &'a Records<'a>, found: &'a Contradiction) -> Opti
     let both: [&Operation; 2] = *operations.first_chunk()?;
     let mut draft = Draft::new(records);
     draft.subject.key = Some(key);
-    let unaware = Unaware {
+    let unaware = MissedWrite {
         first: both[0],
         second: both[1],
         key,
@@ -160,7 +160,7 @@ fn tell_replaced<'a>(records: &'a Records<'a>, found: &'a Contradiction) -> Opti
     let claim = replaced(records, key, version, &operations);
     Some(Anomaly {
         detail: Some("neither transaction saw what the other wrote".to_owned()),
-        symptoms: vec![Symptom::Unaware(unaware)],
+        symptoms: vec![Symptom::MissedWrite(unaware)],
         ..Anomaly::new(&found.anomaly, claim, draft)
     })
 }

@@ -5,7 +5,7 @@ pub(super) mod view;
 use std::collections::{BTreeMap, BTreeSet};
 
 use self::view::{View, keys, last_is_never_polled};
-use super::{Anomaly, Symptom, Unaware};
+use super::{Anomaly, MissedWrite, Symptom};
 use crate::check::Contradiction;
 use crate::check::log::LogAnalysis;
 use crate::edn::Value;
@@ -64,7 +64,7 @@ fn tell_same_offset<'a>(
 ) -> Anomaly<'a> {
     let (mut draft, sends) = (Draft::new(records), pair.map(|send| send.operation));
     let (offset, new) = pair[0].messages[0];
-    let unaware = Unaware {
+    let unaware = MissedWrite {
         first: sends[0],
         second: sends[1],
         key,
@@ -80,7 +80,7 @@ fn tell_same_offset<'a>(
     let (gave, key) = (records.who(&sends, ["assigned", "got"]), key.words());
     let claim = format!("{gave} offset {offset} of key {key} twice");
     Anomaly {
-        symptoms: vec![Symptom::Unaware(unaware)],
+        symptoms: vec![Symptom::MissedWrite(unaware)],
         ..Anomaly::new(CLASH, claim, draft)
     }
 }
@@ -155,7 +155,7 @@ fn tell_one<'a>(records: &'a Records<'a>, found: &'a Contradiction) -> Option<An
             let send = sends.find(|send| {
                 send.operation.index < began && !poll.messages.contains(&send.messages[0])
             })?;
-            Some(Symptom::Unpolled(Unaware {
+            Some(Symptom::Unpolled(MissedWrite {
                 first: send.operation,
                 second: poll.operation,
                 key,

@@ -1,15 +1,15 @@
 //! What clients saw to be wrong: the contradicting operations of each kind of anomaly. Nothing here names a cause.
 
-mod chronicle;
 mod cycle;
 mod disorder;
+mod generic;
 mod log;
 mod lost;
 mod register;
 mod stock;
 mod sum;
 
-pub(super) use chronicle::first_operations;
+pub(super) use generic::first_operations;
 pub(super) use log::view::{View, keys};
 
 use super::draft::Draft;
@@ -40,7 +40,7 @@ pub(super) enum Symptom<'a> {
     /// A final read of a counter is impossible.
     WrongSum { read: &'a Operation },
     /// An operation should have seen the effect of another.
-    Unaware(Unaware<'a>),
+    MissedWrite(MissedWrite<'a>),
     /// A compare-and-set succeeded on a key that is not linearizable.
     Swap {
         operation: &'a Operation,
@@ -66,7 +66,7 @@ pub(super) enum Symptom<'a> {
     /// Two orders together took more than was in stock.
     Oversold([&'a Operation; 2]),
     /// A poll lacks the message of an earlier send. Polls may lag, so a late message is not a cause.
-    Unpolled(Unaware<'a>),
+    Unpolled(MissedWrite<'a>),
     /// Polls of a key skipped messages, or went back.
     BadPolls { key: &'a Value, proof: &'a [usize] },
 }
@@ -81,7 +81,7 @@ pub(super) struct Missing<'a> {
 
 /// Two operations of which the second should have seen what the first did to a key.
 #[derive(Clone, Copy)]
-pub(super) struct Unaware<'a> {
+pub(super) struct MissedWrite<'a> {
     pub first: &'a Operation,
     pub second: &'a Operation,
     pub key: &'a Value,
@@ -113,7 +113,7 @@ pub(super) fn examples<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
         &|| log::find(records),
         &|| sum::find(records),
         &|| Vec::from_iter(stock::find(records)),
-        &|| Vec::from_iter(chronicle::find(records)),
+        &|| Vec::from_iter(generic::find(records)),
     ];
     let mut found = finders.into_iter().map(|find| find());
     found

@@ -1,6 +1,6 @@
 //! An operation on a register that no order of the others explains: mostly a stale read.
 
-use super::{Anomaly, Symptom, Unaware};
+use super::{Anomaly, MissedWrite, Symptom};
 use crate::check::{Contradiction, Flaw};
 use crate::edn::Value;
 use crate::explanation::draft::Draft;
@@ -126,7 +126,7 @@ impl<'a> Register<'a> {
             draft.tell(call.invocation, Tone::Past);
         }
         let unaware = plot.newer.and_then(|newer| {
-            Some(Symptom::Unaware(Unaware {
+            Some(Symptom::MissedWrite(MissedWrite {
                 first: newer.invocation,
                 second: stuck.invocation,
                 key: self.key,

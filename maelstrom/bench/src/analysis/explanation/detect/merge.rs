@@ -27,7 +27,7 @@ const OTHERS_MAX: usize = 10;
 
 /// Finds the message after which a node was wrong for the first time.
 pub(super) fn find(records: &Records<'_>) -> Option<Merge> {
-    let run = Run::new(records);
+    let run = CounterTrace::new(records);
     let mut found: Vec<Merge> = Vec::new();
     for format in run.formats() {
         for rule in [Rule::Greater, Rule::Add, Rule::Replace] {
@@ -80,7 +80,7 @@ struct Read {
 }
 
 /// The records of a run that show how nodes count.
-struct Run<'a> {
+struct CounterTrace<'a> {
     table: &'a MessageTable,
     /// The time, the row and what happened, in this order.
     steps: Vec<(i64, usize, Step)>,
@@ -90,10 +90,10 @@ struct Run<'a> {
     bodies: BTreeMap<usize, Map<String, Json>>,
 }
 
-impl<'a> Run<'a> {
-    fn new(records: &'a Records<'_>) -> Run<'a> {
+impl<'a> CounterTrace<'a> {
+    fn new(records: &'a Records<'_>) -> CounterTrace<'a> {
         let table = records.table;
-        let mut run = Run {
+        let mut run = CounterTrace {
             table,
             steps: Vec::new(),
             reads: Vec::new(),
@@ -173,7 +173,7 @@ struct State {
 
 /// Replays a run of nodes that merge by a rule; they may ignore what others send of their own count. Returns the message
 /// after which a node was wrong, if the rule explains every read.
-fn replay(run: &Run<'_>, format: &Format, rule: Rule, keeps_own: bool) -> Option<Merge> {
+fn replay(run: &CounterTrace<'_>, format: &Format, rule: Rule, keeps_own: bool) -> Option<Merge> {
     let table = run.table;
     // The states of each node in the order of time, and what the senders of messages on their way knew, by row.
     let mut states: BTreeMap<usize, Vec<State>> = BTreeMap::new();

@@ -68,7 +68,7 @@ fn explain(
             fields.and_then(|fields| set::fate(records, fields, missing)),
         ],
         Symptom::WrongSum { read } => counter::causes(records, read),
-        Symptom::Unaware(unaware) => {
+        Symptom::MissedWrite(unaware) => {
             let both = [unaware.first, unaware.second];
             let mut causes = replication::causes(records, unaware);
             causes.extend([

@@ -5,14 +5,14 @@
 
 use super::handling::{decision, last_hop};
 use crate::edn::Value;
-use crate::explanation::anomaly::Unaware;
+use crate::explanation::anomaly::MissedWrite;
 use crate::explanation::cause::{Cause, Decision, Row};
 use crate::explanation::records::{Records, time};
 use crate::history::Operation;
 use crate::trace::{EndpointRole, role};
 use crate::values::{Facts, ValueFields, entry};
 
-pub(super) fn causes(records: &Records<'_>, unaware: Unaware<'_>) -> Vec<Option<Cause>> {
+pub(super) fn causes(records: &Records<'_>, unaware: MissedWrite<'_>) -> Vec<Option<Cause>> {
     let both = [unaware.first, unaware.second];
     let mut causes = vec![
         split_brain(records, both),
@@ -49,7 +49,7 @@ pub(super) fn causes(records: &Records<'_>, unaware: Unaware<'_>) -> Vec<Option<
 }
 
 /// Finds why a node never had a message of a log, or had it no longer.
-pub(super) fn unpolled(records: &Records<'_>, unaware: Unaware<'_>) -> Vec<Option<Cause>> {
+pub(super) fn unpolled(records: &Records<'_>, unaware: MissedWrite<'_>) -> Vec<Option<Cause>> {
     let both = [unaware.first, unaware.second];
     let deciders = last_hop(records, unaware.first).zip(decision(records, unaware.second));
     let missed = deciders
@@ -111,11 +111,11 @@ fn no_messages(records: &Records<'_>, [first, second]: [&Operation; 2]) -> Optio
 /// Finds the message that would have brought the new value in time, or one that brought the old value back.
 fn update_in_transit(
     records: &Records<'_>,
-    unaware: Unaware<'_>,
+    unaware: MissedWrite<'_>,
     writer: &Decision,
     decision: &Decision,
 ) -> Option<Cause> {
-    let Unaware { key, old, new, .. } = unaware;
+    let MissedWrite { key, old, new, .. } = unaware;
     let table = records.table;
     let entries = [entry(key, old.unwrap_or(new))?, entry(key, new)?];
     let fields = ValueFields::learn(records.history, table, Facts::Entries, &entries)?;

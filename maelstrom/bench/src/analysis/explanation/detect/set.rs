@@ -7,7 +7,7 @@ use serde_json::Value as Json;
 
 use crate::edn::Value;
 use crate::explanation::anomaly::Missing;
-use crate::explanation::cause::{Cause, Row, Way};
+use crate::explanation::cause::{Cause, DeliveryPath, Row};
 use crate::explanation::records::{Records, Sighting, time};
 use crate::explanation::spread::Spread;
 use crate::history::Kind;
@@ -83,7 +83,7 @@ fn after_arrival(
     records: &Records<'_>,
     missing: Missing<'_>,
     sightings: &[Sighting<'_>],
-    way: Way,
+    way: DeliveryPath,
     received: Duration,
 ) -> Cause {
     let (node, read_at) = (records.node(missing.read), missing.read.time);

@@ -11,21 +11,21 @@ use crate::explanation::draft::Draft;
 const VALUE_CHARS_MAX: usize = 16;
 
 /// An access that is among the events.
-struct Told<'a> {
+struct ShownAccess<'a> {
     node: &'a str,
     service: &'a str,
     /// The value that was read or written, unless it is too long.
     value: Option<String>,
 }
 
-impl Told<'_> {
+impl ShownAccess<'_> {
     fn value_or<'s>(&'s self, long: &'s str) -> &'s str {
         self.value.as_deref().unwrap_or(long)
     }
 }
 
 /// Adds what a node read from a service or wrote to it, given the row of its request.
-fn tell<'a>(draft: &mut Draft<'a>, request: Row, tone: Tone) -> Told<'a> {
+fn tell<'a>(draft: &mut Draft<'a>, request: Row, tone: Tone) -> ShownAccess<'a> {
     let (records, table) = (draft.records, draft.records.table);
     let mut accesses = records.accesses().iter().flatten();
     let access = accesses
@@ -37,7 +37,7 @@ fn tell<'a>(draft: &mut Draft<'a>, request: Row, tone: Tone) -> Told<'a> {
         Json::String(text) => text.clone(),
         other => other.to_string(),
     };
-    let told = Told {
+    let told = ShownAccess {
         node,
         service,
         value: (value.chars().count() <= VALUE_CHARS_MAX).then_some(value),
@@ -146,7 +146,7 @@ pub(super) fn overwrote_after_restart(
 pub(super) fn stored_twice(draft: &mut Draft<'_>, add: usize, first: Row, again: Row) -> String {
     draft.tell_index(add, Tone::Plain);
     tell(draft, first, Tone::Holds);
-    let Told { node, service, .. } = tell(draft, again, Tone::Wrong);
+    let ShownAccess { node, service, .. } = tell(draft, again, Tone::Wrong);
     let amount = &draft.records.operation(add).value;
     format!("{node} added {amount} to {service} again, although its first write had succeeded")
 }

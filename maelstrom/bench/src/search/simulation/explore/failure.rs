@@ -1,7 +1,7 @@
 //! The shortest schedule that fails in the same way, told step by step.
 
 use super::step::{Packet, Step, to_text};
-use super::trace::{Trace, Way};
+use super::trace::{Strategy, Trace};
 use super::{Judgement, Order, Scope};
 use crate::edn::json_text;
 use crate::history::{Kind, Operation, Process};
@@ -44,13 +44,13 @@ pub(super) fn smallest(
     scenario: &impl Fn(&Order),
 ) -> Failure {
     let mut best = shorten(scope, steps, scenario);
-    let order = Order::new(scope, Way::only(best.clone()), None);
+    let order = Order::new(scope, Strategy::only(best.clone()), None);
     attempt(&order, scenario);
     if let Some(trace) = order.0.trace.take() {
         best = untangled(&trace.taken);
     }
     let replay = described.replay_of(&format!("EDDY_SCHEDULE={}", to_text(&best)));
-    let order = Order::new(scope, Way::only(best), Some(replay.clone()));
+    let order = Order::new(scope, Strategy::only(best), Some(replay.clone()));
     attempt(&order, scenario);
     let trace = order.0.trace.take().unwrap_or_default();
     Failure {
@@ -62,7 +62,7 @@ pub(super) fn smallest(
 
 /// Leaves out steps for as long as the run fails in the same way.
 pub(super) fn shorten(scope: &Scope, steps: Vec<Step>, scenario: &impl Fn(&Order)) -> Vec<Step> {
-    let perform = |steps| attempt(&Order::new(scope, Way::only(steps), None), scenario);
+    let perform = |steps| attempt(&Order::new(scope, Strategy::only(steps), None), scenario);
     let Some(original) = perform(steps.clone()) else {
         return steps;
     };
@@ -102,30 +102,30 @@ impl Failure {
             let before = at
                 .checked_sub(1)
                 .map(|before| trace.taken[before].effect.step);
-            let news = trace.news.get(at).map_or(&[][..], Vec::as_slice);
-            let news = tell_news(news, trace);
+            let operations = trace.operations.get(at).map_or(&[][..], Vec::as_slice);
+            let operations = describe_operations(operations, trace);
             match (before, taken.effect.step, lines.last_mut()) {
                 (Some(Step::Deliver(request)), Step::Deliver(reply), Some(line))
                     if taken.enabled_by == at.checked_sub(1)
                         && (request.src, request.dest) == (reply.dest, reply.src) =>
                 {
-                    *line += &format!(" → {}{news}", tell_body(content));
+                    *line += &format!(" → {}{operations}", describe_body(content));
                 }
-                (_, step, _) => lines.push(tell_step(step, content, trace.nodes) + &news),
+                (_, step, _) => lines.push(describe_step(step, content, trace.nodes) + &operations),
             }
         }
         lines
     }
 }
 
-fn tell_step(step: Step, content: &str, nodes: usize) -> String {
+fn describe_step(step: Step, content: &str, nodes: usize) -> String {
     let name = |endpoint: usize| match endpoint.checked_sub(nodes) {
         None => format!("n{endpoint}"),
         Some(service) => service::NAMES[service.min(service::NAMES.len() - 1)].to_owned(),
     };
     let message = |packet: Packet| {
         let (src, dest) = (name(packet.src), name(packet.dest));
-        format!("{src} → {dest}: {}", tell_body(content))
+        format!("{src} → {dest}: {}", describe_body(content))
     };
     match step {
         Step::Begin(thread) => format!("client {thread} → {}:", name(thread % nodes)),
@@ -138,26 +138,26 @@ fn tell_step(step: Step, content: &str, nodes: usize) -> String {
 }
 
 /// Tells which operations began and ended in a step.
-fn tell_news(news: &[Operation], trace: &Trace) -> String {
+fn describe_operations(operations: &[Operation], trace: &Trace) -> String {
     let thread = |operation: &Operation| match operation.process {
         Process::Client(process) => process as usize % trace.threads.max(1),
         Process::Nemesis => 0,
     };
-    let mut told = String::new();
-    for operation in news {
+    let mut text = String::new();
+    for operation in operations {
         let Operation { f, value, .. } = operation;
-        told += &match (operation.kind, thread(operation)) {
+        text += &match (operation.kind, thread(operation)) {
             (Kind::Invoke, _) => format!(" {f} {value}"),
             (Kind::Ok, client) => format!("; client {client}: ok {value}"),
             (Kind::Fail, client) => format!("; client {client}: refused"),
             (Kind::Info, client) => format!("; client {client}: unknown outcome"),
         };
     }
-    told
+    text
 }
 
 /// Tells a message without what only connects requests and replies: `vote {"term":3}`.
-fn tell_body(content: &str) -> String {
+fn describe_body(content: &str) -> String {
     let body = content.split_once(' ').map_or("", |(_, body)| body);
     let text = match serde_json::from_str::<serde_json::Map<String, Json>>(body) {
         Ok(mut body) => {

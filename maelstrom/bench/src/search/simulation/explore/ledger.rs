@@ -87,8 +87,8 @@ impl Ledger {
             self.pending.insert(number, pending);
         }
         let last = last.filter(|_| std::mem::take(&mut self.is_step_open))?;
-        let news = self.script.take_news();
-        for operation in &news {
+        let operations = self.script.take_news();
+        for operation in &operations {
             let Process::Client(process) = operation.process else {
                 continue;
             };
@@ -105,7 +105,7 @@ impl Ledger {
                 self.trace.fingerprint = self.trace.fingerprint.wrapping_add(before);
             }
         }
-        self.trace.news.push(news);
+        self.trace.operations.push(operations);
         Some(self.trace.taken[last].effect)
     }
 

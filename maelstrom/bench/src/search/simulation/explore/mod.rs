@@ -1,4 +1,4 @@
-//! Every order: all schedules of a small cluster, one after the other.
+//! Exhaustive search: runs every schedule of a small cluster.
 //!
 //! Random seeds find most bugs, and miss those that need one particular order of a few events. Where a cluster is small
 //! and its clients do little, all orders can be tried. [`explore`] calls a scenario once for each schedule of a
@@ -53,12 +53,12 @@
 
 mod clocks;
 mod failure;
+mod host;
 mod ledger;
 mod limits;
 mod races;
 mod sampler;
 mod search;
-mod stage;
 mod step;
 mod trace;
 mod tree;
@@ -80,9 +80,9 @@ use crate::net::InFlight;
 use crate::runner::{self, NoopObserver};
 use crate::seed::Seed;
 use clocks::Clocks;
+use host::ScheduledHost;
 use limits::Limits;
-use stage::Stage;
-use trace::{End, Trace, Way};
+use trace::{End, Strategy, Trace};
 
 pub(super) use failure::Failure;
 pub use sampler::Sampling;
@@ -217,7 +217,7 @@ pub struct Order(Rc<Performance>);
 
 struct Performance {
     scope: Scope,
-    way: RefCell<Option<Way>>,
+    strategy: RefCell<Option<Strategy>>,
     /// The command that performs the run again, if its pages are to be written.
     command: Option<String>,
     trace: RefCell<Option<Trace>>,
@@ -250,10 +250,10 @@ impl Judgement {
 struct NotNeeded;
 
 impl Order {
-    fn new(scope: &Scope, way: Way, command: Option<String>) -> Order {
+    fn new(scope: &Scope, strategy: Strategy, command: Option<String>) -> Order {
         Order(Rc::new(Performance {
             scope: scope.clone(),
-            way: RefCell::new(Some(way)),
+            strategy: RefCell::new(Some(strategy)),
             command,
             trace: RefCell::default(),
             judgement: RefCell::default(),
@@ -274,8 +274,8 @@ impl Order {
 /// Performs a run on the schedule of an order.
 pub(super) fn perform(simulation: Simulation, mut load: Load, order: &Order) -> Run {
     let (scope, command) = (&order.0.scope, &order.0.command);
-    let way = order.0.way.take();
-    let way = way.expect("a scenario performs one run for each order");
+    let strategy = order.0.strategy.take();
+    let strategy = strategy.expect("a scenario performs one run for each order");
     let script = load
         .script(simulation.count)
         .expect("an exploration needs clients with operations of their own: Load::client");
@@ -295,11 +295,11 @@ pub(super) fn perform(simulation: Simulation, mut load: Load, order: &Order) -> 
     let mut simulation = simulation.in_flight(in_flight.clone());
     simulation.script = Some(script.clone());
     let times = (scope.warm_up, load.final_operation.is_some());
-    let mut stage = Stage::new(clocks, names.len(), (script, in_flight), way, times);
+    let mut host = ScheduledHost::new(clocks, names.len(), (script, in_flight), strategy, times);
     let (plan, judge) = simulation.plan(load);
-    let outcome = runner::run(plan, &mut stage, &mut NoopObserver);
-    let now = stage.now();
-    let trace = stage.into_trace();
+    let outcome = runner::run(plan, &mut host, &mut NoopObserver);
+    let now = host.now();
+    let trace = host.into_trace();
     let is_judged = matches!(trace.end, None | Some(End::Complete));
     order.0.trace.replace(Some(trace));
     if !is_judged {
@@ -309,10 +309,10 @@ pub(super) fn perform(simulation: Simulation, mut load: Load, order: &Order) -> 
     let run = judge(outcome, now);
     order.0.judgement.replace(Some(Judgement {
         verdict: run.verdict(),
-        failures: super::trial::failures(&run),
+        failures: super::reduced_run::failures(&run),
     }));
     if let Some(command) = command {
-        let page = super::trial::write_page(&run, command);
+        let page = super::reduced_run::write_page(&run, command);
         order.0.page.replace(Some(page));
     }
     run

@@ -28,19 +28,19 @@ pub(super) struct Reversal {
 
 /// The steps that certainly happened before another, as bits.
 #[derive(Clone)]
-struct Past(Vec<u64>);
+struct Predecessors(Vec<u64>);
 
-impl Past {
-    fn new(steps: usize) -> Past {
-        Past(vec![0; steps.div_ceil(64)])
+impl Predecessors {
+    fn new(steps: usize) -> Predecessors {
+        Predecessors(vec![0; steps.div_ceil(64)])
     }
 
     fn contains(&self, step: usize) -> bool {
         self.0[step / 64] >> (step % 64) & 1 == 1
     }
 
-    fn extend(&mut self, step: usize, past: &Past) {
-        for (word, other) in self.0.iter_mut().zip(&past.0) {
+    fn extend(&mut self, step: usize, before: &Predecessors) {
+        for (word, other) in self.0.iter_mut().zip(&before.0) {
             *word |= other;
         }
         self.0[step / 64] |= 1 << (step % 64);
@@ -48,35 +48,35 @@ impl Past {
 }
 
 /// Returns what certainly happened before each step of a run, and the pairs of steps that race.
-fn order(run: &[Taken]) -> (Vec<Past>, Vec<(usize, usize)>) {
-    let mut pasts: Vec<Past> = Vec::with_capacity(run.len());
+fn order(run: &[Taken]) -> (Vec<Predecessors>, Vec<(usize, usize)>) {
+    let mut predecessors: Vec<Predecessors> = Vec::with_capacity(run.len());
     let mut races = Vec::new();
     for (later, taken) in run.iter().enumerate() {
-        let mut past = Past::new(run.len());
+        let mut before = Predecessors::new(run.len());
         // The latest first, so that a step that is in the past already comes before another one in between.
         for earlier in (0..later).rev() {
-            if past.contains(earlier) {
+            if before.contains(earlier) {
                 continue;
             }
             let enables = taken.enabled_by == Some(earlier);
             if enables || taken.effect.depends_on(&run[earlier].effect) {
-                past.extend(earlier, &pasts[earlier]);
+                before.extend(earlier, &predecessors[earlier]);
                 if !enables {
                     races.push((earlier, later));
                 }
             }
         }
-        pasts.push(past);
+        predecessors.push(before);
     }
-    (pasts, races)
+    (predecessors, races)
 }
 
 /// Returns the other orders that the races of a run demand.
 pub(super) fn reversals(run: &[Taken]) -> Vec<Reversal> {
-    let (pasts, races) = order(run);
+    let (predecessors, races) = order(run);
     let reversal = |&(earlier, later): &(usize, usize)| Reversal {
         at: earlier,
-        initials: initials(run, &pasts, earlier, later),
+        initials: initials(run, &predecessors, earlier, later),
     };
     races.iter().map(reversal).collect()
 }
@@ -84,12 +84,13 @@ pub(super) fn reversals(run: &[Taken]) -> Vec<Reversal> {
 /// Returns the steps of a run in an order that nobody can distinguish from theirs, and in which a step follows the one that
 /// made it possible, if it can.
 pub(super) fn untangled(run: &[Taken]) -> Vec<Step> {
-    let (pasts, _) = order(run);
+    let (predecessors, _) = order(run);
     let mut left: Vec<usize> = (0..run.len()).collect();
     let mut steps = Vec::with_capacity(run.len());
     let mut last = None;
     while !left.is_empty() {
-        let is_free = |&&step: &&usize| !left.iter().any(|&other| pasts[step].contains(other));
+        let is_free =
+            |&&step: &&usize| !left.iter().any(|&other| predecessors[step].contains(other));
         let follows = |step: &&usize| last.is_some() && run[**step].enabled_by == last;
         let next = left.iter().filter(is_free).find(follows);
         let next = next.or_else(|| left.iter().find(is_free));
@@ -103,14 +104,19 @@ pub(super) fn untangled(run: &[Taken]) -> Vec<Step> {
 
 /// Returns the steps that can come first if `later` happens before `earlier`: of those in between that do not follow
 /// from `earlier`, and of `later` itself, the ones that nothing else must precede.
-fn initials(run: &[Taken], pasts: &[Past], earlier: usize, later: usize) -> Vec<Step> {
+fn initials(
+    run: &[Taken],
+    predecessors: &[Predecessors],
+    earlier: usize,
+    later: usize,
+) -> Vec<Step> {
     let mut kept: Vec<usize> = Vec::new();
     let mut initials = Vec::new();
     for step in earlier + 1..later {
-        if pasts[step].contains(earlier) {
+        if predecessors[step].contains(earlier) {
             continue;
         }
-        if !kept.iter().any(|&other| pasts[step].contains(other)) {
+        if !kept.iter().any(|&other| predecessors[step].contains(other)) {
             initials.push(run[step].effect.step);
         }
         kept.push(step);
@@ -122,7 +128,7 @@ fn initials(run: &[Taken], pasts: &[Past], earlier: usize, later: usize) -> Vec<
     };
     let is_free = kept
         .iter()
-        .all(|&other| !pasts[later].contains(other) && !last.depends_on(&run[other].effect));
+        .all(|&other| !predecessors[later].contains(other) && !last.depends_on(&run[other].effect));
     if is_free {
         initials.push(last.step);
     }

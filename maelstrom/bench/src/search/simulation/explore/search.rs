@@ -11,7 +11,7 @@ use super::failure::{Failure, smallest};
 use super::limits::{Limits, Silence};
 use super::sampler::{Sampler, Sampling};
 use super::step::{self, Step};
-use super::trace::{End, Then, Trace, Way};
+use super::trace::{Continuation, End, Strategy, Trace};
 use super::tree::{Task, grow};
 use super::{Explored, Order, Scope};
 use crate::simulation::parallel::on_each_core;
@@ -87,7 +87,7 @@ fn replayed() -> Option<Vec<Step>> {
 
 /// Performs one schedule, and tells it.
 fn replay(scope: &Scope, steps: &[Step], scenario: &impl Fn(&Order)) -> Explored {
-    let order = Order::new(scope, Way::only(steps.to_vec()), None);
+    let order = Order::new(scope, Strategy::only(steps.to_vec()), None);
     let outcome = catch_unwind(AssertUnwindSafe(|| scenario(&order)));
     if let Some(trace) = order.0.trace.take() {
         eprintln!("{}", Failure::tell(&trace).join("\n"));
@@ -112,16 +112,16 @@ enum Job {
 }
 
 impl Job {
-    fn way(&self, limits: &Limits) -> Way {
+    fn strategy(&self, limits: &Limits) -> Strategy {
         let (given, then) = match self {
-            Job::All(Some(task)) => return task.way(limits),
-            Job::All(None) => (Vec::new(), Then::Search { asleep: Vec::new() }),
+            Job::All(Some(task)) => return task.strategy(limits),
+            Job::All(None) => (Vec::new(), Continuation::Search { asleep: Vec::new() }),
             Job::Drawn(sampling, number) => (
                 Vec::new(),
-                Then::Draw(Box::new(Sampler::new(*sampling, limits, *number))),
+                Continuation::Draw(Box::new(Sampler::new(*sampling, limits, *number))),
             ),
         };
-        Way { given, then }
+        Strategy { given, then }
     }
 }
 
@@ -208,7 +208,7 @@ impl<'a> Search<'a> {
 
     fn work(&self, scenario: &(impl Fn(&Order) + Sync)) {
         while let Some(job) = self.next() {
-            let order = Order::new(self.scope, job.way(&self.scope.limits), None);
+            let order = Order::new(self.scope, job.strategy(&self.scope.limits), None);
             let outcome = catch_unwind(AssertUnwindSafe(|| scenario(&order)));
             crate::simulation::tally::take();
             let trace = order.0.trace.take();

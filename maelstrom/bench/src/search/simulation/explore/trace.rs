@@ -9,15 +9,15 @@ use crate::history::Operation;
 
 /// How a schedule is to go.
 #[derive(Clone, Debug)]
-pub(super) struct Way {
+pub(super) struct Strategy {
     /// The steps with which it begins.
     pub(super) given: Vec<Step>,
-    pub(super) then: Then,
+    pub(super) then: Continuation,
 }
 
 /// How a schedule goes on after the steps that were given.
 #[derive(Clone, Debug)]
-pub(super) enum Then {
+pub(super) enum Continuation {
     /// With everything that is still possible, except what another schedule has in this place.
     Search {
         /// What need not be taken where the last given step is.
@@ -55,14 +55,14 @@ pub(super) struct Trace {
     /// Per step what it was about: the body of a message, say.
     pub(super) contents: Vec<String>,
     /// Per step the operations of clients that began and ended in it.
-    pub(super) news: Vec<Vec<Operation>>,
+    pub(super) operations: Vec<Vec<Operation>>,
     /// What need not be taken at each state from the one on that follows the given steps.
     pub(super) asleep: Vec<Vec<Effect>>,
     /// What was possible at the same states.
     pub(super) possible: Vec<Vec<Step>>,
     /// What stands for the state of all nodes before each step, and after the last.
     pub(super) states: Vec<u64>,
-    /// `None` if the run broke off.
+    /// `None` if the run aborted.
     pub(super) end: Option<End>,
     /// Equal for schedules that no node and no client can distinguish.
     pub(super) fingerprint: u64,
@@ -70,17 +70,17 @@ pub(super) struct Trace {
     pub(super) local_states: BTreeMap<Place, u64>,
 }
 
-impl Way {
+impl Strategy {
     /// Exactly these steps, as far as they are possible.
-    pub(super) fn only(given: Vec<Step>) -> Way {
-        let then = Then::Stop;
-        Way { given, then }
+    pub(super) fn only(given: Vec<Step>) -> Strategy {
+        let then = Continuation::Stop;
+        Strategy { given, then }
     }
 
     pub(super) fn asleep(&self) -> Vec<Effect> {
         match &self.then {
-            Then::Search { asleep } => asleep.clone(),
-            Then::Stop | Then::Draw(_) => Vec::new(),
+            Continuation::Search { asleep } => asleep.clone(),
+            Continuation::Stop | Continuation::Draw(_) => Vec::new(),
         }
     }
 }

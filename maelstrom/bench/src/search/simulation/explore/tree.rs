@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use super::limits::{Limits, Silence};
 use super::races::{Reversal, Taken, reversals};
 use super::step::{Effect, Step};
-use super::trace::{End, Then, Trace, Way};
+use super::trace::{Continuation, End, Strategy, Trace};
 
 /// The state after a sequence of steps.
 pub(super) struct State {
@@ -80,7 +80,7 @@ impl Task {
     }
 
     /// Returns how the schedule is to go.
-    pub(super) fn way(&self, limits: &Limits) -> Way {
+    pub(super) fn strategy(&self, limits: &Limits) -> Strategy {
         let branches = self.state.branches();
         let mut given = self.state.steps();
         given.push(branches[self.branch].step);
@@ -91,8 +91,8 @@ impl Task {
             true => self.state.asleep.iter().copied().chain(earlier).collect(),
             false => Vec::new(),
         };
-        let then = Then::Search { asleep };
-        Way { given, then }
+        let then = Continuation::Search { asleep };
+        Strategy { given, then }
     }
 }
 

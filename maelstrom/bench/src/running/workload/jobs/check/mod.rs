@@ -18,7 +18,7 @@ use std::time::Duration;
 
 use self::evidence::{Faults, Job, Record};
 use self::pool::Pool;
-use self::slots::Run;
+use self::slots::Execution;
 use super::arrivals::Capacity;
 use crate::chart::{Chart, Group, Series};
 use crate::check::Figure;
@@ -64,7 +64,9 @@ pub(super) fn check(history: &History, settings: &Settings) -> JobsAnalysis {
     evidence::refused(&mut found, &record);
     evidence::unanswered(&mut found, history);
     let runs = record.jobs.values();
-    let runs: Vec<Run<'_>> = runs.filter_map(|job| Run::of(job, &capacities)).collect();
+    let runs: Vec<Execution<'_>> = runs
+        .filter_map(|job| Execution::of(job, &capacities))
+        .collect();
     slots::too_fast(&mut found, &runs);
     let answered: Vec<&Job<'_>> = record
         .jobs
@@ -154,7 +156,7 @@ fn slowdown(
 }
 
 /// Per worker the work of its answered jobs, as a share of what its slots can do in the time.
-fn used(runs: &[Run<'_>], capacities: &BTreeMap<String, Capacity>) -> BTreeMap<String, f64> {
+fn used(runs: &[Execution<'_>], capacities: &BTreeMap<String, Capacity>) -> BTreeMap<String, f64> {
     let end = runs.iter().map(|run| run.to).max().unwrap_or_default();
     let unused = capacities.keys().map(|node| (node.clone(), 0.0));
     let mut used: BTreeMap<String, f64> = unused.collect();
@@ -165,7 +167,7 @@ fn used(runs: &[Run<'_>], capacities: &BTreeMap<String, Capacity>) -> BTreeMap<S
     used
 }
 
-fn charts(runs: &[Run<'_>], slowdowns: &[f64]) -> Vec<Chart> {
+fn charts(runs: &[Execution<'_>], slowdowns: &[f64]) -> Vec<Chart> {
     let mut busy: BTreeMap<(&str, u64), BTreeMap<u128, f64>> = BTreeMap::new();
     let step = CHART_STEP.as_millis();
     for run in runs {

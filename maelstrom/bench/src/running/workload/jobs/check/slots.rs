@@ -20,8 +20,8 @@ const WINDOWS: [Duration; 3] = [
 ];
 
 /// Jobs that took less time than their work, and more jobs at a time than a worker has slots.
-pub(super) fn too_fast(found: &mut Findings, runs: &[Run<'_>]) {
-    let mut by_worker: BTreeMap<&str, Vec<&Run<'_>>> = BTreeMap::new();
+pub(super) fn too_fast(found: &mut Findings, runs: &[Execution<'_>]) {
+    let mut by_worker: BTreeMap<&str, Vec<&Execution<'_>>> = BTreeMap::new();
     let mut examples = Vec::new();
     for run in runs {
         let (job, worker, service) = (run.job, run.worker, run.service);
@@ -48,7 +48,7 @@ pub(super) fn too_fast(found: &mut Findings, runs: &[Run<'_>]) {
 }
 
 /// A job that a worker ran for `service` at some time between its arrival and its answer.
-pub(super) struct Run<'a> {
+pub(super) struct Execution<'a> {
     job: &'a Job<'a>,
     pub worker: &'a str,
     /// The slots of the worker.
@@ -58,12 +58,12 @@ pub(super) struct Run<'a> {
     pub service: Duration,
 }
 
-impl<'a> Run<'a> {
+impl<'a> Execution<'a> {
     /// Returns the run of a job whose answer names a worker.
-    pub fn of(job: &'a Job<'a>, capacities: &BTreeMap<String, Capacity>) -> Option<Run<'a>> {
+    pub fn of(job: &'a Job<'a>, capacities: &BTreeMap<String, Capacity>) -> Option<Execution<'a>> {
         let worker = job.worker()?;
         let capacity = capacities.get(worker)?;
-        Some(Run {
+        Some(Execution {
             job,
             worker,
             slots: capacity.slots,
@@ -82,7 +82,7 @@ impl<'a> Run<'a> {
 }
 
 /// A moment at which more jobs ran for certain than there are slots.
-fn crowded(worker: &str, runs: &[&Run<'_>], slots: u64) -> Option<Example> {
+fn crowded(worker: &str, runs: &[&Execution<'_>], slots: u64) -> Option<Example> {
     let mut changes: Vec<(Duration, bool, usize)> = Vec::new();
     for (i, run) in runs.iter().enumerate() {
         if let Some((begun, ended)) = run.certain() {
@@ -113,7 +113,7 @@ fn crowded(worker: &str, runs: &[&Run<'_>], slots: u64) -> Option<Example> {
 }
 
 /// An interval into which more work fell than the slots can do in it.
-fn overworked(worker: &str, runs: &[&Run<'_>], slots: u64) -> Option<Example> {
+fn overworked(worker: &str, runs: &[&Execution<'_>], slots: u64) -> Option<Example> {
     for window in WINDOWS {
         let step = window / 2;
         let mut work: BTreeMap<u128, Duration> = BTreeMap::new();

@@ -28,7 +28,7 @@ impl Contradictions {
         for (id, order) in &ledger.orders {
             let payments = order.payments.iter();
             let payments = payments.filter_map(|&id| Some((id, ledger.payments.get(id)?)));
-            let about = About {
+            let about = OrderPayments {
                 id,
                 order,
                 payments: payments.collect(),
@@ -64,7 +64,7 @@ impl Contradictions {
         self.0.entry(anomaly).or_default().push(example);
     }
 
-    fn decision(&mut self, about: &About<'_, '_>) {
+    fn decision(&mut self, about: &OrderPayments<'_, '_>) {
         let (id, order) = (about.id, about.order);
         let [accepted, rejected] =
             [Decision::Accepted, Decision::Rejected].map(|decision| order.decided(decision));
@@ -89,7 +89,7 @@ impl Contradictions {
         }
     }
 
-    fn statuses(&mut self, about: &About<'_, '_>) {
+    fn statuses(&mut self, about: &OrderPayments<'_, '_>) {
         let (id, order) = (about.id, about.order);
         for reading in &order.statuses {
             let (asked, answer) = (reading.invocation.index, reading.completion);
@@ -117,7 +117,7 @@ impl Contradictions {
         }
     }
 
-    fn payments(&mut self, about: &About<'_, '_>) {
+    fn payments(&mut self, about: &OrderPayments<'_, '_>) {
         let id = about.id;
         let paid = about.shown_as_paid();
         if let [(first, a), (second, b), ..] = paid[..] {
@@ -140,7 +140,7 @@ impl Contradictions {
     }
 
     /// The answers to one payment and its repeats.
-    fn answers(&mut self, about: &About<'_, '_>, payment: &str, entry: &Payment<'_>) {
+    fn answers(&mut self, about: &OrderPayments<'_, '_>, payment: &str, entry: &Payment<'_>) {
         let (id, order) = (about.id, about.order);
         let attempts = entry.requests.0.iter();
         let answers = attempts.filter_map(|attempt| Some((attempt.invoked(), attempt.answer()?)));
@@ -187,13 +187,13 @@ impl Contradictions {
 }
 
 /// An order and its payments.
-struct About<'l, 'a> {
+struct OrderPayments<'l, 'a> {
     id: &'l str,
     order: &'l Order<'a>,
     payments: Vec<(&'l str, &'l Payment<'a>)>,
 }
 
-impl<'l, 'a> About<'l, 'a> {
+impl<'l, 'a> OrderPayments<'l, 'a> {
     /// A payment that was certainly taken before a moment, with the answer that proves it: it was
     /// paid, or held and the order accepted.
     fn taken_before(&self, moment: Moment) -> Option<(&'l str, &'a Operation)> {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::{Insight, Row, Table, ago};
+use super::{Row, Table, Tracker, ago};
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
 
@@ -18,7 +18,7 @@ struct Answer {
     text: String,
 }
 
-impl Insight for Registers {
+impl Tracker for Registers {
     fn end(&mut self, node: &str, _: &Operation, completion: &Operation) {
         let (Kind::Ok, Some([key, value])) = (completion.kind, completion.value.as_seq()) else {
             return;

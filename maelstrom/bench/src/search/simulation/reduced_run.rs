@@ -1,7 +1,7 @@
 //! A run of a scenario with parts of it left out.
 //!
-//! A scenario is a closure that performs runs of its own, so the runs are reached from inside: a
-//! [trial](Trial) of the current thread tells [`Simulation::run`] what to leave out.
+//! A scenario is a closure that performs runs of its own, so the runs are reached from inside: the
+//! thread's [`ActiveReduction`] tells [`Simulation::run`] what to leave out.
 //!
 //! [`Simulation::run`]: super::Simulation::run
 
@@ -19,11 +19,11 @@ use crate::check::log::ErrorType;
 use crate::check::{Analysis, Availability, Verdict};
 use crate::decisions::DecisionCounts;
 
-/// What a trial observes of a reduced run.
+/// What a shrinker observes of a reduced run.
 #[derive(Clone, Debug)]
 pub(super) struct Observed {
-    /// The kinds of failure: the anomalies that the workload's checker found, or that the run broke
-    /// off. Empty if the run is valid.
+    /// The kinds of failure: the anomalies that the workload's checker found, or that the run
+    /// aborted. Empty if the run is valid.
     pub(super) failures: BTreeSet<String>,
     /// The kinds of fault that belong to the explanation of the failure, such as `partition`.
     pub(super) faults: BTreeSet<String>,
@@ -43,7 +43,7 @@ pub(super) struct Observed {
 }
 
 /// What a run of the current thread is to leave out.
-struct Trial {
+struct ActiveReduction {
     reduction: Reduction,
     /// The number of runs that the scenario began.
     begun: u64,
@@ -56,7 +56,7 @@ struct Trial {
 }
 
 thread_local! {
-    static TRIAL: RefCell<Option<Trial>> = const { RefCell::new(None) };
+    static ACTIVE: RefCell<Option<ActiveReduction>> = const { RefCell::new(None) };
 }
 
 /// The payload with which a probe leaves its scenario.
@@ -64,32 +64,34 @@ struct ProbeIsOver;
 
 /// Returns what the run that begins now is to leave out, if anything.
 pub(super) fn next_reduction() -> Option<Reduction> {
-    TRIAL.with_borrow_mut(|trial| {
-        let trial = trial.as_mut()?;
-        let number = trial.begun;
-        trial.begun += 1;
-        (number == trial.reduction.run).then(|| trial.reduction.clone())
+    ACTIVE.with_borrow_mut(|active| {
+        let active = active.as_mut()?;
+        let number = active.begun;
+        active.begun += 1;
+        (number == active.reduction.run).then(|| active.reduction.clone())
     })
 }
 
 /// Whether the current thread only observes a run.
 pub(super) fn is_probing() -> bool {
-    TRIAL.with_borrow(|trial| trial.as_ref().is_some_and(|trial| trial.is_probe))
+    ACTIVE.with_borrow(|active| active.as_ref().is_some_and(|active| active.is_probe))
 }
 
 /// Whether people will see the page of the current thread's run.
 pub(super) fn is_reported() -> bool {
-    TRIAL.with_borrow(|trial| trial.as_ref().is_some_and(|trial| trial.is_reported))
+    ACTIVE.with_borrow(|active| active.as_ref().is_some_and(|active| active.is_reported))
 }
 
-/// Takes a reduced run that is over. A probe keeps it and ends its scenario; any other trial returns it.
+/// Takes a reduced run that is over. A probe keeps it and ends its scenario; otherwise it is returned.
 pub(super) fn observe(run: Run, has_scripts: bool) -> Run {
     if !is_probing() {
         return run;
     }
-    TRIAL.with_borrow_mut(|trial| {
-        let trial = trial.as_mut().expect("a reduced run belongs to a trial");
-        trial.finished = Some((run, has_scripts));
+    ACTIVE.with_borrow_mut(|active| {
+        let active = active
+            .as_mut()
+            .expect("a reduced run has an active reduction");
+        active.finished = Some((run, has_scripts));
     });
     leave()
 }
@@ -104,12 +106,12 @@ pub(super) fn leave() -> ! {
 pub(super) fn with_reduction<T>(reduction: Reduction, scenario: impl FnOnce() -> T) -> T {
     enter(reduction, false, false);
     let result = catch_unwind(AssertUnwindSafe(scenario));
-    TRIAL.take();
+    ACTIVE.take();
     result.unwrap_or_else(|panic| resume_unwind(panic))
 }
 
 fn enter(reduction: Reduction, is_probe: bool, is_reported: bool) {
-    TRIAL.set(Some(Trial {
+    ACTIVE.set(Some(ActiveReduction {
         reduction,
         begun: 0,
         is_probe,
@@ -139,7 +141,7 @@ fn capture(reduction: Reduction, is_reported: bool, scenario: &dyn Fn()) -> Opti
     let ended: Result<(), Box<dyn Any + Send>> = catch_unwind(AssertUnwindSafe(scenario));
     drop(ended);
     super::tally::take();
-    TRIAL.take()?.finished
+    ACTIVE.take()?.finished
 }
 
 /// Writes a run to the store that `EDDY_REPORT_DIR` names. Returns the path of its page, or how to get one: only
@@ -193,7 +195,7 @@ impl Observed {
 /// nodes show that, too, where clients get no replies.
 pub(super) fn failures(run: &Run) -> BTreeSet<String> {
     if run.failure().is_some() {
-        return ["broke off".to_owned()].into();
+        return ["aborted".to_owned()].into();
     }
     let mut failures = run.results().workload_failures();
     if failures.len() > 1 {

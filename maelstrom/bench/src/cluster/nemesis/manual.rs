@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::partition::{Blocked, healed, isolate};
-use super::process::{Deed, KILL, PAUSE, record};
+use super::process::{KILL, PAUSE, Transition, record};
 use super::{Delays, Duplication, Fault, FaultContext, FaultRecord, Loss};
 use crate::edn::Value;
 use crate::history::Operation;
@@ -14,9 +14,9 @@ use crate::trace::Faults;
 
 /// The faults in force that were started by hand.
 #[derive(Default)]
-pub(super) struct ByHand {
+pub(super) struct ManualFaults {
     /// The nodes that are killed or paused, with what lets them go on.
-    stopped: BTreeMap<usize, Deed>,
+    stopped: BTreeMap<usize, Transition>,
     /// The links that are cut.
     blocked: Blocked,
     cut: Option<FaultId>,
@@ -25,7 +25,7 @@ pub(super) struct ByHand {
     delays: Option<Box<dyn Fault>>,
 }
 
-impl ByHand {
+impl ManualFaults {
     /// Follows a command that starts or ends a fault; does nothing for any other.
     pub(super) fn follow(
         &mut self,
@@ -52,14 +52,14 @@ impl ByHand {
         }
     }
 
-    /// Takes over the faults that were in force at the end of a past. Those that affect random messages end.
+    /// Takes over the faults that were in force at the end of a history. Those that affect random messages end.
     pub(super) fn adopt(
         &mut self,
-        past: &[Operation],
+        history: &[Operation],
         cx: &mut FaultContext<'_>,
     ) -> Vec<FaultRecord> {
         let mut faults = Faults::default();
-        past.iter().for_each(|entry| faults.see(entry));
+        history.iter().for_each(|entry| faults.see(entry));
         let number = |name: &String| number(name, cx);
         for fault in faults.in_force() {
             let nodes = fault.nodes.iter().map(number);
@@ -81,7 +81,7 @@ impl ByHand {
         let ended = random.map(|(_, f)| FaultRecord {
             f,
             request: Value::Nil,
-            result: by_hand(),
+            result: manual(),
         });
         ended.collect()
     }
@@ -101,17 +101,22 @@ impl ByHand {
     fn stop(
         &mut self,
         node: &str,
-        [stop, go_on]: [Deed; 2],
+        [stop, go_on]: [Transition; 2],
         cx: &mut FaultContext<'_>,
     ) -> Vec<FaultRecord> {
         let node = number(node, cx);
         self.stopped.insert(node, go_on);
-        vec![record(cx, &[node], by_hand(), stop)]
+        vec![record(cx, &[node], manual(), stop)]
     }
 
-    fn go_on(&mut self, node: usize, deed: Deed, cx: &mut FaultContext<'_>) -> Vec<FaultRecord> {
+    fn go_on(
+        &mut self,
+        node: usize,
+        deed: Transition,
+        cx: &mut FaultContext<'_>,
+    ) -> Vec<FaultRecord> {
         self.stopped.remove(&node);
-        vec![record(cx, &[node], by_hand(), deed)]
+        vec![record(cx, &[node], manual(), deed)]
     }
 
     /// Cuts the links between groups, beside those that are cut already.
@@ -143,7 +148,7 @@ impl ByHand {
         }
         records.push(FaultRecord {
             f: "start-partition",
-            request: by_hand(),
+            request: manual(),
             result,
         });
         records
@@ -192,6 +197,6 @@ fn number(name: &str, cx: &FaultContext<'_>) -> usize {
 }
 
 /// The request of a record whose fault was not drawn.
-fn by_hand() -> Value {
+fn manual() -> Value {
     Value::keyword("by-hand")
 }

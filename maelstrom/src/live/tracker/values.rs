@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::{Insight, Knowledge};
+use super::{Knowledge, Tracker};
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
 
@@ -22,7 +22,7 @@ pub(super) struct Values {
     nodes: BTreeMap<String, (Duration, Knowledge)>,
 }
 
-impl Insight for Values {
+impl Tracker for Values {
     fn end(&mut self, node: &str, invocation: &Operation, completion: &Operation) {
         if completion.kind != Kind::Ok {
             return;
@@ -68,7 +68,7 @@ pub(super) struct Sum {
     nodes: BTreeMap<String, i64>,
 }
 
-impl Insight for Sum {
+impl Tracker for Sum {
     fn end(&mut self, node: &str, invocation: &Operation, completion: &Operation) {
         let number = |value: &Value| value.as_int();
         match (completion.kind, &*completion.f) {

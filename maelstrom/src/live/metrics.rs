@@ -1,4 +1,4 @@
-//! The figures of the last seconds.
+//! The metrics of the last seconds.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -18,7 +18,7 @@ const MESSAGE_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Counts operations and messages.
 #[derive(Default)]
-pub(super) struct Figures {
+pub(super) struct Metrics {
     begun: u64,
     ended: BTreeMap<Kind, u64>,
     messages: u64,
@@ -30,7 +30,7 @@ pub(super) struct Figures {
     recent_messages: VecDeque<(Duration, u64)>,
 }
 
-impl Figures {
+impl Metrics {
     pub fn begin(&mut self, at: Duration) {
         self.begun += 1;
         self.recent_begun.push_back(at);
@@ -51,7 +51,7 @@ impl Figures {
         }
     }
 
-    /// Returns all figures at a time of the run.
+    /// Returns all metrics at a time of the run.
     pub fn at(&mut self, now: Duration) -> Json {
         let begin = now.saturating_sub(WINDOW);
         forget(&mut self.recent_begun, |at| *at < begin);
@@ -106,23 +106,23 @@ mod tests {
     #[test]
     fn rates_and_latencies_are_those_of_the_last_seconds() {
         let ms = Duration::from_millis;
-        let mut figures = Figures::default();
+        let mut metrics = Metrics::default();
         for i in 0..300 {
             let at = ms(100 * i);
-            figures.begin(at);
-            (0..3).for_each(|_| figures.message(at));
+            metrics.begin(at);
+            (0..3).for_each(|_| metrics.message(at));
             // The first half is slow.
             let latency = if i < 150 { ms(500) } else { ms(7) };
             let kind = if i % 10 == 0 { Kind::Info } else { Kind::Ok };
-            figures.end(at + latency, kind, latency);
+            metrics.end(at + latency, kind, latency);
         }
-        let found = figures.at(ms(30_000));
+        let found = metrics.at(ms(30_000));
         assert_eq!(found["operations"], 300);
         assert_eq!((&found["unknown"], &found["open"]), (&json!(30), &json!(0)));
         assert_eq!(found["operations-per-second"], 10.0);
         assert_eq!(found["messages-per-operation"], 3.0);
         assert_eq!(found["99th-latency-ms"], 7.0);
-        let later = figures.at(ms(60_000));
+        let later = metrics.at(ms(60_000));
         assert_eq!(later["operations-per-second"], 0.0);
         assert_eq!(later["median-latency-ms"], Json::Null);
     }

@@ -67,7 +67,7 @@ pub(super) struct Exchange {
 }
 
 /// Runs nodes on the other side of an exchange.
-pub(super) struct Elsewhere {
+pub(super) struct RemoteHost {
     exchange: Rc<RefCell<Exchange>>,
     seed: Seed,
     /// How often nodes were started. Each start has a seed of its own.
@@ -84,9 +84,9 @@ pub(super) struct Elsewhere {
     turns: u32,
 }
 
-impl Elsewhere {
-    pub fn new(exchange: Rc<RefCell<Exchange>>, seed: Seed) -> Elsewhere {
-        Elsewhere {
+impl RemoteHost {
+    pub fn new(exchange: Rc<RefCell<Exchange>>, seed: Seed) -> RemoteHost {
+        RemoteHost {
             exchange,
             seed: seed.derive("nodes"),
             starts: 0,
@@ -143,7 +143,7 @@ impl Elsewhere {
     }
 }
 
-impl Host for Elsewhere {
+impl Host for RemoteHost {
     fn now(&self) -> Duration {
         self.now
     }

@@ -15,7 +15,7 @@ const FLUSH_INTERVAL: Duration = Duration::from_millis(500);
 
 /// What has happened since somebody last looked.
 #[derive(Default)]
-pub(super) struct News {
+pub(super) struct Updates {
     /// Lines of the log of messages.
     pub messages: Vec<u8>,
     pub operations: Vec<Operation>,
@@ -30,16 +30,16 @@ pub(super) struct News {
 
 /// The run's end of the queue. Clones share it.
 #[derive(Clone, Default)]
-pub(crate) struct Reporter(Arc<Mutex<News>>);
+pub(crate) struct Reporter(Arc<Mutex<Updates>>);
 
 impl Reporter {
-    fn news(&self) -> MutexGuard<'_, News> {
+    fn updates(&self) -> MutexGuard<'_, Updates> {
         self.0.lock().expect("appending to a queue does not panic")
     }
 
     /// Takes everything that happened since the last call.
-    pub(super) fn take(&self) -> News {
-        std::mem::take(&mut *self.news())
+    pub(super) fn take(&self) -> Updates {
+        std::mem::take(&mut *self.updates())
     }
 
     /// Returns a file of messages whose lines are reported, too.
@@ -59,28 +59,30 @@ pub(super) fn now() -> Instant {
 
 impl Observer for Reporter {
     fn operation(&mut self, operation: &Operation) {
-        self.news().operations.push(operation.clone());
+        self.updates().operations.push(operation.clone());
     }
 
     fn command(&mut self, at: Duration, command: &Command) {
         let command = command.clone();
-        self.news().commands.push(ScheduledCommand { at, command });
+        self.updates()
+            .commands
+            .push(ScheduledCommand { at, command });
     }
 
     fn state(&mut self, state: &NodeState) {
-        self.news().states.push(state.clone());
+        self.updates().states.push(state.clone());
     }
 
     fn milestone(&mut self, text: &str) {
-        self.news().notes.push(text.to_owned());
+        self.updates().notes.push(text.to_owned());
     }
 
     fn warning(&mut self, text: &str) {
-        self.news().notes.push(text.to_owned());
+        self.updates().notes.push(text.to_owned());
     }
 
     fn progress(&mut self, elapsed: Duration, _: Duration) {
-        self.news().clock = Some((elapsed, now()));
+        self.updates().clock = Some((elapsed, now()));
     }
 }
 
@@ -93,8 +95,8 @@ struct Messages<W: Write> {
 impl<W: Write> Write for Messages<W> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let written = self.file.write(bytes)?;
-        let mut news = self.reporter.news();
-        news.messages.extend_from_slice(&bytes[..written]);
+        let mut updates = self.reporter.updates();
+        updates.messages.extend_from_slice(&bytes[..written]);
         Ok(written)
     }
 

@@ -1,5 +1,5 @@
 //! Simulated clusters to play with. A run follows from its seed and its commands, so nothing is kept alive: after each
-//! command the page asks for the whole run anew.
+//! command the page asks for the whole run again.
 
 use std::path::Path;
 use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
@@ -24,7 +24,7 @@ use crate::report::player_page;
 use crate::workload::{AnyWorkload, RequestSpec, Settings};
 use eddy_bench::terminal::print;
 
-const MODULES: [Module; 2] = files! { "assets": "computed.js" "ask.js"; };
+const MODULES: [Module; 2] = files! { "assets": "simulated.js" "ask.js"; };
 
 /// The length of a run at first, in seconds. The page asks for a longer one when it comes to the end.
 const SECONDS: u64 = 20;
@@ -124,7 +124,7 @@ pub(crate) fn show(
 fn page(setting: &Setting) -> String {
     let nav = html! { nav { b { (setting.title) } } };
     let data = data("setting", &json!(setting));
-    player_page(&setting.title, &nav, &data, "computed.js", &MODULES)
+    player_page(&setting.title, &nav, &data, "simulated.js", &MODULES)
 }
 
 /// What the page asks: the commands as lines of a schedule, and what differs from the test.

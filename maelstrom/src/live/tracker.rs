@@ -59,7 +59,7 @@ impl Row {
 }
 
 /// Learns from operations what nodes know.
-pub(super) trait Insight: Send {
+pub(super) trait Tracker: Send {
     /// An operation begins.
     fn begin(&mut self, _node: &str, _f: &str) {}
 
@@ -78,19 +78,19 @@ pub(super) trait Insight: Send {
 }
 
 /// Returns what can be learned about a workload; nothing about those that Eddy does not know.
-pub(super) fn of(workload: &str, settings: &Settings) -> Box<dyn Insight> {
+pub(super) fn of(workload: &str, settings: &Settings) -> Box<dyn Tracker> {
     match workload {
         "broadcast" | "g-set" => Box::<values::Values>::default(),
         "g-counter" | "pn-counter" => Box::<values::Sum>::default(),
         "leader-election" => Box::new(leader::Leader::of(settings.nodes.clone())),
         "orders" => Box::<stock::Stock>::default(),
-        "jobs" => Box::new(jobs::Load::new(settings)),
+        "jobs" => Box::new(jobs::WorkerLoad::new(settings)),
         "lin-kv" => Box::<kv::Registers>::default(),
         _ => Box::new(()),
     }
 }
 
-impl Insight for () {}
+impl Tracker for () {}
 
 /// Returns how long ago something was, such as `0.3 s ago`.
 fn ago(now: Duration, at: Duration) -> String {

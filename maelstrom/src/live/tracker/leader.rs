@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::{Insight, Knowledge, Row, Table, ago};
+use super::{Knowledge, Row, Table, Tracker, ago};
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
 
@@ -28,7 +28,7 @@ impl Leader {
     }
 }
 
-impl Insight for Leader {
+impl Tracker for Leader {
     fn end(&mut self, node: &str, _: &Operation, completion: &Operation) {
         let field = |name| completion.value.get(name);
         let leader = field("leader").and_then(Value::as_str);

@@ -10,7 +10,7 @@ use anyhow::{Result, bail};
 use super::clocks::Clocks;
 use super::ledger::Ledger;
 use super::step::{Effect, Step};
-use super::trace::{End, Then, Trace, Way};
+use super::trace::{Continuation, End, Strategy, Trace};
 use crate::host::{Event, Host};
 use crate::net::InFlight;
 use crate::simulation::script::Script;
@@ -28,7 +28,7 @@ const FLOW_MAX: Duration = Duration::from_secs(3600);
 const STEPS_MAX: usize = 400;
 
 /// The nodes of a run, and its schedule.
-pub(super) struct Stage {
+pub(super) struct ScheduledHost {
     clocks: Clocks,
     now: Duration,
     /// The time until which the nodes run on before the first step.
@@ -37,7 +37,7 @@ pub(super) struct Stage {
     is_warm: bool,
     /// Whether the nodes run on after the last step.
     runs_on: bool,
-    way: Way,
+    strategy: Strategy,
     next_given: usize,
     /// The steps that need not be taken now, since another schedule has them in this place.
     asleep: Vec<Effect>,
@@ -46,32 +46,32 @@ pub(super) struct Stage {
     end: Option<End>,
 }
 
-impl Stage {
+impl ScheduledHost {
     pub(super) fn new(
         clocks: Clocks,
         node_count: usize,
         (script, in_flight): (Script, InFlight),
-        mut way: Way,
+        mut strategy: Strategy,
         (warm_up, runs_on): (Duration, bool),
-    ) -> Stage {
+    ) -> ScheduledHost {
         script.control();
         in_flight.hold_new(true);
-        if let Then::Draw(sampler) = &mut way.then {
+        if let Continuation::Draw(sampler) = &mut strategy.then {
             sampler.begin(node_count);
         }
         let mut ledger = Ledger::new(node_count, script, in_flight);
-        if way.given.is_empty() {
-            ledger.trace.asleep.push(way.asleep());
+        if strategy.given.is_empty() {
+            ledger.trace.asleep.push(strategy.asleep());
         }
-        Stage {
+        ScheduledHost {
             clocks,
             now: Duration::ZERO,
             warm_up,
             steps_begin_at: None,
             is_warm: false,
             runs_on,
-            asleep: way.asleep(),
-            way,
+            asleep: strategy.asleep(),
+            strategy,
             next_given: 0,
             ledger,
             end: None,
@@ -114,7 +114,7 @@ impl Stage {
         let Some(effect) = self.ledger.close_step() else {
             return;
         };
-        if self.ledger.trace.taken.len() >= self.way.given.len() {
+        if self.ledger.trace.taken.len() >= self.strategy.given.len() {
             self.asleep.retain(|asleep| !asleep.depends_on(&effect));
             self.ledger.trace.asleep.push(self.asleep.clone());
         }
@@ -122,12 +122,12 @@ impl Stage {
 
     /// Returns the next step, or how the schedule ends.
     fn choose(&mut self) -> Result<Step, End> {
-        while let Some(&step) = self.way.given.get(self.next_given) {
+        while let Some(&step) = self.strategy.given.get(self.next_given) {
             self.next_given += 1;
             if self.ledger.is_possible(step) {
                 return Ok(step);
             }
-            if !matches!(self.way.then, Then::Stop) {
+            if !matches!(self.strategy.then, Continuation::Stop) {
                 return Err(End::Differs(step));
             }
         }
@@ -137,14 +137,14 @@ impl Stage {
         let possible = self.ledger.possible();
         let steps = possible.iter().map(|(step, _)| *step);
         self.ledger.trace.possible.push(steps.clone().collect());
-        match &mut self.way.then {
+        match &mut self.strategy.then {
             _ if possible.is_empty() => Err(End::Complete),
-            Then::Stop => Err(End::Complete),
-            Then::Search { .. } => {
+            Continuation::Stop => Err(End::Complete),
+            Continuation::Search { .. } => {
                 let is_awake = |step: &Step| !self.asleep.iter().any(|asleep| asleep.step == *step);
                 steps.clone().find(is_awake).ok_or(End::Asleep)
             }
-            Then::Draw(sampler) => Ok(sampler.draw(&possible)),
+            Continuation::Draw(sampler) => Ok(sampler.draw(&possible)),
         }
     }
 
@@ -165,7 +165,7 @@ impl Stage {
                     self.now += passed;
                 }
                 return match event {
-                    None if matches!(self.way.then, Then::Search { .. }) => {
+                    None if matches!(self.strategy.then, Continuation::Search { .. }) => {
                         self.give_up(End::Silent)
                     }
                     event => Ok(event.unwrap_or(Event::TimeReached)),
@@ -185,7 +185,7 @@ impl Stage {
     }
 }
 
-impl Host for Stage {
+impl Host for ScheduledHost {
     fn now(&self) -> Duration {
         self.now
     }

@@ -1,4 +1,4 @@
-//! A run that was not judged, because the user did not wait for it.
+//! A run without a verdict, because the user interrupted the checkers.
 
 use super::console::print;
 use super::summary::verdict_line;
@@ -16,15 +16,15 @@ pub fn write(
     is_interrupted: bool,
 ) -> (serde_json::Value, String) {
     let why = format!(
-        "interrupted before the analysis was over; judge what was seen with: eddy analyze {}",
+        "interrupted before the checkers finished; check the recorded history with: eddy analyze {}",
         run.path().display()
     );
     // If it cannot be written, the user reads it on the console.
-    let written = run.write_unjudged(record, is_interrupted, &why);
+    let written = run.write_unchecked(record, is_interrupted, &why);
     (written.unwrap_or_default(), why)
 }
 
-/// Sees to it that the run has a verdict, and that it is printed, if the user does not wait for the analysis.
+/// Ensures that the run has a verdict, and that it is printed, if the user does not wait for the analysis.
 pub fn prepare(
     interrupts: &Interrupts,
     run: &RunDirectory,

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::{Insight, Row, Table};
+use super::{Row, Table, Tracker};
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
 
@@ -25,7 +25,7 @@ struct Product {
     read: Option<(i64, String)>,
 }
 
-impl Insight for Stock {
+impl Tracker for Stock {
     fn end(&mut self, node: &str, _: &Operation, completion: &Operation) {
         if completion.kind != Kind::Ok {
             return;

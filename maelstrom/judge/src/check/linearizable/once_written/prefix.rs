@@ -20,7 +20,7 @@ struct Known {
 }
 
 /// The calls before a moment.
-pub struct Past<'a> {
+pub struct Prefix<'a> {
     once: &'a OnceWritten<'a>,
     end: usize,
     values: Vec<Known>,
@@ -28,40 +28,41 @@ pub struct Past<'a> {
     set: usize,
 }
 
-impl<'a> Past<'a> {
+impl<'a> Prefix<'a> {
     /// Finds out who needs and who replaced each value.
-    pub fn new(once: &'a OnceWritten<'a>, end: usize) -> Result<Past<'a>, Conflict> {
-        let mut past = Past {
+    pub fn new(once: &'a OnceWritten<'a>, end: usize) -> Result<Prefix<'a>, Conflict> {
+        let mut prefix = Prefix {
             once,
             end,
             values: vec![Known::default(); once.setters.len()],
             set: 0,
         };
         for call in 0..once.calls.len() {
-            if past.returned(call).is_some()
-                && let Some(value) = past.op(call).needs()
+            if prefix.returned(call).is_some()
+                && let Some(value) = prefix.op(call).needs()
             {
-                if past.op(call).sets().is_none() {
-                    past.add_read(value, call);
+                if prefix.op(call).sets().is_none() {
+                    prefix.add_read(value, call);
                 }
-                past.need(value, call)?;
+                prefix.need(value, call)?;
             }
         }
-        for value in 0..past.values.len() as Symbol {
-            let Some(setter) = past.setter(value) else {
+        for value in 0..prefix.values.len() as Symbol {
+            let Some(setter) = prefix.setter(value) else {
                 continue;
             };
-            past.set += 1;
-            if let Some(replaced) = past.op(setter).needs() {
-                let place = &mut past.values[replaced as usize].replaced_by;
+            prefix.set += 1;
+            if let Some(replaced) = prefix.op(setter).needs() {
+                let place = &mut prefix.values[replaced as usize].replaced_by;
                 if let Some(other) = place.replace(setter as u32) {
                     let both = [other as usize, setter];
-                    let calls: Vec<usize> = past.setter(replaced).into_iter().chain(both).collect();
-                    return Err(past.conflict(Reason::ReplacedTwice(both), &calls));
+                    let calls: Vec<usize> =
+                        prefix.setter(replaced).into_iter().chain(both).collect();
+                    return Err(prefix.conflict(Reason::ReplacedTwice(both), &calls));
                 }
             }
         }
-        Ok(past)
+        Ok(prefix)
     }
 
     fn op(&self, call: usize) -> RegisterOp {

@@ -3,16 +3,16 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use super::{Insight, Knowledge, Row, Table};
+use super::{Knowledge, Row, Table, Tracker};
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
-use crate::live::figures::forget;
+use crate::live::metrics::forget;
 use crate::workload::{Capacity, Settings};
 
 /// The load is that of this time.
 const WINDOW: Duration = Duration::from_secs(3);
 
-pub(super) struct Load {
+pub(super) struct WorkerLoad {
     workers: Vec<Worker>,
     /// The jobs that have run lately: when they ended, the worker, and the time in a slot.
     recent: VecDeque<(Duration, usize, Duration)>,
@@ -26,15 +26,15 @@ struct Worker {
     ran: u64,
 }
 
-impl Load {
-    pub fn new(settings: &Settings) -> Load {
+impl WorkerLoad {
+    pub fn new(settings: &Settings) -> WorkerLoad {
         let workers = settings.nodes.iter().enumerate().map(|(at, name)| Worker {
             name: name.clone(),
             capacity: Capacity::of_node(at, settings),
             waiting: 0,
             ran: 0,
         });
-        Load {
+        WorkerLoad {
             workers: workers.collect(),
             recent: VecDeque::new(),
         }
@@ -59,7 +59,7 @@ impl Load {
     }
 }
 
-impl Insight for Load {
+impl Tracker for WorkerLoad {
     fn begin(&mut self, node: &str, f: &str) {
         if f == "job"
             && let Some(at) = self.place(node)

@@ -1,0 +1,71 @@
+//! Finds the values that clients sent, and the nodes that received them.
+
+use std::collections::BTreeMap;
+
+use super::Facts;
+use super::encoding::{element, entry, text};
+use crate::edn::Value;
+use crate::history::{History, Kind, Operation};
+use crate::trace::{EndpointRole, MessageRow, MessageTable, role};
+
+/// The nodes that clients sent a value to, with the time at which it arrived, in microseconds.
+pub(in crate::analysis) type Origins = BTreeMap<usize, i64>;
+
+/// Returns the elements or entries that a request adds or sets.
+fn added(facts: Facts, request: &Operation) -> Vec<String> {
+    let (f, value) = (&*request.f, &request.value);
+    let entry_of = |step: &Value| match step.as_seq()? {
+        [name, key, value] if name.as_keyword() != Some("r") => entry(key, value),
+        _ => None,
+    };
+    let one = match (f, value.as_seq()) {
+        _ if facts == Facts::Elements => element(value),
+        ("txn" | "send", Some(steps)) => return steps.iter().filter_map(entry_of).collect(),
+        ("write", Some([key, value])) => entry(key, value),
+        ("cas", Some([key, change])) => change
+            .as_seq()
+            .and_then(|change| entry(key, change.last()?)),
+        _ => None,
+    };
+    one.into_iter().collect()
+}
+
+/// Returns the element that a client's request adds to a set, for messages that name no operation.
+fn added_by_message(table: &MessageTable, row: &MessageRow) -> Option<String> {
+    let field = match &*table.kinds[row.kind] {
+        "broadcast" => "message",
+        "add" => "element",
+        _ => return None,
+    };
+    text(table.data(row).get(field)?)
+}
+
+/// Returns the values that clients sent in the rows before `end`, with the nodes that received them.
+pub(super) fn given(
+    history: &History,
+    table: &MessageTable,
+    facts: Facts,
+    end: usize,
+) -> BTreeMap<String, Origins> {
+    let mut given: BTreeMap<String, Origins> = BTreeMap::new();
+    for row in &table.rows[..end] {
+        let is_request = role(&table.endpoints[row.src]) == EndpointRole::Client;
+        let Some(at) = row.received_us.filter(|_| is_request) else {
+            continue;
+        };
+        let values = match row.operation.and_then(|index| history.get(index)) {
+            Some(request) if request.kind == Kind::Invoke => added(facts, request),
+            None if facts == Facts::Elements => Vec::from_iter(added_by_message(table, row)),
+            _ => Vec::new(),
+        };
+        for value in values {
+            let first = given
+                .entry(value)
+                .or_default()
+                .entry(row.dest)
+                .or_insert(at);
+            *first = at.min(*first);
+        }
+    }
+    given
+}
