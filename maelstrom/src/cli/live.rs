@@ -179,6 +179,7 @@ pub(super) fn adapt(command: clap::Command) -> clap::Command {
         "junit",
         "seeds",
         "swarm",
+        "preempt",
         "shrunk",
     ];
     unused
@@ -203,11 +204,14 @@ pub(super) fn adapt(command: clap::Command) -> clap::Command {
         })
 }
 
-/// Refuses the options that choose among many simulated runs.
+/// Refuses the options that search for failures in simulated runs.
 fn refuse_batches(options: &TestOptions) -> Result<(), &'static str> {
     let simulation = &options.simulation;
     if simulation.seeds.is_some() || simulation.swarm || simulation.shrunk.is_some() {
         return Err("--seeds, --swarm and --shrunk are options of eddy test, not of eddy live");
+    }
+    if simulation.preempt {
+        return Err("--preempt is an option of eddy test, not of eddy live");
     }
     if options.test_count > 1
         || options.shrink

@@ -81,6 +81,6 @@ impl Task {
     /// Returns whether the options work only in simulation. Seeds alone work in real time too.
     pub(super) fn needs_simulation(&self) -> bool {
         let simulation = &self.options.simulation;
-        simulation.simulate || simulation.swarm || simulation.shrunk.is_some()
+        simulation.simulate || simulation.swarm || simulation.preempt || simulation.shrunk.is_some()
     }
 }

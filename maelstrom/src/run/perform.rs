@@ -234,6 +234,7 @@ fn observe(
     if options.is_simulated() {
         let mut host = SupervisedHost::new(command, nodes, Some(&log_dir), run.seed_of_nodes())?
             .echo_stderr(options.log_stderr)
+            .preempt(run.preempt)
             .limit_messages(run.test.message_limit);
         return Ok(runner::run(plan, &mut host, recorder));
     }

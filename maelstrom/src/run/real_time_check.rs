@@ -58,6 +58,7 @@ fn shortened(spec: &TestSpec) -> Option<TestSpec> {
             .is_ok_and(|fault| fault.is_simulated_only)
     };
     if simulation.swarm
+        || simulation.preempt
         || simulation.shrunk.is_some()
         || spec.options.faults().iter().any(is_simulated_only)
     {

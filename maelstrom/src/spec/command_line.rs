@@ -68,6 +68,7 @@ fn command_line_of(program: &str, spec: &TestSpec, seed: Option<Seed>) -> String
     let mut words = vec![program.to_owned(), "test".to_owned()];
     words.extend(options.is_simulated().then(|| "--simulate".to_owned()));
     words.extend(simulation.swarm.then(|| "--swarm".to_owned()));
+    words.extend(simulation.preempt.then(|| "--preempt".to_owned()));
     let mut add = |(name, value): (&str, Option<String>)| match value {
         // As a word of its own, this value would be taken for an option.
         Some(value) if value.starts_with('-') => words.push(format!("{name}={}", quoted(&value))),
@@ -148,6 +149,7 @@ mod tests {
             "test --bin b -w broadcast --topology tree4",
             "test --bin b -w echo --label=-Ann --init-timeout 30",
             "test --bin b -w echo --swarm --nemesis loss --seed 7 --shrunk 0,n2,o1-3",
+            "test --bin b -w echo --preempt",
             "test --bin b -w echo --rate 2.5 -- --profile swift",
         ] {
             let line = line.replace("--availability 1/2", "--availability 0.5");
@@ -165,6 +167,7 @@ mod tests {
                 } = &spec.options;
                 let varied = (
                     simulation.swarm,
+                    simulation.preempt,
                     &simulation.shrunk,
                     spec.options.is_simulated(),
                 );

@@ -53,9 +53,11 @@ impl TestSpec {
     /// Returns the challenges whose test this is, whatever the node program.
     pub fn challenges(&self) -> Vec<Suite> {
         let conditions = self.conditions();
+        // Pauses add to the latencies that a challenge limits.
+        let is_undisturbed = self.commands.is_none() && !self.options.simulation.preempt;
         official_tests()
             .into_iter()
-            .filter(|test| test.conditions == conditions && self.commands.is_none())
+            .filter(|test| test.conditions == conditions && is_undisturbed)
             .map(|test| test.suite)
             .collect()
     }
@@ -71,12 +73,12 @@ pub struct Conditions {
 
 impl Conditions {
     /// Returns the conditions of a run of Eddy or of Maelstrom, or `None` if the record does not describe
-    /// the run fully, because it was steered, sampled or shrunk.
+    /// the run fully, because it was steered, sampled, preempted or shrunk.
     pub fn of(record: &RunRecord) -> Option<Conditions> {
         let words = shlex::split(record.command.as_deref().unwrap_or_default())?;
         let mut options = words.iter().take_while(|word| *word != "--");
         if options.any(|word| {
-            ["--schedule", "--from", "--swarm", "--shrunk"]
+            ["--schedule", "--from", "--swarm", "--preempt", "--shrunk"]
                 .contains(&word.split('=').next().unwrap_or_default())
         }) {
             return None;

@@ -204,9 +204,10 @@ impl TestOptions {
             simulate,
             seeds,
             swarm,
+            preempt,
             shrunk,
         } = &self.simulation;
-        *simulate || seeds.is_some() || *swarm || shrunk.is_some()
+        *simulate || seeds.is_some() || *swarm || *preempt || shrunk.is_some()
     }
 
     /// Returns the node program. Only a live cluster can do without, and is no test then.

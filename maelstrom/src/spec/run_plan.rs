@@ -31,6 +31,8 @@ pub struct RunPlan<'a> {
     pub seed: Seed,
     pub settings: Settings,
     pub latency: Latency,
+    /// Whether the seed pauses the threads of simulated nodes at locks and writes.
+    pub preempt: bool,
     fault_free_tail: Duration,
     commands: Option<steering::Schedule>,
     /// What the seed chose, if the test is a swarm.
@@ -127,6 +129,7 @@ impl RunPlan<'_> {
             seed,
             settings: test.settings.clone(),
             latency: test.latency,
+            preempt: test.options.simulation.preempt,
             fault_free_tail: Duration::ZERO,
             commands: test.commands.clone(),
             sampled: None,
@@ -208,6 +211,7 @@ impl RunPlan<'_> {
         let options = &self.test.options;
         let command = Command::new(options.program(), options.node_args.clone())?;
         let host = SupervisedHost::new(command, &self.settings.nodes, None, self.seed_of_nodes())?
+            .preempt(self.preempt)
             .limit_messages(self.test.message_limit);
         plan.keeps_states = true;
         Run::perform(plan, host, self.summary()).unless_failure(ends_all_runs)
@@ -260,8 +264,13 @@ impl RunPlan<'_> {
             None if options.is_simulated() => ", simulated",
             None => "",
         };
+        let threads = if self.preempt {
+            ", with preemption"
+        } else {
+            ""
+        };
         format!(
-            "{}{default}, {}, {}, {} op/s {duration}, latency {}, {}{clock}",
+            "{}{default}, {}, {}, {} op/s {duration}, latency {}, {}{clock}{threads}",
             self.test.workload.name(),
             counted(settings.nodes.len(), "node"),
             counted(settings.concurrency, "client"),

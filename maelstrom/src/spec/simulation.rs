@@ -27,6 +27,11 @@ pub struct SimulationOptions {
     #[arg(long, help_heading = HEADING, conflicts_with = "schedule")]
     pub swarm: bool,
 
+    /// Simulate, and let the seed pause threads and goroutines at locks and writes, to expose races within a node.
+    /// Requests to a node overlap only with several clients, such as --concurrency 4n
+    #[arg(long, help_heading = HEADING)]
+    pub preempt: bool,
+
     /// Replay the smaller run that --simulate --shrink found; copy the token from its replay command
     #[arg(long, help_heading = HEADING, value_name = "TOKEN", requires = "seed")]
     pub shrunk: Option<Reduction>,

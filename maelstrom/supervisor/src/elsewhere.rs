@@ -26,6 +26,10 @@ impl Supervisor {
         match *self {}
     }
 
+    pub fn set_preemption(&self, _: bool) {
+        match *self {}
+    }
+
     pub fn start(&self, _: Command, _: u64, _: Duration) -> Result<Guest, Error> {
         match *self {}
     }

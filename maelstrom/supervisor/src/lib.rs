@@ -117,6 +117,15 @@ impl Supervisor {
         self.0.divert_temporary_files(directory);
     }
 
+    /// Sets whether the threads of guests that start from now on are preempted. That is off by default.
+    ///
+    /// Once such a guest has written to standard output, its seed pauses threads and goroutines at
+    /// locks and at writes, for up to 20 ms of virtual time. Other threads handle new input in the
+    /// meantime, which exposes races. The README lists the places for each language.
+    pub fn set_preemption(&self, preempts: bool) {
+        self.0.set_preemption(preempts);
+    }
+
     /// Starts a program at the virtual time `now`, stopped before its first instruction.
     ///
     /// The standard streams of `command` are replaced by pipes. Its arguments and environment are

@@ -11,6 +11,7 @@ use rand::Rng;
 use syscalls::Sysno;
 
 use super::arch::{self, Registers, SHARED_ADDRESS};
+use super::binary::Binary;
 use super::filter::Filter;
 use super::guest::Guest;
 use super::kernel::memory;
@@ -131,16 +132,9 @@ fn auxiliary_vector(tracee: Tracee, stack: u64) -> io::Result<u64> {
 
 /// Returns the position of an exported function in the shared library at `path`.
 fn file_offset(path: &str, name: &str) -> Option<u64> {
-    let file = File::open(path).ok()?;
-    let mut image = vec![0; file.metadata().ok()?.len() as usize];
-    file.read_exact_at(&mut image, 0).ok()?;
-    let library = ElfBytes::<NativeEndian>::minimal_parse(&image).ok()?;
-    let address = symbol_address(&library, name)?;
-    let segment = library.segments()?.iter().find(|segment| {
-        segment.p_type == elf::abi::PT_LOAD
-            && (segment.p_vaddr..segment.p_vaddr + segment.p_filesz).contains(&address)
-    })?;
-    Some(address - segment.p_vaddr + segment.p_offset)
+    let mut library = Binary::open(File::open(path).ok()?)?;
+    let address = library.functions_named(&[name]).pop()?;
+    library.file_offset(address)
 }
 
 fn symbol_address(library: &ElfBytes<'_, NativeEndian>, name: &str) -> Option<u64> {

@@ -18,6 +18,7 @@ use super::go::{self, poller::Poller};
 use super::kernel::spawn::spawn_traced;
 use super::kernel::tracee::Tracee;
 use super::mounts::Inode;
+use super::preempt::Preemption;
 use super::streams::Streams;
 use super::thread::{Abort, Id, Process, Thread};
 use super::{Shared, denied, failed};
@@ -44,6 +45,8 @@ pub struct Guest {
     pub(super) timers: Timers,
     /// Set while the guest is a Go program that waits for its input in the network poller.
     pub(super) poller: Option<Poller>,
+    /// Set if threads may be paused in the middle of their work.
+    pub(super) preemption: Option<Preemption>,
     pub(super) first_process: Id,
     pub(super) last_id: Id,
     seed: u64,
@@ -73,7 +76,12 @@ impl Guest {
         seed: u64,
         now: Duration,
     ) -> Result<Guest, Error> {
-        go::use_one_core(&mut command);
+        let preemption = shared.preempts.get().then(|| Preemption::new(seed));
+        if preemption.is_some() {
+            go::use_four_cores(&mut command);
+        } else {
+            go::use_one_core(&mut command);
+        }
         let mut entropy = Xoshiro256PlusPlus::seed_from_u64(seed);
         let id = entropy.random_range(FIRST_IDS);
         let mut guest = Guest {
@@ -85,6 +93,7 @@ impl Guest {
             processes: BTreeMap::new(),
             timers: Timers::default(),
             poller: None,
+            preemption,
             first_process: id,
             last_id: id,
             seed,
@@ -160,6 +169,7 @@ impl Guest {
         if result.is_err() || self.exit_status.is_some() {
             self.kill();
         }
+        self.begin_preemption_after_output();
         self.update_next_timeout();
         result
     }

@@ -10,6 +10,7 @@ use syscalls::Sysno;
 
 use super::guest::{Guest, INIT};
 use super::kernel::tracee::{Stop, Tracee};
+use super::preempt::breakpoints::Breakpoints;
 use super::thread::{Abort, Event, Handled, Id, Outcome, Process, Resume, Thread, Wait};
 use super::unsupported;
 
@@ -32,6 +33,7 @@ impl Guest {
             group,
             status: None,
             examined_calls: BTreeSet::new(),
+            breakpoints: Breakpoints::default(),
             has_new_signal: false,
         };
         self.processes.insert(id, process);
@@ -63,6 +65,7 @@ impl Guest {
         new.wait()?;
         if process == new_id {
             self.add_process(new_id, new, creator, self.processes[&creator].group)?;
+            *self.breakpoints(new_id) = self.breakpoints(id).clone();
         }
         // The kernel has stored the real id in these words.
         if has(libc::CLONE_PARENT_SETTID) {
@@ -107,6 +110,7 @@ impl Guest {
         self.timers.remove_posix_timers(process);
         if let Some(process) = self.processes.get_mut(&process) {
             process.examined_calls.clear();
+            process.breakpoints = Breakpoints::default();
         }
         self.finish_call(leader)?;
         self.prepare_program(leader)?;

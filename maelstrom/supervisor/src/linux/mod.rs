@@ -4,6 +4,7 @@
 
 #[allow(unsafe_code)]
 mod arch;
+mod binary;
 mod budget;
 mod calls;
 mod clock;
@@ -16,12 +17,13 @@ mod guest;
 mod kernel;
 mod lifecycle;
 mod mounts;
+mod preempt;
 mod scheduler;
 mod streams;
 mod thread;
 mod watchdog;
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::io;
 use std::path::Path;
 use std::process::Command;
@@ -32,6 +34,7 @@ use crate::{Error, Unavailable};
 pub use guest::Guest;
 use kernel::cpu::Pin;
 use mounts::Mounts;
+use preempt::points::Points;
 use watchdog::Watchdog;
 
 /// What a supervisor shares with its guests. `Rc` keeps them on the thread that traces them.
@@ -39,6 +42,8 @@ struct Shared {
     watchdog: Watchdog,
     max_computation: Duration,
     mounts: RefCell<Mounts>,
+    preempts: Cell<bool>,
+    points: RefCell<Points>,
     _pin: Pin,
 }
 
@@ -53,6 +58,8 @@ impl Supervisor {
             watchdog,
             max_computation,
             mounts: RefCell::default(),
+            preempts: Cell::new(false),
+            points: RefCell::default(),
             _pin,
         })))
     }
@@ -66,6 +73,10 @@ impl Supervisor {
 
     pub fn divert_temporary_files(&self, directory: &Path) {
         self.0.mounts.borrow_mut().temporary = Some(directory.to_owned());
+    }
+
+    pub fn set_preemption(&self, preempts: bool) {
+        self.0.preempts.set(preempts);
     }
 
     pub fn start(&self, command: Command, seed: u64, now: Duration) -> Result<Guest, Error> {

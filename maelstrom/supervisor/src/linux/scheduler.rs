@@ -13,6 +13,7 @@ use super::failed;
 use super::go::poller::Poller;
 use super::guest::Guest;
 use super::kernel::tracee::{Stop, Tracee};
+use super::preempt::Chances;
 use super::thread::{Abort, Event, Handled, Id, Outcome, Pending, Resume, State, Thread, Wait};
 use super::watchdog::Alarm;
 use crate::Error;
@@ -49,6 +50,9 @@ struct Turn {
     floods: bool,
     /// The bytes of output that were buffered when the turn began.
     buffered: usize,
+    chances: Chances,
+    /// The standard stream that the kernel is writing to, if the thread may be paused afterwards.
+    writing: Option<u64>,
 }
 
 impl Thread {
@@ -163,9 +167,21 @@ impl Guest {
             preempts,
             floods: false,
             buffered: self.streams.buffered(),
+            chances: self.chances(),
+            writing: None,
         };
+        if turn.chances.remain() {
+            self.arm_breakpoints(id);
+        }
         loop {
-            match self.step(id, resume, &mut turn) {
+            let mut handled = self.step(id, resume, &mut turn);
+            if let Ok(Outcome::Yield(next)) = handled {
+                let place = self.thread(id).registers.instruction_pointer();
+                handled = self
+                    .pause_at(place, &mut turn.chances, next)
+                    .map_or(handled, Ok);
+            }
+            match handled {
                 Ok(Outcome::Continue(next)) => resume = next,
                 Err(Abort::Errno(errno)) => resume = Resume::error(errno),
                 Ok(Outcome::Yield(next)) => break self.thread(id).state = State::Ready(next),
@@ -205,11 +221,13 @@ impl Guest {
                 self.finish_call(tracee)?;
                 return Ok(Outcome::returning(child));
             }
+            Resume::PassBreakpoint(address) => self.pass_breakpoint(id, address)?,
         }
         let mut signal = 0;
         loop {
             if turn.preempts
                 || turn.floods
+                || turn.chances.remain()
                 || self.poller.as_ref().is_some_and(Poller::needs_every_call)
             {
                 tracee.resume_to_call(signal)?;
@@ -219,6 +237,7 @@ impl Guest {
             signal = 0;
             match self.next_stop(tracee)? {
                 Stop::Seccomp => {
+                    turn.writing = None;
                     self.apply_recorded_wakes(process);
                     let registers = tracee.registers()?;
                     if self.guard_stdin(id, registers)? {
@@ -233,10 +252,25 @@ impl Guest {
                         return Ok(Outcome::Continue(Resume::Restart));
                     }
                     if registers.call() == Some(Sysno::write)
-                        && matches!(registers.arguments()[0], 1 | 2)
-                        && self.ends_at_write(turn)
+                        && let stream @ (1 | 2) = registers.arguments()[0]
+                        && let Some(outcome) = self.before_write(stream, turn)
                     {
-                        return Ok(Outcome::Yield(Resume::Proceed));
+                        return Ok(outcome);
+                    }
+                }
+                Stop::Call => {
+                    // The complement tells this place from the one before the write.
+                    if let Some(stream) = turn.writing.take()
+                        && let Some(pause) =
+                            self.pause_at(!stream, &mut turn.chances, Resume::Proceed)
+                    {
+                        return Ok(pause);
+                    }
+                }
+                Stop::Signal(libc::SIGTRAP) => {
+                    match self.handle_breakpoint(id, &mut turn.chances)? {
+                        Some(outcome) => return Ok(outcome),
+                        None => signal = self.signal_to_deliver(id, libc::SIGTRAP)?,
                     }
                 }
                 Stop::Signal(libc::SIGSTOP) => return self.handle_alarm(id, turn),
@@ -246,13 +280,18 @@ impl Guest {
         }
     }
 
-    /// Returns whether a turn ends before a write to a standard stream. That does not depend on the
-    /// size of the pipes, because they are full long before [`MAX_OUTPUT`].
-    fn ends_at_write(&mut self, turn: &Turn) -> bool {
-        if turn.floods {
+    /// Returns how a turn ends before a write to a standard stream, if it does. That does not depend
+    /// on the size of the pipes, because they are full long before [`MAX_OUTPUT`].
+    fn before_write(&mut self, stream: u64, turn: &mut Turn) -> Option<Outcome> {
+        // A write to a full pipe is restarted, which would give it a second chance of a pause.
+        if turn.floods || turn.chances.remain() {
             self.streams.drain();
         }
-        turn.preempts || self.streams.buffered() - turn.buffered > MAX_OUTPUT
+        if turn.preempts || self.streams.buffered() - turn.buffered > MAX_OUTPUT {
+            return Some(Outcome::Yield(Resume::Proceed));
+        }
+        turn.writing = turn.chances.remain().then_some(stream);
+        self.pause_at(stream, &mut turn.chances, Resume::Proceed)
     }
 
     /// Waits for a resumed thread to stop.

@@ -13,6 +13,7 @@ use super::clock::Deadline;
 use super::descriptor::Descriptor;
 use super::kernel::tracee::Tracee;
 use super::mounts::Inode;
+use super::preempt::breakpoints::Breakpoints;
 use crate::Error;
 
 /// A virtual thread or process id, as the guest sees it.
@@ -28,6 +29,7 @@ pub struct Process {
     pub status: Option<ExitStatus>,
     /// The addresses of the system calls that were checked for a shortcut.
     pub examined_calls: BTreeSet<u64>,
+    pub breakpoints: Breakpoints,
     /// Whether a signal was sent to the process since the scheduler last chose a thread.
     pub has_new_signal: bool,
 }
@@ -122,6 +124,8 @@ pub enum Resume {
     InterruptSelect { end: Duration },
     /// The kernel completes a `clone`, whose result is replaced by this virtual id.
     FinishClone(Id),
+    /// The thread executes the instruction that the breakpoint at this address replaces.
+    PassBreakpoint(u64),
 }
 
 impl Resume {

@@ -1,10 +1,13 @@
 //! Registers, system calls and machine code of aarch64.
 
+use std::io;
+
 use seccompiler::TargetArch;
 use syscalls::Sysno;
 
 use super::{FUNCTION_SIZE, OldCall, WALL_CLOCKS};
 use crate::platform::clock;
+use crate::platform::kernel::tracee::Tracee;
 
 pub const SECCOMP_ARCH: TargetArch = TargetArch::aarch64;
 
@@ -23,6 +26,9 @@ pub const FSTATAT: Sysno = Sysno::fstatat;
 
 /// The harmless system calls that only this architecture has.
 pub const UNTRACED: &[Sysno] = &[];
+
+/// `brk #0`: stops the thread with `SIGTRAP`.
+pub const TRAP: [u8; 4] = [0, 0, 0x20, 0xd4];
 
 /// `svc #0; brk #0`: performs one system call and stops.
 pub const CALL_AND_TRAP: [u8; 8] = [0x01, 0, 0, 0xd4, 0, 0, 0x20, 0xd4];
@@ -160,6 +166,23 @@ impl Registers {
 
     pub fn frame_pointer(&self) -> u64 {
         self.general.regs[29]
+    }
+
+    /// Returns the address of the [`TRAP`] that has just stopped the thread.
+    pub fn trap_address(&self) -> u64 {
+        self.general.pc
+    }
+
+    /// Returns where a function returns to, if the thread is at its first instruction.
+    pub fn return_address(&self, _: Tracee) -> io::Result<u64> {
+        Ok(self.general.regs[30])
+    }
+
+    /// Returns registers that continue at `address`, for a thread that is not in a system call.
+    pub fn jumping(mut self, address: u64) -> Registers {
+        self.general.pc = address;
+        self.is_outside_call = true;
+        self
     }
 
     /// Returns registers that perform this system call. Missing arguments are zero.

@@ -1,11 +1,14 @@
 //! Registers, system calls and machine code of x86-64.
 
+use std::io;
+
 use seccompiler::TargetArch;
 use syscalls::Sysno;
 
 use super::{FUNCTION_SIZE, OldCall, WALL_CLOCKS};
 use crate::platform::clock;
 use crate::platform::go::shortcuts;
+use crate::platform::kernel::tracee::Tracee;
 
 pub const SECCOMP_ARCH: TargetArch = TargetArch::x86_64;
 
@@ -29,6 +32,9 @@ pub const UNTRACED: &[Sysno] = &[
     Sysno::getdents,
     Sysno::inotify_init,
 ];
+
+/// `int3`: stops the thread with `SIGTRAP`.
+pub const TRAP: [u8; 1] = [0xcc];
 
 /// `syscall; int3`: performs one system call and stops.
 pub const CALL_AND_TRAP: [u8; 3] = [0x0f, 0x05, 0xcc];
@@ -236,6 +242,22 @@ impl Registers {
 
     pub fn frame_pointer(&self) -> u64 {
         self.general.rbp
+    }
+
+    /// Returns the address of the [`TRAP`] that has just stopped the thread.
+    pub fn trap_address(&self) -> u64 {
+        self.general.rip.wrapping_sub(TRAP.len() as u64)
+    }
+
+    /// Returns where a function returns to, if the thread is at its first instruction.
+    pub fn return_address(&self, tracee: Tracee) -> io::Result<u64> {
+        tracee.read_words(self.general.rsp).map(|[address]| address)
+    }
+
+    /// Returns registers that continue at `address`, for a thread that is not in a system call.
+    pub fn jumping(mut self, address: u64) -> Registers {
+        self.general.rip = address;
+        self
     }
 
     /// Returns registers that perform this system call. Missing arguments are zero.

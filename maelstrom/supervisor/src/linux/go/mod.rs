@@ -5,7 +5,10 @@
 //! `poller` avoids the blocking read in most programs, and `monitor` then leaves the monitor thread
 //! asleep, so that one stop remains. For the others, such as a program behind a wrapper script,
 //! `shortcuts` saves more than half of the stops on x86-64.
+//!
+//! `functions` serves another purpose: it tells preemption where goroutines synchronize.
 
+pub mod functions;
 pub mod monitor;
 pub mod poller;
 pub mod shortcuts;
@@ -13,11 +16,18 @@ mod symbols;
 
 use std::process::Command;
 
+/// The variable with the number of threads that run goroutines.
+const THREADS: &str = "GOMAXPROCS";
+
+/// Makes Go run goroutines on four threads, so that pausing one thread does not pause them all.
+pub fn use_four_cores(command: &mut Command) {
+    command.env(THREADS, "4");
+}
+
 /// Makes Go run goroutines on one thread, unless the user has chosen a number. Otherwise each new
 /// goroutine wakes another thread, which takes three times the stops. Go programs work with any number.
 pub fn use_one_core(command: &mut Command) {
-    const NAME: &str = "GOMAXPROCS";
-    if std::env::var_os(NAME).is_none() && command.get_envs().all(|(name, _)| name != NAME) {
-        command.env(NAME, "1");
+    if std::env::var_os(THREADS).is_none() && command.get_envs().all(|(name, _)| name != THREADS) {
+        command.env(THREADS, "1");
     }
 }

@@ -132,6 +132,12 @@ impl SupervisedHost {
         self
     }
 
+    /// Sets whether the seed pauses the nodes' threads and goroutines at locks and writes, so that handlers overlap.
+    pub fn preempt(self, preempt: bool) -> SupervisedHost {
+        self.machine.supervisor.set_preemption(preempt);
+        self
+    }
+
     /// Returns the time at which a node has work next, and that node.
     fn next_due(&self) -> Option<(Duration, usize)> {
         let due = |(number, node): (usize, &Node)| {

@@ -1,0 +1,45 @@
+//! Finds the atomic instructions in aarch64 code.
+
+/// The bits that identify a kind of instruction, and their value.
+struct Pattern(u32, u32);
+
+const ADD_OR_SWAP: Pattern = Pattern(0x3f20_7c00, 0x3820_0000);
+const COMPARE_AND_SWAP: Pattern = Pattern(0x3fa0_7c00, 0x08a0_7c00);
+const LOAD_EXCLUSIVE: Pattern = Pattern(0x3fff_7c00, 0x085f_7c00);
+const STORE_EXCLUSIVE: Pattern = Pattern(0x3fe0_7c00, 0x0800_7c00);
+const STORE_RELEASE: Pattern = Pattern(0x3fff_fc00, 0x089f_fc00);
+const LOAD_LITERAL: Pattern = Pattern(0x3b00_0000, 0x1800_0000);
+
+impl Pattern {
+    fn matches(&self, instruction: u32) -> bool {
+        instruction & self.0 == self.1
+    }
+}
+
+/// Returns the offsets in a function before each atomic instruction, and after each one that can
+/// release a lock. Returns `None` if the function does not consist of whole instructions.
+pub fn around_atomics(function: &[u8]) -> Option<Vec<usize>> {
+    let mut offsets = Vec::new();
+    // Go keeps constants at the end of a function, and a trap would change them.
+    let mut end = function.len();
+    let mut offset = 0;
+    while offset < end {
+        let instruction = u32::from_le_bytes(*function[offset..].first_chunk()?);
+        let is = |pattern: Pattern| pattern.matches(instruction);
+        if is(ADD_OR_SWAP) || is(STORE_RELEASE) {
+            offsets.extend([offset, offset + 4]);
+        } else if is(COMPARE_AND_SWAP) || is(LOAD_EXCLUSIVE) {
+            offsets.push(offset);
+        } else if is(STORE_EXCLUSIVE) {
+            // The next instruction repeats the sequence if the store has failed.
+            offsets.push(offset + 8);
+        } else if is(LOAD_LITERAL) {
+            // A constant before the instruction has a distance that is too large to matter here.
+            let distance = 4 * (instruction >> 5 & 0x7_ffff) as usize;
+            end = end.min(offset + distance);
+        }
+        offset += 4;
+    }
+    offsets.retain(|offset| *offset < end);
+    Some(offsets)
+}

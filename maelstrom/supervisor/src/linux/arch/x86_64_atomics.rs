@@ -1,0 +1,141 @@
+//! Finds the atomic instructions in x86-64 code.
+//!
+//! Instructions have 1 to 15 bytes, so a function has to be decoded from its start. A trap in the
+//! middle of an instruction would corrupt it.
+
+const LOCK: u8 = 0xf0;
+const OPERAND_SIZE: u8 = 0x66;
+const REX_WIDE: u8 = 0x08;
+
+/// Returns the offsets in a function before each atomic instruction, and after each one that can
+/// release a lock. Returns `None` if the function does not decode to its last byte.
+pub fn around_atomics(function: &[u8]) -> Option<Vec<usize>> {
+    let mut offsets = Vec::new();
+    let mut start = 0;
+    while start < function.len() {
+        let instruction = decode(&function[start..])?;
+        let end = start + instruction.length;
+        match instruction.atomic {
+            Some(Atomic::CompareAndSwap) => offsets.push(start),
+            Some(Atomic::AddOrSwap) => offsets.extend([start, end]),
+            None => {}
+        }
+        start = end;
+    }
+    (start == function.len()).then_some(offsets)
+}
+
+struct Instruction {
+    length: usize,
+    atomic: Option<Atomic>,
+}
+
+/// The atomic instructions that return the old value. The others mostly count references.
+enum Atomic {
+    CompareAndSwap,
+    AddOrSwap,
+}
+
+/// What follows an opcode.
+enum Operands {
+    /// An immediate value of this many bytes.
+    Immediate(usize),
+    /// A ModR/M byte with the address that it describes, and an immediate value of this many bytes.
+    ModRm(usize),
+}
+
+/// Decodes the instruction at the start of `code`, unless compilers do not emit it.
+fn decode(code: &[u8]) -> Option<Instruction> {
+    let is_prefix = |byte: &&u8| {
+        matches!(
+            **byte,
+            0x26 | 0x2e | 0x36 | 0x3e | 0x40..=0x4f | 0x64..=0x67 | LOCK | 0xf2 | 0xf3
+        )
+    };
+    let (prefixes, rest) = code.split_at(code.iter().take_while(is_prefix).count());
+    // The opcode map, and the number of bytes that select it: escapes, or a VEX or EVEX prefix.
+    let (map, escapes) = match *rest {
+        [0x0f, 0x38, ..] => (2, 2),
+        [0x0f, 0x3a, ..] => (3, 2),
+        [0x0f, ..] => (1, 1),
+        [0xc5, ..] => (1, 2),
+        [0xc4, selector, ..] => (selector & 0x1f, 3),
+        [0x62, selector, ..] => (selector & 0x07, 4),
+        _ => (0, 0),
+    };
+    let (&opcode, after) = rest.get(escapes..)?.split_first()?;
+    let operands = match map {
+        0 => one_byte_operands(opcode, prefixes, after)?,
+        1 => two_byte_operands(opcode),
+        2 => Operands::ModRm(0),
+        3 => Operands::ModRm(1),
+        _ => return None,
+    };
+    let operand_length = match operands {
+        Operands::Immediate(size) => size,
+        Operands::ModRm(size) => address_length(after)? + size,
+    };
+    let atomic = match (map, opcode) {
+        (1, 0xb0 | 0xb1) if prefixes.contains(&LOCK) => Some(Atomic::CompareAndSwap),
+        (1, 0xc0 | 0xc1) if prefixes.contains(&LOCK) => Some(Atomic::AddOrSwap),
+        // An exchange with memory is atomic without a prefix.
+        (0, 0x86 | 0x87) if after[0] >> 6 != 3 => Some(Atomic::AddOrSwap),
+        _ => None,
+    };
+    Some(Instruction {
+        length: prefixes.len() + escapes + 1 + operand_length,
+        atomic,
+    })
+}
+
+fn one_byte_operands(opcode: u8, prefixes: &[u8], after: &[u8]) -> Option<Operands> {
+    use Operands::{Immediate, ModRm};
+    let is_wide = matches!(prefixes.last(), Some(rex @ 0x40..=0x4f) if rex & REX_WIDE != 0);
+    let is_short = prefixes.contains(&OPERAND_SIZE) && !is_wide;
+    let word = if is_short { 2 } else { 4 };
+    // In the group of `test`, `not`, `neg`, `mul` and `div`, only `test` has an immediate value.
+    let is_test = after.first().is_some_and(|mod_rm| mod_rm >> 3 & 7 < 2);
+    Some(match opcode {
+        0x00..=0x3f => match opcode & 7 {
+            0..=3 => ModRm(0),
+            4 => Immediate(1),
+            5 => Immediate(word),
+            _ => return None,
+        },
+        0x50..=0x5f | 0x90..=0x99 | 0x9b..=0x9f | 0xa4..=0xa7 | 0xaa..=0xaf => Immediate(0),
+        0xc3 | 0xc9 | 0xcc | 0xf4 | 0xf5 | 0xf8..=0xfd => Immediate(0),
+        0x6a | 0x70..=0x7f | 0xa8 | 0xb0..=0xb7 | 0xcd | 0xe0..=0xe3 | 0xeb => Immediate(1),
+        0xb8..=0xbf if is_wide => Immediate(8),
+        0x68 | 0xa9 | 0xb8..=0xbf => Immediate(word),
+        0xe8 | 0xe9 => Immediate(4),
+        0xf6 if is_test => ModRm(1),
+        0xf7 if is_test => ModRm(word),
+        0x63 | 0x84..=0x8f | 0xd0..=0xd3 | 0xd8..=0xdf | 0xf6 | 0xf7 | 0xfe | 0xff => ModRm(0),
+        0x6b | 0x80 | 0x83 | 0xc0 | 0xc1 | 0xc6 => ModRm(1),
+        0x69 | 0x81 | 0xc7 => ModRm(word),
+        _ => return None,
+    })
+}
+
+fn two_byte_operands(opcode: u8) -> Operands {
+    match opcode {
+        0x05 | 0x0b | 0x31 | 0x77 | 0xa2 | 0xc8..=0xcf => Operands::Immediate(0),
+        0x80..=0x8f => Operands::Immediate(4),
+        0x70..=0x73 | 0xa4 | 0xac | 0xba | 0xc2 | 0xc4..=0xc6 => Operands::ModRm(1),
+        _ => Operands::ModRm(0),
+    }
+}
+
+/// Returns the length of the ModR/M byte at the start of `code`, with its SIB byte and displacement.
+fn address_length(code: &[u8]) -> Option<usize> {
+    let mod_rm = *code.first()?;
+    let mode = mod_rm >> 6;
+    let has_sib = mode != 3 && mod_rm & 7 == 4;
+    let base = if has_sib { *code.get(1)? } else { mod_rm } & 7;
+    let displacement = match (mode, base) {
+        (0, 5) | (2, _) => 4,
+        (1, _) => 1,
+        _ => 0,
+    };
+    Some(1 + usize::from(has_sib) + displacement)
+}

@@ -1,0 +1,87 @@
+//! Reads the parts of an ELF file that say where its functions are.
+
+use std::fs::File;
+use std::ops::Range;
+
+use elf::ElfStream;
+use elf::abi::{PT_LOAD, STT_FUNC};
+use elf::endian::NativeEndian;
+use elf::string_table::StringTable;
+use elf::symbol::SymbolTable;
+
+/// A program or a shared library. Addresses are those of the file, before it is relocated.
+pub struct Binary(ElfStream<NativeEndian, File>);
+
+impl Binary {
+    pub fn open(file: File) -> Option<Binary> {
+        ElfStream::open_stream(file).ok().map(Binary)
+    }
+
+    pub fn entry_point(&self) -> u64 {
+        self.0.ehdr.e_entry
+    }
+
+    /// Returns the address and the contents of a section.
+    pub fn section(&mut self, name: &str) -> Option<(u64, &[u8])> {
+        let header = *self.0.section_header_by_name(name).ok()??;
+        Some((header.sh_addr, self.0.section_data(&header).ok()?.0))
+    }
+
+    /// Returns the position in the file of what is loaded at `address`.
+    pub fn file_offset(&self, address: u64) -> Option<u64> {
+        let segment = self.0.segments().iter().find(|segment| {
+            segment.p_type == PT_LOAD
+                && (segment.p_vaddr..segment.p_vaddr + segment.p_filesz).contains(&address)
+        })?;
+        Some(address - segment.p_vaddr + segment.p_offset)
+    }
+
+    /// Returns the addresses of the functions with these names, whether they are exported or not.
+    pub fn functions_named(&mut self, names: &[&str]) -> Vec<u64> {
+        let mut addresses = defined_in(self.0.dynamic_symbol_table().ok().flatten(), names);
+        addresses.extend(defined_in(self.0.symbol_table().ok().flatten(), names));
+        addresses
+    }
+
+    /// Returns the code of each function that has a frame description. Stripping keeps those.
+    pub fn unwindable_functions(&mut self) -> Option<Vec<Range<u64>>> {
+        // Version 1, with the encodings that linkers use: four bytes for each number and address.
+        const INDEX_FORMAT: [u8; 4] = [1, 0x1b, 0x03, 0x3b];
+        let (index_address, index) = self.section(".eh_frame_hdr")?;
+        let table = index.strip_prefix(&INDEX_FORMAT)?.get(8..)?.to_vec();
+        let (frames_address, frames) = self.section(".eh_frame")?;
+        let function = |entry: &[u8]| {
+            let start = index_address.wrapping_add_signed(i32_at(entry, 0)?.into());
+            let description = index_address.wrapping_add_signed(i32_at(entry, 4)?.into());
+            // A description begins with its length, its parent, and the function's start and size.
+            let fields = frames.get(description.checked_sub(frames_address)? as usize..)?;
+            let own_start = (description + 8).wrapping_add_signed(i32_at(fields, 8)?.into());
+            let size = u64::try_from(i32_at(fields, 12)?).ok()?;
+            (own_start == start).then_some(start..start + size)
+        };
+        Some(table.chunks_exact(8).filter_map(function).collect())
+    }
+}
+
+fn defined_in(
+    table: Option<(SymbolTable<'_, NativeEndian>, StringTable<'_>)>,
+    names: &[&str],
+) -> Vec<u64> {
+    let Some((symbols, strings)) = table else {
+        return Vec::new();
+    };
+    symbols
+        .iter()
+        .filter(|symbol| symbol.st_symtype() == STT_FUNC && !symbol.is_undefined())
+        .filter(|symbol| {
+            let name = strings.get(symbol.st_name as usize);
+            name.is_ok_and(|name| names.contains(&name))
+        })
+        .map(|symbol| symbol.st_value)
+        .collect()
+}
+
+/// Reads a number at an offset, unless the bytes end before it does.
+pub fn i32_at(bytes: &[u8], offset: usize) -> Option<i32> {
+    Some(i32::from_ne_bytes(*bytes.get(offset..)?.first_chunk()?))
+}

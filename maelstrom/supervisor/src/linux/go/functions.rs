@@ -1,0 +1,102 @@
+//! Lists the functions of a Go program from the runtime's own table, which stripping keeps.
+
+use std::ffi::CStr;
+use std::ops::Range;
+
+use crate::platform::binary::{Binary, i32_at};
+
+/// The names of the table's section in ordinary and in position-independent programs.
+const SECTIONS: [&str; 2] = [".gopclntab", ".data.rel.ro.gopclntab"];
+
+/// The first word of the table in Go 1.18 and 1.19, and since Go 1.20.
+const FORMATS: [i32; 2] = [-16, -15];
+
+/// The beginnings of the names of functions whose atomic instructions protect nothing of the user's.
+const INTERNAL: [&str; 9] = [
+    "internal/",
+    "os.",
+    "reflect.",
+    "runtime.",
+    "runtime/",
+    "sync.(*Pool)",
+    "sync.(*pool",
+    "syscall.",
+    "time.",
+];
+
+/// The package that implements `sync.Mutex` and `sync.Map` since Go 1.24.
+const INTERNAL_SYNC: &str = "internal/sync.";
+
+/// The functions through which goroutines synchronize, but whose atomic instructions are internal.
+/// The first holds a lock around each write to a file.
+const SYNCHRONIZING: [&str; 5] = [
+    "internal/poll.(*FD).Write",
+    "runtime.chanrecv1",
+    "runtime.chanrecv2",
+    "runtime.chansend1",
+    "sync.(*Map).Store",
+];
+
+pub struct Function {
+    name: String,
+    pub code: Range<u64>,
+}
+
+impl Function {
+    /// Returns whether the function belongs to the runtime, or to a package that is as basic.
+    pub fn is_internal(&self) -> bool {
+        INTERNAL.iter().any(|prefix| self.name.starts_with(prefix))
+            && !self.name.starts_with(INTERNAL_SYNC)
+    }
+
+    /// Returns whether a call of the function is a step at which goroutines can interleave.
+    pub fn synchronizes(&self) -> bool {
+        SYNCHRONIZING.contains(&self.name.as_str())
+    }
+}
+
+/// Returns the functions of a program, or `None` unless Go 1.18 or later has built it.
+pub fn list(binary: &mut Binary) -> Option<Vec<Function>> {
+    let table = SECTIONS
+        .iter()
+        .find_map(|name| Some(binary.section(name)?.1.to_vec()))?;
+    i32_at(&table, 0).filter(|format| FORMATS.contains(format))?;
+    let field = |index: usize| {
+        Some(usize::from_ne_bytes(
+            *table.get(8 * index..)?.first_chunk()?,
+        ))
+    };
+    let (count, recorded_start) = (field(1)?, field(3)? as u64);
+    let (names, index) = (table.get(field(4)?..)?, table.get(field(8)?..)?);
+    // The index has each function's offset in the code, and the offset of its description.
+    let word = |offset| usize::try_from(i32_at(index, offset)?).ok();
+    let relative = |number: usize| {
+        let name = names.get(word(word(8 * number + 4)? + 4)?..)?;
+        let name = CStr::from_bytes_until_nul(name).ok()?;
+        Some(Function {
+            name: name.to_string_lossy().into_owned(),
+            code: word(8 * number)? as u64..word(8 * number + 8)? as u64,
+        })
+    };
+    let mut functions: Vec<Function> = (0..count).map(relative).collect::<Option<_>>()?;
+    let start = Some(recorded_start)
+        .filter(|start| *start != 0)
+        .or_else(|| code_start(binary, &functions))?;
+    for Function { code, .. } in &mut functions {
+        *code = start + code.start..start + code.end;
+    }
+    Some(functions)
+}
+
+/// Returns the address of the first Go function, for a table that does not record it.
+fn code_start(binary: &mut Binary, functions: &[Function]) -> Option<u64> {
+    let (text, _) = binary.section(".text")?;
+    // If a C linker has put its own code first, the program does not begin in a Go function.
+    let is_entry_point = |function: &Function| {
+        function.name.starts_with("_rt0_") && text + function.code.start == binary.entry_point()
+    };
+    if functions.iter().any(is_entry_point) {
+        return Some(text);
+    }
+    binary.functions_named(&["runtime.text"]).pop()
+}

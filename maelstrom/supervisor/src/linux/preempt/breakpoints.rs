@@ -1,0 +1,129 @@
+//! Stops threads at locks, which make no system call unless they are contended.
+//!
+//! A thread passes a breakpoint because the supervisor restores the original instruction. The trap
+//! returns when a thread reaches another breakpoint or begins a turn, and only if that thread may be
+//! paused. So no instruction is single-stepped, and code that cannot be paused runs at full speed.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+
+use super::Chances;
+use super::points::Point;
+use crate::platform::arch::TRAP;
+use crate::platform::guest::Guest;
+use crate::platform::kernel::tracee::Tracee;
+use crate::platform::thread::{Abort, Id, Outcome, Resume};
+
+/// The breakpoints in the memory of one process. A child process starts with a copy.
+#[derive(Clone, Default)]
+pub struct Breakpoints {
+    has_searched: bool,
+    by_address: BTreeMap<u64, Breakpoint>,
+    /// The addresses at which the original instruction is in place.
+    lifted: BTreeSet<u64>,
+}
+
+#[derive(Clone, Copy)]
+struct Breakpoint {
+    point: Point,
+    original: [u8; TRAP.len()],
+}
+
+impl Breakpoints {
+    /// Adds a breakpoint, which takes effect with the next [`arm`](Breakpoints::arm).
+    fn add(&mut self, tracee: Tracee, address: u64, point: Point) {
+        if !self.by_address.contains_key(&address)
+            && let Some(original) = code_at(tracee, address).filter(|code| *code != TRAP)
+        {
+            self.by_address
+                .insert(address, Breakpoint { point, original });
+            self.lifted.insert(address);
+        }
+    }
+
+    /// Writes the trap of each lifted breakpoint, unless its library has been unloaded.
+    fn arm(&mut self, tracee: Tracee) {
+        for address in std::mem::take(&mut self.lifted) {
+            if code_at(tracee, address) == Some(self.by_address[&address].original) {
+                // Without the trap, threads are merely not paused there.
+                let _ = tracee.patch(address, &TRAP);
+            }
+        }
+    }
+}
+
+fn code_at(tracee: Tracee, address: u64) -> Option<[u8; TRAP.len()]> {
+    let mut code = [0; TRAP.len()];
+    tracee.read(address, &mut code).ok().map(|()| code)
+}
+
+impl Guest {
+    /// Arms the breakpoints for the turn of a thread that may be paused.
+    pub(in crate::platform) fn arm_breakpoints(&mut self, id: Id) {
+        if !self.has_siblings(id) {
+            return;
+        }
+        let tracee = self.thread(id).tracee;
+        if !std::mem::replace(&mut self.breakpoints(id).has_searched, true) {
+            let points = self.shared.points.borrow_mut().in_process(tracee);
+            for (address, point) in points {
+                self.breakpoints(id).add(tracee, address, point);
+            }
+        }
+        self.breakpoints(id).arm(tracee);
+    }
+
+    /// Handles a `SIGTRAP`. Returns `None` if it does not come from a breakpoint.
+    pub(in crate::platform) fn handle_breakpoint(
+        &mut self,
+        id: Id,
+        chances: &mut Chances,
+    ) -> Result<Option<Outcome>, Abort> {
+        let tracee = self.thread(id).tracee;
+        if self.breakpoints(id).by_address.is_empty() {
+            return Ok(None);
+        }
+        let registers = tracee.registers()?;
+        let address = registers.trap_address();
+        let Some(&Breakpoint { point, .. }) = self.breakpoints(id).by_address.get(&address) else {
+            return Ok(None);
+        };
+        let resume = Resume::PassBreakpoint(address);
+        if chances.remain() && self.has_siblings(id) {
+            match point {
+                Point::Switch => {
+                    if let Some(pause) = self.pause_at(address, chances, resume) {
+                        return Ok(Some(pause));
+                    }
+                }
+                Point::UnlockFunction => {
+                    let caller = registers.return_address(tracee)?;
+                    self.breakpoints(id).add(tracee, caller, Point::Switch);
+                }
+            }
+            self.breakpoints(id).arm(tracee);
+        }
+        Ok(Some(Outcome::Continue(resume)))
+    }
+
+    /// Lets a thread that has trapped at `address` execute the original instruction.
+    pub(in crate::platform) fn pass_breakpoint(&mut self, id: Id, address: u64) -> io::Result<()> {
+        let tracee = self.thread(id).tracee;
+        let breakpoints = self.breakpoints(id);
+        tracee.patch(address, &breakpoints.by_address[&address].original)?;
+        breakpoints.lifted.insert(address);
+        tracee.set_registers(tracee.registers()?.jumping(address))
+    }
+
+    /// Returns whether a thread's process has other threads. One that does not needs no breakpoints.
+    /// It must not add any either, because after `vfork` they would be in its parent's memory.
+    fn has_siblings(&self, id: Id) -> bool {
+        let process = self.threads[&id].process;
+        (self.threads.iter()).any(|(other, thread)| *other != id && thread.process == process)
+    }
+
+    pub(in crate::platform) fn breakpoints(&mut self, id: Id) -> &mut Breakpoints {
+        let process = self.processes.get_mut(&self.threads[&id].process);
+        &mut process.expect("a thread has a process").breakpoints
+    }
+}

@@ -1,0 +1,117 @@
+//! Pauses threads in the middle of their work, so that other threads can overtake them.
+//!
+//! Computation takes no virtual time, so a handler normally ends before the next input arrives. A
+//! pause keeps a thread stopped while time passes, as a busy operating system would. Any schedule
+//! that results is one that Linux could produce too.
+//!
+//! A thread may be paused before and after a write to a standard stream, at each system call at
+//! which it yields, and at the `breakpoints` that `points` finds around locks. Goroutines need
+//! nothing more, because Go runs the others on its remaining threads.
+
+pub mod breakpoints;
+pub mod points;
+
+use std::time::Duration;
+
+use rand::rngs::Xoshiro256PlusPlus;
+use rand::{RngExt, SeedableRng};
+
+use super::guest::Guest;
+use super::thread::{Outcome, Resume};
+
+/// Each pause is at most one of these lengths. The short ones reorder threads at little cost. The
+/// long one spans the gap between requests at low rates, and the 5 ms after which Python takes its
+/// global lock from a thread. A longer one would come close to the timeouts that programs use.
+const MAX_LENGTHS: [Duration; 3] = [
+    Duration::from_micros(200),
+    Duration::from_millis(2),
+    Duration::from_millis(20),
+];
+
+/// A thread is paused at a place with a probability of one in one of these numbers. The seed chooses
+/// one for each place, so that some seeds favor a place that others would leave no time for.
+const ODDS: [u32; 3] = [2, 8, 32];
+
+/// A pause is paid off after this multiple of its length. Even if every paused thread holds a lock,
+/// the guest is then free for three quarters of the time, and no backlog builds up.
+const COST: u32 = 4;
+
+/// The debt up to which a further pause may begin, so that several threads can be paused at once.
+/// With the constants above, consecutive pauses add up to less than 30 ms.
+const MAX_DEBT: Duration = Duration::from_millis(20);
+
+/// The most places in one turn at which a pause is considered. Each costs a stop, which would make
+/// a loop around a lock a thousand times slower. A handler passes about twenty.
+const CHANCES_PER_TURN: u32 = 64;
+
+/// The state of a guest whose threads may be paused.
+pub struct Preemption {
+    seed: u64,
+    /// Whether the guest has written to standard output. Until then it may be compiling itself.
+    has_begun: bool,
+    /// The virtual time at which all pauses so far are paid off.
+    paid_off: Duration,
+}
+
+impl Preemption {
+    pub fn new(seed: u64) -> Preemption {
+        Preemption {
+            seed,
+            has_begun: false,
+            paid_off: Duration::ZERO,
+        }
+    }
+}
+
+/// The number of places at which the running thread may still be paused in its turn.
+pub struct Chances(u32);
+
+impl Chances {
+    pub fn remain(&self) -> bool {
+        self.0 > 0
+    }
+
+    /// Uses up a chance, and returns whether there was one.
+    fn take(&mut self) -> bool {
+        self.0.checked_sub(1).map(|rest| self.0 = rest).is_some()
+    }
+}
+
+impl Guest {
+    /// Allows pauses from now on if the guest has written to standard output.
+    pub(super) fn begin_preemption_after_output(&mut self) {
+        if let Some(preemption) = &mut self.preemption {
+            preemption.has_begun |= !self.streams.outputs[0].bytes.is_empty();
+        }
+    }
+
+    /// Returns the chances of a turn that begins now.
+    pub(super) fn chances(&self) -> Chances {
+        let may_pause = self.preemption.as_ref().is_some_and(|preemption| {
+            preemption.has_begun
+                && preemption.paid_off <= self.clock.now() + MAX_DEBT
+                && self.threads.len() > 1
+        });
+        Chances(if may_pause { CHANCES_PER_TURN } else { 0 })
+    }
+
+    /// Lets the seed decide whether the running thread is paused, and returns the pause. `place` is
+    /// any number that identifies where the thread is, such as an address.
+    pub(super) fn pause_at(
+        &mut self,
+        place: u64,
+        chances: &mut Chances,
+        resume: Resume,
+    ) -> Option<Outcome> {
+        let preemption = self.preemption.as_mut().filter(|_| chances.take())?;
+        let mut choice_for_place = Xoshiro256PlusPlus::seed_from_u64(preemption.seed ^ place);
+        let odds = ODDS[choice_for_place.random_range(0..ODDS.len())];
+        if !self.schedule.random_ratio(1, odds) {
+            return None;
+        }
+        let longest = MAX_LENGTHS[self.schedule.random_range(0..MAX_LENGTHS.len())];
+        let length = self.schedule.random_range(Duration::ZERO..longest);
+        preemption.paid_off = preemption.paid_off.max(self.clock.now()) + COST * length;
+        Some(self.delay(length, resume))
+    }
+}

@@ -1,0 +1,168 @@
+//! Finds the places in a process's code at which its threads synchronize.
+//!
+//! Go and Rust inline their locks, so the places are the atomic instructions of the program. Other
+//! languages call the C library. Neither needs a symbol table.
+
+use std::collections::BTreeMap;
+use std::fs::{self, File};
+use std::ops::Range;
+use std::os::unix::fs::MetadataExt;
+use std::path::Path;
+
+use crate::platform::arch;
+use crate::platform::binary::Binary;
+use crate::platform::go::functions as go;
+use crate::platform::kernel::tracee::Tracee;
+
+/// The functions of the C library that release a lock. Python's locks are semaphores, and the last
+/// two lock a stream, as in each `<<` on `std::cout`.
+const UNLOCK_FUNCTIONS: [&str; 6] = [
+    "pthread_mutex_unlock",
+    "pthread_rwlock_unlock",
+    "pthread_spin_unlock",
+    "sem_post",
+    "fputs",
+    "fwrite",
+];
+
+/// The beginnings of the file names of C libraries.
+const C_LIBRARIES: [&str; 4] = ["libc.so", "libc-", "libpthread", "ld-musl"];
+
+#[derive(Clone, Copy)]
+pub enum Point {
+    /// A thread may be paused before this instruction.
+    Switch,
+    /// One of the [`UNLOCK_FUNCTIONS`] begins here. A thread may be paused where it returns.
+    UnlockFunction,
+}
+
+/// The points of the files that have been searched, by their offsets in the file.
+#[derive(Default)]
+pub struct Points(BTreeMap<Version, Vec<(u64, Point)>>);
+
+/// Identifies the contents of a file, which the user may rebuild while a guest runs.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Version {
+    device: u64,
+    inode: u64,
+    modified: (i64, i64),
+}
+
+impl Points {
+    /// Returns the addresses of the points in a process's program and in its C library.
+    pub fn in_process(&mut self, Tracee(id): Tracee) -> Vec<(u64, Point)> {
+        let link = format!("/proc/{id}/exe");
+        let program = fs::read_link(&link).unwrap_or_default();
+        let maps = fs::read(format!("/proc/{id}/maps")).unwrap_or_default();
+        let mut points = Vec::new();
+        for mapping in String::from_utf8_lossy(&maps)
+            .lines()
+            .filter_map(code_mapping)
+        {
+            let path = if mapping.path == program {
+                // The link works even if the program has been deleted or replaced.
+                Path::new(&link)
+            } else if is_c_library(mapping.path) {
+                mapping.path
+            } else {
+                continue;
+            };
+            let in_mapping = |(offset, point): &(u64, Point)| {
+                let address = mapping.addresses.start + offset.checked_sub(mapping.offset)?;
+                (address < mapping.addresses.end).then_some((address, *point))
+            };
+            points.extend(
+                self.in_file(path)
+                    .into_iter()
+                    .flatten()
+                    .filter_map(in_mapping),
+            );
+        }
+        points
+    }
+
+    fn in_file(&mut self, path: &Path) -> Option<&[(u64, Point)]> {
+        let file = File::open(path).ok()?;
+        let status = file.metadata().ok()?;
+        let version = Version {
+            device: status.dev(),
+            inode: status.ino(),
+            modified: (status.mtime(), status.mtime_nsec()),
+        };
+        let search = || Binary::open(file).map(search).unwrap_or_default();
+        Some(self.0.entry(version).or_insert_with(search))
+    }
+}
+
+/// A part of a file that is mapped as code.
+struct Mapping<'a> {
+    addresses: Range<u64>,
+    offset: u64,
+    path: &'a Path,
+}
+
+/// Parses a line of `/proc/PID/maps`, unless it describes something else than code from a file.
+fn code_mapping(line: &str) -> Option<Mapping<'_>> {
+    let number = |digits| u64::from_str_radix(digits, 16).ok();
+    let mut fields = line.split(' ');
+    let (start, end) = fields.next()?.split_once('-')?;
+    fields.next().filter(|permissions| *permissions == "r-xp")?;
+    Some(Mapping {
+        addresses: number(start)?..number(end)?,
+        offset: number(fields.next()?)?,
+        path: Path::new(&line[line.find('/')?..]),
+    })
+}
+
+fn is_c_library(path: &Path) -> bool {
+    let name = path.file_name().unwrap_or_default().to_string_lossy();
+    C_LIBRARIES.iter().any(|library| name.starts_with(library))
+}
+
+/// Returns the points of a program or a library, by their offsets in the file.
+fn search(mut binary: Binary) -> Vec<(u64, Point)> {
+    let switches = go_switches(&mut binary).or_else(|| rust_switches(&mut binary));
+    let (addresses, point) = match switches {
+        Some(addresses) => (addresses, Point::Switch),
+        None => (
+            binary.functions_named(&UNLOCK_FUNCTIONS),
+            Point::UnlockFunction,
+        ),
+    };
+    let offset_of = |address| Some((binary.file_offset(address)?, point));
+    addresses.into_iter().filter_map(offset_of).collect()
+}
+
+/// Returns the addresses at which a goroutine may be paused, or `None` for another language.
+fn go_switches(binary: &mut Binary) -> Option<Vec<u64>> {
+    let functions = go::list(binary)?;
+    let entries = functions.iter().filter(|function| function.synchronizes());
+    let searched = functions.iter().filter(|function| !function.is_internal());
+    let mut switches = around_atomics(binary, searched.map(|function| function.code.clone()))?;
+    switches.extend(entries.map(|function| function.code.start));
+    Some(switches)
+}
+
+/// Returns the addresses at which a Rust thread may be paused, or `None` for another language.
+fn rust_switches(binary: &mut Binary) -> Option<Vec<u64>> {
+    let (_, compilers) = binary.section(".comment")?;
+    if !String::from_utf8_lossy(compilers).contains("rustc") {
+        return None;
+    }
+    let functions = binary.unwindable_functions()?;
+    around_atomics(binary, functions.into_iter())
+}
+
+/// Returns the addresses around the atomic instructions of these functions.
+fn around_atomics(
+    binary: &mut Binary,
+    functions: impl Iterator<Item = Range<u64>>,
+) -> Option<Vec<u64>> {
+    let (start, text) = binary.section(".text")?;
+    let in_function = |function: Range<u64>| {
+        let [from, to] = [function.start, function.end].map(|it| it.wrapping_sub(start) as usize);
+        let offsets = arch::around_atomics(text.get(from..to)?)?.into_iter();
+        Some(offsets.map(move |offset| function.start + offset as u64))
+    };
+    Some(functions.filter_map(in_function).flatten().collect())
+}
