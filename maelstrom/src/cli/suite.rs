@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, bail};
 use clap::{Args, ValueEnum};
 use eddy_bench::host::Command;
-use jiff::Zoned;
+use eddy_bench::local_time::LocalTime;
 
 use super::console::print;
 use super::harness_options::HarnessOptions;
@@ -158,7 +158,7 @@ pub(super) fn run(options: &SuiteOptions, workbench: &Workbench) -> Result<u8> {
     let harness = Harness::choose(&tasks, request, workbench)?;
     check_programs(options, &tasks).map_err(usage)?;
     print(&format!("{}\n", harness.announcement));
-    let began = Zoned::now();
+    let began = LocalTime::now();
     let results = harness.run()?;
     print(&suites::to_text(&results));
     let json = json::write(options.json.as_deref(), &results)?;

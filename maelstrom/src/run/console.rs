@@ -6,7 +6,6 @@ use std::path::Path;
 use std::time::Duration;
 
 use indicatif::{ProgressBar, ProgressStyle};
-use jiff::Zoned;
 
 use super::as_maelstrom;
 use super::summary::verdict_line;
@@ -15,6 +14,7 @@ use crate::history::{Kind, Operation};
 use crate::report::LineStream;
 use crate::spec::Verbosity;
 use eddy_bench::limits::RUN_LOG_BYTES;
+use eddy_bench::local_time::LocalTime;
 use eddy_bench::runner::Observer;
 use eddy_bench::stderr::say;
 use eddy_bench::store::is_copied_link;
@@ -176,7 +176,7 @@ impl Console {
 }
 
 pub fn timestamp() -> String {
-    Zoned::now().strftime("%Y-%m-%d %H:%M:%S,%3f").to_string()
+    LocalTime::now().to_log_prefix()
 }
 
 impl Observer for Console {

@@ -3,6 +3,7 @@
 pub(crate) mod clock;
 pub(crate) mod decisions;
 pub mod limits;
+pub mod local_time;
 pub mod names;
 pub(crate) mod panics;
 pub mod seed;

@@ -4,8 +4,8 @@ use std::path::Path;
 
 use anyhow::{Result, bail, ensure};
 use eddy_bench::host::Command;
+use eddy_bench::local_time::LocalTime;
 use eddy_bench::stderr::say;
-use jiff::Zoned;
 
 use super::TestCommand;
 use crate::Workbench;
@@ -116,7 +116,7 @@ impl Challenge {
         if !options.quiet {
             say(&harness.announcement);
         }
-        let began = Zoned::now();
+        let began = LocalTime::now();
         let results = harness.run()?;
         // Of several challenges, the first that is not solved matters most.
         let focus = results

@@ -27,10 +27,10 @@ use std::thread;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use jiff::Zoned;
 
 use crate::check::Results;
 use crate::history::{History, Operation};
+use crate::local_time::LocalTime;
 use crate::trace::{LogLine, NodeState};
 
 pub(crate) use entry::anomalies;
@@ -103,7 +103,7 @@ impl RunDirectory {
         let of_workload = root.join(workload);
         fs::create_dir_all(&of_workload).with_context(|| format!("{}", of_workload.display()))?;
         let mut run = loop {
-            let time = Zoned::now().strftime("%Y%m%dT%H%M%S.%3f%z").to_string();
+            let time = LocalTime::now().to_file_name();
             let path = of_workload.join(time);
             match fs::create_dir(&path) {
                 Ok(()) => break RunDirectory::open(&path),
