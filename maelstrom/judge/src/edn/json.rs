@@ -24,19 +24,29 @@ const SAFE_LENGTH: usize = 19;
 ///
 /// The text is not JSON.
 pub fn parse_json(text: &str) -> Result<Json, serde_json::Error> {
-    let json = serde_json::from_str(text)?;
-    let numbers = text
-        .as_bytes()
-        .split(|byte| !matches!(byte, b'0'..=b'9' | b'-'));
-    if numbers
-        .into_iter()
-        .all(|number| number.len() <= SAFE_LENGTH)
-    {
+    // Unlike `serde_json::from_str`, this is not generic, so it is optimized even if this crate is not.
+    let json: Json = text.parse()?;
+    if !has_long_number(text) {
         return Ok(json);
     }
     let mut cells = Cells::default();
     let exact = Reader::exact(text, Notation::Json).value(&mut cells);
     Ok(exact.map_or(json, |exact| cells.value(exact).to_json()))
+}
+
+/// Returns whether a text has a run of digits that may not fit into 64 bits.
+fn has_long_number(text: &str) -> bool {
+    let mut length = 0;
+    for byte in text.as_bytes() {
+        length = match byte {
+            b'0'..=b'9' | b'-' => length + 1,
+            _ => 0,
+        };
+        if length > SAFE_LENGTH {
+            return true;
+        }
+    }
+    false
 }
 
 /// Returns the JSON text of a value from [`parse_json`] or [`Value::to_json`](super::Value::to_json).

@@ -10,6 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use serde::Serialize;
+use serde_json::value::RawValue;
 use serde_json::{Value as Json, json};
 
 use crate::check::Results;
@@ -136,7 +137,7 @@ pub struct Columns<'a> {
     hidden: usize,
     end: i64,
     #[serde(skip_serializing_if = "Option::is_none")]
-    states: Option<Vec<Json>>,
+    states: Option<Vec<Box<RawValue>>>,
     /// The log lines: time, next message, node and text.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     lines: Vec<Json>,
@@ -274,8 +275,9 @@ impl<'a> Recording<'a> {
         };
         let column = states.iter().take_while(fits).map(|said| {
             // What a node says is a JSON object.
-            let state: Json = serde_json::from_str(&said.state).unwrap_or_default();
-            json!([said.at_us, said.node, state])
+            let state: Json = said.state.parse().unwrap_or_default();
+            let row = Json::Array(vec![said.at_us.into(), said.node.as_str().into(), state]);
+            RawValue::from_string(row.to_string()).expect("a value prints as JSON")
         });
         self.columns.states = Some(column.collect());
         self

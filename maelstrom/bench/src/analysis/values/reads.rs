@@ -24,7 +24,7 @@ pub(in crate::analysis) fn is_reply(table: &MessageTable, row: &MessageRow) -> b
         .unwrap_or_default();
     let body = table.body(row);
     let names_request = || {
-        let body: Json = serde_json::from_str(body).unwrap_or_default();
+        let body: Json = body.parse().unwrap_or_default();
         let id = &body["in_reply_to"];
         // Go writes 0 or null for a field that is not set.
         !id.is_null() && *id != 0

@@ -2,12 +2,18 @@
 //! changes.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::LazyLock;
 use std::time::Duration;
 
+use memchr::memmem::Finder;
 use serde_json::Value as Json;
 
 use super::{Finding, WarningKind, quoted, seconds};
 use crate::trace::LEADING;
+
+/// The fields that make a state worth parsing.
+static FIELDS: LazyLock<[Finder<'static>; 2]> =
+    LazyLock::new(|| ["\"term\"", "\"committed\""].map(Finder::new));
 
 /// A log entry that a node reported as committed.
 #[derive(Clone)]
@@ -40,10 +46,13 @@ pub(super) struct Consensus {
 
 impl Consensus {
     pub fn reported(&mut self, at: Duration, node: usize, state: &str) {
-        if !state.contains("\"term\"") && !state.contains("\"committed\"") {
+        if FIELDS
+            .iter()
+            .all(|field| field.find(state.as_bytes()).is_none())
+        {
             return;
         }
-        let state: Json = serde_json::from_str(state).unwrap_or_default();
+        let state: Json = state.parse().unwrap_or_default();
         let term = state["term"].as_u64();
         let leads = state["role"]
             .as_str()
