@@ -18,7 +18,7 @@ pub(crate) struct ErrorReply<'a> {
 impl<'a> From<&'a Error> for ErrorReply<'a> {
     fn from(error: &'a Error) -> Self {
         Self {
-            code: error.code,
+            code: error.reply_code(),
             text: &error.text,
         }
     }

@@ -1,6 +1,6 @@
 //! Maelstrom's errors: a code and a text.
 //!
-//! The important property of an error is whether it is definite ([`ErrorCode::is_definite`]): the
+//! The important property of an error is whether it is definite ([`Error::is_definite`]): the
 //! operation certainly did not take effect. Only then is it safe to do something else instead. Treat
 //! every other error like a timeout, which may hide a success.
 
@@ -14,11 +14,15 @@ pub type Result<T, E = Error> = std::result::Result<T, E>;
 /// An error that nodes and clients send each other.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Error {
-    /// The kind of error, which also says whether the error is definite.
+    /// The kind of error.
     pub code: ErrorCode,
     /// A description for people.
     pub text: String,
 }
+
+/// Ends the text of an error that follows an attempt whose outcome is unknown. It is part of the text
+/// because callers build an [`Error`] from its two fields, and match on the code of the last attempt.
+const AFTER_UNKNOWN_OUTCOME: &str = "; an earlier attempt may have taken effect";
 
 /// The error codes of Maelstrom's protocol.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -130,15 +134,34 @@ impl Error {
         txn_conflict => TxnConflict,
     }
 
-    /// Returns whether the operation certainly did not take effect; see [`ErrorCode::is_definite`].
+    /// Returns whether the operation certainly did not take effect. That requires a
+    /// [definite code](ErrorCode::is_definite), and that no earlier attempt of
+    /// [`Context::retry`](crate::Context::retry) may have taken effect.
     pub fn is_definite(&self) -> bool {
-        self.code.is_definite()
+        self.code.is_definite() && !self.text.contains(AFTER_UNKNOWN_OUTCOME)
+    }
+
+    /// Makes this error indefinite without changing its code.
+    pub(crate) fn after_unknown_outcome(mut self) -> Self {
+        if self.is_definite() {
+            self.text.push_str(AFTER_UNKNOWN_OUTCOME);
+        }
+        self
+    }
+
+    /// Returns the code for a reply, which is definite only if the error is.
+    pub(crate) fn reply_code(&self) -> ErrorCode {
+        if self.code.is_definite() && !self.is_definite() {
+            ErrorCode::Crash
+        } else {
+            self.code
+        }
     }
 
     /// Returns whether a retry may succeed: the outcome is unknown, or the other side is temporarily
     /// unavailable. After an unknown outcome, retry only requests that may take effect twice.
     pub fn is_transient(&self) -> bool {
-        !self.is_definite() || self.code == ErrorCode::TemporarilyUnavailable
+        !self.code.is_definite() || self.code == ErrorCode::TemporarilyUnavailable
     }
 }
 

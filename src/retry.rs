@@ -87,11 +87,12 @@ impl Context {
     ///
     /// # Errors
     ///
-    /// The first error that is not transient. It describes the last attempt only: a compare-and-set
-    /// that timed out but took effect fails its precondition when it is retried.
+    /// The first error that is not transient, or a transient one if the time limit of the backoff
+    /// passes. The error is [definite](Error::is_definite) only if every attempt definitely failed.
     ///
-    /// If the time limit of the backoff passes, the error is [definite](Error::is_definite) only if
-    /// every attempt definitely failed.
+    /// For example, a compare-and-set that timed out but took effect fails its precondition when it is
+    /// retried. That error has the code `PreconditionFailed` but is not definite, and a handler that
+    /// returns it replies with a crash (error 13).
     ///
     /// ```no_run
     /// # use glomers::prelude::*;
@@ -113,6 +114,9 @@ impl Context {
                 is_attempting = true;
                 let error = match attempt().await {
                     Err(error) if error.is_transient() => error,
+                    Err(error) if last.as_ref().is_some_and(|last| !last.is_definite()) => {
+                        return Err(error.after_unknown_outcome());
+                    }
                     outcome => return outcome,
                 };
                 is_attempting = false;

@@ -346,6 +346,57 @@ fn retry_stops_at_a_permanent_error() {
 }
 
 #[test]
+fn permanent_error_of_a_retry_is_definite_only_if_every_attempt_failed() {
+    let cases = [(&[11, 22][..], 22), (&[0, 22], 13), (&[13, 11, 20], 13)];
+    for (codes, expected) in cases {
+        in_virtual_time(async || {
+            let mut rig = Rig::started(|_| ScriptedNode).await;
+            rig.send("c1", insist(60_000));
+            let mut output = rig.output().await;
+            for (id, code) in (1..).zip(codes) {
+                let error = json!({"type": "error", "code": code, "text": "", "in_reply_to": id});
+                rig.send("n2", error);
+                output = rig.output_after(ms(200)).await;
+            }
+            let reply = format!(r#"c1 {{"type":"error","code":{expected},"#);
+            assert!(
+                output.len() == 1 && output[0].starts_with(&reply),
+                "{codes:?}: {output:?}"
+            );
+        });
+    }
+}
+
+/// A caller can still tell why the last attempt failed, and then read whether an earlier one succeeded.
+#[test]
+fn permanent_error_after_a_timeout_keeps_its_code_for_the_caller() {
+    use glomers::{Backoff, Context, Error, ErrorCode, Node, Result};
+
+    struct Retrying;
+
+    impl Node for Retrying {
+        type Request = Value;
+        type Reply = Value;
+
+        async fn handle(&self, _: Value, cx: &Context) -> Result<Value> {
+            let mut errors = vec![Error::precondition_failed("no"), Error::timeout("late")];
+            let attempt = async || Err::<(), _>(errors.pop().expect("two attempts"));
+            let error = cx.retry(Backoff::default(), attempt).await.unwrap_err();
+            assert_eq!(error.code, ErrorCode::PreconditionFailed);
+            assert!(!error.is_definite() && !error.is_transient());
+            Ok(json!({"type": "ask_ok"}))
+        }
+    }
+
+    in_virtual_time(async || {
+        let mut rig = Rig::started(|_| Retrying).await;
+        rig.send("c1", json!({"type": "ask", "msg_id": 5}));
+        let reply = r#"c1 {"type":"ask_ok","in_reply_to":5}"#;
+        assert_eq!(rig.output_after(ms(100)).await, [reply]);
+    });
+}
+
+#[test]
 fn retry_returns_the_last_error_at_its_time_limit() {
     in_virtual_time(async || {
         let mut rig = Rig::started(|_| ScriptedNode).await;
