@@ -26,6 +26,11 @@ use super::message::{Message, Packet};
 use super::timing::Timing;
 use crate::Term;
 
+/// The number of unsent messages per node of the cluster at which incoming messages are dropped.
+/// Replies wait for the disk, so a write that hangs would otherwise let them pile up without limit. A
+/// peer sends fewer than ten requests per lease, so a working disk stays far below this number.
+const MAX_UNSENT_PER_NODE: usize = 64;
+
 /// A node, which can be a voter, a candidate or the leader.
 pub struct Elector {
     id: NodeId,
@@ -150,10 +155,12 @@ impl Elector {
         }
     }
 
-    /// Handles a message from another node. Messages from unknown nodes are ignored.
+    /// Handles a message from another node. Messages from unknown nodes are ignored, and so are all
+    /// messages while a long [`output`](Self::output) has not been taken.
     pub fn step(&mut self, now: Duration, from: &NodeId, packet: Packet) {
         let Packet { term, message } = packet;
-        if *from == self.id || !self.nodes.contains(from) {
+        let is_backlogged = self.output.messages.len() >= MAX_UNSENT_PER_NODE * self.nodes.len();
+        if *from == self.id || !self.nodes.contains(from) || is_backlogged {
             return;
         }
         match message {

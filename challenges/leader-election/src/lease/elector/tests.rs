@@ -177,3 +177,34 @@ fn messages_from_unknown_nodes_and_from_itself_are_ignored() {
     let output = voter.output();
     assert!(output.vote.is_none() && output.messages.is_empty());
 }
+
+#[test]
+fn output_that_is_not_taken_stays_bounded() {
+    let [_, mut voter, _] = cluster();
+    let renewal = Message::Renew {
+        sent_at_micros: 0,
+        reply: true,
+    };
+    for _ in 0..10_000 {
+        voter.step(ms(1000), &node(0), packet(1, renewal));
+    }
+    assert_eq!(voter.output().messages.len(), 3 * MAX_UNSENT_PER_NODE);
+    voter.step(ms(1000), &node(0), packet(1, renewal));
+    assert_eq!(voter.output().messages.len(), 1);
+}
+
+/// A restart resets the leader's clock, so an old acknowledgement may carry any time.
+#[test]
+fn acknowledgement_of_an_earlier_term_grants_no_lease() {
+    let mut restarted = elector(0, (1, Some(node(0))), ms(0));
+    let now = restarted.deadline();
+    restarted.tick(now);
+    restarted.step(now, &node(1), packet(2, Message::PreVoteGranted));
+    restarted.step(now, &node(1), packet(2, Message::VoteGranted));
+    let sent_at_micros = now.as_micros() as u64;
+    let renewed = Message::Renewed { sent_at_micros };
+    restarted.step(now, &node(1), packet(1, renewed));
+    assert_eq!(restarted.leader(now), None);
+    restarted.step(now, &node(1), packet(2, renewed));
+    assert_eq!(restarted.leader(now), Some((node(0), 2)));
+}
