@@ -55,7 +55,7 @@ pub(crate) struct Head {
     pub(crate) waited: u64,
     /// The incarnation of the sender, which distinguishes a restarted node from its predecessor.
     pub(crate) incarnation: u32,
-    /// The incarnation of the receiver that `have` and `seen` refer to; `None` if the sender has
+    /// The incarnation of the receiver that `seen` and `echo` refer to; `None` if the sender has
     /// heard nothing from the receiver.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) peer: Option<u32>,

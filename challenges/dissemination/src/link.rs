@@ -223,7 +223,6 @@ impl Link {
         let Some(unconfirmed) = &mut self.unconfirmed else {
             return;
         };
-        // A stamp that this node never sent is from its previous incarnation.
         if stamp < unconfirmed.first || stamp > self.stamp_sent {
             return;
         }

@@ -93,7 +93,9 @@ impl<T: Item> Star<T> {
         }
         self.read_versions(from, &head, items, current);
         let link = &mut self.links[from];
-        if let Some((stamp, held_ms)) = head.echo {
+        // Stamps restart with each incarnation, so the echo of an earlier one confirms nothing.
+        let is_for_this_incarnation = head.peer == Some(self.origin.incarnation);
+        if let Some((stamp, held_ms)) = head.echo.filter(|_| is_for_this_incarnation) {
             link.confirm(stamp, now);
             self.measure_rtt(from, stamp, held_ms, head.next.is_some(), now_ms);
         }

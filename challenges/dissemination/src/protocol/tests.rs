@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
 use crate::Windows;
-use crate::gossip::Gossip;
+use crate::gossip::{Gossip, Head};
 use crate::log::Item;
 use crate::star::Star;
 use crate::vector::Origin;
@@ -397,4 +397,27 @@ fn items_that_missed_their_round_depart_when_they_have_waited_enough() {
     let slowest = cluster.slowest_since(late_since);
     let bound = WINDOWS.round + 2 * (HOP + cluster.delay) + Duration::from_millis(20);
     assert!(slowest < bound, "{slowest:?}");
+}
+
+#[test]
+fn echo_for_an_earlier_incarnation_confirms_nothing() {
+    let mut cluster = Cluster::<i64>::new(2, WINDOWS, 0);
+    cluster.lost = Box::new(|_, _, _, _| true);
+    cluster.publish(1, 5);
+    cluster.run_until(Duration::from_millis(500));
+    let (star, now) = (&mut cluster.stars[1], cluster.now);
+    let echo = |peer, stamp| Gossip {
+        news: Vec::new(),
+        head: Some(Head {
+            incarnation: 7,
+            peer: Some(peer),
+            echo: Some((stamp, 0)),
+            ..Head::default()
+        }),
+    };
+    let stamp = star.links[0].stamp_sent;
+    star.receive(0, echo(6, stamp), now);
+    assert!(star.links[0].unconfirmed.is_some());
+    star.receive(0, echo(7, stamp), now);
+    assert!(star.links[0].unconfirmed.is_none());
 }
