@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
+use crate::expiring::Expiring;
 use crate::message::{Attempt, JobId};
 use crate::policy::Job;
 
@@ -23,8 +24,8 @@ pub type JobResult = usize;
 #[derive(Default)]
 pub struct Entry {
     open: BTreeMap<JobId, Open>,
-    /// Jobs that have run, and where.
-    done: BTreeMap<JobId, JobResult>,
+    /// Jobs that have run recently, and where.
+    done: Expiring<JobResult>,
     /// Jobs that no worker has been chosen for.
     waiting: Vec<Job>,
 }
@@ -38,7 +39,7 @@ impl Entry {
         passed_as: Option<Attempt>,
     ) -> oneshot::Receiver<JobResult> {
         let (waiter, receiver) = oneshot::channel();
-        if let Some(&worker) = self.done.get(id) {
+        if let Some(worker) = self.done.get(id) {
             // The receiver is at hand, so sending cannot fail.
             let _ = waiter.send(worker);
             return receiver;
@@ -90,7 +91,7 @@ impl Entry {
 
     /// The node that ran a job, if it is known.
     pub fn worker_of(&self, id: &JobId) -> Option<JobResult> {
-        self.done.get(id).copied()
+        self.done.get(id)
     }
 
     /// The jobs that wait for a worker.
@@ -111,7 +112,7 @@ impl Entry {
 
     /// Answers those who wait for a job.
     pub fn finish(&mut self, id: &JobId, worker: JobResult) {
-        self.done.insert(id.clone(), worker);
+        self.done.insert(id, worker, Instant::now());
         for waiter in self.forget(id) {
             // A waiter that has given up does not matter.
             let _ = waiter.send(worker);

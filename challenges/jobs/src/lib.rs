@@ -11,6 +11,7 @@ mod balancer;
 mod chase;
 mod delivery;
 mod entry;
+mod expiring;
 mod health;
 pub mod message;
 mod peer;

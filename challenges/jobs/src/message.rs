@@ -1,6 +1,7 @@
 //! The messages between nodes. Each carries a [`Report`] of its sender's load.
 
 use std::rc::Rc;
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
@@ -14,6 +15,17 @@ pub struct Capacity {
     pub slots: usize,
     /// Milliseconds that a unit of work takes.
     pub ms_per_unit: u64,
+}
+
+/// The longest service time, about 32 years. A longer job never ends either, but its end could
+/// overflow an `Instant`.
+const MAX_SERVICE_TIME: Duration = Duration::from_secs(1_000_000_000);
+
+impl Capacity {
+    /// Returns the time that a job of this many units takes.
+    pub(crate) fn service_time(self, units: u64) -> Duration {
+        Duration::from_millis(units.saturating_mul(self.ms_per_unit)).min(MAX_SERVICE_TIME)
+    }
 }
 
 /// The load of a worker at the moment of sending.
@@ -115,4 +127,19 @@ pub enum Outcome {
     },
     /// The node is alive: the answer to a probe.
     Alive,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn service_time_of_a_huge_job_does_not_wrap() {
+        let capacity = Capacity {
+            slots: 1,
+            ms_per_unit: 2,
+        };
+        assert_eq!(capacity.service_time(3), Duration::from_millis(6));
+        assert_eq!(capacity.service_time(1 << 63), MAX_SERVICE_TIME);
+    }
 }

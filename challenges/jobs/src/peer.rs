@@ -105,15 +105,22 @@ impl Peer {
     /// Takes a report, unless it is older than the latest one.
     pub fn learn(&mut self, report: &Report, now: Instant) {
         self.health.heard();
+        // Numbers restart with this node. One that it has not used yet belongs to its previous
+        // incarnation, and would make all later reports look older than this one.
+        let seen = if report.seen <= self.sent {
+            report.seen
+        } else {
+            0
+        };
         if self.incarnation != Some(report.incarnation) {
             self.incarnation = Some(report.incarnation);
             self.seen = 0;
             // The old incarnation held them; this one may be sent further jobs at once.
             self.flights.clear();
-        } else if report.seen < self.seen {
+        } else if seen < self.seen {
             return;
         }
-        self.seen = report.seen;
+        self.seen = seen;
         self.capacity = report.capacity;
         self.jobs = report.jobs;
         let sent_at = now.checked_sub(self.one_way()).unwrap_or(now);
@@ -121,7 +128,7 @@ impl Peer {
         self.free_at = free_in
             .map(|&us| sent_at + Duration::from_micros(us))
             .collect();
-        self.flights.retain(|&(number, _)| number > report.seen);
+        self.flights.retain(|&(number, _)| number > seen);
     }
 
     /// The worker as policies see it; none if its capacity is unknown.
@@ -191,5 +198,34 @@ impl Peer {
     pub fn response_now(&self, now: Instant) -> Duration {
         let age = self.response_at.map_or(Duration::ZERO, |at| now - at);
         self.response.mul_f64(decay(age))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn report(seen: u64, jobs: usize) -> Report {
+        Report {
+            incarnation: 1,
+            capacity: Some(Capacity {
+                slots: 1,
+                ms_per_unit: 1,
+            }),
+            free_in_us: vec![0],
+            jobs,
+            seen,
+        }
+    }
+
+    #[test]
+    fn late_report_for_an_earlier_incarnation_does_not_block_later_reports() {
+        let (mut peer, now) = (Peer::default(), Instant::now());
+        peer.learn(&report(500, 9), now);
+        let number = peer.send(1, Mode::Queue, now);
+        peer.learn(&report(number, 1), now);
+        assert_eq!(peer.jobs, 1);
+        peer.learn(&report(500, 9), now);
+        assert_eq!(peer.jobs, 1);
     }
 }

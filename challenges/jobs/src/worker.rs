@@ -7,6 +7,7 @@ use std::time::Duration;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
+use crate::expiring::Expiring;
 use crate::message::{Attempt, Capacity, JobId, Mode};
 
 /// A job that must not be queued is accepted if a slot is free within this time: its sender knows when
@@ -53,9 +54,10 @@ struct State {
     freed: VecDeque<Instant>,
     /// Resolved when the job has run; dropped if it is withdrawn.
     waiters: BTreeMap<JobId, Vec<oneshot::Sender<()>>>,
+    /// How often each job has run. The workload's `executed` request lists them all, so none expires.
     ran: BTreeMap<JobId, u64>,
     /// Attempts that must not begin any more, and all before them.
-    ended: BTreeMap<JobId, Attempt>,
+    ended: Expiring<Attempt>,
 }
 
 /// A job that waits for a slot.
@@ -108,7 +110,7 @@ impl Worker {
         // With fewer slots than running jobs, the first to end free no slot.
         free_at.drain(..free_at.len() - capacity.slots);
         for queued in &state.queue {
-            free_at[0] = free_at[0].max(now) + service_time(capacity, queued.units);
+            free_at[0] = free_at[0].max(now) + capacity.service_time(queued.units);
             free_at.sort_unstable();
         }
         free_at
@@ -159,7 +161,7 @@ impl Worker {
     /// Whether this attempt must not begin.
     pub fn has_ended(&self, job: &JobId, attempt: Attempt) -> bool {
         let state = self.state.borrow();
-        state.ended.get(job).is_some_and(|ended| attempt <= *ended)
+        state.ended.get(job).is_some_and(|ended| attempt <= ended)
     }
 
     /// Begins the next queued job if a slot is free. Returns it with the time at which it ends; the
@@ -175,7 +177,7 @@ impl Worker {
         let freed = state.freed.pop_front().unwrap_or(now);
         let earliest = now.checked_sub(TIMER_DELAY_MAX).unwrap_or(now);
         let begin = freed.max(at).max(earliest).min(now);
-        let end = begin + service_time(capacity, units);
+        let end = begin + capacity.service_time(units);
         state.running.insert(job.clone(), end);
         Some((job, end))
     }
@@ -222,11 +224,7 @@ impl Worker {
     /// Ends an attempt and all before it: none of them begins here from now on.
     pub fn end_attempt(&self, job: &JobId, attempt: Attempt) {
         let ended = &mut self.state.borrow_mut().ended;
-        let latest = ended.entry(job.clone()).or_insert(attempt);
-        *latest = attempt.max(*latest);
+        let latest = attempt.max(ended.get(job).unwrap_or_default());
+        ended.insert(job, latest, Instant::now());
     }
-}
-
-fn service_time(capacity: Capacity, units: u64) -> Duration {
-    Duration::from_millis(units * capacity.ms_per_unit)
 }

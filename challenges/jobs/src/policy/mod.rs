@@ -64,7 +64,7 @@ pub struct Candidate {
 impl Candidate {
     /// The time that so many units take there.
     pub fn service_time(&self, units: u64) -> Duration {
-        Duration::from_millis(units * self.capacity.ms_per_unit)
+        self.capacity.service_time(units)
     }
 
     /// When a job that is sent now could begin.
