@@ -6,6 +6,7 @@ use super::stats::NEVER_OK;
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation, Process};
 use crate::text::counted;
+use crate::trace::{FaultInterval, fault_intervals};
 use crate::workload::Settings;
 
 /// The fewest requests without an answer by which a node counts as silent, if there is no final phase.
@@ -25,7 +26,7 @@ pub(crate) struct Silence {
 }
 
 /// Returns the nodes that were silent at the end of a history: in its final phase, or for half of it if it has none.
-/// Shorter silences belong to the faults of a run.
+/// Shorter silences belong to the faults of a run. Time in which a node was killed or paused does not count.
 pub(crate) fn find(history: &History, settings: &Settings) -> Vec<Silence> {
     let heard = |node, since| Silence {
         node,
@@ -33,6 +34,9 @@ pub(crate) fn find(history: &History, settings: &Settings) -> Vec<Silence> {
         unanswered: 0,
         is_final: false,
     };
+    let faults = fault_intervals(history);
+    let outages = |node: usize| outages(&faults, &settings.nodes[node]);
+    let end = history.end();
     let nodes = 0..settings.nodes.len();
     let mut nodes: Vec<Silence> = nodes.map(|node| heard(node, None)).collect();
     for (invocation, completion) in history.pairs() {
@@ -45,11 +49,13 @@ pub(crate) fn find(history: &History, settings: &Settings) -> Vec<Silence> {
         let Some(node) = node.filter(|_| !NEVER_OK.contains(&&*invocation.f)) else {
             continue;
         };
+        let ended_at = completion.map_or(end, |completion| completion.time);
         match completion.filter(|completion| is_answered(completion)) {
             Some(answer) if node.since <= Some(answer.time) => {
                 *node = heard(node.node, Some(answer.time));
             }
             Some(_) => {}
+            None if outages(node.node).any(|it| it.is_between(invocation.time, ended_at)) => {}
             None if node.since <= Some(invocation.time) => {
                 node.unanswered += 1;
                 node.is_final |= invocation.is_final();
@@ -57,16 +63,30 @@ pub(crate) fn find(history: &History, settings: &Settings) -> Vec<Silence> {
             None => {}
         }
     }
-    let end = history.end();
+    let uptime_since = |node: usize, since: Duration| {
+        let downtime = outages(node).map(|it| it.to.saturating_sub(it.from.max(since)));
+        end.saturating_sub(since + downtime.sum())
+    };
     let has_final_phase = history.clients().any(Operation::is_final);
     nodes.retain(|node| match has_final_phase {
         true => node.is_final,
         false => {
-            let is_long = end.saturating_sub(node.since.unwrap_or_default()) * 2 >= end;
+            let silent_for = uptime_since(node.node, node.since.unwrap_or_default());
+            let is_long = silent_for * 2 >= uptime_since(node.node, Duration::ZERO);
             is_long && node.unanswered >= UNANSWERED_MIN
         }
     });
     nodes
+}
+
+/// Returns the faults during which a node could not answer.
+fn outages<'a>(
+    faults: &'a [FaultInterval],
+    node: &'a str,
+) -> impl Iterator<Item = &'a FaultInterval> {
+    faults.iter().filter(move |fault| {
+        matches!(&*fault.name, "kill" | "pause") && fault.nodes.iter().any(|name| name == node)
+    })
 }
 
 /// Whether an operation ended with an answer of its node, be it an error.
@@ -132,6 +152,21 @@ mod tests {
         let long = "1 invoke add 6\n1 ok add 6\n".repeat(20);
         let late = "0 invoke add 7\n0 ok add 7\n";
         assert!(found(&[ANSWERED, &long, late, lost].concat()).is_empty());
+    }
+
+    #[test]
+    fn node_is_not_silent_while_it_is_killed_or_paused() {
+        let lost = "0 invoke add 3\n0 fail add 3 :error :net-timeout\n".repeat(9);
+        for (fault, repair) in [("kill", "start"), ("pause", "resume")] {
+            let entry = |f: &str, node: &str| {
+                format!("nemesis info {f} nil\nnemesis info {f} {{\"{node}\" :done}}\n")
+            };
+            let run =
+                |node: &str| [ANSWERED, &entry(fault, node), &lost, &entry(repair, node)].concat();
+            assert!(found(&run("n0")).is_empty(), "{fault}");
+            assert_eq!(found(&run("n1")).len(), 1, "{fault} of another node");
+            assert_eq!(found(&(run("n0") + &lost)).len(), 1, "after the {fault}");
+        }
     }
 
     #[test]
