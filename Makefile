@@ -10,7 +10,8 @@ SHARD ?=
 RESULTS ?=
 
 EDDY := target/release/eddy
-SHARDED = EDDY_SHARD=$(SHARD) $(if $(RESULTS),EDDY_RESULTS=$(abspath $(RESULTS)))
+SHARD ?= $(EDDY_SHARD)
+SHARDED = EDDY_SHARD=$(SHARD) $(if $(RESULTS),EDDY_RESULTS=$(RESULTS) scripts/shards/run)
 HARNESS = $(BENCH:%=--bench %)
 
 .DEFAULT_GOAL := help
@@ -108,10 +109,10 @@ lesson-%: ## Replays a simulated run of a lesson, such as lesson-broadcast RUN=f
 
 .PHONY: sim
 sim: ## Runs every simulated scenario over SEEDS seeds
-	@EDDY_SEEDS=$(SEEDS) $(SHARDED) $(if $(SEED),EDDY_SEED=$(SEED)) scripts/simulate
+	@EDDY_SEEDS=$(SEEDS) $(if $(SEED),EDDY_SEED=$(SEED)) $(SHARDED) scripts/simulate
 
 sim-%: ## Runs the simulated scenarios of one challenge, such as sim-broadcast
-	@EDDY_SEEDS=$(SEEDS) $(SHARDED) $(if $(SEED),EDDY_SEED=$(SEED)) scripts/simulate $*
+	@EDDY_SEEDS=$(SEEDS) $(if $(SEED),EDDY_SEED=$(SEED)) $(SHARDED) scripts/simulate $*
 
 .PHONY: mutants
 mutants: ## Runs every broken node over SEEDS seeds, and prints how many runs are rejected

@@ -4,7 +4,7 @@
 # To test your own program, replace `make sim` and its variables below with this command. Give the container the
 # capability SYS_PTRACE and an Unconfined seccomp profile, and set the exit codes of the failure policy to [1, 2, 254, 255].
 #   EDDY_SHARD=$((JOB_COMPLETION_INDEX + 1))/16 EDDY_RESULTS=/results/$JOB_COMPLETION_INDEX.jsonl
-#   eddy test -w lin-kv --bin ./my-raft --nemesis partition --seeds 10000
+#   scripts/shards/run eddy test -w lin-kv --bin ./my-raft --nemesis partition --seeds 10000
 apiVersion: batch/v1
 kind: Job
 metadata:

@@ -5,4 +5,5 @@ mod links;
 mod new_challenge;
 mod one_file;
 mod results;
+mod shards;
 mod suites;
