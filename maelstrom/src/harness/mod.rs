@@ -9,9 +9,11 @@ mod maelstrom;
 mod reference;
 mod schedule;
 mod seeds;
+mod swarm;
 mod task;
 
 pub use choice::{Harness, Request};
 pub use reference::{reference_run, reference_seeds};
 pub use seeds::{run_seeds, store_failures};
+pub use swarm::{SWARM_TIME, Swarm};
 pub use task::{Storage, Task};

@@ -16,7 +16,7 @@ use crate::simulation::on_all_cores;
 use crate::spec::TestSpec;
 
 /// The interval at which a progress bar shows the time.
-const TICK_INTERVAL: Duration = Duration::from_millis(500);
+pub(super) const TICK_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Simulates these seeds, of which there are about `count`. Returns their results in the order of the seeds. After an
 /// interrupt, the seeds that had not finished are missing.

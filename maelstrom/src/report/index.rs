@@ -1,5 +1,6 @@
 //! The first page of a run: the verdict and its reason, the metrics, and links to everything else.
 
+mod adversary;
 mod unsuccessful;
 mod warnings;
 
@@ -79,6 +80,7 @@ pub(super) fn page(
         }
         (warnings::bugs(summary.warnings))
         @if let Some(command) = summary.command { pre title="The command that replays the run" { (command) } }
+        (adversary::moves(summary.history, results.and_then(Results::explained)))
         @if let Some(results) = results { (log_excerpt(results, &sources.links)) }
         (why(summary, results, &sources.links))
         @if let Some(results) = results {

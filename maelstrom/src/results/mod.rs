@@ -10,6 +10,7 @@ mod reference;
 mod run;
 mod stored;
 mod suite;
+mod swarm;
 mod targets;
 
 pub use assessment::Assessment;
@@ -20,4 +21,5 @@ pub use reference::{Reference, ReferenceRun};
 pub use run::{Ending, RunResult, first_statement};
 pub use stored::StoredRun;
 pub use suite::SuiteResult;
+pub use swarm::{SwarmResult, SwarmRun};
 pub use targets::{Spread, beside_limits, bound, number, shown};

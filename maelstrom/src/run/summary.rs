@@ -26,6 +26,9 @@ const LINE_CHARS_MAX: usize = 600;
 /// The beginning of the line about a bug that the verdict misses.
 const NOT_SOLVED: &str = "NOT SOLVED";
 
+/// The most moves of the adversary in a summary. The page has all.
+const MOVES_MAX: usize = 7;
+
 /// The most warnings of a summary.
 const WARNINGS_MAX: usize = 4;
 
@@ -180,6 +183,7 @@ impl Summary<'_> {
                 .chain(story.replay_summary())
         });
         let mut lines: Vec<String> = told.map(|line| shortened(&line)).collect();
+        lines.extend(self.last_moves());
         lines.extend(self.results.log_lines());
         let reasons = self.results.reasons().unwrap_or_default();
         lines.extend(reasons.lines().map(shortened));
@@ -189,6 +193,23 @@ impl Summary<'_> {
             lines.push(format!("… {hidden} more lines, on the page"));
         }
         lines
+    }
+
+    /// Returns the last moves of the adversary before the end of the explanation, under a heading.
+    fn last_moves(&self) -> Vec<String> {
+        let events = self
+            .results
+            .explained()
+            .into_iter()
+            .flat_map(|it| &it.events);
+        let end = events.map(|event| event.at).max();
+        let mut moves = trace::adversary_moves(self.run.history);
+        moves.retain(|it| Some(it.at) <= end);
+        let last = &moves[moves.len().saturating_sub(MOVES_MAX)..];
+        let heading =
+            (!last.is_empty()).then(|| "The adversary's last moves until then:".to_owned());
+        let lines = last.iter().map(ToString::to_string);
+        heading.into_iter().chain(lines).collect()
     }
 
     /// Returns the metrics of the run, in one line.

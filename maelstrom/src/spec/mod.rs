@@ -109,6 +109,7 @@ impl TestOptions {
             .for_each(|spec| faults.add(spec));
         values::check_clients(&settings)?;
         self.check_faults(&faults)?;
+        self.check_adversary(&settings)?;
         workload.validate(&settings)?;
         let commands = match &self.schedule {
             Some(path) => Some(read_commands(path, &settings)?),
@@ -128,6 +129,18 @@ impl TestOptions {
             RunPlan::new(&spec, spec.options.seed_of(0))?;
         }
         Ok(spec)
+    }
+
+    /// Checks that the adversary, if there is one, can send requests to every node.
+    fn check_adversary(&self, settings: &Settings) -> Result<(), String> {
+        let (clients, nodes) = (settings.concurrency, settings.nodes.len());
+        if self.adversary().is_some() && clients < nodes {
+            return Err(format!(
+                "--nemesis adversary needs a client for each node, but --concurrency is {clients} with {nodes} nodes \
+                 (try --concurrency 1n)"
+            ));
+        }
+        Ok(())
     }
 
     /// Checks that the faults that the options name exist, and can be injected.

@@ -44,7 +44,7 @@ impl TestSpec {
         let interval = self.options.nemesis_interval.as_secs_f64();
         Conditions::of_options(&RunRecord {
             latency_dist: Some(self.options.latency_dist.to_string()),
-            fault_interval_s: (!faults.is_empty()).then_some(interval),
+            fault_interval_s: (!self.options.timed_faults().is_empty()).then_some(interval),
             faults,
             ..RunRecord::new(self.workload.name(), &self.settings, Seed(0))
         })

@@ -12,9 +12,13 @@ use super::values::{
     parse_rate, parse_seed, positive,
 };
 use crate::check::Availability;
+use crate::nemesis::Adversary;
 use crate::net::Distribution;
 use crate::seed::Seed;
 use crate::service::{Merges, ServiceOptions};
+
+/// The name of the fault that kills nodes.
+const KILL: &str = "kill";
 
 /// The options of `eddy test`.
 #[derive(Args, Clone, Debug)]
@@ -248,5 +252,25 @@ impl TestOptions {
         let names = self.nemesis.iter().flat_map(|names| names.split(','));
         let names = names.map(|name| name.trim().to_owned());
         names.filter(|name| !name.is_empty()).collect()
+    }
+
+    /// Returns the adversary, if it is among the faults. It then also makes the kills.
+    pub fn adversary(&self) -> Option<Adversary> {
+        let is_named = |name: &str| self.faults().iter().any(|fault| fault == name);
+        let adversary = is_named(Adversary::NAME).then(Adversary::new)?;
+        Some(if is_named(KILL) {
+            adversary.with_kills()
+        } else {
+            adversary
+        })
+    }
+
+    /// Returns the names of the faults that start and stop on a timer: all but the adversary and its kills.
+    pub fn timed_faults(&self) -> Vec<String> {
+        let mut faults = self.faults();
+        if self.adversary().is_some() {
+            faults.retain(|name| name != Adversary::NAME && name != KILL);
+        }
+        faults
     }
 }

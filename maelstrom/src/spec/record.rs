@@ -11,7 +11,7 @@ pub fn record(run: &RunPlan<'_>, command: &Command) -> RunRecord {
     let options = &spec.options;
     let program = command.program.display().to_string();
     let faults = run.fault_names();
-    let has_interval = !faults.is_empty() && !options.simulation.swarm;
+    let has_interval = !options.timed_faults().is_empty() && !options.simulation.swarm;
     RunRecord {
         eddy: crate::VERSION.to_owned(),
         description: format!("seed {seed}: {}", run.summary()),

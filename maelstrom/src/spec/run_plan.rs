@@ -9,7 +9,7 @@ use std::time::Duration;
 use anyhow::{Error, Result};
 
 use super::{ENDLESS_TIME_LIMIT, TestSpec};
-use crate::nemesis::{Nemesis, Schedule};
+use crate::nemesis::{Adversary, Fault, Nemesis, Schedule};
 use crate::net::{InFlight, Latency};
 use crate::seed::Seed;
 use crate::simulation::{Configuration, FaultKind, Reduction, Run, Swarm};
@@ -24,6 +24,9 @@ use eddy_bench::text::counted;
 /// The shares of a run that may be partitioned if the run is to test both a partition and the recovery from it. In a
 /// test of 20 s, the lower bound is ten broadcasts of 3c. The upper bound leaves five seconds in which writes replicate.
 const PARTITIONED_SHARES: RangeInclusive<f64> = 0.1..=0.75;
+
+/// The share of a swarm's seeds that get the adversary, if it is named beside random faults of the network.
+const ADVERSARY_SHARE: f64 = 0.5;
 
 /// One run of a test.
 pub struct RunPlan<'a> {
@@ -83,31 +86,55 @@ impl TestSpec {
         FaultKind::ALL.into_iter().filter(is_allowed).collect()
     }
 
-    /// Returns the settings for a cluster of the first `count` nodes, with as many clients per node as the test has.
-    fn settings_for(&self, count: usize) -> Settings {
-        let clients_per_node = self
-            .settings
+    fn clients_per_node(&self) -> usize {
+        self.settings
             .concurrency
-            .div_ceil(self.settings.nodes.len());
-        Settings {
+            .div_ceil(self.settings.nodes.len())
+    }
+
+    /// Returns the settings for a cluster of the first `count` nodes, each with at least `clients_min` clients and as few
+    /// as the workload allows.
+    fn settings_for(&self, count: usize, clients_min: usize) -> Settings {
+        let with_clients = |per_node: usize| Settings {
             nodes: self.settings.nodes[..count].to_vec(),
-            concurrency: clients_per_node * count,
+            concurrency: per_node * count,
             ..self.settings.clone()
-        }
+        };
+        (clients_min..self.clients_per_node())
+            .map(with_clients)
+            .find(|settings| self.workload.validate(settings).is_ok())
+            .unwrap_or_else(|| with_clients(self.clients_per_node()))
     }
 
     /// Returns the swarm whose upper bounds are the test's options.
-    fn swarm(&self, fault_free_tail: Duration) -> Swarm {
+    fn swarm(&self) -> Swarm {
         let nodes_max = self.settings.nodes.len();
-        let nodes_min = (1..nodes_max)
-            .find(|count| self.workload.validate(&self.settings_for(*count)).is_ok())
-            .unwrap_or(nodes_max);
+        let can_run = |count: &usize| {
+            let settings = self.settings_for(*count, self.clients_per_node());
+            self.workload.validate(&settings).is_ok()
+        };
+        // A single node replicates nothing, and a solution for a cluster need not run on one.
+        let nodes_min = (2..nodes_max).find(can_run).unwrap_or(nodes_max);
         let allowed = self.swarm_kinds();
         let mut excluded = FaultKind::ALL.to_vec();
         excluded.retain(|kind| !allowed.contains(kind));
+        let adversary_share = if self.options.adversary().is_none() {
+            0.0
+        } else if allowed.iter().any(|kind| kind.is_made_by_adversary()) {
+            ADVERSARY_SHARE
+        } else {
+            1.0
+        };
+        let Settings {
+            rate, time_limit, ..
+        } = self.settings;
         let swarm = Swarm::of_any(self.workload.clone())
             .nodes(nodes_min..=nodes_max)
-            .time_limit(self.settings.time_limit, fault_free_tail)
+            .clients_per_node(1..=self.clients_per_node())
+            .rate(rate..=rate)
+            // The same share as in `Swarm::of`.
+            .time_limit(time_limit, time_limit / 3)
+            .adversary(adversary_share)
             .without(&excluded);
         if self.latency.mean().is_zero() {
             swarm
@@ -135,14 +162,16 @@ impl RunPlan<'_> {
             sampled: None,
         };
         if test.options.simulation.swarm {
-            // The same share as in `Swarm::of`.
-            run.fault_free_tail = test.settings.time_limit / 3;
-            let sampled = test.swarm(run.fault_free_tail).draw(seed);
+            let sampled = test.swarm().draw(seed);
+            run.fault_free_tail = sampled.fault_free_tail();
             run.latency = sampled.latency();
             run.settings = Settings {
                 latency: run.latency.mean(),
-                ..test.settings_for(sampled.nodes)
+                ..test.settings_for(sampled.nodes, sampled.clients_per_node())
             };
+            if sampled.has_adversary() && sampled.rate() == 0.0 {
+                run.settings.rate = 0.0;
+            }
             run.sampled = Some(sampled);
         }
         if let Some(reduction) = &test.options.simulation.shrunk {
@@ -234,14 +263,19 @@ impl RunPlan<'_> {
         let TestSpec {
             options, faults, ..
         } = self.test;
-        let mut named = options.faults();
+        let mut named = options.timed_faults();
         if self.sampled.is_some() {
             named.retain(|name| FaultKind::ALL.iter().all(|kind| kind.option_name() != name));
         }
-        named
+        let adversary = options.adversary().filter(|_| self.sampled.is_none());
+        let timed = named
             .iter()
             .map(|name| faults.find(name).expect("the test's faults exist"))
-            .map(|spec| spec.schedule(options.nemesis_interval))
+            .map(|spec| spec.schedule(options.nemesis_interval));
+        adversary
+            .map(Adversary::always)
+            .into_iter()
+            .chain(timed)
             .chain(self.sampled.iter().flat_map(Configuration::schedules))
             .collect()
     }
@@ -293,8 +327,12 @@ impl RunPlan<'_> {
     fn disturbances(&self) -> Vec<String> {
         let options = &self.test.options;
         let mut disturbances = self.fault_names();
-        if let (None, Some(last)) = (&self.sampled, disturbances.last_mut()) {
-            *last += &format!(" every {:?}", options.nemesis_interval);
+        if self.sampled.is_none() {
+            disturbances = options.timed_faults();
+            if let Some(last) = disturbances.last_mut() {
+                *last += &format!(" every {:?}", options.nemesis_interval);
+            }
+            disturbances.extend(options.adversary().map(|adversary| adversary.name()));
         }
         match (&options.schedule, &self.commands) {
             (Some(file), Some(commands)) => {
@@ -333,10 +371,11 @@ mod tests {
         let test =
             plan("-w lin-kv --swarm --node-count 4 --concurrency 4n --latency 20 --nemesis loss,latency-spike")
                 .unwrap();
-        let (mut sizes, mut faults) = (BTreeSet::new(), BTreeSet::new());
+        let (mut sizes, mut clients) = (BTreeSet::new(), BTreeSet::new());
+        let mut faults = BTreeSet::new();
         for seed in 0..50 {
             let run = RunPlan::new(&test, Seed(seed)).unwrap();
-            assert_eq!(run.settings.concurrency, 4 * run.settings.nodes.len());
+            clients.insert(run.settings.concurrency / run.settings.nodes.len());
             assert!(run.latency.mean() <= Duration::from_millis(20));
             sizes.insert(run.settings.nodes.len());
             let first_word = |text: &String| text.split(' ').next().unwrap().to_owned();
@@ -348,7 +387,8 @@ mod tests {
                     .join(" "),
             );
         }
-        assert_eq!(sizes, (1..=4).collect());
+        assert_eq!(sizes, (2..=4).collect());
+        assert_eq!(Vec::from_iter(clients), [2, 4]);
         assert_eq!(Vec::from_iter(faults), ["latency", "latency loss"]);
     }
 

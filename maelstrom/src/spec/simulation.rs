@@ -22,8 +22,9 @@ pub struct SimulationOptions {
     #[arg(long, help_heading = HEADING, value_name = "N|A..B", allow_hyphen_values = true, conflicts_with_all = ["test_count", "shrunk"])]
     pub seeds: Option<Seeds>,
 
-    /// Simulate, and let the seed choose the cluster size, the latency and the faults. --node-count, --latency and
-    /// --nemesis limit its choice
+    /// Simulate, and let the seed choose the cluster size, the clients, the latency and the faults. With a challenge,
+    /// search for a minute, and --nemesis adds faults. With -w, --node-count, --concurrency, --latency and --nemesis
+    /// limit the choice
     #[arg(long, help_heading = HEADING, conflicts_with = "schedule")]
     pub swarm: bool,
 

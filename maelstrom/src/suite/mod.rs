@@ -13,6 +13,7 @@
 //! ```
 
 mod programs;
+mod swarm;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,6 +23,7 @@ use serde::{Deserialize, Deserializer};
 
 use eddy_bench::metrics::Metric;
 pub use programs::{directory_of_eddy, is_executable};
+pub use swarm::{Demands, Strategy};
 
 /// The built-in suites.
 const SUITES: &str = include_str!("../../suites.toml");
@@ -115,6 +117,21 @@ impl Suite {
     /// Returns the suites of Fly.io's challenges, in their order.
     pub fn official() -> Vec<Suite> {
         Suite::for_any_program(Suite::named("all").expect("the built-in suites are well-formed"))
+    }
+
+    /// Returns a suite that runs a workload with the default options.
+    pub fn of_workload(workload: &str) -> Suite {
+        Suite {
+            name: workload.to_owned(),
+            challenge: None,
+            bin: workload.to_owned(),
+            args: Vec::new(),
+            options: vec!["-w".to_owned(), workload.to_owned()],
+            limits: BTreeMap::new(),
+            goals: BTreeMap::new(),
+            goal_use: GoalUse::Waived,
+            is_our_solution: false,
+        }
     }
 
     /// Reads suites from TOML.

@@ -9,7 +9,7 @@ use super::conditions;
 use super::scorecard::{Attempt, Line};
 use crate::results::{Assessment, Bench, Metric, RunResult, SuiteResult};
 use crate::simulation::WarningKind;
-use crate::spec::{TestSpec, quoted, this_program};
+use crate::spec::{TestOptions, TestSpec, quoted, this_program};
 use crate::suite::Suite;
 use crate::table::{Table, aligned, wrapped};
 
@@ -111,20 +111,7 @@ impl Screen<'_> {
     /// Returns commands to run or files to read, each with its purpose as a shell comment.
     fn next_steps(&self, result: &SuiteResult, shown: Option<&RunResult>) -> Vec<String> {
         let (eddy, suite) = (this_program(), &self.line.suite);
-        let mut program = format!(
-            "--bin {}",
-            quoted(&self.spec.options.program().to_string_lossy())
-        );
-        if !self.spec.options.node_args.is_empty() {
-            let args: Vec<String> = self
-                .spec
-                .options
-                .node_args
-                .iter()
-                .map(|word| quoted(word))
-                .collect();
-            program += &format!(" -- {}", args.join(" "));
-        }
+        let program = program_options(&self.spec.options);
         let directory = shown.and_then(|run| run.directory.as_ref());
         let directory = directory.map(|path| quoted(&path.to_string_lossy()));
         let on_run = |command: &str, purpose: &str| {
@@ -138,14 +125,22 @@ impl Screen<'_> {
             self.spec.options.workload
         );
         let steps = match result.assessment() {
-            Assessment::Solved => vec![Some(match following(suite) {
-                Some(next) => format!(
-                    "{eddy} test {} {program}  # the next challenge, {}",
-                    next.short_name(),
-                    next.bin
-                ),
-                None => format!("{eddy} scorecard  # all challenges at once"),
-            })],
+            Assessment::Solved => {
+                let swarm = format!(
+                    "{eddy} test {name} --swarm {program}  # a search for deeper bugs, for a minute"
+                );
+                let onward = match following(suite) {
+                    Some(next) => format!(
+                        "{eddy} test {} {program}  # the next challenge, {}",
+                        next.short_name(),
+                        next.bin
+                    ),
+                    None => format!("{eddy} scorecard  # all challenges at once"),
+                };
+                // A program that ran in real time may not be able to run in simulation.
+                let is_simulated = result.bench == Bench::Simulated;
+                vec![is_simulated.then_some(swarm), Some(onward)]
+            }
             Assessment::Inconclusive(_) if result.is_interrupted => Vec::new(),
             Assessment::Inconclusive(_) if shown.and_then(RunResult::metrics).is_some() => {
                 vec![Some(format!("{eddy} test {name} --seeds 20 {program}"))]
@@ -171,6 +166,17 @@ impl Screen<'_> {
     }
 }
 
+/// Returns the end of a command that names the program and its arguments.
+pub(super) fn program_options(options: &TestOptions) -> String {
+    let mut words = vec![
+        "--bin".to_owned(),
+        quoted(&options.program().to_string_lossy()),
+    ];
+    words.extend((!options.node_args.is_empty()).then(|| "--".to_owned()));
+    words.extend(options.node_args.iter().map(|word| quoted(word)));
+    words.join(" ")
+}
+
 /// Returns whether the nodes refuse requests or answer them in the wrong form, which a smaller run would not explain.
 fn breaks_protocol(run: &RunResult) -> bool {
     let kinds = [WarningKind::ErrorReply, WarningKind::MalformedReply];
@@ -184,7 +190,7 @@ fn following(suite: &Suite) -> Option<Suite> {
 }
 
 /// Returns what an aborted run reports beyond its first statement.
-fn crash_details(run: &RunResult) -> Option<String> {
+pub(super) fn crash_details(run: &RunResult) -> Option<String> {
     let report = run
         .explanation
         .as_ref()

@@ -7,6 +7,7 @@ pub mod ranking;
 pub mod scorecard;
 pub mod seeds;
 pub mod suites;
+pub mod swarm;
 
 use eddy_bench::text::counted;
 

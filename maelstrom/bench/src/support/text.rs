@@ -1,5 +1,15 @@
 //! Plurals, rounding, and shortening of long texts.
 
+/// Returns `1, 2 and 3`.
+pub fn list(items: impl IntoIterator<Item = String>) -> String {
+    let mut items: Vec<String> = items.into_iter().collect();
+    match (items.pop(), items.is_empty()) {
+        (Some(last), true) => last,
+        (Some(last), false) => format!("{} and {last}", items.join(", ")),
+        (None, _) => String::new(),
+    }
+}
+
 /// Returns a number of things: `1 node`, `2 nodes`.
 pub fn counted(count: usize, noun: &str) -> String {
     let plural = if count == 1 { "" } else { "s" };

@@ -39,7 +39,9 @@ const OWN_OPTIONS: [&str; 12] = [
 
 /// The suites that the command line names.
 pub(super) struct Challenge {
-    suites: Vec<Suite>,
+    /// The word that names them.
+    pub name: String,
+    pub suites: Vec<Suite>,
 }
 
 impl Challenge {
@@ -50,7 +52,10 @@ impl Challenge {
     /// # Errors
     ///
     /// That word is neither a challenge nor a file, or the challenge has another workload than `-w`.
-    pub fn take_from(command: &mut TestCommand) -> Result<Option<Challenge>> {
+    pub fn take_from(
+        command: &mut TestCommand,
+        workbench: &Workbench,
+    ) -> Result<Option<Challenge>> {
         let options = &mut command.test;
         let after_dashes = command
             .words
@@ -75,6 +80,10 @@ impl Challenge {
         let looks_like_challenge = is_first || name.starts_with(|c: char| c.is_ascii_digit());
         let mut suites = match Suite::named(name) {
             Ok(suites) => suites,
+            // A swarm needs no official options, so it also takes a workload that has no suite.
+            Err(_) if options.simulation.swarm && workbench.workloads.find(name).is_ok() => {
+                vec![Suite::of_workload(name)]
+            }
             Err(error)
                 if options.is_default_workload
                     && looks_like_challenge
@@ -93,8 +102,8 @@ impl Challenge {
             "{name} is not a test of the workload {}: leave out one of the two",
             options.workload
         );
-        options.node_args.remove(0);
         Ok(Some(Challenge {
+            name: options.node_args.remove(0),
             suites: Suite::for_any_program(suites),
         }))
     }
@@ -173,18 +182,10 @@ impl Challenge {
     fn tasks(&self, command: &TestCommand, workbench: &Workbench) -> Result<Vec<Task>> {
         let options = &command.test;
         Command::new(options.program(), Vec::new())?;
-        // The official node count would override names.
-        ensure!(
-            options.node.is_empty() && options.nodes.is_none() && options.nodes_file.is_none(),
-            "a challenge names its nodes itself: use --node-count, or -w instead of the challenge"
-        );
-        let is_added =
-            |word: &&String| !OWN_OPTIONS.contains(&word.split('=').next().unwrap_or_default());
+        let added = added_options(command)?;
         let task = |suite: &Suite| {
             let mut suite = suite.for_program_with(&options.node_args);
-            suite
-                .options
-                .extend(command.given.iter().filter(is_added).cloned());
+            suite.options.extend_from_slice(&added);
             Ok(Task {
                 storage: Storage::FirstAndFailed,
                 ..Task::new(suite, options.program(), workbench)?
@@ -194,8 +195,28 @@ impl Challenge {
     }
 }
 
+/// Returns the given options that are added to those of a suite.
+///
+/// # Errors
+///
+/// They name nodes, which the official node count would override.
+pub(super) fn added_options(command: &TestCommand) -> Result<Vec<String>> {
+    let options = &command.test;
+    ensure!(
+        options.node.is_empty() && options.nodes.is_none() && options.nodes_file.is_none(),
+        "a challenge names its nodes itself: use --node-count, or -w instead of the challenge"
+    );
+    let is_added = |word: &&String| !OWN_OPTIONS.contains(&option_name(word));
+    Ok(command.given.iter().filter(is_added).cloned().collect())
+}
+
+/// Returns the name in a word such as `--rate=7`.
+pub(super) fn option_name(word: &str) -> &str {
+    word.split('=').next().unwrap_or_default()
+}
+
 /// Returns a suite's test with the options that concern the shrinker, which a suite itself does not take.
-fn with_shrink_options(spec: &TestSpec, given: &TestOptions) -> TestSpec {
+pub(super) fn with_shrink_options(spec: &TestSpec, given: &TestOptions) -> TestSpec {
     let mut spec = spec.clone();
     spec.options.shrink = given.shrink;
     spec.options.shrink_for = given.shrink_for;

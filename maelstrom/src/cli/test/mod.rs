@@ -1,6 +1,7 @@
 //! `eddy test`: a challenge with its official options, or a workload with any options.
 
 mod challenge;
+mod swarm;
 mod watch;
 mod workload;
 
@@ -29,6 +30,10 @@ A challenge (1 to 6c) or the name of a suite selects the official options, and a
   eddy test 4 --bin /usr/bin/python3 --seeds 20 -- node.py
 The exit code is then 0 if it is solved, and 1 if it is not.
 
+Once it is solved, --swarm searches for deeper bugs for a minute. It takes a challenge or a workload:
+  eddy test 3c --bin ./my-node --swarm
+  eddy test lin-kv --bin ./my-raft --swarm --nemesis kill --shrink
+
 With -w, the options and the exit codes are Maelstrom's:
   eddy test -w echo --bin ./my-node --node-count 1 --time-limit 10
   eddy test -w broadcast --bin ./my-node --node-count 25 --rate 100 --latency 100 --time-limit 20
@@ -36,7 +41,7 @@ With -w, the options and the exit codes are Maelstrom's:
 
 In virtual time, with exact replay:
   eddy test --simulate -w lin-kv --bin ./my-node --nemesis partition,kill --seed 7
-  eddy test --simulate -w lin-kv --bin ./my-node --nemesis partition --seeds 200 --shrink
+  eddy test --simulate -w lin-kv --bin ./my-node --nemesis adversary --rate 0 --seeds 200 --shrink
   eddy test --simulate -w broadcast --bin ./my-node --swarm --nemesis partition,loss --seeds 200
 
 Arguments after -- go to the node. The last run is in store/latest; `eddy serve` shows all runs in a browser.";
@@ -64,7 +69,7 @@ pub(super) struct TestCommand {
 }
 
 pub(super) fn run(mut command: TestCommand, workbench: &Workbench) -> Result<u8> {
-    let challenge = Challenge::take_from(&mut command).map_err(usage)?;
+    let challenge = Challenge::take_from(&mut command, workbench).map_err(usage)?;
     match command.bench.filter(|_| challenge.is_none()) {
         Some(Bench::Simulated) => command.test.simulation.simulate = true,
         Some(Bench::Eddy) if !command.test.is_simulated() => {}
@@ -76,7 +81,19 @@ pub(super) fn run(mut command: TestCommand, workbench: &Workbench) -> Result<u8>
         }
         None => {}
     }
+    let has_interval = |word: &String| challenge::option_name(word) == "--nemesis-interval";
+    if command.test.adversary().is_some()
+        && command.test.timed_faults().is_empty()
+        && command.given.iter().any(has_interval)
+    {
+        return Err(usage(
+            "--nemesis-interval has no effect on the adversary, which chooses its own times: leave it out",
+        ));
+    }
     let once = || match &challenge {
+        Some(challenge) if command.test.simulation.swarm => {
+            swarm::run(challenge, &command, workbench)
+        }
         Some(challenge) => challenge.run(&command, workbench),
         None => workload::run(command.test.clone(), workbench),
     };

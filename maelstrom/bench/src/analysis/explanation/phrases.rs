@@ -6,6 +6,7 @@ use super::records::{Records, interval};
 use crate::check::txn::step_in_words;
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
+pub(super) use crate::text::list;
 use crate::text::shortened;
 
 /// The greatest length of a value in a sentence and in a picture, in characters.
@@ -194,16 +195,6 @@ pub(super) fn echoed(completion: &Operation) -> String {
         None => echo.unwrap_or_else(|| "no echo at all".to_owned()),
     };
     shortened(&text, VALUE_CHARS_MAX)
-}
-
-/// Returns `1, 2 and 3`.
-pub(super) fn list(items: impl IntoIterator<Item = String>) -> String {
-    let mut items: Vec<String> = items.into_iter().collect();
-    match (items.pop(), items.is_empty()) {
-        (Some(last), true) => last,
-        (Some(last), false) => format!("{} and {last}", items.join(", ")),
-        (None, _) => String::new(),
-    }
 }
 
 /// Returns the value of an operation as it follows the name of its function: `write` `4 to key 0`, `poll`

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::{
-    ClockSkew, Delays, Duplication, Fault, Kill, LatencySpike, Loss, Partition, Pause, Schedule,
-    Target,
+    Adversary, ClockSkew, Delays, Duplication, Fault, Kill, LatencySpike, Loss, Partition, Pause,
+    Schedule, Target,
 };
 use crate::names::unknown;
 
@@ -184,6 +184,14 @@ fn built_in() -> Vec<FaultSpec> {
             .describe("clock skew", "wall clocks are wrong by up to 1 s")
             .recorded_as("bump-clock", "reset-clock")
             .simulated_only(),
+        FaultSpec {
+            // It chooses its own times.
+            build: Arc::new(|_| Adversary::new().always()),
+            ..FaultSpec::new(Adversary::NAME, Adversary::new).describe(
+                Adversary::NAME,
+                "isolates whichever node is in charge, probes it, and delivers old messages late",
+            )
+        },
     ]
 }
 

@@ -2,8 +2,10 @@
 //!
 //! A [`Fault`] is a value that can start and stop; a [`Schedule`] says when it does. Schedules
 //! compose: a run may have any number of them, each with its own times, and several of one kind of
-//! fault. The kinds that have a name on the command line are listed in [`Faults`].
+//! fault. The kinds that have a name on the command line are listed in [`Faults`]. The [`Adversary`] is the one fault
+//! that reacts to the run.
 
+mod adversary;
 mod catalog;
 mod forecast;
 mod manual;
@@ -18,6 +20,10 @@ use std::time::Duration;
 
 use rand::RngExt;
 
+pub use adversary::Adversary;
+#[doc(hidden)]
+pub use adversary::Moves;
+pub(crate) use adversary::{Attack, Move, MoveId, Request};
 pub use catalog::{FaultSpec, Faults};
 pub use network::{Delays, Duplication, LatencySpike, Loss};
 pub use partition::{Partition, PartitionKind};
@@ -81,6 +87,10 @@ pub enum Action {
     /// Sends the node a request with this body from a client of the workbench, which ignores the
     /// answer.
     Request(usize, serde_json::Value),
+    /// Lets an adversary watch the run and attack it.
+    StartAdversary(Adversary),
+    /// Ends the adversary's attack and its faults.
+    StopAdversary,
 }
 
 /// The record of what a fault did, for the history.

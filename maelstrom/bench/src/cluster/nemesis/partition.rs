@@ -68,7 +68,7 @@ impl PartitionKind {
 }
 
 /// Cuts off the first `size` nodes from the others.
-fn split(nodes: &[usize], size: usize) -> Blocked {
+pub(super) fn split(nodes: &[usize], size: usize) -> Blocked {
     let (left, right) = nodes.split_at(size.min(nodes.len()));
     let mut blocked: Blocked = nodes.iter().map(|&node| (node, BTreeSet::new())).collect();
     for &a in left {

@@ -13,6 +13,7 @@ use std::time::Duration;
 use rand::RngExt;
 
 use super::Intervention;
+use super::dropped::Dropped;
 use super::message::{EndpointId, Message};
 use crate::decisions::Kept;
 use crate::seed::ChaCha8Rng;
@@ -70,6 +71,7 @@ pub struct Faults {
     kept: Kept,
     affected_count: u64,
     intervention: Option<Intervention>,
+    pub(super) dropped: Dropped,
     /// The time at which the history began, on the network's clock.
     pub(super) origin: Duration,
 }
@@ -115,6 +117,16 @@ impl Faults {
     #[doc(hidden)]
     pub fn intervene(&mut self, intervention: Intervention) {
         self.intervention = Some(intervention);
+    }
+
+    /// Returns the messages that were dropped while the network [intercepted](super::Net::intercept) them.
+    pub(crate) fn dropped(&mut self) -> &mut Dropped {
+        &mut self.dropped
+    }
+
+    /// Returns a time of the history on the network's clock.
+    pub(crate) fn network_time(&self, at: Duration) -> Duration {
+        self.origin + at
     }
 
     /// Returns whether an experiment suspends all faults at this time of the network's clock.

@@ -14,9 +14,11 @@
 
 mod adopted;
 mod backlog;
+mod dropped;
 mod endpoint;
 mod faults;
 mod in_flight;
+mod intercept;
 mod intervention;
 mod journal;
 mod latency;
@@ -32,6 +34,7 @@ use std::collections::{BinaryHeap, VecDeque};
 use std::rc::Rc;
 use std::time::Duration;
 
+pub(crate) use dropped::DroppedMessage;
 pub use endpoint::Role;
 pub use faults::{Blocked, Cut, FaultCounts, FaultId, Faults, LinkFault};
 pub use in_flight::InFlight;
@@ -77,6 +80,8 @@ pub struct Net {
     arrived: VecDeque<(EndpointId, Message)>,
     /// The messages between servers, if each arrives by itself.
     in_flight: Option<InFlight>,
+    /// Whether an adversary is at work; see [`Net::intercept`].
+    intercepts: bool,
     /// The bytes that were sent since the backlog was last measured.
     unmeasured_bytes: usize,
 }
@@ -98,6 +103,7 @@ impl Net {
             wakes: BinaryHeap::new(),
             arrived: VecDeque::new(),
             in_flight: None,
+            intercepts: false,
             unmeasured_bytes: 0,
         }
     }
@@ -238,9 +244,11 @@ impl Net {
             Traffic::Server => self
                 .latency
                 .draw(&mut self.latency_rng)
-                .max(self.least_latency),
+                .max(self.least_latency)
+                .max(self.time_to_intercept()),
         };
-        let between_nodes = self.role(src) == Role::Node && self.role(dest) == Role::Node;
+        let between_nodes =
+            src != dest && self.role(src) == Role::Node && self.role(dest) == Role::Node;
         if !between_nodes || !self.faults.borrow().has_link_faults() {
             self.enqueue(now, now + latency, message);
             return id;
@@ -249,7 +257,7 @@ impl Net {
         let delays = faults.delivery_delays(now, &message, latency, &mut self.fault_rng);
         drop(faults);
         match delays.len() {
-            0 => self.journal.log_fate(now, message.id, Fate::Lost),
+            0 => self.drop_message(now, message.clone(), Fate::Lost),
             1 => {}
             _ => self.journal.log_fate(now, message.id, Fate::Duplicated),
         }
@@ -310,7 +318,8 @@ impl Net {
         }
         let next_wake = self.wakes.peek().map(|Reverse((at, _))| *at);
         let next_due = self.in_flight.as_ref().and_then(InFlight::next_due);
-        next_wake.into_iter().chain(next_due).min()
+        let next_late = self.faults.borrow().dropped.next_due();
+        [next_wake, next_due, next_late].into_iter().flatten().min()
     }
 
     /// Returns the next message that has arrived by `now`, with its receiver.
@@ -347,7 +356,7 @@ impl Net {
             self.journal.log_fate(now, message.id, Fate::Lost);
         }
         while self.arrived.is_empty()
-            && let Some((at, message)) = in_flight.take_due(now)
+            && let Some((at, message)) = self.take_due(&in_flight, now)
         {
             let dest = message.dest;
             match self.endpoints[dest.index()].pump {
@@ -375,10 +384,11 @@ impl Net {
         if let Some(in_flight) = &self.in_flight
             && self.traffic(&message) == Traffic::Server
         {
-            // A partition drops what is sent while it lasts. What is on its way arrives.
-            match self.faults.borrow_mut().is_partitioned(now, &message) {
-                true => self.journal.log_fate(now, message.id, Fate::Partitioned),
-                false => in_flight.insert(deadline, message),
+            // A partition drops what is sent while it lasts, or under an adversary what arrives.
+            if !self.intercepts && self.faults.borrow_mut().is_partitioned(now, &message) {
+                self.journal.log_fate(now, message.id, Fate::Partitioned);
+            } else {
+                in_flight.insert(deadline, message);
             }
             return;
         }

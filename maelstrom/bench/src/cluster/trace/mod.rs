@@ -7,6 +7,7 @@ mod faults;
 mod latencies;
 mod log;
 mod messages;
+mod moves;
 mod states;
 mod versioned;
 
@@ -17,5 +18,6 @@ pub use latencies::{Timing, latencies, sort, timings};
 pub use log::{Log, LogLine};
 pub(crate) use messages::scalars;
 pub use messages::{EndpointRole, MessageRow, MessageTable, role};
+pub use moves::{AdversaryMove, adversary_moves};
 pub(crate) use states::LEADING;
 pub use states::NodeState;

@@ -9,6 +9,9 @@ use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
 use crate::workload::Workload;
 
+/// The key that marks an operation which the adversary sent to an isolated node. Correct nodes may leave it unanswered.
+pub(crate) const TO_ISOLATED_NODE: &str = "isolated?";
+
 /// What a history lacks to be evidence.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
@@ -35,9 +38,12 @@ pub fn check(history: &History, workload: &dyn Workload) -> EvidenceAnalysis {
             list(known.iter().copied())
         ));
     }
-    let counts = requests(history, |_| true);
+    let expects_answer = |op: &Operation| op.extra.iter().all(|(key, _)| key != TO_ISOLATED_NODE);
+    let counts = requests(history, expects_answer);
     if 2 * counts.info > counts.total() {
-        let completions = history.clients().filter(|op| op.kind == Kind::Info);
+        let completions = history
+            .clients()
+            .filter(|op| op.kind == Kind::Info && expects_answer(op));
         let unusable = completions.filter(|op| op.error.is_some() && is_answered(op));
         let why = match unusable.count() {
             0 => "no reply came".to_owned(),

@@ -8,6 +8,7 @@ use std::time::Duration;
 use anyhow::Result;
 use serde_json::Value as Json;
 
+use super::adversary::PATIENCE;
 use super::{Run, WarningKind};
 use crate::edn::{is_json_integer, json_text, parse_json};
 use crate::net::{Body, EndpointId, Message, Role, body_text};
@@ -150,7 +151,13 @@ impl Run<'_> {
         let now = self.host.now();
         let (operation, timeout) = match purpose {
             Purpose::Operation(worker) => {
-                (Some(self.workers[worker].invoked_at), self.rules.timeout)
+                let worker = &self.workers[worker];
+                let timeout = if worker.probe.is_some() && self.attack.is_some() {
+                    self.rules.timeout.max(PATIENCE)
+                } else {
+                    self.rules.timeout
+                };
+                (Some(worker.invoked_at), timeout)
             }
             Purpose::Init => (None, self.plan.init_timeout),
             _ => (None, self.rules.timeout),
@@ -305,6 +312,22 @@ impl Run<'_> {
     pub(super) fn extend_init(&mut self, node: usize, timeout: Duration) {
         if let Some(client) = self.calls.initialising(node) {
             let deadline = self.host.now() + timeout;
+            self.calls.set_deadline(client, deadline);
+        }
+    }
+
+    /// Lets no call of an operation wait longer than this from now on.
+    pub(super) fn limit_operations_to(&mut self, timeout: Duration) {
+        let deadline = self.host.now() + timeout;
+        let later: Vec<EndpointId> = self
+            .calls
+            .by_client
+            .iter()
+            .filter(|(_, call)| matches!(call.purpose, Purpose::Operation(_)))
+            .filter(|(_, call)| call.deadline > deadline)
+            .map(|(client, _)| *client)
+            .collect();
+        for client in later {
             self.calls.set_deadline(client, deadline);
         }
     }

@@ -9,6 +9,7 @@
 //! too long, let the nemesis and the generator act, and wait on the host until something happens.
 //! Whether time is real or virtual is up to the host alone.
 
+mod adversary;
 mod audit;
 mod calls;
 mod convergence;
@@ -45,7 +46,7 @@ use crate::edn::Value;
 use crate::generator::{Generator, Pinned, Threads};
 use crate::history::{History, Kind, Operation, Process};
 use crate::host::{Event, Host, Interrupted};
-use crate::nemesis::{FaultContext, FaultRecord, Nemesis, crash};
+use crate::nemesis::{Attack, FaultContext, FaultRecord, Nemesis, crash};
 use crate::net::{Body, EndpointId, Message, Net, Role};
 use crate::seed::ChaCha8Rng;
 use crate::service::{self, Service};
@@ -147,6 +148,11 @@ struct Run<'a> {
     steered: Steered,
     /// The messages that commands can hold, drop and deliver; `None` in a run without commands.
     handling: Option<Handling>,
+    /// The adversary, while it is at work.
+    attack: Option<Attack>,
+    attack_count: u64,
+    /// The number of writes that the adversary has sent.
+    probe_writes: u64,
 }
 
 impl<'a> Run<'a> {
@@ -206,6 +212,9 @@ impl<'a> Run<'a> {
             down: vec![false; node_count],
             steered: Steered::default(),
             handling: handling.map(Handling::new),
+            attack: None,
+            attack_count: 0,
+            probe_writes: 0,
             plan,
             host,
             observer,
@@ -312,6 +321,10 @@ impl<'a> Run<'a> {
             kills: self.kills,
             pauses: self.pauses,
             decisions,
+            moves: match self.attack.take() {
+                Some(attack) => attack.moves,
+                None => take(&mut self.plan.moves),
+            },
             warnings: take(&mut self.warnings).into_list(nodes),
             ended_at,
             failure,
@@ -440,8 +453,13 @@ impl<'a> Run<'a> {
         }
         let now = self.host.now();
         if let Some(route) = Route::of(&self.net, src, dest) {
-            self.audit
-                .sent(now.saturating_sub(self.origin), route, &body);
+            let at = now.saturating_sub(self.origin);
+            self.audit.sent(at, route, &body);
+            if let (Some(attack), Route::Peers { from, to }) = (&mut self.attack, route)
+                && from != to
+            {
+                attack.sent(at, from, to, &body);
+            }
         }
         let id = self.net.send_for(operation, now, src, dest, body);
         if let Some(handling) = &mut self.handling

@@ -266,7 +266,10 @@ impl Run<'_> {
             action,
             Action::Restart(_) | Action::Resume(_) | Action::SetClock(_, 0)
         );
-        if !is_repair && self.net.faults().borrow().are_suspended(self.host.now()) {
+        // The adversary still sends its requests while its faults are suspended.
+        let is_adversary = matches!(action, Action::StartAdversary(_) | Action::StopAdversary);
+        if !is_repair && !is_adversary && self.net.faults().borrow().are_suspended(self.host.now())
+        {
             return Ok(());
         }
         match action {
@@ -303,6 +306,8 @@ impl Run<'_> {
                 self.host.set_clock_offset(node, offset_ms);
                 Ok(())
             }
+            Action::StartAdversary(adversary) => self.start_attack(adversary),
+            Action::StopAdversary => self.stop_attack(),
             // Two faults may affect the same node: it can be killed only once.
             _ => Ok(()),
         }

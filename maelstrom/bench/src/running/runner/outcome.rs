@@ -5,6 +5,7 @@ use std::time::Duration;
 use super::Warning;
 use crate::decisions::DecisionCounts;
 use crate::history::History;
+use crate::nemesis::Moves;
 use crate::net::{FaultCounts, Journal};
 use crate::trace::{Log, NodeState};
 
@@ -27,6 +28,8 @@ pub struct Outcome {
     pub pauses: usize,
     /// How many decisions can be left out when the run is repeated.
     pub decisions: DecisionCounts,
+    /// The moves that the adversary made, which can be left out as well.
+    pub moves: Moves,
     /// What the user should know whatever the verdict is, by kind and node.
     pub warnings: Vec<Warning>,
     /// The time at which the run ended, from the same origin as the history's times.

@@ -6,7 +6,7 @@ use std::time::Duration;
 use anyhow::Result;
 
 use super::{Run, earliest};
-use crate::generator::{Generator, Next, Turn};
+use crate::generator::{Generator, Next, Pinned, Turn};
 use crate::workload::FinalPhase;
 
 /// The time that the cluster has to recover between the end of all faults and the final operations.
@@ -31,9 +31,13 @@ impl Run<'_> {
     ) -> Result<()> {
         let time_limit = self.plan.settings.time_limit;
         let fault_free_tail = self.plan.fault_free_tail;
-        if self.plan.settings.rate > 0.0 || self.plan.steering.is_some() {
-            self.generator = Some(self.steerable(generator));
-        }
+        let has_traffic = self.plan.settings.rate > 0.0 || self.plan.steering.is_some();
+        self.generator = Some(if has_traffic {
+            self.steerable(generator)
+        } else {
+            // It still sees the operations of an adversary, on which the final phase may depend.
+            Box::new(Pinned::new(Vec::new(), generator))
+        });
         let faults_end = begin + time_limit.saturating_sub(fault_free_tail);
         let mut cutoff = begin + time_limit;
         let mut first = true;
@@ -44,6 +48,7 @@ impl Run<'_> {
                 break;
             }
             let next_fault = self.let_nemesis_act(faults_end)?;
+            let next_fault = earliest(next_fault, self.let_adversary_act(faults_end)?);
             let next_operation = match self.invoke_next(cutoff)? {
                 Asked::Invoked(at) => {
                     // The limit counts from the first operation.
@@ -60,7 +65,7 @@ impl Run<'_> {
             // As upstream: the phase ends as soon as nothing more can begin in it. A person may still begin something.
             if next_operation.is_some_and(|at| at >= cutoff)
                 && next.is_some_and(|at| at >= cutoff)
-                && self.generator.is_some()
+                && (has_traffic || self.attack_count > 0)
                 && !self.is_interactive()
             {
                 break;
@@ -69,6 +74,7 @@ impl Run<'_> {
                 .progress(self.now().saturating_sub(begin), time_limit);
             self.wait(earliest(next, Some(cutoff))).await?;
         }
+        self.stop_attack()?;
         // The generator sees the last completions too: the final phase may depend on them.
         self.drain().await?;
         self.generator = None;

@@ -8,7 +8,7 @@ use super::RecordedPrefix;
 use crate::decisions::Kept;
 use crate::generator::{Generator, Invocation, PinnedOperation};
 use crate::history::Operation;
-use crate::nemesis::Nemesis;
+use crate::nemesis::{Moves, Nemesis};
 use crate::net::{Faults, InFlight, Latency, MessageLog, Recording};
 use crate::seed::Seed;
 use crate::service::ServiceOptions;
@@ -46,6 +46,10 @@ pub struct Plan {
     pub faults: Rc<RefCell<Faults>>,
     /// The faults.
     pub nemesis: Nemesis,
+    /// The moves that an adversary among the faults may make.
+    pub moves: Moves,
+    /// The seed of the adversary's choices within a round, such as which messages it delivers late.
+    pub adversary_dice: Seed,
     /// What happened before, if the run goes on from a moment of an earlier one.
     pub prefix: Option<RecordedPrefix>,
     /// The source of commands, if the run follows any.
@@ -87,6 +91,8 @@ impl Plan {
             in_flight: None,
             faults: Rc::default(),
             nemesis: Nemesis::default(),
+            moves: Moves::default(),
+            adversary_dice: seed,
             prefix: None,
             steering: None,
             services: ServiceOptions::default(),

@@ -279,8 +279,8 @@ impl Run<'_> {
         is_same.then_some(invocation)
     }
 
-    /// Returns a worker for requests by hand to a node, which is not busy.
-    fn free_hand(&mut self, node: usize) -> usize {
+    /// Returns a worker for requests by hand or by the adversary to a node, which is not busy.
+    pub(super) fn free_hand(&mut self, node: usize) -> usize {
         let first = self.threads.len();
         let mut hands = self.workers[first..].iter();
         if let Some(at) = hands.position(|worker| worker.is_free_for(node)) {

@@ -8,6 +8,7 @@ use anyhow::Result;
 use glomers::ErrorCode;
 use serde_json::Value as Json;
 
+use super::adversary::Probe;
 use super::calls::{Answer, Purpose};
 use super::nodes::excerpt;
 use super::steered::respond;
@@ -38,6 +39,8 @@ pub(super) struct Worker {
     process: Option<u64>,
     /// Takes the answer to a request by hand.
     pub(super) asker: Option<Sender<Response>>,
+    /// The request of the adversary to which the operation belongs.
+    pub(super) probe: Option<Probe>,
 }
 
 struct Connection {
@@ -64,6 +67,7 @@ impl Worker {
             invoked_at: 0,
             process,
             asker: None,
+            probe: None,
         }
     }
 
@@ -164,7 +168,7 @@ impl Run<'_> {
                 Completion::failure(invocation, uncertain, Value::keyword("net-timeout"))
             }
         };
-        self.complete(thread, completion);
+        self.complete(thread, completion)?;
         if let Some(complaint) = complaint {
             let node = EndpointId::of_node(self.workers[thread].node);
             self.warn_about(node, WarningKind::ErrorReply, &complaint);
@@ -190,11 +194,10 @@ impl Run<'_> {
             Step::Ok(value) => Completion::new(Kind::Ok, value),
             Step::Crash => Completion::new(Kind::Info, invocation.value.clone()),
         };
-        self.complete(thread, completion);
-        Ok(())
+        self.complete(thread, completion)
     }
 
-    fn complete(&mut self, thread: usize, completion: Completion) {
+    fn complete(&mut self, thread: usize, completion: Completion) -> Result<()> {
         let worker = &mut self.workers[thread];
         let invocation = worker.invocation.take().expect("an operation ends once");
         let crashed = completion.kind == Kind::Info;
@@ -219,6 +222,10 @@ impl Run<'_> {
             Some(_) => {}
         }
         self.record(operation);
+        match self.workers[thread].probe.take() {
+            Some(probe) => self.end_probe_operation(thread, probe),
+            None => Ok(()),
+        }
     }
 
     fn process(&self, thread: usize) -> Process {

@@ -5,7 +5,7 @@ use serde_json::{Value as Json, json};
 
 use super::{Client, Fields, FinalPhase, Malformed, Phases, Settings, Step};
 use crate::edn::Value;
-use crate::generator::{AnyThread, Invocation, Stagger, Stream};
+use crate::generator::{Access, AnyThread, Invocation, Stagger, Stream};
 use crate::seed::ChaCha8Rng;
 
 /// Reads the result of an operation from the reply.
@@ -127,4 +127,12 @@ pub(super) fn growing_set(settings: &Settings, write: &'static str) -> Phases {
         false => Invocation::new("read", Value::Nil),
     };
     with_final_reads(settings, stream)
+}
+
+/// Returns a read of a set, or a write of the value. A set has no keys.
+pub(super) fn set_probe(access: Access, write: &'static str) -> Invocation {
+    match access {
+        Access::Read(_) => Invocation::new("read", Value::Nil),
+        Access::Write(_, value) => Invocation::new(write, value),
+    }
 }

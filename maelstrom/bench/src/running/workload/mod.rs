@@ -53,8 +53,8 @@ pub use unique_ids::{UniqueIds, UniqueIdsAnalysis};
 
 use crate::check::Analysis;
 use crate::edn::Value;
-use crate::generator::{Generator, Invocation, OncePerThread};
-use crate::history::History;
+use crate::generator::{Access, Generator, Invocation, OncePerThread};
+use crate::history::{History, Operation};
 use crate::nemesis::FaultSpec;
 
 /// A workload whose type does not matter.
@@ -117,6 +117,21 @@ pub trait Workload: Send + Sync {
     /// a request that a person sends becomes part of the history, and is judged.
     fn operation(&self, _node: &str, _request: &Json) -> Option<Invocation> {
         None
+    }
+
+    /// Returns the operations with which the [adversary](crate::nemesis::Adversary) writes something unique on `node`,
+    /// or reads it back. One client performs them in order, until one does not succeed. Each write has a value of its
+    /// own, and the workload's own operations use neither the keys nor the values.
+    ///
+    /// By default there are none, and the adversary attacks only the workload's own traffic.
+    fn probe(&self, _access: Access, _node: &str, _settings: &Settings) -> Vec<Invocation> {
+        Vec::new()
+    }
+
+    /// Returns whether a write of [`Workload::probe`] that ended `ok` like this shows that the cluster made progress.
+    /// The adversary strikes at such moments.
+    fn shows_progress(&self, _completion: &Operation) -> bool {
+        true
     }
 
     /// Returns the rate of the workload's own traffic with these settings, which a person can change

@@ -67,6 +67,14 @@ impl FaultKind {
         }
     }
 
+    /// Returns whether the [adversary](super::Swarm::adversary) makes such faults of the network itself.
+    pub fn is_made_by_adversary(self) -> bool {
+        matches!(
+            self,
+            FaultKind::Partition | FaultKind::OneWay | FaultKind::Loss | FaultKind::Delays
+        )
+    }
+
     pub(super) fn name(self) -> &'static str {
         match self {
             FaultKind::Partition => "partition",

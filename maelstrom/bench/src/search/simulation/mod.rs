@@ -49,6 +49,7 @@ mod script;
 mod seeds;
 mod shard;
 mod shrink;
+mod smaller_attack;
 mod swarm;
 mod tally;
 mod watchdog;

@@ -14,6 +14,7 @@ use std::time::Duration;
 
 use super::excerpt::Witnesses;
 use super::reduction::Reduction;
+use super::smaller_attack::PlayedAttack;
 use super::{Run, explain};
 use crate::check::log::ErrorType;
 use crate::check::{Analysis, Availability, Verdict};
@@ -29,7 +30,10 @@ pub(super) struct Observed {
     pub(super) faults: BTreeSet<String>,
     /// Where that failure took place.
     pub(super) witnesses: Witnesses,
+    /// What the adversary did, if the run failed and had one.
+    pub(super) attack: Option<PlayedAttack>,
     pub(super) decisions: DecisionCounts,
+    pub(super) operations: usize,
     pub(super) nodes: usize,
     pub(super) clients: usize,
     pub(super) time_limit: Duration,
@@ -162,13 +166,20 @@ pub(super) fn write_page(run: &Run, command: &str) -> String {
 }
 
 impl Observed {
+    /// Returns how much a reader of the run has to follow.
+    pub(super) fn size(&self) -> usize {
+        let moves = self.attack.as_ref().map_or(0, PlayedAttack::move_count);
+        2 * self.operations + moves + self.nodes
+    }
+
     pub(super) fn of(run: &Run, has_scripts: bool) -> Observed {
         let settings = run.settings();
         let failures = failures(run);
-        let (mut faults, mut witnesses) = Default::default();
+        let (mut faults, mut witnesses, mut attack) = Default::default();
         if !failures.is_empty() {
             let explanation = explain::tell(run);
             faults = explanation.faults(run.history());
+            attack = PlayedAttack::of(run, &explanation.operations());
             witnesses = Witnesses::of(
                 run.history(),
                 &explanation.operations(),
@@ -179,7 +190,9 @@ impl Observed {
             failures,
             faults,
             witnesses,
+            attack,
             decisions: run.decisions(),
+            operations: run.operations(),
             nodes: settings.nodes.len(),
             clients: settings.concurrency,
             time_limit: settings.time_limit,

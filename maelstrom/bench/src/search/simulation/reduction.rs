@@ -1,6 +1,6 @@
 //! Which part of a run is kept when it is shrunk.
 //!
-//! A run makes numbered decisions: its operations, the starts of its faults, and
+//! A run makes numbered decisions: its operations, the starts of its faults, the adversary's moves, and
 //! the messages that a fault loses, duplicates, delays or cuts off. A [`Reduction`] keeps some of each,
 //! and bounds the number of nodes and clients and the time. With the seed it determines the run.
 
@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use crate::decisions::Kept;
 use crate::generator::PinnedOperation;
+use crate::nemesis::Moves;
 use crate::net::Intervention;
 use crate::runner::Plan;
 use crate::seed::Seed;
@@ -40,9 +41,12 @@ pub struct Reduction {
     pub faults: Kept,
     /// The messages that are affected by faults of the network.
     pub messages: Kept,
+    /// The moves of the adversary.
+    pub moves: Kept,
     /// The commands of the run's schedule.
     pub commands: Kept,
-    /// Selects other random numbers for the nodes; 0 keeps those of the seed. Operations and faults stay the same.
+    /// Selects other random numbers for the nodes and the adversary's targets; 0 keeps those of the seed. Operations,
+    /// faults and the adversary's rounds stay the same.
     pub variation: u64,
     /// The change by which an experiment tests a cause. It is not part of the token.
     pub intervention: Option<Intervention>,
@@ -78,6 +82,8 @@ impl Reduction {
         plan.pinned_operations.clone_from(&self.pinned);
         plan.kept_operations = self.operations.clone();
         plan.nemesis = std::mem::take(&mut plan.nemesis).keep(self.faults.clone());
+        plan.moves = Moves::new(self.moves.clone());
+        plan.adversary_dice = self.seed_of_nodes(plan.seed);
         plan.faults.borrow_mut().keep(self.messages.clone());
         if let Some(intervention) = self.intervention {
             plan.faults.borrow_mut().intervene(intervention);
@@ -101,7 +107,7 @@ impl Reduction {
 
 impl fmt::Display for Reduction {
     /// `0,n3,c2,t1500,o3.7-9,f,m12`: run 0 with 3 nodes, 2 clients, 1.5 s, operations 3 and 7 to 9, no
-    /// fault, and one affected message. `s` lists commands, and `v` names a variation. Each pinned
+    /// fault, and one affected message. `s` lists commands, `a` the adversary's moves, and `v` names a variation. Each pinned
     /// operation follows after a semicolon.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}", self.run)?;
@@ -116,6 +122,7 @@ impl fmt::Display for Reduction {
             ('f', &self.faults),
             ('m', &self.messages),
             ('s', &self.commands),
+            ('a', &self.moves),
         ] {
             if let Kept::Only(indices) = kept {
                 write!(f, ",{name}{}", ranges(indices))?;
@@ -156,6 +163,7 @@ impl FromStr for Reduction {
                 "f" => reduction.faults = kept()?,
                 "m" => reduction.messages = kept()?,
                 "s" => reduction.commands = kept()?,
+                "a" => reduction.moves = kept()?,
                 "v" => reduction.variation = bound()?,
                 _ => return Err(wrong()),
             }
@@ -201,7 +209,7 @@ mod tests {
             "0",
             "1,n3,t1500,o3.7-9,f",
             "2,c4,m0-2",
-            "0,s1.3,v7",
+            "0,s1.3,a0.32-34,v7",
             "0,f4;20 1 write [0 1];35 0 read [0 nil]",
         ] {
             let reduction: Reduction = token.parse().unwrap();

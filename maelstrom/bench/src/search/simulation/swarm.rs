@@ -28,16 +28,29 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use rand::RngExt;
+use rand::seq::IndexedRandom;
 
 use super::fault_kind::{FaultKind, ScheduledFault};
 use super::{Load, Run, Simulation, for_seeds, ms, secs};
-use crate::nemesis::Schedule;
+use crate::generator::Access;
+use crate::nemesis::{Adversary, Fault, Schedule};
 use crate::net::Latency;
 use crate::seed::{ChaCha8Rng, Seed};
 use crate::workload::{AnyWorkload, Workload};
 
 /// A kind that this many configurations contain must have an effect in some of them.
 const DRAWN_OFTEN: usize = 5;
+
+/// The cluster sizes under the adversary, as often as they should be chosen. Three nodes reach the deepest states per
+/// message, and some bugs need five. The size that the swarm chose in the first place is added once.
+const ATTACKED_SIZES: [usize; 7] = [3, 3, 3, 3, 3, 5, 5];
+
+/// The largest mean latency under the adversary. With more, a round is over before its messages have had an effect.
+const ATTACKED_LATENCY_MAX: Duration = ms(25);
+
+/// The share of the adversary's runs in which it is the only client. Other writes overwrite the evidence of deep bugs,
+/// but only they use every kind of operation.
+const QUIET_SHARE: f64 = 0.8;
 
 /// The ranges that configurations are drawn from.
 #[derive(Clone, Debug)]
@@ -49,6 +62,7 @@ pub struct Swarm {
     rate: RangeInclusive<f64>,
     latency_max: Duration,
     kinds: Vec<FaultKind>,
+    adversary_share: f64,
 }
 
 impl Swarm {
@@ -70,6 +84,7 @@ impl Swarm {
             rate: 10.0..=100.0,
             latency_max: ms(100),
             kinds: FaultKind::ALL.to_vec(),
+            adversary_share: 0.0,
         }
     }
 
@@ -112,19 +127,31 @@ impl Swarm {
         self
     }
 
+    /// Gives this share of the configurations, from 0 to 1, the [`Adversary`] instead of random partitions, loss, delays
+    /// and kills. It kills nodes only if kills are not [left out](Swarm::without). Most of these configurations have
+    /// three or five nodes, a low latency, and no requests but the adversary's.
+    ///
+    /// # Panics
+    ///
+    /// If the share is not between 0 and 1.
+    pub fn adversary(self, share: f64) -> Swarm {
+        assert!(
+            (0.0..=1.0).contains(&share),
+            "the adversary's share must be between 0 and 1, not {share}"
+        );
+        Swarm {
+            adversary_share: share,
+            ..self
+        }
+    }
+
     /// Draws the configuration of a seed.
     pub fn draw(&self, seed: Seed) -> Configuration {
         let mut rng = seed.stream("configuration");
         let nodes = rng.random_range(self.nodes.clone());
         let clients_per_node = rng.random_range(self.clients_per_node.clone());
         let rate = rng.random_range(self.rate.clone()).round();
-        let latency_max_ms = self.latency_max.as_millis() as u64;
-        let mean = ms(rng.random_range(0..=latency_max_ms));
-        let latency = match rng.random_range(0..3) {
-            0 => Latency::constant(mean),
-            1 => Latency::uniform(mean),
-            _ => Latency::exponential(mean),
-        };
+        let latency = sample_latency(self.latency_max, &mut rng);
         let time_limit = self.load.settings.time_limit;
         let faults_end = time_limit.saturating_sub(self.load.fault_free_tail);
         let faults = self.kinds.iter().filter_map(|kind| {
@@ -133,17 +160,51 @@ impl Swarm {
             let is_there: bool = rng.random();
             is_there.then(|| kind.draw(faults_end, &mut rng))
         });
-        Configuration {
+        let configuration = Configuration {
             seed,
             nodes,
             latency,
             faults: faults.collect(),
+            adversary: None,
             records_all_messages: false,
             load: self
                 .load
                 .clone()
                 .rate(rate)
                 .concurrency(nodes * clients_per_node),
+        };
+        if rng.random_bool(self.adversary_share) {
+            self.attacked(configuration, &mut rng)
+        } else {
+            configuration
+        }
+    }
+
+    /// Returns a configuration in which the adversary replaces the faults that it makes itself.
+    fn attacked(&self, mut sampled: Configuration, rng: &mut ChaCha8Rng) -> Configuration {
+        let mut sizes = [&ATTACKED_SIZES[..], &[sampled.nodes]].concat();
+        sizes.retain(|size| self.nodes.contains(size));
+        let nodes = *sizes.choose(rng).expect("the sampled size is in range");
+        let clients = nodes * sampled.clients_per_node();
+        let mut load = sampled.load.concurrency(clients);
+        let probe = load.workload.probe(Access::Read(0), "n0", &load.settings);
+        if !probe.is_empty() && rng.random_bool(QUIET_SHARE) {
+            load = load.rate(0.0).fault_free_tail(Duration::ZERO);
+        }
+        let kills = sampled.faults.iter().any(|it| it.kind == FaultKind::Kill);
+        sampled
+            .faults
+            .retain(|it| !it.kind.is_made_by_adversary() && it.kind != FaultKind::Kill);
+        Configuration {
+            nodes,
+            latency: sample_latency(self.latency_max.min(ATTACKED_LATENCY_MAX), rng),
+            adversary: Some(if kills {
+                Adversary::new().with_kills()
+            } else {
+                Adversary::new()
+            }),
+            load,
+            ..sampled
         }
     }
 
@@ -191,6 +252,15 @@ impl Swarm {
     }
 }
 
+fn sample_latency(mean_max: Duration, rng: &mut ChaCha8Rng) -> Latency {
+    let mean = ms(rng.random_range(0..=mean_max.as_millis() as u64));
+    match rng.random_range(0..3) {
+        0 => Latency::constant(mean),
+        1 => Latency::uniform(mean),
+        _ => Latency::exponential(mean),
+    }
+}
+
 /// The configuration of one seed.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
@@ -201,6 +271,7 @@ pub struct Configuration {
     pub nodes: usize,
     latency: Latency,
     faults: Vec<ScheduledFault>,
+    adversary: Option<Adversary>,
     records_all_messages: bool,
     load: Load,
 }
@@ -223,7 +294,29 @@ impl Configuration {
 
     /// Returns the faults with their times.
     pub fn schedules(&self) -> impl Iterator<Item = Schedule> {
-        self.faults.iter().map(ScheduledFault::schedule)
+        let adversary = self.adversary.map(Adversary::always);
+        let timed = self.faults.iter().map(ScheduledFault::schedule);
+        adversary.into_iter().chain(timed)
+    }
+
+    /// Returns whether the adversary is among the faults.
+    pub fn has_adversary(&self) -> bool {
+        self.adversary.is_some()
+    }
+
+    /// Returns how many clients each node has.
+    pub fn clients_per_node(&self) -> usize {
+        self.load.concurrency.unwrap_or(self.nodes) / self.nodes.max(1)
+    }
+
+    /// Returns the workload's operations per second. That is 0 if the adversary is the only client.
+    pub fn rate(&self) -> f64 {
+        self.load.settings.rate
+    }
+
+    /// Returns how long the end of the main phase is free of faults.
+    pub fn fault_free_tail(&self) -> Duration {
+        self.load.fault_free_tail
     }
 
     /// Returns what the clients do.

@@ -4,10 +4,10 @@ mod topology;
 
 use serde_json::{Value as Json, json};
 
-use super::calls::{Call, Calls, growing_set};
+use super::calls::{Call, Calls, growing_set, set_probe};
 use super::{Client, OptionSpec, Phases, RequestSpec, Rules, SetUp, Settings, Workload};
 use crate::check::{Analysis, set_full};
-use crate::generator::Invocation;
+use crate::generator::{Access, Invocation};
 use crate::history::History;
 
 pub use topology::Topology;
@@ -58,6 +58,10 @@ impl Workload for Broadcast {
 
     fn operation(&self, _: &str, request: &Json) -> Option<Invocation> {
         CALLS.operation(request)
+    }
+
+    fn probe(&self, access: Access, _: &str, _: &Settings) -> Vec<Invocation> {
+        vec![set_probe(access, "broadcast")]
     }
 
     fn phases(&self, settings: &Settings) -> Phases {

@@ -7,7 +7,7 @@ use super::calls::{Call, Calls, with_final_reads};
 use super::{Client, Phases, RequestSpec, Rules, Settings, Workload};
 use crate::check::{Analysis, counter};
 use crate::edn::Value;
-use crate::generator::Invocation;
+use crate::generator::{Access, Invocation};
 use crate::history::History;
 use crate::seed::ChaCha8Rng;
 
@@ -44,6 +44,10 @@ impl Workload for GCounter {
 
     fn operation(&self, _: &str, request: &Json) -> Option<Invocation> {
         CALLS.operation(request)
+    }
+
+    fn probe(&self, access: Access, _: &str, _: &Settings) -> Vec<Invocation> {
+        vec![probe(access)]
     }
 
     fn phases(&self, settings: &Settings) -> Phases {
@@ -91,6 +95,10 @@ impl Workload for PnCounter {
         CALLS.operation(request)
     }
 
+    fn probe(&self, access: Access, _: &str, _: &Settings) -> Vec<Invocation> {
+        vec![probe(access)]
+    }
+
     fn phases(&self, settings: &Settings) -> Phases {
         phases(settings, -5)
     }
@@ -112,6 +120,14 @@ const CALLS: Calls = Calls(&[
     Call::write("add", "delta"),
     Call::read("read", |reply| reply.take_integer("value")),
 ]);
+
+/// Returns a read, or an addition in the workload's own range that changes the counter.
+fn probe(access: Access) -> Invocation {
+    match access {
+        Access::Read(_) => Invocation::new("read", Value::Nil),
+        Access::Write(_, value) => Invocation::new("add", 1 + value % 4),
+    }
+}
 
 /// Reads, and additions of `delta_min` to 4; then a final read per thread.
 fn phases(settings: &Settings, delta_min: i32) -> Phases {

@@ -2,10 +2,10 @@
 
 use serde_json::Value as Json;
 
-use super::calls::{Call, Calls, growing_set};
+use super::calls::{Call, Calls, growing_set, set_probe};
 use super::{Client, Phases, RequestSpec, Rules, Settings, Workload};
 use crate::check::{Analysis, set_full};
-use crate::generator::Invocation;
+use crate::generator::{Access, Invocation};
 use crate::history::History;
 
 const CALLS: Calls = Calls(&[
@@ -44,6 +44,10 @@ impl Workload for GSet {
 
     fn operation(&self, _: &str, request: &Json) -> Option<Invocation> {
         CALLS.operation(request)
+    }
+
+    fn probe(&self, access: Access, _: &str, _: &Settings) -> Vec<Invocation> {
+        vec![set_probe(access, "add")]
     }
 
     /// The final phase is a read per thread. Upstream does not flag these reads as final; here they are, since each

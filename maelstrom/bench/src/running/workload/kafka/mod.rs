@@ -18,7 +18,7 @@ use serde_json::Value as Json;
 use super::{Client, FinalPhase, OptionSpec, Phases, RequestSpec, Rules, Settings, Workload};
 use crate::check::{Analysis, log};
 use crate::edn::Value;
-use crate::generator::{Invocation, Stagger};
+use crate::generator::{Access, Invocation, Stagger};
 use crate::history::History;
 use crate::limits::{KEYS, WRITES_PER_KEY};
 use client::KafkaClient;
@@ -73,6 +73,13 @@ impl Workload for Kafka {
         (request["type"] == "send").then(|| Invocation::new("send", step("send", sent)))
     }
 
+    fn probe(&self, access: Access, _: &str, _: &Settings) -> Vec<Invocation> {
+        match access {
+            Access::Read(key) => vec![assign([&Key::from(key)]), poll()],
+            Access::Write(key, message) => vec![send(key, message)],
+        }
+    }
+
     fn phases(&self, settings: &Settings) -> Phases {
         // The main phase notes the offsets that the final phase reads up to.
         let offsets: Rc<RefCell<Offsets>> = Rc::default();
@@ -103,6 +110,13 @@ impl Workload for Kafka {
 fn step(f: &str, fields: impl IntoIterator<Item = Value>) -> Value {
     let step = [Value::keyword(f)].into_iter().chain(fields);
     Value::Vector([Value::Vector(step.collect())].into())
+}
+
+fn send(key: u64, message: u64) -> Invocation {
+    Invocation::new(
+        "send",
+        step("send", [key.to_string().into(), message.into()]),
+    )
 }
 
 fn poll() -> Invocation {

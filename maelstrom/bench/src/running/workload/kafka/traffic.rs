@@ -7,7 +7,7 @@ use std::time::Duration;
 use rand::RngExt;
 
 use super::offsets::Offsets;
-use super::{assign, crash, poll, step};
+use super::{assign, crash, poll, send};
 use crate::edn::Value;
 use crate::generator::{Access, Generator, Invocation, KeyPool, Next, Turn};
 use crate::history::Operation;
@@ -69,10 +69,7 @@ impl Traffic {
         }
         match access {
             Access::Read(_) => poll(),
-            Access::Write(key, message) => Invocation::new(
-                "send",
-                step("send", [key.to_string().into(), message.into()]),
-            ),
+            Access::Write(key, message) => send(key, message),
         }
     }
 

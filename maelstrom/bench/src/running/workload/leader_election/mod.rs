@@ -16,8 +16,8 @@ use super::{
 };
 use crate::check::Analysis;
 use crate::edn::Value;
-use crate::generator::{EachNode, Invocation, Stagger};
-use crate::history::History;
+use crate::generator::{Access, EachNode, Invocation, Stagger};
+use crate::history::{History, Operation};
 use generator::EveryNode;
 
 pub use check::{LeaderElectionAnalysis, Tenure};
@@ -63,6 +63,15 @@ impl Workload for LeaderElection {
 
     fn operation(&self, node: &str, request: &Json) -> Option<Invocation> {
         (request["type"] == "leader").then(|| ask(node))
+    }
+
+    fn probe(&self, _: Access, node: &str, _: &Settings) -> Vec<Invocation> {
+        vec![ask(node)]
+    }
+
+    /// Only a node that names itself shows that there is a leader.
+    fn shows_progress(&self, completion: &Operation) -> bool {
+        completion.value.get("leader") == completion.value.get("node")
     }
 
     fn phases(&self, settings: &Settings) -> Phases {

@@ -15,7 +15,7 @@ use serde_json::{Value as Json, json};
 use super::{Client, Fields, Malformed, Phases, RequestSpec, Rules, Settings, Step, Workload};
 use crate::check::{Analysis, linearizable};
 use crate::edn::Value;
-use crate::generator::{Generator, Invocation, Next, Stagger, Threads, Turn};
+use crate::generator::{Access, Generator, Invocation, Next, Stagger, Threads, Turn};
 use crate::history::History;
 use crate::seed::ChaCha8Rng;
 
@@ -68,6 +68,13 @@ impl Workload for LinKv {
             _ => return None,
         };
         Some(Invocation::new(f, keyed(field("key")?, value)))
+    }
+
+    fn probe(&self, access: Access, _: &str, _: &Settings) -> Vec<Invocation> {
+        vec![match access {
+            Access::Read(key) => read(key),
+            Access::Write(key, value) => Invocation::new("write", keyed(key.into(), value.into())),
+        }]
     }
 
     fn phases(&self, settings: &Settings) -> Phases {

@@ -148,6 +148,18 @@ impl Traffic {
         id
     }
 
+    /// Lets the final phase ask about an order that the adversary or a person sent.
+    fn note_foreign_order(&mut self, order: &Value) {
+        let Some(id) = order.get("order").and_then(Value::as_str) else {
+            return;
+        };
+        // The workload's own orders are among the last.
+        let mut orders = self.orders.borrow_mut();
+        if !orders.iter().rev().any(|known| known == id) {
+            orders.push(id.to_owned());
+        }
+    }
+
     /// A payment of an order that was sent, or of one that is yet to be sent.
     fn pay(&mut self, rng: &mut ChaCha8Rng) -> Invocation {
         let early = rng.random_ratio(1, PAYMENTS_PER_EARLY_ONE) || self.unpaid.is_empty();
@@ -201,6 +213,9 @@ impl Generator for Traffic {
     }
 
     fn observe(&mut self, operation: &Operation) {
+        if operation.kind == Kind::Invoke && operation.f == "order" {
+            self.note_foreign_order(&operation.value);
+        }
         if operation.kind == Kind::Invoke || !matches!(&*operation.f, "order" | "pay" | "restock") {
             return;
         }

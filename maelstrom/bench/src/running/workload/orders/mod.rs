@@ -7,6 +7,7 @@
 mod check;
 mod finale;
 mod generator;
+mod probe;
 
 use std::time::Duration;
 
@@ -19,7 +20,7 @@ use super::{
 };
 use crate::check::Analysis;
 use crate::edn::Value;
-use crate::generator::{Invocation, Stagger};
+use crate::generator::{Access, Invocation, Stagger};
 use crate::history::History;
 use crate::limits::{PRODUCTS, STEPS};
 use finale::Finale;
@@ -83,6 +84,10 @@ impl Workload for Orders {
         let fields = fields.map(|(name, value)| (name.as_str(), Value::from_json(value)));
         let fields = fields.chain([("node", node.into())]);
         Some(Invocation::new((*f).to_owned(), Value::map(fields)))
+    }
+
+    fn probe(&self, access: Access, node: &str, settings: &Settings) -> Vec<Invocation> {
+        probe::operations(access, node, settings)
     }
 
     fn phases(&self, settings: &Settings) -> Phases {

@@ -78,6 +78,10 @@ impl Workload for TxnListAppend {
         transaction(request)
     }
 
+    fn probe(&self, access: Access, _: &str, _: &Settings) -> Vec<Invocation> {
+        vec![Txn::ListAppend.probe(access)]
+    }
+
     fn phases(&self, settings: &Settings) -> Phases {
         Txn::ListAppend.phases(settings)
     }
@@ -126,6 +130,10 @@ impl Workload for TxnRwRegister {
 
     fn operation(&self, _: &str, request: &Json) -> Option<Invocation> {
         transaction(request)
+    }
+
+    fn probe(&self, access: Access, _: &str, _: &Settings) -> Vec<Invocation> {
+        vec![Txn::RwRegister.probe(access)]
     }
 
     fn phases(&self, settings: &Settings) -> Phases {
@@ -189,21 +197,33 @@ impl Txn {
         }
     }
 
+    fn invocation(self, accesses: impl IntoIterator<Item = Access>) -> Invocation {
+        let micro_ops = accesses.into_iter().map(|access| {
+            let (f, key, value) = match access {
+                Access::Read(key) => ("r", key, Value::Nil),
+                Access::Write(key, value) => (self.write(), key, value.into()),
+            };
+            Value::Vector([Value::keyword(f), key.into(), value].into())
+        });
+        Invocation::new("txn", Value::Vector(micro_ops.collect()))
+    }
+
+    /// Returns a transaction on one key. A write reads the key first, which tells the checker what it replaced.
+    fn probe(self, access: Access) -> Invocation {
+        match access {
+            Access::Read(_) => self.invocation([access]),
+            Access::Write(key, _) => self.invocation([Access::Read(key), access]),
+        }
+    }
+
     /// Transactions of random length over a pool of keys.
     fn phases(self, settings: &Settings) -> Phases {
         let options = &settings.options;
         let mut keys = KeyPool::new(options.get("key-count"), options.get("max-writes-per-key"));
-        let (write, length_max) = (self.write(), options.get("max-txn-length"));
+        let length_max = options.get("max-txn-length");
         let stream = move |rng: &mut ChaCha8Rng| {
             let length = rng.random_range(1..=length_max);
-            let micro_ops = (0..length).map(|_| {
-                let (f, key, value) = match keys.draw(rng) {
-                    Access::Read(key) => ("r", key, Value::Nil),
-                    Access::Write(key, value) => (write, key, value.into()),
-                };
-                Value::Vector([Value::keyword(f), key.into(), value].into())
-            });
-            Invocation::new("txn", Value::Vector(micro_ops.collect()))
+            self.invocation((0..length).map(|_| keys.draw(rng)))
         };
         Phases::main(Stagger::new(settings.rate, AnyThread(stream)))
     }

@@ -8,7 +8,7 @@ use super::calls::{Call, Calls};
 use super::{Client, Phases, RequestSpec, Rules, Settings, Workload};
 use crate::check::Analysis;
 use crate::edn::Value;
-use crate::generator::{AnyThread, Invocation, Stagger};
+use crate::generator::{Access, AnyThread, Invocation, Stagger};
 use crate::history::History;
 use crate::seed::ChaCha8Rng;
 
@@ -43,6 +43,10 @@ impl Workload for UniqueIds {
 
     fn operation(&self, _: &str, request: &Json) -> Option<Invocation> {
         CALLS.operation(request)
+    }
+
+    fn probe(&self, _: Access, _: &str, _: &Settings) -> Vec<Invocation> {
+        vec![Invocation::new("generate", Value::Nil)]
     }
 
     fn phases(&self, settings: &Settings) -> Phases {

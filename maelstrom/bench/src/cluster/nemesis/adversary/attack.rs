@@ -1,0 +1,355 @@
+//! The adversary at work: a state machine that sees messages and acknowledgements, and plays one round after another.
+
+mod clients;
+mod network;
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use rand::RngExt;
+
+use super::round::{Crash, Cut, Ending, Round, Style};
+use super::traffic::{Sign, Traffic};
+use super::{Adversary, Move, MoveId, Moves};
+use crate::edn::Value;
+use crate::nemesis::{FaultContext, FaultRecord, Loss, crash};
+use crate::net::{Body, FaultId};
+use crate::seed::{ChaCha8Rng, Seed};
+
+/// The failover time until one has been measured, and in a cluster that needs no failover.
+const FAILOVER_ASSUMED: Duration = Duration::from_millis(700);
+
+/// The shortest failover time. With less, the rounds of a fast cluster would consist of requests alone.
+const FAILOVER_MIN: Duration = Duration::from_millis(100);
+
+/// How long the first acknowledgement and the first failover may take. Election timeouts of 2 to 4 s are common, and a
+/// split vote doubles them.
+const FIRST_WAIT: Duration = Duration::from_secs(10);
+
+/// How many failover times any later round waits for the event that ends it.
+const ROUND_MAX: f64 = 3.0;
+
+/// A request that the runner is to send.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Request {
+    pub node: usize,
+    /// Keys count from 0.
+    pub key: u64,
+    /// Whether it writes a new value, or else reads.
+    pub is_write: bool,
+    /// Whether the node is isolated, so that no answer is expected.
+    pub is_isolated: bool,
+    pub cause: MoveId,
+}
+
+/// Something to do at a later time.
+#[derive(Clone, Copy, Debug)]
+enum Step {
+    Open,
+    /// The stall of this round is over.
+    EndStall(u64),
+    /// This round has waited for its event in vain.
+    GiveUp(u64),
+    /// This round is over.
+    EndRound(u64),
+    /// Write and read on the connected side, if this is still the latest series of polls.
+    Poll(u64),
+    Send(Request),
+    TookOver(usize),
+    Acknowledged(Request),
+    Crash(usize),
+}
+
+/// One attack, from the start of the adversary to its end.
+pub(crate) struct Attack {
+    seed: Seed,
+    /// Decides targets and times. A shrunk run may use another one than that of the rounds.
+    dice_seed: Seed,
+    dice: ChaCha8Rng,
+    style: Style,
+    pub moves: Moves,
+    traffic: Traffic,
+    steps: BTreeMap<(Duration, u64), Step>,
+    step_count: u64,
+    now: Duration,
+    /// The time that a failover takes, once it is known. It scales everything, so slow and fast clusters fare alike.
+    failover: Option<Duration>,
+    round: Round,
+    round_began: Duration,
+    /// Whether the round still waits for its ending.
+    is_waiting: bool,
+    is_stalled: bool,
+    /// The number of messages that connected nodes have sent in this round.
+    sent_count: u64,
+    /// The victim first.
+    isolated: Vec<usize>,
+    /// The connected node that broadcast last in this round.
+    in_charge: Option<usize>,
+    /// The node that took over last in this round.
+    took_over: Option<usize>,
+    partition: Option<FaultId>,
+    loss: Option<Loss>,
+    polls: clients::Polls,
+    records: Vec<FaultRecord>,
+    requests: Vec<Request>,
+}
+
+impl Attack {
+    pub fn new(
+        adversary: Adversary,
+        [seed, dice_seed]: [Seed; 2],
+        moves: Moves,
+        now: Duration,
+    ) -> Attack {
+        let mut attack = Attack {
+            seed,
+            dice_seed,
+            dice: dice_seed.stream("adversary dice"),
+            style: Style::sample(seed, adversary.kills),
+            moves,
+            traffic: Traffic::default(),
+            steps: BTreeMap::new(),
+            step_count: 0,
+            now,
+            failover: None,
+            round: Round::opening(),
+            round_began: now,
+            is_waiting: true,
+            is_stalled: false,
+            sent_count: 0,
+            isolated: Vec::new(),
+            in_charge: None,
+            took_over: None,
+            partition: None,
+            loss: None,
+            polls: clients::Polls::default(),
+            records: Vec::new(),
+            requests: Vec::new(),
+        };
+        attack.after(Duration::ZERO, Step::Open);
+        attack
+    }
+
+    /// Sees a message from one node to another.
+    pub fn sent(&mut self, now: Duration, from: usize, to: usize, body: &Body) {
+        self.now = now;
+        let sign = self.traffic.sent(now, from, to, body);
+        if self.isolated.contains(&from) {
+            return;
+        }
+        self.sent_count += 1;
+        if self.round.crash == Some(Crash::Sender(self.sent_count)) && self.makes(Move::Kill) {
+            self.after(Duration::ZERO, Step::Crash(from));
+        }
+        if sign == Sign::Nothing {
+            return;
+        }
+        if self.in_charge.replace(from).is_none() && self.round.number == 0 {
+            self.start_polling();
+        }
+        // A leader's answers to late messages can look like an election.
+        if sign == Sign::Takeover && self.took_over.replace(from) != Some(from) {
+            self.after(Duration::ZERO, Step::TookOver(from));
+        }
+    }
+
+    /// Sees that one of its writes was acknowledged.
+    pub fn acknowledged(&mut self, now: Duration, request: Request) {
+        self.now = now;
+        self.after(Duration::ZERO, Step::Acknowledged(request));
+    }
+
+    /// Returns when it acts next. It has played all its rounds if there is no such time.
+    pub fn next_at(&self) -> Option<Duration> {
+        self.steps.first_key_value().map(|((at, _), _)| *at)
+    }
+
+    /// Takes the step that is due first, and returns its records. Its requests follow from
+    /// [`take_requests`](Attack::take_requests).
+    pub fn act(&mut self, now: Duration, cx: &mut FaultContext<'_>) -> Vec<FaultRecord> {
+        self.now = now;
+        let round = self.round.number;
+        match self.steps.pop_first().map(|(_, step)| step) {
+            Some(Step::Open) => self.open(),
+            Some(Step::EndStall(number)) if number == round => self.end_stall(cx),
+            Some(Step::GiveUp(number)) if number == round && self.is_waiting => self.give_up(cx),
+            Some(Step::EndRound(number)) if number == round => self.next_round(cx),
+            Some(Step::Poll(series)) => self.poll(series, cx),
+            Some(Step::Send(request)) => self.requests.push(request),
+            Some(Step::TookOver(node)) => self.on_takeover(node, cx),
+            Some(Step::Acknowledged(request)) => self.on_acknowledgement(request, cx),
+            Some(Step::Crash(node)) => self.crash(&[node], "right after it sent a message", cx),
+            _ => {}
+        }
+        std::mem::take(&mut self.records)
+    }
+
+    pub fn take_requests(&mut self) -> Vec<Request> {
+        std::mem::take(&mut self.requests)
+    }
+
+    /// Ends its faults, and makes no more moves.
+    pub fn end(&mut self, cx: &mut FaultContext<'_>) -> Vec<FaultRecord> {
+        self.heal(cx);
+        self.set_loss(false, cx);
+        self.steps.clear();
+        std::mem::take(&mut self.records)
+    }
+
+    fn open(&mut self) {
+        self.makes(Move::Round);
+        self.poll_soon_at_the_latest();
+        self.after(FIRST_WAIT, Step::GiveUp(0));
+    }
+
+    fn next_round(&mut self, cx: &mut FaultContext<'_>) {
+        self.crash_at_end(cx);
+        self.traffic.stop_learning();
+        let Some(number) = self.moves.round_after(self.round.number) else {
+            self.records = self.end(cx);
+            return;
+        };
+        self.round = Round::sample(self.seed, self.style, number);
+        self.dice = self.dice_seed.stream(&format!("adversary dice {number}"));
+        self.makes(Move::Round);
+        self.polls.stop();
+        self.sent_count = 0;
+        self.is_waiting = true;
+        self.took_over = None;
+        self.choose_victims(cx);
+        self.send_burst(cx);
+        match self.round.stall.filter(|_| self.makes(Move::Stall)) {
+            Some(length) => self.stall(self.scaled(length), cx),
+            None => {
+                self.round.stall = None;
+                self.play(cx);
+            }
+        }
+    }
+
+    /// Makes the round's cut, and waits for its ending.
+    fn play(&mut self, cx: &mut FaultContext<'_>) {
+        self.round_began = self.now;
+        self.cut(cx);
+        let has_loss = self.round.has_loss && self.makes(Move::Loss);
+        self.set_loss(has_loss, cx);
+        if self.round.has_late_messages_at_start && self.makes(Move::LateAtStart) {
+            self.deliver_recent_messages(cx);
+        }
+        let limit = match (self.round.ending, self.failover) {
+            (Ending::Time(length), _) => self.scaled(length),
+            (Ending::Acknowledgement, None) => FIRST_WAIT,
+            _ => self.scaled(ROUND_MAX),
+        };
+        self.after(limit, Step::GiveUp(self.round.number));
+        if self.round.ending == Ending::Takeover {
+            return;
+        }
+        if self.makes(Move::EarlyWrites) {
+            self.start_polling();
+        } else {
+            self.poll_soon_at_the_latest();
+        }
+    }
+
+    fn give_up(&mut self, cx: &mut FaultContext<'_>) {
+        // A cluster that did not fail over in all that time never will, so no later round waits as long.
+        if self.round.number > 0 && self.round.ending == Ending::Acknowledgement {
+            self.failover.get_or_insert(FAILOVER_ASSUMED);
+        }
+        self.next_round(cx);
+    }
+
+    fn on_takeover(&mut self, node: usize, cx: &mut FaultContext<'_>) {
+        self.tell("takeover", format!("{} took over.", cx.nodes[node]));
+        if self.round.has_late_messages_at_takeover && self.makes(Move::LateAtTakeover) {
+            self.deliver_messages_of(node, cx);
+        }
+        if self.is_stalled {
+            return;
+        }
+        self.time_failover();
+        if self.round.ending == Ending::Takeover {
+            self.end_round();
+        } else if self.is_waiting {
+            self.start_polling();
+        }
+    }
+
+    /// Takes the time since the cut for that of a failover, if this is the first one.
+    fn time_failover(&mut self) {
+        if matches!(self.round.cut, Cut::Victim { .. }) && self.round.stall.is_none() {
+            let took = self.now - self.round_began;
+            self.failover.get_or_insert(took.max(FAILOVER_MIN));
+        }
+    }
+
+    /// Ends the round, whose event has happened, at once or a moment later.
+    fn end_round(&mut self) {
+        if !std::mem::take(&mut self.is_waiting) {
+            return;
+        }
+        self.polls.stop();
+        let linger = self.round.linger.filter(|_| self.makes(Move::Linger));
+        let wait = self.scaled(linger.unwrap_or(0.0));
+        self.after(wait, Step::EndRound(self.round.number));
+    }
+
+    fn crash_at_end(&mut self, cx: &mut FaultContext<'_>) {
+        let nodes = match self.round.crash {
+            Some(Crash::All) => (0..cx.nodes.len()).collect(),
+            Some(Crash::Victim) => Vec::from_iter(self.isolated.first().copied()),
+            Some(Crash::Sender(_)) | None => Vec::new(),
+        };
+        if !nodes.is_empty() && self.makes(Move::Kill) {
+            self.crash(&nodes, "at the end of the round", cx);
+        }
+    }
+
+    fn crash(&mut self, nodes: &[usize], when: &str, cx: &mut FaultContext<'_>) {
+        let text = format!("Killed and restarted {} {when}.", names(nodes, cx));
+        self.tell("crash", text);
+        for &node in nodes {
+            self.records.extend(crash(node, cx));
+        }
+    }
+
+    /// Returns whether this move of the current round is made. A shrunk run leaves some out.
+    fn makes(&mut self, kind: Move) -> bool {
+        self.moves.make(self.id(kind), self.now)
+    }
+
+    fn id(&self, kind: Move) -> MoveId {
+        MoveId::new(self.round.number, kind)
+    }
+
+    fn after(&mut self, wait: Duration, step: Step) {
+        self.steps.insert((self.now + wait, self.step_count), step);
+        self.step_count += 1;
+    }
+
+    /// Returns a multiple of the failover time.
+    fn scaled(&self, factor: f64) -> Duration {
+        self.failover.unwrap_or(FAILOVER_ASSUMED).mul_f64(factor)
+    }
+
+    /// Returns a random multiple of the failover time.
+    fn scaled_between(&mut self, low: f64, high: f64) -> Duration {
+        let factor = self.dice.random_range(low..high);
+        self.scaled(factor)
+    }
+
+    /// Describes a move or an observation in the history.
+    fn tell(&mut self, kind: &'static str, sentence: String) {
+        self.records.push(FaultRecord {
+            f: Adversary::NAME,
+            request: Value::keyword(kind),
+            result: sentence.into(),
+        });
+    }
+}
+
+/// Returns the names of nodes: `n0, n1 and n4`.
+fn names(nodes: &[usize], cx: &FaultContext<'_>) -> String {
+    crate::text::list(nodes.iter().map(|node| cx.nodes[*node].clone()))
+}

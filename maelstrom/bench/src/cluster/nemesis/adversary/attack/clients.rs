@@ -1,0 +1,163 @@
+//! The requests of an attack: bursts for the victim, polls of the connected side, and reads of what was acknowledged.
+
+use std::time::Duration;
+
+use rand::seq::IndexedRandom;
+
+use super::{Attack, FAILOVER_ASSUMED, Request, Step, names};
+use crate::nemesis::FaultContext;
+use crate::nemesis::adversary::Move;
+use crate::nemesis::adversary::round::{Burst, Ending, KEYS, SHARED_KEYS};
+use crate::text::counted;
+
+/// The time between two requests of a burst, so that a node handles each by itself.
+const BURST_GAP: Duration = Duration::from_millis(2);
+
+/// How many failover times the polls wait for a sign that a node is in charge. A cluster without a leader gives none.
+const POLL_DELAY_MAX: f64 = 2.0;
+
+/// What a request does to a key.
+#[derive(Clone, Copy)]
+enum Access {
+    Read(u64),
+    Write(u64),
+}
+
+/// The state of the polls. A **poll** is a write on the connected side, with up to two reads.
+#[derive(Default)]
+pub(super) struct Polls {
+    /// The number of the current series. Steps of earlier ones are ignored.
+    series: u64,
+    /// The number of polls since the last [`stop`](Polls::stop).
+    count: u64,
+    last_acknowledged_key: Option<u64>,
+}
+
+impl Polls {
+    pub fn stop(&mut self) {
+        self.series += 1;
+        self.count = 0;
+    }
+}
+
+impl Attack {
+    /// Polls from a moment after now until the round has its ending.
+    pub(super) fn start_polling(&mut self) {
+        self.polls.series += 1;
+        let wait = self.scaled_between(0.05, 0.3);
+        self.after(wait, Step::Poll(self.polls.series));
+    }
+
+    /// Polls after a longer while, unless [`start_polling`](Attack::start_polling) is called first.
+    pub(super) fn poll_soon_at_the_latest(&mut self) {
+        self.after(self.scaled(POLL_DELAY_MAX), Step::Poll(self.polls.series));
+    }
+
+    pub(super) fn poll(&mut self, series: u64, cx: &FaultContext<'_>) {
+        if series != self.polls.series {
+            return;
+        }
+        self.polls.count += 1;
+        let node = *self
+            .connected(cx)
+            .choose(&mut self.dice)
+            .expect("only a minority is isolated");
+        let audited = self.polls.last_acknowledged_key;
+        if let Some(key) = audited {
+            self.send(Duration::ZERO, Move::Audit, node, Access::Read(key));
+            let other = Access::Read(self.round.read_key);
+            self.send(Duration::ZERO, Move::Read, node, other);
+        }
+        // The audited key must keep its value until a read has shown whether that was lost.
+        let key = audited.map_or(0, |key| (key + 1) % SHARED_KEYS);
+        self.send(Duration::ZERO, Move::Round, node, Access::Write(key));
+        let wait = self.scaled_between(0.15, 0.45);
+        self.after(wait, Step::Poll(series));
+    }
+
+    pub(super) fn send_burst(&mut self, cx: &FaultContext<'_>) {
+        let Burst {
+            are_writes,
+            count,
+            key,
+        } = self.round.burst;
+        let Some(&victim) = self.isolated.first() else {
+            return;
+        };
+        let access = if are_writes {
+            Access::Write(key)
+        } else {
+            Access::Read(key)
+        };
+        let mut sent = 0;
+        for position in 0..count {
+            let wait = BURST_GAP * sent;
+            sent += u32::from(self.send(wait, Move::Burst(position), victim, access));
+        }
+        if sent > 0 {
+            let requests = counted(sent as usize, if are_writes { "write" } else { "read" });
+            let text = format!("Sent {requests} to the isolated {}.", cx.nodes[victim]);
+            self.tell("burst", text);
+        }
+    }
+
+    pub(super) fn on_acknowledgement(&mut self, request: Request, cx: &FaultContext<'_>) {
+        let key = request.key;
+        let is_first = self.polls.last_acknowledged_key.replace(key).is_none();
+        if self.round.number == 0 {
+            if is_first {
+                self.end_opening(request.node);
+            }
+            return;
+        }
+        // The writes of a burst would end every round at once in a cluster that stays available.
+        if !request.cause.is(Move::Round) {
+            return;
+        }
+        let isolated = self.isolated.clone();
+        let mut text = format!("{} acknowledged a write.", cx.nodes[request.node]);
+        if !isolated.is_empty() && self.makes(Move::ReadBack) {
+            for &node in &isolated {
+                self.send(Duration::ZERO, Move::ReadBack, node, Access::Read(key));
+            }
+            text += &format!(" Read it back on the isolated {}.", names(&isolated, cx));
+        }
+        self.tell("acknowledgement", text);
+        if self.round.ending == Ending::Acknowledgement && self.is_waiting && !self.is_stalled {
+            if self.polls.count > 1 {
+                self.time_failover();
+            }
+            self.end_round();
+        }
+    }
+
+    /// Writes the other keys, because a read of a missing key proves little. Meanwhile it learns the routine.
+    fn end_opening(&mut self, node: usize) {
+        self.polls.stop();
+        self.is_waiting = false;
+        self.traffic.start_learning();
+        for key in 1..KEYS {
+            self.send(Duration::ZERO, Move::Burst(key), node, Access::Write(key));
+        }
+        // An election took at most this long, and heartbeats are more frequent than elections.
+        let wait = (self.now - self.round_began).max(FAILOVER_ASSUMED / 2);
+        self.after(wait, Step::EndRound(0));
+    }
+
+    /// Sends a request after a while, and returns true, unless its move is left out.
+    fn send(&mut self, wait: Duration, kind: Move, node: usize, access: Access) -> bool {
+        let is_made = self.makes(kind);
+        if is_made {
+            let (Access::Read(key) | Access::Write(key)) = access;
+            let request = Request {
+                node,
+                key,
+                is_write: matches!(access, Access::Write(_)),
+                is_isolated: self.isolated.contains(&node),
+                cause: self.id(kind),
+            };
+            self.after(wait, Step::Send(request));
+        }
+        is_made
+    }
+}

@@ -1,0 +1,212 @@
+//! What an attack does to the network: cuts, stalls, loss and late messages.
+
+use std::time::Duration;
+
+use rand::RngExt;
+use rand::seq::SliceRandom;
+
+use super::{Attack, Step, names};
+use crate::edn::Value;
+use crate::nemesis::adversary::round::Cut;
+use crate::nemesis::partition::{Blocked, healed, isolate, split};
+use crate::nemesis::{Fault, FaultContext, FaultRecord, Loss};
+use crate::net::{DroppedMessage, EndpointId};
+use crate::text::counted;
+
+/// The share of the messages on healthy links that a round with loss drops.
+const LOSS: f64 = 0.2;
+
+/// The share of the chosen messages that are delivered late. All of them would mostly restore their order.
+const LATE_SHARE: f64 = 0.25;
+
+/// How many dropped messages count as recent: those of about the last two rounds of a Raft with three nodes.
+const RECENT_MESSAGES: usize = 60;
+
+/// How many of its own old messages a node that takes over may meet again.
+const OWN_MESSAGES: usize = 200;
+
+/// The longest time until a late message arrives, in failover times.
+const LATE_SPREAD: f64 = 0.02;
+
+impl Attack {
+    pub(super) fn connected(&self, cx: &FaultContext<'_>) -> Vec<usize> {
+        (0..cx.nodes.len())
+            .filter(|node| !self.isolated.contains(node))
+            .collect()
+    }
+
+    /// Decides which nodes the round isolates, and says so.
+    pub(super) fn choose_victims(&mut self, cx: &FaultContext<'_>) {
+        let mut connected = self.connected(cx);
+        let earlier = std::mem::take(&mut self.isolated);
+        let in_charge = self.in_charge.take();
+        let Cut::Victim { company } = self.round.cut else {
+            return;
+        };
+        if cx.nodes.len() < 2 {
+            return;
+        }
+        connected.shuffle(&mut self.dice);
+        let busiest = || {
+            let nodes = connected.iter().copied();
+            nodes.max_by_key(|node| self.traffic.activity(*node))
+        };
+        let victim = in_charge
+            .or_else(busiest)
+            .expect("only a minority is isolated");
+        let minority = (cx.nodes.len() - 1) / 2;
+        let others = connected.into_iter().filter(|node| *node != victim);
+        let others: Vec<usize> = others.take((company * minority as f64) as usize).collect();
+
+        let mut text = format!("Isolated {}", cx.nodes[victim]);
+        if in_charge.is_some() {
+            text += ", which was in charge";
+        }
+        if !others.is_empty() {
+            text += &format!(", together with {}", names(&others, cx));
+        }
+        if !earlier.is_empty() {
+            text += &format!(", and reconnected {}", names(&earlier, cx));
+        }
+        self.tell("isolate", text + ".");
+        self.isolated = [victim].into_iter().chain(others).collect();
+    }
+
+    /// Replaces the partition in force with that of the round.
+    pub(super) fn cut(&mut self, cx: &mut FaultContext<'_>) {
+        let blocked = match self.round.cut {
+            Cut::Victim { .. } => {
+                let order = [self.isolated.clone(), self.connected(cx)].concat();
+                split(&order, self.isolated.len())
+            }
+            Cut::RandomLinks => self.random_links(cx),
+            Cut::Heal => Blocked::new(),
+        };
+        if blocked.values().any(|senders| !senders.is_empty()) {
+            self.partition(&blocked, cx);
+        } else if self.partition.is_some() {
+            self.tell("heal", "Healed the network.".to_owned());
+            self.heal(cx);
+        }
+    }
+
+    fn random_links(&mut self, cx: &FaultContext<'_>) -> Blocked {
+        let (mut blocked, mut links) = (Blocked::new(), 0);
+        for a in 0..cx.nodes.len() {
+            for b in (0..a).filter(|_| self.dice.random()) {
+                blocked.entry(a).or_default().insert(b);
+                blocked.entry(b).or_default().insert(a);
+                links += 1;
+            }
+        }
+        if links > 0 {
+            let links = counted(links, "link");
+            self.tell("cut", format!("Cut {links} at random, and no other."));
+        }
+        blocked
+    }
+
+    /// Cuts all links for a while.
+    pub(super) fn stall(&mut self, length: Duration, cx: &mut FaultContext<'_>) {
+        let nodes = 0..cx.nodes.len();
+        let others = |node| nodes.clone().filter(|other| *other != node).collect();
+        let blocked: Blocked = nodes.clone().map(|node| (node, others(node))).collect();
+        if nodes.len() > 1 {
+            let text = format!("Held back all messages for {} ms.", length.as_millis());
+            self.tell("stall", text);
+            self.partition(&blocked, cx);
+        }
+        (self.is_stalled, self.round_began) = (true, self.now);
+        self.after(length, Step::EndStall(self.round.number));
+    }
+
+    /// Delivers what the connected nodes sent each other during the stall, in its order.
+    pub(super) fn end_stall(&mut self, cx: &mut FaultContext<'_>) {
+        self.is_stalled = false;
+        let mut faults = cx.faults.borrow_mut();
+        let [began, now] = [self.round_began, self.now].map(|at| faults.network_time(at));
+        let is_connected = |end: EndpointId| !self.isolated.contains(&end.index());
+        faults.dropped().deliver_late(|dropped| {
+            let ends = [dropped.message.src, dropped.message.dest];
+            (dropped.at >= began && ends.into_iter().all(is_connected)).then_some(now)
+        });
+        drop(faults);
+        self.play(cx);
+    }
+
+    fn partition(&mut self, blocked: &Blocked, cx: &mut FaultContext<'_>) {
+        self.heal(cx);
+        let (id, result) = isolate(blocked, cx);
+        self.partition = Some(id);
+        self.records.push(FaultRecord {
+            f: "start-partition",
+            request: Value::keyword("by-adversary"),
+            result,
+        });
+    }
+
+    pub(super) fn heal(&mut self, cx: &mut FaultContext<'_>) {
+        if let Some(id) = self.partition.take() {
+            cx.faults.borrow_mut().remove(id);
+            self.records.push(healed());
+        }
+    }
+
+    pub(super) fn set_loss(&mut self, is_on: bool, cx: &mut FaultContext<'_>) {
+        if is_on && self.loss.is_none() {
+            let text = format!("Began to drop {:.0} % of all messages.", 100.0 * LOSS);
+            self.tell("loss", text);
+            let record = self.loss.insert(Loss::of(LOSS)).start(cx);
+            self.records.push(record);
+        } else if let Some(mut loss) = self.loss.take_if(|_| !is_on) {
+            self.tell("loss", "Stopped dropping messages at random.".to_owned());
+            self.records.push(loss.stop(cx));
+        }
+    }
+
+    pub(super) fn deliver_recent_messages(&mut self, cx: &FaultContext<'_>) {
+        self.deliver_some(RECENT_MESSAGES, |_| true, "", cx);
+    }
+
+    /// Delivers old messages from and to a node that has just taken over. It may mistake them, or the answers to them,
+    /// for those of its new term.
+    pub(super) fn deliver_messages_of(&mut self, node: usize, cx: &FaultContext<'_>) {
+        let end = EndpointId::of_node(node);
+        let is_own = |it: &DroppedMessage| it.message.src == end || it.message.dest == end;
+        let whose = format!(" from and to {}", cx.nodes[node]);
+        self.deliver_some(OWN_MESSAGES, is_own, &whose, cx);
+    }
+
+    /// Delivers a share of the newest `count` messages that were dropped and are chosen.
+    fn deliver_some(
+        &mut self,
+        count: usize,
+        is_chosen: impl Fn(&DroppedMessage) -> bool,
+        whose: &str,
+        cx: &FaultContext<'_>,
+    ) {
+        let mut faults = cx.faults.borrow_mut();
+        let now = faults.network_time(self.now);
+        let newest = faults.dropped().iter().rev().filter(|it| is_chosen(it));
+        let Some(since) = newest.take(count).last().map(|it| it.at) else {
+            return;
+        };
+        let mut ages = Vec::new();
+        faults.dropped().deliver_late(|dropped| {
+            let is_late =
+                dropped.at >= since && is_chosen(dropped) && self.dice.random_bool(LATE_SHARE);
+            is_late.then(|| {
+                ages.push(now.saturating_sub(dropped.at));
+                now + self.scaled_between(0.0, LATE_SPREAD)
+            })
+        });
+        if let Some(oldest) = ages.first() {
+            let text = format!(
+                "Delivered {}{whose}, up to {:.1} s late.",
+                counted(ages.len(), "dropped message"),
+                oldest.as_secs_f64()
+            );
+            self.tell("late-messages", text);
+        }
+    }
+}

@@ -1,0 +1,114 @@
+//! The parts of an attack that a shrunk run can leave out.
+//!
+//! A move is named by its round and its kind, not by its time or its target. So it still means the same, such as "read
+//! the write back on the victim", when earlier moves are left out and another node wins the election.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use crate::decisions::Kept;
+
+/// The numbers that each round takes. They leave room for all kinds of move and the longest burst.
+const IDS_PER_ROUND: u64 = 32;
+
+/// A part of a round.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Move {
+    /// The round itself: its cut, and the writes until one is acknowledged.
+    Round,
+    /// Writing from the start of the round, instead of waiting until a node has taken over.
+    EarlyWrites,
+    /// Reading the key that was acknowledged last, along with each write.
+    Audit,
+    /// Reading another key, along with each write.
+    Read,
+    /// Reading each acknowledged write back on the isolated nodes.
+    ReadBack,
+    Stall,
+    Loss,
+    LateAtStart,
+    LateAtTakeover,
+    Linger,
+    Kill,
+    /// One request of the burst at the start of the round.
+    Burst(u64),
+}
+
+/// The number of a move.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct MoveId(pub u64);
+
+impl MoveId {
+    pub(crate) fn new(round: u64, kind: Move) -> MoveId {
+        let place = match kind {
+            Move::Round => 0,
+            Move::EarlyWrites => 1,
+            Move::Audit => 2,
+            Move::Read => 3,
+            Move::ReadBack => 4,
+            Move::Stall => 5,
+            Move::Loss => 6,
+            Move::LateAtStart => 7,
+            Move::LateAtTakeover => 8,
+            Move::Linger => 9,
+            Move::Kill => 10,
+            Move::Burst(position) => 11 + position,
+        };
+        debug_assert!(place < IDS_PER_ROUND);
+        MoveId(round * IDS_PER_ROUND + place)
+    }
+
+    /// Returns the number of its round. The opening is round 0.
+    pub(crate) fn round(self) -> u64 {
+        self.0 / IDS_PER_ROUND
+    }
+
+    /// Returns whether it is of this kind, in whichever round.
+    pub(crate) fn is(self, kind: Move) -> bool {
+        self.has_kind_of(MoveId::new(0, kind))
+    }
+
+    pub(crate) fn has_kind_of(self, other: MoveId) -> bool {
+        self.0 % IDS_PER_ROUND == other.0 % IDS_PER_ROUND
+    }
+}
+
+/// Which moves a run may make, and which it made.
+#[derive(Clone, Debug, Default)]
+pub struct Moves {
+    kept: Kept,
+    /// When each move was first made.
+    pub(crate) made: BTreeMap<MoveId, Duration>,
+    /// The move behind each request, by the index of its invocation in the history.
+    pub(crate) operations: BTreeMap<usize, MoveId>,
+}
+
+impl Moves {
+    pub(crate) fn new(kept: Kept) -> Moves {
+        Moves {
+            kept,
+            ..Moves::default()
+        }
+    }
+
+    /// Returns whether a move is kept, and if so notes that it is made.
+    pub(super) fn make(&mut self, id: MoveId, now: Duration) -> bool {
+        let is_kept = self.kept.contains(id.0);
+        if is_kept {
+            self.made.entry(id).or_insert(now);
+        }
+        is_kept
+    }
+
+    /// Returns the first round after `round` that is kept.
+    pub(super) fn round_after(&self, round: u64) -> Option<u64> {
+        match &self.kept {
+            Kept::All => Some(round + 1),
+            Kept::Only(ids) => ids
+                .iter()
+                .map(|id| MoveId(*id))
+                .find(|id| id.round() > round && id.is(Move::Round))
+                .map(MoveId::round),
+        }
+    }
+}

@@ -1,0 +1,185 @@
+//! What a round will do. That depends only on the seed and the round's number, never on how the run went.
+//!
+//! The probabilities were tuned on Rafts with one bug each. No single setting is best for all bugs: a heal between two
+//! cuts exposes some, and repairs the damage of others before it can be seen. So each seed also has its own [`Style`].
+
+use rand::RngExt;
+use rand::seq::IndexedRandom;
+
+use crate::seed::{ChaCha8Rng, Seed};
+
+/// The keys that are written on the connected side, in turn. With one key, later or pending writes would explain a lost
+/// write away.
+pub(super) const SHARED_KEYS: u64 = 2;
+
+/// The shared keys, and three that only victims are asked for.
+pub(super) const KEYS: u64 = SHARED_KEYS + 3;
+
+/// The most requests that a victim gets at once. They make its log longer than that of the connected side.
+const BURST_MAX: u64 = 12;
+
+/// How often the rounds of one run make their optional moves, as probabilities.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Style {
+    heal: f64,
+    stall: f64,
+    loss: f64,
+    late: f64,
+    kill: f64,
+}
+
+impl Style {
+    pub fn sample(seed: Seed, kills: bool) -> Style {
+        let mut rng = seed.stream("adversary style");
+        let mut one_of = |choices: &[f64]| *choices.choose(&mut rng).expect("there are choices");
+        Style {
+            heal: one_of(&[0.0, 0.0, 0.3]),
+            stall: one_of(&[0.0, 0.15, 0.5]),
+            loss: one_of(&[0.0, 0.0, 0.5]),
+            late: one_of(&[0.0, 0.5, 0.5]),
+            kill: one_of(&[0.15, 0.5]) * f64::from(kills),
+        }
+    }
+}
+
+/// Which links a round cuts.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) enum Cut {
+    /// Those between the victim's side and the rest. The victim takes this share of the rest of a minority along.
+    Victim { company: f64 },
+    /// Each with probability ½.
+    RandomLinks,
+    /// None.
+    Heal,
+}
+
+/// The requests that the victim gets when it is isolated.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Burst {
+    pub are_writes: bool,
+    pub count: u64,
+    pub key: u64,
+}
+
+/// What ends a round.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) enum Ending {
+    /// A write is acknowledged, so a leader has just committed and its followers may not know yet.
+    Acknowledgement,
+    /// A node takes over, and has had no time to replicate anything. No writes are sent meanwhile.
+    Takeover,
+    /// This many failover times pass.
+    Time(f64),
+}
+
+/// Whom a round kills and restarts.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) enum Crash {
+    /// The connected node that sends the message of this number in the round, right after it.
+    Sender(u64),
+    /// The victim, at the end of the round.
+    Victim,
+    /// All nodes, at the end of the round.
+    All,
+}
+
+/// The plan of one round. Times are multiples of the time that a failover takes.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Round {
+    pub number: u64,
+    pub cut: Cut,
+    pub burst: Burst,
+    pub ending: Ending,
+    /// How long all links are cut first. Their messages then arrive together, which makes rival candidates.
+    pub stall: Option<f64>,
+    /// How long the round goes on after the event that ends it.
+    pub linger: Option<f64>,
+    /// The key that is read beside the one acknowledged last.
+    pub read_key: u64,
+    pub has_loss: bool,
+    pub has_late_messages_at_start: bool,
+    pub has_late_messages_at_takeover: bool,
+    pub crash: Option<Crash>,
+}
+
+impl Round {
+    /// Returns round 0, which cuts nothing and waits until the cluster acknowledges a write.
+    pub fn opening() -> Round {
+        Round {
+            number: 0,
+            cut: Cut::Heal,
+            burst: Burst {
+                are_writes: true,
+                count: 0,
+                key: 0,
+            },
+            ending: Ending::Acknowledgement,
+            stall: None,
+            linger: None,
+            read_key: 0,
+            has_loss: false,
+            has_late_messages_at_start: false,
+            has_late_messages_at_takeover: false,
+            crash: None,
+        }
+    }
+
+    pub fn sample(seed: Seed, style: Style, number: u64) -> Round {
+        let rng = &mut seed.stream(&format!("adversary round {number}"));
+        let burst = Burst {
+            are_writes: rng.random_bool(0.65),
+            count: chance(rng, 0.7, |rng| rng.random_range(1..=BURST_MAX)).unwrap_or(0),
+            key: SHARED_KEYS + number % (KEYS - SHARED_KEYS),
+        };
+        let isolation = Round {
+            number,
+            cut: Cut::Victim {
+                company: rng.random(),
+            },
+            burst,
+            read_key: rng.random_range(0..KEYS),
+            ..Round::opening()
+        };
+        // The first failover is timed, so nothing else may disturb it.
+        if number == 1 {
+            return isolation;
+        }
+        let cut = if rng.random_bool(style.heal) {
+            Cut::Heal
+        } else if rng.random_bool(0.1) {
+            Cut::RandomLinks
+        } else {
+            isolation.cut
+        };
+        let ending = match rng.random_range(0..10) {
+            _ if cut != isolation.cut => Ending::Time(rng.random_range(0.0..2.0)),
+            0..5 => Ending::Acknowledgement,
+            5..9 => Ending::Takeover,
+            _ => Ending::Time(rng.random_range(0.0..2.0)),
+        };
+        Round {
+            cut,
+            ending,
+            stall: chance(rng, style.stall, |rng| rng.random_range(0.3..1.5)),
+            linger: chance(rng, 0.4, |rng| rng.random_range(0.0..0.6)),
+            has_loss: rng.random_bool(style.loss),
+            has_late_messages_at_start: rng.random_bool(style.late),
+            has_late_messages_at_takeover: rng.random_bool(0.8),
+            crash: chance(rng, style.kill, |rng| match rng.random_range(0..4) {
+                0 => Crash::Victim,
+                1 => Crash::All,
+                _ => Crash::Sender(rng.random_range(1..=8)),
+            }),
+            ..isolation
+        }
+    }
+}
+
+/// Returns a sampled value with this probability.
+fn chance<T>(
+    rng: &mut ChaCha8Rng,
+    probability: f64,
+    sample: impl FnOnce(&mut ChaCha8Rng) -> T,
+) -> Option<T> {
+    rng.random_bool(probability).then(|| sample(rng))
+}

@@ -1,0 +1,196 @@
+//! Infers from the messages between nodes which node is in charge, without knowing the protocol.
+//!
+//! A **broadcast** is two messages of the same shape that a node sends to different nodes at the same time. The shapes
+//! that are broadcast while the cluster works are **routine**: heartbeats and replication. A node **takes over** when
+//! it makes a routine broadcast after an unusual one, such as a request for votes.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::time::Duration;
+
+use serde_json::value::RawValue;
+
+use crate::net::Body;
+
+/// The longest time between two messages of one broadcast. In real time, a node that starts a thread for each peer
+/// needs about this long. Much more would also join the retries to different peers.
+const BROADCAST_SPAN: Duration = Duration::from_millis(2);
+
+/// The number of recent messages among which the busiest sender is chosen.
+const RECENT_SENDERS: usize = 6;
+
+/// The levels of nested objects that a shape includes. Two see through an envelope. More would reach into the
+/// replicated data.
+const SHAPE_DEPTH: usize = 2;
+
+/// The field names and the `type` of a message.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+struct Shape(BTreeSet<String>);
+
+impl Shape {
+    fn of(body: &str) -> Shape {
+        let mut shape = Shape::default();
+        shape.add(body, "", SHAPE_DEPTH);
+        shape
+    }
+
+    fn add(&mut self, object: &str, path: &str, depth: usize) {
+        let fields: BTreeMap<&str, &RawValue> = serde_json::from_str(object).unwrap_or_default();
+        for (name, value) in fields {
+            let (path, value) = (format!("{path}.{name}"), value.get());
+            if name.eq_ignore_ascii_case("type") {
+                self.0.insert(format!("{path}={value}"));
+            } else if depth > 1 && value.starts_with('{') {
+                self.add(value, &path, depth - 1);
+            }
+            self.0.insert(path);
+        }
+    }
+
+    /// Returns whether two messages are of one kind. Many encoders leave out empty fields.
+    fn resembles(&self, other: &Shape) -> bool {
+        self.0.is_subset(&other.0) || other.0.is_subset(&self.0)
+    }
+}
+
+/// The last message of a node that was not a reply.
+#[derive(Clone)]
+struct Sent {
+    at: Duration,
+    to: usize,
+    body: Body,
+}
+
+/// What a message shows about its sender.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Sign {
+    Nothing,
+    Broadcast,
+    Takeover,
+}
+
+/// What the adversary has seen of the messages between nodes.
+#[derive(Default)]
+pub(super) struct Traffic {
+    last_sent: BTreeMap<usize, Sent>,
+    recent_senders: VecDeque<usize>,
+    last_broadcast: Option<Shape>,
+    routine: BTreeSet<Shape>,
+    is_learning: bool,
+    /// The nodes whose last broadcast was unusual.
+    candidates: BTreeSet<usize>,
+}
+
+impl Traffic {
+    /// Sees a message from one node to another.
+    pub fn sent(&mut self, at: Duration, from: usize, to: usize, body: &Body) -> Sign {
+        self.recent_senders.push_back(from);
+        if self.recent_senders.len() > RECENT_SENDERS {
+            self.recent_senders.pop_front();
+        }
+        let Some(shape) = self.broadcast_shape(at, from, to, body) else {
+            return Sign::Nothing;
+        };
+        if self.is_learning {
+            self.routine.insert(shape.clone());
+        }
+        let is_routine = self.routine.iter().any(|known| known.resembles(&shape));
+        self.last_broadcast = Some(shape);
+        if !is_routine {
+            self.candidates.insert(from);
+        } else if self.candidates.remove(&from) {
+            return Sign::Takeover;
+        }
+        Sign::Broadcast
+    }
+
+    /// Returns the shape of a message if it continues a broadcast.
+    fn broadcast_shape(
+        &mut self,
+        at: Duration,
+        from: usize,
+        to: usize,
+        body: &Body,
+    ) -> Option<Shape> {
+        if body.contains("\"in_reply_to\"") {
+            return None;
+        }
+        let body = body.clone();
+        let before = self.last_sent.insert(from, Sent { at, to, body })?;
+        if before.to == to || at - before.at > BROADCAST_SPAN {
+            return None;
+        }
+        let shape = Shape::of(&self.last_sent[&from].body);
+        Shape::of(&before.body).resembles(&shape).then_some(shape)
+    }
+
+    /// Takes the last broadcast and those that follow for routine, because the cluster has just acknowledged a write.
+    pub fn start_learning(&mut self) {
+        self.is_learning = true;
+        self.routine.extend(self.last_broadcast.clone());
+        self.candidates.clear();
+    }
+
+    pub fn stop_learning(&mut self) {
+        self.is_learning = false;
+    }
+
+    /// Returns how many of the last few messages a node sent.
+    pub fn activity(&self, node: usize) -> usize {
+        self.recent_senders.iter().filter(|it| **it == node).count()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn broadcast(traffic: &mut Traffic, second: u64, from: usize, body: &str) -> Sign {
+        let (at, body) = (Duration::from_secs(second), body.into());
+        assert_eq!(traffic.sent(at, from, (from + 1) % 3, &body), Sign::Nothing);
+        traffic.sent(at, from, (from + 2) % 3, &body)
+    }
+
+    #[test]
+    fn routine_broadcast_after_an_unusual_one_is_a_takeover_in_any_encoding() {
+        for [routine, without_empty_fields, unusual] in [
+            [
+                r#"{"type":"a","n":1,"log":[1]}"#,
+                r#"{"type":"a","n":2}"#,
+                r#"{"type":"b","n":2}"#,
+            ],
+            [
+                r#"{"type":"peer","msg":{"Ping":{"log":[1]}}}"#,
+                r#"{"type":"peer","msg":{"Ping":{}}}"#,
+                r#"{"type":"peer","msg":{"Elect":{}}}"#,
+            ],
+            [
+                r#"{"type":"peer","msg":{"Type":3,"Log":[1]}}"#,
+                r#"{"type":"peer","msg":{"Type":3}}"#,
+                r#"{"type":"peer","msg":{"Type":5}}"#,
+            ],
+        ] {
+            let traffic = &mut Traffic::default();
+            broadcast(traffic, 1, 0, routine);
+            traffic.start_learning();
+            traffic.stop_learning();
+            let signs = [
+                broadcast(traffic, 2, 0, without_empty_fields),
+                broadcast(traffic, 3, 0, routine),
+                broadcast(traffic, 4, 1, unusual),
+                broadcast(traffic, 5, 1, without_empty_fields),
+                broadcast(traffic, 6, 1, routine),
+            ];
+            let takeovers = signs.map(|sign| sign == Sign::Takeover);
+            assert_eq!(takeovers, [false, false, false, true, false], "{routine}");
+        }
+    }
+
+    #[test]
+    fn replies_to_two_nodes_are_no_broadcast() {
+        let reply = r#"{"type":"ok","in_reply_to":1}"#;
+        assert_eq!(
+            broadcast(&mut Traffic::default(), 1, 0, reply),
+            Sign::Nothing
+        );
+    }
+}

@@ -1,0 +1,47 @@
+//! The network under an adversary, which catches messages in flight and may deliver them later.
+
+use std::time::Duration;
+
+use super::{Fate, InFlight, Message, Net};
+
+/// The shortest latency under an adversary. It sees a broadcast only with its second message, and must still be able to
+/// catch the first.
+const TIME_TO_INTERCEPT: Duration = Duration::from_millis(2);
+
+impl Net {
+    /// Sets whether a partition drops the messages that arrive while it lasts, instead of those that are sent, and
+    /// whether dropped messages are kept. From the first time on, each message between servers arrives by itself.
+    pub(crate) fn intercept(&mut self, intercepts: bool) {
+        self.intercepts = intercepts;
+        self.in_flight.get_or_insert_default();
+    }
+
+    pub(super) fn time_to_intercept(&self) -> Duration {
+        TIME_TO_INTERCEPT * u32::from(self.intercepts)
+    }
+
+    pub(super) fn drop_message(&mut self, now: Duration, message: Message, fate: Fate) {
+        self.journal.log_fate(now, message.id, fate);
+        if self.intercepts {
+            self.faults.borrow_mut().dropped.keep(now, message);
+        }
+    }
+
+    /// Takes the next message that arrives by itself and is due by `now`, with its time of arrival.
+    pub(super) fn take_due(
+        &mut self,
+        in_flight: &InFlight,
+        now: Duration,
+    ) -> Option<(Duration, Message)> {
+        if let Some(late) = self.faults.borrow_mut().dropped.take_due(now) {
+            return Some(late);
+        }
+        loop {
+            let (at, message) = in_flight.take_due(now)?;
+            if !(self.intercepts && self.faults.borrow_mut().is_partitioned(now, &message)) {
+                return Some((at, message));
+            }
+            self.drop_message(now, message, Fate::Partitioned);
+        }
+    }
+}

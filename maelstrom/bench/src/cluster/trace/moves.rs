@@ -1,0 +1,34 @@
+//! What the adversary did and saw, in its own words.
+
+use std::fmt;
+use std::time::Duration;
+
+use crate::history::{History, Process};
+use crate::nemesis::Adversary;
+
+/// A move or an observation of the adversary.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct AdversaryMove<'a> {
+    /// When it happened.
+    pub at: Duration,
+    /// What happened, in one or two sentences.
+    pub text: &'a str,
+}
+
+impl fmt::Display for AdversaryMove<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:>8.3} s  {}", self.at.as_secs_f64(), self.text)
+    }
+}
+
+/// Returns the moves of the adversary in a history, in order of time.
+pub fn adversary_moves(history: &History) -> Vec<AdversaryMove<'_>> {
+    history
+        .iter()
+        .filter(|entry| entry.process == Process::Nemesis && entry.f == Adversary::NAME)
+        .filter_map(|entry| {
+            let (at, text) = (entry.time, entry.value.as_str()?);
+            Some(AdversaryMove { at, text })
+        })
+        .collect()
+}

@@ -1,0 +1,145 @@
+//! Connects the adversary to a run: it sees messages and acknowledgements, and its requests become operations.
+
+use std::collections::VecDeque;
+use std::time::Duration;
+
+use anyhow::{Result, ensure};
+
+use super::Run;
+use crate::check::evidence::TO_ISOLATED_NODE;
+use crate::generator::{Access, Invocation};
+use crate::history::{Kind, Operation};
+use crate::nemesis::{Adversary, Attack, Request};
+
+/// How long a client of the adversary waits for an answer. A deposed leader gives its wrong answers only when it is
+/// reconnected, which can be several rounds later.
+pub(super) const PATIENCE: Duration = Duration::from_secs(30);
+
+/// A request of the adversary that is in progress.
+pub(super) struct Probe {
+    request: Request,
+    /// The operations that follow the current one if it succeeds.
+    rest: VecDeque<Invocation>,
+}
+
+impl Run<'_> {
+    pub(super) fn start_attack(&mut self, adversary: Adversary) -> Result<()> {
+        self.stop_attack()?;
+        let settings = &self.plan.settings;
+        ensure!(
+            settings.concurrency >= settings.nodes.len(),
+            "the adversary needs a client for each node: the concurrency must be at least {}",
+            settings.nodes.len()
+        );
+        self.net.intercept(true);
+        // An adversary that is started again must not repeat its rounds.
+        let stream = format!("attack {}", self.attack_count);
+        self.attack_count += 1;
+        let seeds = [self.plan.seed, self.plan.adversary_dice].map(|seed| seed.derive(&stream));
+        let moves = std::mem::take(&mut self.plan.moves);
+        self.attack = Some(Attack::new(adversary, seeds, moves, self.now()));
+        Ok(())
+    }
+
+    /// Ends the faults of the adversary, if it is at work. Its clients now wait only as long as any other.
+    pub(super) fn stop_attack(&mut self) -> Result<()> {
+        let Some(mut attack) = self.attack.take() else {
+            return Ok(());
+        };
+        self.with_faults(|_, cx| attack.end(cx))?;
+        self.plan.moves = attack.moves;
+        self.net.intercept(false);
+        self.limit_operations_to(self.rules.timeout);
+        Ok(())
+    }
+
+    /// Lets the adversary take the steps that are due before `end`, and returns when it is due next.
+    pub(super) fn let_adversary_act(&mut self, end: Duration) -> Result<Option<Duration>> {
+        loop {
+            let now = self.now();
+            let Some(due) = self.attack.as_ref().map(Attack::next_at) else {
+                return Ok(None);
+            };
+            match due {
+                Some(at) if at > now && now < end => return Ok(Some(at.min(end))),
+                Some(_) if now < end => self.take_adversary_step(now)?,
+                _ => self.stop_attack()?,
+            }
+        }
+    }
+
+    fn take_adversary_step(&mut self, now: Duration) -> Result<()> {
+        let mut attack = self.attack.take().expect("the adversary is at work");
+        let acted = self.with_faults(|_, cx| attack.act(now, cx));
+        let requests = attack.take_requests();
+        self.attack = Some(attack);
+        acted?;
+        requests.into_iter().try_for_each(|it| self.probe(it))
+    }
+
+    /// Sends a request as the operations that the workload has for it.
+    fn probe(&mut self, request: Request) -> Result<()> {
+        let first = self.first_probe_number();
+        let access = if request.is_write {
+            self.probe_writes += 1;
+            Access::Write(first + request.key, first + self.probe_writes)
+        } else {
+            Access::Read(first + request.key)
+        };
+        let (workload, settings) = (&self.plan.workload, &self.plan.settings);
+        let rest = workload.probe(access, &settings.nodes[request.node], settings);
+        if rest.is_empty() {
+            // Without requests, rounds still end early some of the time.
+            self.acknowledge(request);
+            return Ok(());
+        }
+        let worker = self.free_hand(request.node);
+        let rest = rest.into();
+        self.continue_probe(worker, Probe { request, rest })
+    }
+
+    /// Returns a number above all keys and values that the workload itself uses.
+    fn first_probe_number(&self) -> u64 {
+        let settings = &self.plan.settings;
+        if settings.rate == 0.0 && self.plan.steering.is_none() {
+            return 0;
+        }
+        // Operations arrive at random, so there can be more of them than the rate suggests.
+        let used = 100.0 + 2.0 * settings.rate * settings.time_limit.as_secs_f64();
+        10_u64.pow(used.log10().ceil().min(9.0) as u32)
+    }
+
+    fn continue_probe(&mut self, worker: usize, mut probe: Probe) -> Result<()> {
+        let Some(mut invocation) = probe.rest.pop_front() else {
+            return Ok(());
+        };
+        if probe.request.is_isolated {
+            invocation = invocation.with(TO_ISOLATED_NODE, true);
+        }
+        if let Some(attack) = &mut self.attack {
+            let index = self.history.len();
+            attack.moves.operations.insert(index, probe.request.cause);
+        }
+        self.workers[worker].probe = Some(probe);
+        self.begin(worker, self.now(), invocation)
+    }
+
+    /// Goes on after an operation of a probe has ended with the last entry of the history.
+    pub(super) fn end_probe_operation(&mut self, worker: usize, probe: Probe) -> Result<()> {
+        let completion: &Operation = self.history.iter().next_back().expect("it was recorded");
+        if completion.kind != Kind::Ok {
+            return Ok(());
+        }
+        if probe.rest.is_empty() && self.plan.workload.shows_progress(completion) {
+            self.acknowledge(probe.request);
+        }
+        self.continue_probe(worker, probe)
+    }
+
+    fn acknowledge(&mut self, request: Request) {
+        let now = self.now();
+        if let Some(attack) = self.attack.as_mut().filter(|_| request.is_write) {
+            attack.acknowledged(now, request);
+        }
+    }
+}

@@ -1,0 +1,41 @@
+//! The adversary's writes and reads, as operations of a shop.
+
+use super::{product, request};
+use crate::edn::Value;
+use crate::generator::{Access, Invocation};
+use crate::workload::Settings;
+
+/// One write in so many is a restock. The others order two products, which may belong to different shards.
+const WRITES_PER_RESTOCK: u64 = 2;
+
+/// A restock adds about what two orders take, so that some orders are rejected.
+const RESTOCK_QUANTITY: u64 = 4;
+
+/// Returns an order or a restock of the product that stands for the key, or a read of its stock.
+pub(super) fn operations(access: Access, node: &str, settings: &Settings) -> Vec<Invocation> {
+    // The final phase asks only about the workload's own products.
+    let products: u64 = settings.options.get("products");
+    let product_of = |key: u64| Value::from(product(key % products));
+    let node = ("node", Value::from(node));
+    let operation = match access {
+        Access::Read(key) => request("stock", [("product", product_of(key)), node]),
+        Access::Write(key, id) if id % WRITES_PER_RESTOCK == 1 => request(
+            "restock",
+            [
+                ("restock", format!("r{id}").into()),
+                ("product", product_of(key)),
+                ("quantity", RESTOCK_QUANTITY.into()),
+                node,
+            ],
+        ),
+        Access::Write(key, id) => {
+            let line = |key: u64| Value::vector([product_of(key), 1_u64.into()]);
+            let keys = [key, key ^ 1];
+            let count = 1 + usize::from(product_of(keys[0]) != product_of(keys[1]));
+            let lines = Value::vector(keys.into_iter().take(count).map(line));
+            let order = ("order", format!("o{id}").into());
+            request("order", [order, ("lines", lines), node])
+        }
+    };
+    vec![operation]
+}

@@ -1,0 +1,33 @@
+//! The moves of the adversary, on the first page of a run.
+
+use eddy_bench::explanation::Explanation;
+use eddy_bench::trace::{AdversaryMove, adversary_moves, counted};
+use maud::{Markup, html};
+
+use crate::history::History;
+
+/// The number of moves that are shown without a click. They cover about five rounds.
+const SHOWN: usize = 20;
+
+/// Shows the last moves up to the end of the explanation, and all moves on request. Without an adversary it is empty.
+pub(super) fn moves(history: &History, explanation: Option<&Explanation>) -> Markup {
+    let all = adversary_moves(history);
+    let events = explanation.into_iter().flat_map(|it| &it.events);
+    let end = events.map(|event| event.at).max();
+    let until_end = &all[..all.partition_point(|it| Some(it.at) <= end)];
+    let last = &until_end[until_end.len().saturating_sub(SHOWN)..];
+    html! {
+        @if !all.is_empty() { h2 { "The adversary's moves" } }
+        @if !last.is_empty() {
+            p.quiet { "These led up to the anomaly." }
+            (lines(last))
+        }
+        @if last.len() < all.len() {
+            details { summary { "All " (counted(all.len(), "move")) } (lines(&all)) }
+        }
+    }
+}
+
+fn lines(moves: &[AdversaryMove<'_>]) -> Markup {
+    html! { pre.why { @for line in moves { (line) "\n" } } }
+}

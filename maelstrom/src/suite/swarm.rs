@@ -1,0 +1,167 @@
+//! The strategies with which `eddy test NAME --swarm` searches for bugs in a solution of a suite.
+//!
+//! A strategy is a set of options for `eddy test -w NAME --swarm`, so every run has an ordinary replay command. Sizes
+//! and latencies in them are upper bounds, below which the seed chooses.
+
+use super::Suite;
+use crate::nemesis::Adversary;
+
+/// The faults that a solution survives if it survives partitions: any message between nodes may be lost or late.
+const UNRELIABLE_NETWORK: [&str; 4] = ["partition", "one-way", "loss", "delay"];
+
+/// The fault that every solution must survive. No challenge promises that messages arrive promptly or in order.
+const SLOW_NETWORK: &str = "delay";
+
+/// A way of searching for bugs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Strategy {
+    /// Finds the bugs that need several events in a row.
+    Adversary,
+    /// Finds shallow bugs sooner, and uses all of the workload's operations.
+    RandomFaults,
+    /// Finds races between the requests to one node.
+    HighLoad,
+}
+
+impl Strategy {
+    pub fn name(self) -> &'static str {
+        match self {
+            Strategy::Adversary => "adversary",
+            Strategy::RandomFaults => "random faults",
+            Strategy::HighLoad => "high load",
+        }
+    }
+}
+
+/// How large the runs of a workload are. Each takes a node in Go or Python about a second or less, because many short
+/// runs find more than a few long ones.
+struct Scale {
+    nodes_max: usize,
+    /// The operations per second with faults.
+    rate: u32,
+    /// The seconds of a run with faults.
+    time_limit: u32,
+    /// Whether solutions usually elect a leader, so that most of their bugs are for the adversary.
+    has_leader: bool,
+}
+
+impl Scale {
+    fn of(workload: &str) -> Scale {
+        let (nodes_max, rate, time_limit, has_leader) = match workload {
+            // With more than ten nodes, node 1's id 11 and node 11's id 1 can collide.
+            "unique-ids" => (16, 300, 3, false),
+            "broadcast" | "g-set" => (12, 20, 15, false),
+            "kafka" | "txn-rw-register" => (5, 60, 12, false),
+            "lin-kv" | "txn-list-append" | "orders" | "leader-election" => (5, 20, 15, true),
+            _ => (5, 20, 15, false),
+        };
+        Scale {
+            nodes_max,
+            rate,
+            time_limit,
+            has_leader,
+        }
+    }
+}
+
+/// What a solution must survive.
+pub struct Demands<'a> {
+    pub workload: &'a str,
+    /// The number of nodes in the suite.
+    pub nodes: usize,
+    /// The faults of the suite, and those that the user asks for.
+    pub faults: Vec<String>,
+    /// Whether messages may be lost even if no fault says so.
+    pub has_partitions: bool,
+}
+
+impl Demands<'_> {
+    /// Returns the strategies with their options, in the order in which the seeds take turns.
+    pub fn strategies(&self) -> Vec<(Strategy, Vec<String>)> {
+        use Strategy::{Adversary as A, HighLoad as H, RandomFaults as R};
+        let scale = Scale::of(self.workload);
+        // Odd lengths let every strategy meet both the odd and the even seeds.
+        let turns: &[Strategy] = match (self.nodes, self.loses_messages(), scale.has_leader) {
+            (1, ..) if self.faults.is_empty() => &[H],
+            (1, ..) | (_, false, _) => &[R, H, R],
+            (_, true, false) => &[R, H, A, R, A],
+            (_, true, true) => &[A, R, A, A, A, A, H, A, A, A, A, R, A, A, A],
+        };
+        let with_options = |strategy: &Strategy| (*strategy, self.options(*strategy, &scale));
+        turns.iter().map(with_options).collect()
+    }
+
+    fn loses_messages(&self) -> bool {
+        let loses = |fault: &String| ["partition", Adversary::NAME].contains(&fault.as_str());
+        self.has_partitions || self.faults.iter().any(loses)
+    }
+
+    fn options(&self, strategy: Strategy, scale: &Scale) -> Vec<String> {
+        let nodes = if self.nodes == 1 {
+            1
+        } else {
+            self.nodes.max(scale.nodes_max)
+        };
+        let Scale {
+            rate, time_limit, ..
+        } = scale;
+        let sizes = match strategy {
+            // Twice the time gives a cluster with slow elections about ten rounds.
+            Strategy::Adversary => format!(
+                "--node-count {nodes} --concurrency 2n --rate {} --time-limit {}",
+                rate / 2,
+                time_limit * if scale.has_leader { 2 } else { 1 }
+            ),
+            Strategy::RandomFaults => format!(
+                "--node-count {nodes} --concurrency 4n --rate {rate} --time-limit {time_limit}"
+            ),
+            // An election takes part of the time.
+            Strategy::HighLoad if scale.has_leader => format!(
+                "--node-count {} --concurrency 8n --rate 150 --time-limit 3 --latency 2",
+                nodes.min(3)
+            ),
+            Strategy::HighLoad => format!(
+                "--node-count {} --concurrency 8n --rate 1000 --time-limit 1 --latency 2",
+                nodes.min(3)
+            ),
+        };
+        let faults = format!("--nemesis={}", self.faults_of(strategy).join(","));
+        let words = sizes.split(' ').map(str::to_owned);
+        words.chain([faults]).collect()
+    }
+
+    fn faults_of(&self, strategy: Strategy) -> Vec<&str> {
+        let own: &[&str] = match strategy {
+            Strategy::HighLoad => return Vec::new(),
+            Strategy::Adversary => &[Adversary::NAME],
+            Strategy::RandomFaults if self.loses_messages() => &UNRELIABLE_NETWORK,
+            Strategy::RandomFaults => &[SLOW_NETWORK],
+        };
+        // The adversary makes the faults of an unreliable network itself.
+        let is_covered = |fault: &str| {
+            fault == Adversary::NAME
+                || own.contains(&fault)
+                || strategy == Strategy::Adversary && UNRELIABLE_NETWORK.contains(&fault)
+        };
+        let mut faults = own.to_vec();
+        for fault in &self.faults {
+            if !is_covered(fault) && !faults.contains(&fault.as_str()) {
+                faults.push(fault);
+            }
+        }
+        faults
+    }
+}
+
+impl Suite {
+    /// Returns whether an earlier part of the same challenge has partitions. Fly.io's later parts keep that requirement.
+    pub fn follows_partitions(&self) -> bool {
+        let group = self.challenge_group();
+        Suite::official().iter().any(|other| {
+            group.is_some()
+                && other.challenge_group() == group
+                && other.challenge < self.challenge
+                && other.options.iter().any(|word| word == "partition")
+        })
+    }
+}
