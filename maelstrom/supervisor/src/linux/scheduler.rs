@@ -14,6 +14,7 @@ use super::go::poller::Poller;
 use super::guest::Guest;
 use super::kernel::tracee::{Stop, Tracee};
 use super::preempt::Chances;
+use super::preempt::spins::Samples;
 use super::thread::{Abort, Event, Handled, Id, Outcome, Pending, Resume, State, Thread, Wait};
 use super::watchdog::Alarm;
 use crate::Error;
@@ -53,6 +54,7 @@ struct Turn {
     chances: Chances,
     /// The standard stream that the kernel is writing to, if the thread may be paused afterwards.
     writing: Option<u64>,
+    samples: Samples,
 }
 
 impl Thread {
@@ -67,7 +69,7 @@ impl Guest {
         self.fire_timers()?;
         let buffered = self.streams.buffered();
         for switches in 0.. {
-            let runnable = self.runnable().map_err(failed("poll descriptors"))?;
+            let mut runnable = self.runnable().map_err(failed("poll descriptors"))?;
             if runnable.is_empty() || self.exit_status.is_some() {
                 self.suspensions = 0;
                 break;
@@ -78,6 +80,8 @@ impl Guest {
                 self.suspensions += 1;
                 break;
             }
+            let is_alone = runnable.len() == 1;
+            self.let_others_overtake(&mut runnable);
             // Only a real choice consumes randomness, so that work without competition, such as
             // filling a cache, does not change later choices.
             let ((id, resume), preempts) = match runnable[..] {
@@ -87,7 +91,7 @@ impl Guest {
                     self.schedule.random_ratio(1, PREEMPTION_ODDS),
                 ),
             };
-            self.allow_shortcuts(runnable.len() == 1);
+            self.allow_shortcuts(is_alone);
             self.run_thread(id, resume, preempts)?;
         }
         Ok(())
@@ -167,9 +171,11 @@ impl Guest {
             preempts,
             floods: false,
             buffered: self.streams.buffered(),
-            chances: self.chances(),
+            chances: self.chances(resume),
             writing: None,
+            samples: Samples::default(),
         };
+        self.watch_for_spins(id);
         if turn.chances.remain() {
             self.arm_breakpoints(id);
         }
@@ -178,7 +184,7 @@ impl Guest {
             if let Ok(Outcome::Yield(next)) = handled {
                 let place = self.thread(id).registers.instruction_pointer();
                 handled = self
-                    .pause_at(place, &mut turn.chances, next)
+                    .pause_at(id, place, &mut turn.chances, next)
                     .map_or(handled, Ok);
             }
             match handled {
@@ -200,7 +206,7 @@ impl Guest {
         let thread = self.thread(id);
         let (tracee, process, registers) = (thread.tracee, thread.process, thread.registers);
         match resume {
-            Resume::Proceed => {}
+            Resume::Proceed | Resume::Spin => {}
             Resume::Return(result) => tracee.set_registers(registers.returning(result))?,
             Resume::Restart => tracee.set_registers(registers.restarting())?,
             Resume::Retry => return self.handle_call(id),
@@ -253,7 +259,7 @@ impl Guest {
                     }
                     if registers.call() == Some(Sysno::write)
                         && let stream @ (1 | 2) = registers.arguments()[0]
-                        && let Some(outcome) = self.before_write(stream, turn)
+                        && let Some(outcome) = self.before_write(id, stream, turn)
                     {
                         return Ok(outcome);
                     }
@@ -262,7 +268,7 @@ impl Guest {
                     // The complement tells this place from the one before the write.
                     if let Some(stream) = turn.writing.take()
                         && let Some(pause) =
-                            self.pause_at(!stream, &mut turn.chances, Resume::Proceed)
+                            self.pause_at(id, !stream, &mut turn.chances, Resume::Proceed)
                     {
                         return Ok(pause);
                     }
@@ -282,7 +288,7 @@ impl Guest {
 
     /// Returns how a turn ends before a write to a standard stream, if it does. That does not depend
     /// on the size of the pipes, because they are full long before [`MAX_OUTPUT`].
-    fn before_write(&mut self, stream: u64, turn: &mut Turn) -> Option<Outcome> {
+    fn before_write(&mut self, id: Id, stream: u64, turn: &mut Turn) -> Option<Outcome> {
         // A write to a full pipe is restarted, which would give it a second chance of a pause.
         if turn.floods || turn.chances.remain() {
             self.streams.drain();
@@ -291,7 +297,7 @@ impl Guest {
             return Some(Outcome::Yield(Resume::Proceed));
         }
         turn.writing = turn.chances.remain().then_some(stream);
-        self.pause_at(stream, &mut turn.chances, Resume::Proceed)
+        self.pause_at(id, stream, &mut turn.chances, Resume::Proceed)
     }
 
     /// Waits for a resumed thread to stop.
@@ -312,6 +318,9 @@ impl Guest {
         let registers = self.thread(id).tracee.registers()?;
         match self.shared.watchdog.take_alarm() {
             Some(Alarm::Spin(cpu_time)) => Err(Error::Spin { cpu_time }.into()),
+            Some(Alarm::Computing) if turn.samples.show_spin_with(registers) => {
+                Ok(self.outwait_pauses())
+            }
             Some(Alarm::Blocked) => {
                 let call = registers.call().map_or("unknown", |call| call.name());
                 let call = call.to_owned();

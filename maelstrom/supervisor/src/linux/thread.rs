@@ -13,6 +13,7 @@ use super::clock::Deadline;
 use super::descriptor::Descriptor;
 use super::kernel::tracee::Tracee;
 use super::mounts::Inode;
+use super::preempt::Pause;
 use super::preempt::breakpoints::Breakpoints;
 use crate::Error;
 
@@ -49,6 +50,7 @@ pub struct Thread {
     pub written: usize,
     /// Both ends of the named pipe that it is opening, once its peer has arrived.
     pub fifo: Option<Descriptor>,
+    pub pause: Option<Pause>,
 }
 
 impl Thread {
@@ -63,6 +65,7 @@ impl Thread {
             idle_polls: 0,
             written: 0,
             fifo: None,
+            pause: None,
         }
     }
 
@@ -126,6 +129,8 @@ pub enum Resume {
     FinishClone(Id),
     /// The thread executes the instruction that the breakpoint at this address replaces.
     PassBreakpoint(u64),
+    /// The thread continues a spin loop, at whichever instruction the watchdog has interrupted it.
+    Spin,
 }
 
 impl Resume {

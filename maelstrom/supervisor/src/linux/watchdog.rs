@@ -18,6 +18,10 @@ use super::kernel::tracee::{Stop, Tracee};
 /// system calls.
 const MAX_INSTANT: u32 = 2;
 
+/// The CPU time without a stop after which a thread is sampled, if the supervisor asks for that. The
+/// kernel counts it in steps of 10 ms, and handlers take far less.
+const SAMPLED_COMPUTATION: Duration = Duration::from_millis(20);
+
 /// The real time for which a thread may sleep in one system call.
 const MAX_BLOCKED: Duration = Duration::from_secs(5);
 
@@ -31,6 +35,8 @@ const MIN_INTERVAL: Duration = Duration::from_micros(200);
 pub enum Alarm {
     /// An untraced `write` waits for room in a pipe.
     FullPipe,
+    /// The thread may be spinning on a lock.
+    Computing,
     Spin(Duration),
     Blocked,
 }
@@ -42,6 +48,7 @@ struct Watched {
     /// Counters of the supervisor's waits, and of its calls of `Guest::run`.
     step: u64,
     instant: u64,
+    samples_computation: bool,
     alarm: Option<Alarm>,
     is_finished: bool,
 }
@@ -67,6 +74,12 @@ impl Watchdog {
         let mut watched = lock(&self.watched);
         watched.instant += 1;
         watched.alarm = None;
+        watched.samples_computation = false;
+    }
+
+    /// Sets whether [`Alarm::Computing`] is raised during the rest of this instant.
+    pub fn sample_computation(&self, is_sampled: bool) {
+        lock(&self.watched).samples_computation = is_sampled;
     }
 
     /// Waits for a resumed thread to stop.
@@ -171,7 +184,8 @@ impl Sampler {
             Some(Alarm::Spin(self.instant_cpu + supervisor_cpu))
         } else if !usage.is_sleeping {
             self.blocked = Duration::ZERO;
-            None
+            (watched.samples_computation && self.step_cpu >= SAMPLED_COMPUTATION)
+                .then_some(Alarm::Computing)
         } else if is_in_write(tracee) {
             Some(Alarm::FullPipe)
         } else {

@@ -10,6 +10,7 @@ mod conformance;
 mod control;
 mod go;
 mod isolation;
+mod preemption;
 mod runtimes;
 
 use std::fs::File;

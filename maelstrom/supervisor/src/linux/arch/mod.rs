@@ -68,6 +68,17 @@ impl Registers {
     }
 }
 
+impl PartialEq for Registers {
+    /// Compares the general registers.
+    fn eq(&self, other: &Registers) -> bool {
+        type Words = [u64; size_of::<libc::user_regs_struct>() / 8];
+        // SAFETY: the struct consists of 64-bit integers.
+        let words =
+            |general| unsafe { std::mem::transmute::<libc::user_regs_struct, Words>(general) };
+        words(self.general) == words(other.general)
+    }
+}
+
 impl Default for Registers {
     fn default() -> Registers {
         // SAFETY: the struct consists of integers and booleans, for which zero is valid.

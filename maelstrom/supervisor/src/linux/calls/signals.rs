@@ -50,7 +50,8 @@ impl Masks {
             u64::from_str_radix(digits.trim(), 16).ok()
         };
         Some(Masks {
-            pending: mask("SigPnd:")? | mask("ShdPnd:")?,
+            // Only the watchdog sends `SIGSTOP`, which must not end a wait if it comes too late.
+            pending: (mask("SigPnd:")? | mask("ShdPnd:")?) & !bit(libc::SIGSTOP),
             blocked: mask("SigBlk:")?,
             ignored: mask("SigIgn:")? | IGNORED_BY_DEFAULT & !mask("SigCgt:")?,
         })

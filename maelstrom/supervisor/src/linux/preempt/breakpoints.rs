@@ -92,7 +92,7 @@ impl Guest {
         if chances.remain() && self.has_siblings(id) {
             match point {
                 Point::Switch => {
-                    if let Some(pause) = self.pause_at(address, chances, resume) {
+                    if let Some(pause) = self.pause_at(id, address, chances, resume) {
                         return Ok(Some(pause));
                     }
                 }

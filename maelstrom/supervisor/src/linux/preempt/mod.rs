@@ -10,14 +10,16 @@
 
 pub mod breakpoints;
 pub mod points;
+pub mod spins;
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use rand::rngs::Xoshiro256PlusPlus;
 use rand::{RngExt, SeedableRng};
 
 use super::guest::Guest;
-use super::thread::{Outcome, Resume};
+use super::thread::{Id, Outcome, Resume};
 
 /// Each pause is at most one of these lengths. The short ones reorder threads at little cost. The
 /// long one spans the gap between requests at low rates, and the 5 ms after which Python takes its
@@ -29,7 +31,8 @@ const MAX_LENGTHS: [Duration; 3] = [
 ];
 
 /// A thread is paused at a place with a probability of one in one of these numbers. The seed chooses
-/// one for each place, so that some seeds favor a place that others would leave no time for.
+/// one for each place and second. With equal odds, the first places of a handler would leave no time
+/// for the later ones.
 const ODDS: [u32; 3] = [2, 8, 32];
 
 /// A pause is paid off after this multiple of its length. Even if every paused thread holds a lock,
@@ -51,6 +54,8 @@ pub struct Preemption {
     has_begun: bool,
     /// The virtual time at which all pauses so far are paid off.
     paid_off: Duration,
+    /// The places at which a paused thread has made another one spin.
+    avoided: BTreeSet<u64>,
 }
 
 impl Preemption {
@@ -59,7 +64,23 @@ impl Preemption {
             seed,
             has_begun: false,
             paid_off: Duration::ZERO,
+            avoided: BTreeSet::new(),
         }
+    }
+}
+
+/// The latest pause of a thread.
+#[derive(Clone, Copy)]
+pub struct Pause {
+    place: u64,
+    /// The virtual time at which the thread continues.
+    end: Duration,
+}
+
+impl Pause {
+    /// Returns whether the pause lasts until `now` or longer.
+    fn includes(&self, now: Duration) -> bool {
+        self.end >= now
     }
 }
 
@@ -73,7 +94,9 @@ impl Chances {
 
     /// Uses up a chance, and returns whether there was one.
     fn take(&mut self) -> bool {
-        self.0.checked_sub(1).map(|rest| self.0 = rest).is_some()
+        let remained = self.remain();
+        self.0 = self.0.saturating_sub(1);
+        remained
     }
 }
 
@@ -85,33 +108,62 @@ impl Guest {
         }
     }
 
-    /// Returns the chances of a turn that begins now.
-    pub(super) fn chances(&self) -> Chances {
+    /// Returns the chances of a turn that begins now. One that begins in a spin loop has none, because
+    /// the breakpoints that it passes differ between runs.
+    pub(super) fn chances(&self, resume: Resume) -> Chances {
         let may_pause = self.preemption.as_ref().is_some_and(|preemption| {
             preemption.has_begun
                 && preemption.paid_off <= self.clock.now() + MAX_DEBT
                 && self.threads.len() > 1
+                && !matches!(resume, Resume::Spin)
         });
         Chances(if may_pause { CHANCES_PER_TURN } else { 0 })
     }
 
-    /// Lets the seed decide whether the running thread is paused, and returns the pause. `place` is
+    /// Lets the seed decide whether a running thread is paused, and returns the pause. `place` is
     /// any number that identifies where the thread is, such as an address.
     pub(super) fn pause_at(
         &mut self,
+        id: Id,
         place: u64,
         chances: &mut Chances,
         resume: Resume,
     ) -> Option<Outcome> {
         let preemption = self.preemption.as_mut().filter(|_| chances.take())?;
-        let mut choice_for_place = Xoshiro256PlusPlus::seed_from_u64(preemption.seed ^ place);
+        // Addresses leave the highest bits free.
+        let key = preemption.seed ^ place ^ self.clock.now().as_secs().reverse_bits();
+        let mut choice_for_place = Xoshiro256PlusPlus::seed_from_u64(key);
         let odds = ODDS[choice_for_place.random_range(0..ODDS.len())];
-        if !self.schedule.random_ratio(1, odds) {
+        if preemption.avoided.contains(&place) || !self.schedule.random_ratio(1, odds) {
             return None;
         }
         let longest = MAX_LENGTHS[self.schedule.random_range(0..MAX_LENGTHS.len())];
         let length = self.schedule.random_range(Duration::ZERO..longest);
         preemption.paid_off = preemption.paid_off.max(self.clock.now()) + COST * length;
+        let end = self.clock.expiry(self.clock.after(length));
+        self.thread(id).pause = Some(Pause { place, end });
         Some(self.delay(length, resume))
+    }
+
+    /// Removes the threads whose pause ends at this instant, unless no others can run.
+    ///
+    /// A thread that is paused with an interpreter's global lock gives that lock up only afterwards.
+    /// It would get the lock back before another thread has done much.
+    pub(super) fn let_others_overtake(&self, runnable: &mut Vec<(Id, Resume)>) {
+        let was_not_paused = |(id, _): &(Id, Resume)| {
+            let pause = self.threads[id].pause;
+            !pause.is_some_and(|pause| pause.includes(self.clock.now()))
+        };
+        if self.preemption.is_some() && runnable.iter().any(was_not_paused) {
+            runnable.retain(was_not_paused);
+        }
+    }
+
+    /// Returns the pauses that have not ended before this instant.
+    fn pauses(&self) -> impl Iterator<Item = Pause> {
+        self.threads
+            .values()
+            .filter_map(|thread| thread.pause)
+            .filter(|pause| pause.includes(self.clock.now()))
     }
 }

@@ -1,0 +1,123 @@
+//! Preemption exposes races between handlers, and does not disturb correct programs.
+
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::sync::LazyLock;
+use std::time::Duration;
+
+use crate::{compile, is_installed, supervisor};
+
+const REQUESTS: u32 = 100;
+
+/// The time between requests. Without pauses, each is answered long before the next one arrives.
+const GAP: Duration = Duration::from_millis(4);
+
+/// The time in which the last request has to be answered.
+const PROMPTLY: Duration = Duration::from_millis(40);
+
+/// The seeds within which a race has to appear. A few are usually enough, and the search ends there.
+const SEEDS: u64 = 100;
+
+/// A case of one of the programs called `races`.
+struct Case<'a>(&'a Path, &'a str);
+
+impl Case<'_> {
+    /// Sends the requests, and returns the answers.
+    fn answers(&self, seed: u64, preempts: bool) -> String {
+        let mut command = Command::new(self.0);
+        command.arg(self.1);
+        let supervisor = supervisor();
+        supervisor.set_preemption(preempts);
+        let mut guest = supervisor.start(command, seed, Duration::ZERO).unwrap();
+        let arrivals = (0..REQUESTS).map(|number| PROMPTLY + GAP * number);
+        let end = PROMPTLY + GAP * REQUESTS + PROMPTLY;
+        for time in arrivals.chain([end]) {
+            while let Some(now) = guest.next_wake().filter(|now| *now < time) {
+                guest.run(now).unwrap();
+            }
+            if time < end {
+                guest.write_stdin(b"\n");
+                guest.run(time).unwrap();
+            }
+        }
+        assert_eq!(String::from_utf8(guest.take_stderr()).unwrap(), "");
+        let output = String::from_utf8(guest.take_stdout()).unwrap();
+        output.strip_prefix("ready\n").unwrap().to_owned()
+    }
+
+    fn assert_race_needs_preemption_and_replays(&self) {
+        let (seed, answers) = (1..=SEEDS)
+            .map(|seed| (seed, self.answers(seed, true)))
+            .find(|(_, answers)| !has_each_number_once(answers))
+            .unwrap_or_else(|| panic!("{}: no seed shows the race", self.1));
+        assert_eq!(answers.lines().count(), REQUESTS as usize, "{answers}");
+        assert_eq!(self.answers(seed, true), answers, "{}", self.1);
+        assert!(
+            has_each_number_once(&self.answers(seed, false)),
+            "{}",
+            self.1
+        );
+    }
+
+    /// Asserts that the answers are correct in each seed, up to the first whose answers show that
+    /// handlers have overlapped. Returns that seed and its answers.
+    fn assert_correct_until(&self, shows_overlap: fn(&str) -> bool) -> (u64, String) {
+        (1..=SEEDS)
+            .map(|seed| (seed, self.answers(seed, true)))
+            .inspect(|(_, answers)| assert!(has_each_number_once(answers), "{}: {answers}", self.1))
+            .find(|(_, answers)| shows_overlap(answers))
+            .unwrap_or_else(|| panic!("{}: handlers overlap in no seed", self.1))
+    }
+}
+
+fn numbers(answers: &str) -> Vec<u32> {
+    answers.lines().flat_map(str::parse).collect()
+}
+
+fn is_reordered(answers: &str) -> bool {
+    !numbers(answers).is_sorted()
+}
+
+fn has_each_number_once(answers: &str) -> bool {
+    let mut numbers = numbers(answers);
+    numbers.sort_unstable();
+    numbers.into_iter().eq(1..=REQUESTS)
+}
+
+/// Returns the Go program, which has no symbol table.
+fn go_program() -> Option<&'static Path> {
+    static PROGRAM: LazyLock<PathBuf> =
+        LazyLock::new(|| compile(&["go", "build", "-ldflags=-s -w"], "races.go"));
+    is_installed("go").then(|| PROGRAM.as_path())
+}
+
+#[test]
+fn races_between_goroutines_appear() {
+    let Some(program) = go_program() else { return };
+    for race in ["read-after-unlock", "two-sections", "two-writes"] {
+        Case(program, race).assert_race_needs_preemption_and_replays();
+    }
+    Case(program, "locked").assert_correct_until(is_reordered);
+}
+
+#[test]
+fn spinning_on_a_paused_goroutine_ends_and_replays() {
+    let Some(program) = go_program() else { return };
+    let case = Case(program, "spin-lock");
+    let (seed, answers) = case.assert_correct_until(|answers| answers.contains("spinning"));
+    assert_eq!(case.answers(seed, true), answers);
+}
+
+#[test]
+fn race_after_pthread_mutex_unlock_appears() {
+    let program = compile(&["cc", "-pthread"], "races.c");
+    Case(&program, "read-after-unlock").assert_race_needs_preemption_and_replays();
+    Case(&program, "forking").assert_correct_until(is_reordered);
+}
+
+#[test]
+fn race_between_rust_threads_appears() {
+    let program = compile(&["rustc", "--edition=2021", "-Cstrip=symbols"], "races.rs");
+    Case(&program, "two-sections").assert_race_needs_preemption_and_replays();
+    Case(&program, "locked").assert_correct_until(is_reordered);
+}

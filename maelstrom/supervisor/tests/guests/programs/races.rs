@@ -1,0 +1,25 @@
+//! Answers each line with a number from a counter, in a thread of its own. The argument chooses how.
+
+use std::sync::Mutex;
+
+static COUNTER: Mutex<u32> = Mutex::new(0);
+
+fn answer(is_racy: bool) {
+    let mut counter = COUNTER.lock().unwrap();
+    let number = *counter + 1;
+    if is_racy {
+        drop(counter);
+        counter = COUNTER.lock().unwrap();
+    }
+    *counter = number;
+    drop(counter);
+    println!("{number}");
+}
+
+fn main() {
+    let is_racy = std::env::args().any(|argument| argument == "two-sections");
+    println!("ready");
+    for _ in std::io::stdin().lines() {
+        std::thread::spawn(move || answer(is_racy));
+    }
+}
