@@ -121,7 +121,7 @@ impl Supervisor {
     ///
     /// Once such a guest has written to standard output, its seed pauses threads and goroutines at
     /// locks and at writes, for up to 20 ms of virtual time. Other threads handle new input in the
-    /// meantime, which exposes races. The README lists the places for each language.
+    /// meantime, which exposes races. The README describes the places and the limits.
     pub fn set_preemption(&self, preempts: bool) {
         self.0.set_preemption(preempts);
     }
