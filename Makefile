@@ -6,11 +6,10 @@ BENCH ?=
 REPEAT ?=
 SEEDS ?= 200
 ARGS ?=
-SHARD ?=
+SHARD ?= $(EDDY_SHARD)
 RESULTS ?=
 
 EDDY := target/release/eddy
-SHARD ?= $(EDDY_SHARD)
 SHARDED = EDDY_SHARD=$(SHARD) $(if $(RESULTS),EDDY_RESULTS=$(RESULTS) scripts/shards/run)
 HARNESS = $(BENCH:%=--bench %)
 

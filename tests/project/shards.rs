@@ -73,3 +73,15 @@ fn shards_that_are_all_killed_after_the_same_scenario_fail_the_merge() {
     let merged = Campaign::new("killed").run(&command).merge();
     merged.expect_err("no shard finished");
 }
+
+#[test]
+fn make_sim_runs_the_shard_of_its_environment() {
+    let output = Command::new("make")
+        .args(["--dry-run", "sim-kafka"])
+        .current_dir(ROOT)
+        .env("EDDY_SHARD", "2/3")
+        .output()
+        .expect("make starts");
+    let recipe = String::from_utf8_lossy(&output.stdout);
+    assert!(recipe.contains("EDDY_SHARD=2/3 "), "{recipe}");
+}
