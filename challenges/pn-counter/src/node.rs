@@ -19,7 +19,16 @@ pub trait Step: 'static {
     fn receive(&self, message: Self::Message, cx: &Context);
 
     /// Returns the counter as this node knows it.
+    ///
+    /// # Panics
+    ///
+    /// If the counter does not fit in 64 bits.
     fn value(&self) -> i64;
+
+    /// Returns the same as [`value`](Self::value). A step overrides it to count beyond 64 bits.
+    fn wide_value(&self) -> i128 {
+        self.value().into()
+    }
 
     /// Returns the state that the player and the book display.
     fn state(&self, _cx: &Context) -> Value {
@@ -28,6 +37,21 @@ pub trait Step: 'static {
 
     /// Runs concurrently with the handlers.
     async fn background(&self, _cx: &Context) {}
+}
+
+/// Returns the sum of these numbers.
+///
+/// # Panics
+///
+/// If it does not fit in 64 bits, where `+` would wrap in a release build.
+pub(crate) fn sum(numbers: impl IntoIterator<Item = i64>) -> i64 {
+    let sum = numbers.into_iter().map(i128::from).sum();
+    narrow(sum).unwrap_or_else(|error| panic!("{}", error.text))
+}
+
+/// Returns a sum as the protocol's 64-bit integer, or an error if it is out of range.
+pub(crate) fn narrow(sum: i128) -> Result<i64> {
+    i64::try_from(sum).map_err(|_| Error::abort(format!("the sum {sum} does not fit in 64 bits")))
 }
 
 /// The requests of clients and nodes.
@@ -74,7 +98,7 @@ impl<S: Step> Node for StepNode<S> {
                 Reply::AddOk {}
             }
             Request::Read => Reply::ReadOk {
-                value: self.0.value(),
+                value: narrow(self.0.wide_value())?,
             },
             Request::Gossip(message) => {
                 self.0.receive(message, cx);

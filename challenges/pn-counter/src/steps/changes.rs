@@ -4,7 +4,7 @@
 
 use glomers::prelude::*;
 
-use crate::node::Step;
+use crate::node::{Step, sum};
 
 /// The message that carries a change from node to node.
 #[derive(Deserialize, Serialize)]
@@ -22,7 +22,7 @@ pub struct Changes {
 
 impl Changes {
     pub(super) fn apply(&self, delta: i64) {
-        self.value.set(self.value.get() + delta);
+        self.value.set(sum([self.value.get(), delta]));
     }
 }
 

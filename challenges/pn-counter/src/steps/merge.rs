@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use glomers::prelude::*;
 
-use crate::node::Step;
+use crate::node::{Step, sum};
 use crate::steps::totals::PERIOD;
 
 /// The message that carries all totals that its sender knows.
@@ -43,8 +43,8 @@ impl Step for Merge {
     fn add(&self, delta: i64, _: &Context) {
         let totals = &mut self.known.borrow_mut().totals;
         let (version, total) = totals.entry(self.incarnation.clone()).or_default();
+        *total = sum([*total, delta]);
         *version += 1;
-        *total += delta;
     }
 
     fn receive(&self, theirs: Known, _: &Context) {
@@ -60,7 +60,7 @@ impl Step for Merge {
 
     fn value(&self) -> i64 {
         let known = self.known.borrow();
-        known.totals.values().map(|(_, total)| total).sum()
+        sum(known.totals.values().map(|(_, total)| *total))
     }
 
     async fn background(&self, cx: &Context) {

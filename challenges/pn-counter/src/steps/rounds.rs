@@ -9,15 +9,16 @@ use std::collections::BTreeMap;
 use dissemination::{Dissemination, Gossip, Item, Origin, Windows};
 use glomers::prelude::*;
 
-use crate::node::{Step, StepNode};
+use crate::node::{Step, StepNode, narrow};
 
 /// The sum of the adds of one incarnation of one node.
 ///
 /// The classic PN-Counter keeps two sums, one of additions and one of subtractions, and merges each by its
-/// maximum. Here the origin numbers its totals, which identifies the latest one.
+/// maximum. Here the origin numbers its totals, which identifies the latest one. A total has 128 bits, so
+/// that 64-bit adds cannot overflow it.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 #[serde(transparent)]
-pub struct Total(i64);
+pub struct Total(i128);
 
 impl Item for Total {
     type Key = ();
@@ -48,7 +49,7 @@ impl PnCounter {
 
 /// Publishes the total of this incarnation, and knows those of all others.
 pub struct Rounds {
-    own: Cell<i64>,
+    own: Cell<i128>,
     /// The latest totals of all other origins, this node's former incarnations included.
     others: RefCell<BTreeMap<Origin, Total>>,
     dissemination: Dissemination<Total>,
@@ -58,7 +59,7 @@ impl Step for Rounds {
     type Message = Gossip<Total>;
 
     fn add(&self, delta: i64, _: &Context) {
-        let total = self.own.get() + delta;
+        let total = self.own.get() + i128::from(delta);
         if total != self.own.replace(total) {
             self.dissemination.publish(Total(total));
         }
@@ -70,8 +71,12 @@ impl Step for Rounds {
     }
 
     fn value(&self) -> i64 {
+        narrow(self.wide_value()).expect("the counter fits in 64 bits")
+    }
+
+    fn wide_value(&self) -> i128 {
         let others = self.others.borrow();
-        self.own.get() + others.values().map(|Total(total)| total).sum::<i64>()
+        self.own.get() + others.values().map(|Total(total)| total).sum::<i128>()
     }
 
     /// Returns the counter, and the totals of all nodes that this one knows.
@@ -80,7 +85,10 @@ impl Step for Rounds {
         for (origin, Total(total)) in &*self.others.borrow() {
             *totals.entry(&*cx.nodes()[origin.node]).or_default() += total;
         }
-        json!({ "value": self.value(), "totals": totals })
+        // `json!` panics on an integer of more than 64 bits.
+        let shown = |sum: i128| narrow(sum).map_or_else(|_| json!(sum.to_string()), Value::from);
+        let totals = totals.into_iter().map(|(node, total)| (node, shown(total)));
+        json!({ "value": shown(self.wide_value()), "totals": Value::from_iter(totals) })
     }
 
     async fn background(&self, cx: &Context) {

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use glomers::prelude::*;
 
-use crate::node::Step;
+use crate::node::{Step, sum};
 
 /// The time between two messages to the same node.
 pub(super) const PERIOD: Duration = Duration::from_millis(400);
@@ -31,7 +31,7 @@ impl Step for Totals {
     type Message = Total;
 
     fn add(&self, delta: i64, _: &Context) {
-        self.own.set(self.own.get() + delta);
+        self.own.set(sum([self.own.get(), delta]));
     }
 
     fn receive(&self, Total { total }: Total, cx: &Context) {
@@ -40,7 +40,8 @@ impl Step for Totals {
     }
 
     fn value(&self) -> i64 {
-        self.own.get() + self.others.borrow().values().sum::<i64>()
+        let others = self.others.borrow();
+        sum(others.values().copied().chain([self.own.get()]))
     }
 
     async fn background(&self, cx: &Context) {

@@ -1,7 +1,10 @@
 //! The specification of the counter that goes up and down.
 
+#[path = "../../../raft/tests/support/driven.rs"]
+mod driven;
 mod every_order;
 mod options;
+mod overflow;
 mod steps;
 mod sums;
 mod swarm;

@@ -1,0 +1,77 @@
+//! Sums that do not fit in 64 bits.
+
+use dissemination::Windows;
+use eddy::simulation::ms;
+use pn_counter::node::StepNode;
+use pn_counter::steps::changes::Changes;
+use pn_counter::{PnCounter, ROUND};
+use serde_json::{Value, json};
+
+use crate::driven::Driven;
+
+/// Sends a client's request and returns the body of the reply. Earlier messages are dropped.
+fn ask(node: &mut Driven, mut request: Value) -> Value {
+    request["msg_id"] = json!(1);
+    node.send("c1", request);
+    std::iter::from_fn(|| node.next_body())
+        .find(|body| body["in_reply_to"] == 1)
+        .expect("the node replies")
+}
+
+fn add(node: &mut Driven, delta: i64) -> Value {
+    ask(node, json!({"type": "add", "delta": delta}))
+}
+
+fn read(node: &mut Driven) -> Value {
+    ask(node, json!({"type": "read"}))
+}
+
+/// Runs two nodes for two seconds, and delivers their messages to each other.
+fn exchange(a: &mut Driven, b: &mut Driven) {
+    for _ in 0..20 {
+        a.run_for(ms(100));
+        b.run_for(ms(100));
+        while let Some(line) = a.next_line() {
+            b.deliver(line);
+        }
+        while let Some(line) = b.next_line() {
+            a.deliver(line);
+        }
+    }
+}
+
+#[test]
+fn counter_beyond_64_bits_fails_reads_and_loses_no_add() {
+    let [mut n0, mut n1] = ["n0", "n1"].map(|id| {
+        let make = |cx: &_| PnCounter::new(cx, Windows::every(ROUND));
+        Driven::start(id, &["n0", "n1"], make).expect("the node starts")
+    });
+    for _ in 0..3 {
+        assert_eq!(add(&mut n0, i64::MAX)["type"], "add_ok");
+    }
+    exchange(&mut n0, &mut n1);
+    let refusal = read(&mut n1);
+    assert_eq!(refusal["code"], 14);
+    assert_eq!(
+        refusal["text"],
+        "the sum 27670116110564327421 does not fit in 64 bits"
+    );
+
+    for _ in 0..3 {
+        add(&mut n1, i64::MIN);
+    }
+    exchange(&mut n0, &mut n1);
+    assert_eq!(read(&mut n0)["value"], -3);
+    assert_eq!(read(&mut n1)["value"], -3);
+}
+
+#[test]
+fn add_that_overflows_an_early_step_fails_and_changes_nothing() {
+    let make = |_: &_| StepNode(Changes::default());
+    let mut node = Driven::start("n0", &["n0"], make).expect("the node starts");
+    add(&mut node, i64::MAX);
+    let refusal = add(&mut node, 1);
+    let text = refusal["text"].as_str().expect("an error");
+    assert!(text.contains("does not fit in 64 bits"), "{text}");
+    assert_eq!(read(&mut node)["value"], i64::MAX);
+}
