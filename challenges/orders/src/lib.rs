@@ -23,6 +23,7 @@ mod primary;
 mod registration;
 mod replicas;
 mod ring;
+mod sharding;
 pub mod shop;
 mod statistics;
 mod steps;
@@ -56,7 +57,7 @@ pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(4);
 /// Settings of a node.
 #[derive(Clone, Debug)]
 pub struct Options {
-    /// Number of shards; the same on all nodes.
+    /// Number of shards; the same on all nodes and across restarts.
     pub shards: u32,
     /// Time after which a client's request fails. Should be less than the client's own timeout.
     pub request_timeout: Duration,
@@ -304,7 +305,8 @@ impl Node for Orders {
                     Ok(Some(Reply::JoinedOk {}))
                 }
                 Request::Order { order, lines } if matches!(self.0, Shop::InParts(..)) => {
-                    let accepted = node.sell_parts(cx, &node.form(order, lines)).await?;
+                    let form = node.form(order, lines)?;
+                    let accepted = node.sell_parts(cx, &form).await?;
                     Ok(Some(Reply::order(accepted)))
                 }
                 request => handle(node, request, cx).await,

@@ -12,7 +12,7 @@ use crate::asks::Asks;
 use crate::leaders::{Answer, Ask};
 use crate::orders::Recovery;
 use crate::replicas::Replicas;
-use crate::ring::Ring;
+use crate::sharding::Sharding;
 use crate::shop::{Command, OrderForm, Output, Product, Shard, ShardId};
 use crate::statistics::{Sales, Statistics};
 use crate::{Options, Reply, Request};
@@ -28,8 +28,7 @@ impl<R> Clone for ShopNode<R> {
 
 struct Inner<R> {
     replicas: R,
-    /// The shards, as owners of products and orders.
-    ring: Ring,
+    sharding: Sharding,
     contacts: BTreeMap<ShardId, Vec<NodeId>>,
     /// The node that last answered for each shard.
     leaders: RefCell<BTreeMap<ShardId, NodeId>>,
@@ -50,7 +49,7 @@ impl<R: Replicas> ShopNode<R> {
     ) -> Self {
         Self(Rc::new(Inner {
             replicas,
-            ring: Ring::new(contacts.keys().map(|shard| format!("shard{shard}"))),
+            sharding: Sharding::new(contacts.keys().copied()),
             contacts,
             leaders: RefCell::default(),
             asks: Asks::new(cx),
@@ -108,21 +107,24 @@ impl<R: Replicas> ShopNode<R> {
                 product,
                 quantity,
             } => {
-                let shard = self.shard_of_product(&product);
+                let shard = self.0.sharding.shard_of_product(&product);
                 let command = Command::Restock {
                     restock,
-                    product,
+                    product: product.clone(),
                     quantity,
                 };
-                self.execute(cx, shard, command, deadline).await?;
-                Reply::RestockOk {}
+                match self.execute(cx, shard, command, deadline).await? {
+                    Output::Done => Reply::RestockOk {},
+                    Output::Decided(false) => return Err(too_many("restocks", &product)),
+                    output => return Err(unexpected(output)),
+                }
             }
             Request::Order { order, lines } => {
-                let form = self.form(order, lines);
+                let form = self.form(order, lines)?;
                 Reply::order(self.place(cx, &form, deadline).await?)
             }
             Request::Pay { order, payment } => {
-                let shard = self.shard_of_order(&order);
+                let shard = self.0.sharding.shard_of_order(&order);
                 let command = Command::Pay { order, payment };
                 match self.execute(cx, shard, command, deadline).await? {
                     Output::Payment(status) => Reply::PayOk { status },
@@ -130,7 +132,7 @@ impl<R: Replicas> ShopNode<R> {
                 }
             }
             Request::Status { order } => {
-                let shard = self.shard_of_order(&order);
+                let shard = self.0.sharding.shard_of_order(&order);
                 match self.ask(cx, shard, Ask::Status(order), deadline).await? {
                     Answer::Order(status, payment) => Reply::StatusOk { status, payment },
                     answer => return Err(unexpected(answer)),
@@ -158,7 +160,7 @@ impl<R: Replicas> ShopNode<R> {
     }
 
     async fn product(&self, cx: &Context, product: String, deadline: Instant) -> Result<Product> {
-        let shard = self.shard_of_product(&product);
+        let shard = self.0.sharding.shard_of_product(&product);
         match self.ask(cx, shard, Ask::Product(product), deadline).await? {
             Answer::Product(product) => Ok(product),
             answer => Err(unexpected(answer)),
@@ -167,7 +169,7 @@ impl<R: Replicas> ShopNode<R> {
 
     /// Returns what was sold of a product, as far as this node knows.
     async fn sales(&self, cx: &Context, product: String, deadline: Instant) -> Result<Sales> {
-        let shard = self.shard_of_product(&product);
+        let shard = self.0.sharding.shard_of_product(&product);
         let replica = |shard: &Shard| Sales::from(&shard.product(&product));
         let known = self.replicas().view(shard, replica);
         if let Some(sales) = known.or_else(|| self.statistics().sales(&product)) {
@@ -178,28 +180,36 @@ impl<R: Replicas> ShopNode<R> {
         Ok(sales)
     }
 
-    fn shard_of_product(&self, product: &str) -> ShardId {
-        self.0.ring.owner(&format!("product/{product}"))
-    }
-
-    fn shard_of_order(&self, order: &str) -> ShardId {
-        self.0.ring.owner(&format!("order/{order}"))
-    }
-
     /// Groups the lines of an order by shard. Lines of the same product are added up.
-    pub(crate) fn form(&self, order: String, lines: Vec<(String, u64)>) -> Rc<OrderForm> {
+    ///
+    /// # Errors
+    ///
+    /// The lines of one product add up to more than `u64::MAX`.
+    pub(crate) fn form(&self, order: String, lines: Vec<(String, u64)>) -> Result<Rc<OrderForm>> {
         let mut parts: BTreeMap<ShardId, BTreeMap<String, u64>> = BTreeMap::new();
         for (product, quantity) in lines {
-            let part = parts.entry(self.shard_of_product(&product)).or_default();
-            let total = part.entry(product).or_default();
-            *total = total.saturating_add(quantity);
+            let part = parts
+                .entry(self.0.sharding.shard_of_product(&product))
+                .or_default();
+            let total = part.entry(product.clone()).or_default();
+            *total = total
+                .checked_add(quantity)
+                .ok_or_else(|| too_many("lines", &product))?;
         }
         let parts = parts.into_iter();
         let parts = parts.map(|(shard, part)| (shard, part.into_iter().collect()));
         let parts = parts.collect();
-        let home = self.shard_of_order(&order);
-        Rc::new(OrderForm { order, home, parts })
+        let home = self.0.sharding.shard_of_order(&order);
+        Ok(Rc::new(OrderForm { order, home, parts }))
     }
+}
+
+/// Returns the error for a request that would overflow a count of items.
+fn too_many(what: &str, product: &str) -> Error {
+    let max = u64::MAX;
+    Error::abort(format!(
+        "the {what} of product {product} add up to more than {max} items"
+    ))
 }
 
 pub(crate) fn unexpected(answer: impl std::fmt::Debug) -> Error {

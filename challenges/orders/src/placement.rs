@@ -36,8 +36,12 @@ impl Placement {
         }
     }
 
+    pub(crate) fn shards(&self) -> u32 {
+        self.shards
+    }
+
     /// Returns the nodes that hold shards at first.
-    fn first_nodes(&self) -> &[NodeId] {
+    pub(crate) fn first_nodes(&self) -> &[NodeId] {
         &self.nodes[..self.first_count.min(self.nodes.len())]
     }
 

@@ -14,6 +14,7 @@ use std::io;
 use glomers::Error;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 
 use crate::disk::Disk;
 use crate::message::Command;
@@ -35,6 +36,9 @@ const GROWTH_MAX: u64 = 4;
 struct Frame<R> {
     /// Number of times this server has started.
     boot: u64,
+    /// The [settings](Wal::store_settings), in the first frame of a boot or a rewrite.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    settings: Option<Value>,
     records: Vec<R>,
 }
 
@@ -42,6 +46,7 @@ struct Frame<R> {
 pub struct Wal {
     disk: Box<dyn Disk>,
     boot: u64,
+    settings: Option<Value>,
     /// True once a frame of this boot is on the disk.
     boot_written: bool,
     bytes: u64,
@@ -65,6 +70,7 @@ pub struct Scanned {
     disk: Box<dyn Disk>,
     /// The boot number in the last frame.
     boot: u64,
+    settings: Option<Value>,
     /// Number of bytes in intact frames.
     intact: u64,
     /// Number of bytes after them.
@@ -75,6 +81,11 @@ impl Scanned {
     /// Returns whether the log has no intact frame, as before the first start of a server.
     pub fn is_empty(&self) -> bool {
         self.intact == 0
+    }
+
+    /// Returns the last [settings](Wal::store_settings) that the log contains, if any.
+    pub fn settings(&self) -> Option<&Value> {
+        self.settings.as_ref()
     }
 
     /// Cuts off a torn frame at the end. Returns the log, and a note if there was such a frame. Below
@@ -99,6 +110,7 @@ impl Scanned {
         let wal = Wal {
             disk: self.disk,
             boot: self.boot + 1,
+            settings: self.settings,
             boot_written: false,
             bytes: self.intact,
             bytes_after_rewrite: 0,
@@ -159,6 +171,7 @@ impl Wal {
         let bytes = disk.read().map_err(failed)?;
         let synced = disk.synced_length().map_err(failed)?;
         let mut boot = 0;
+        let mut settings = None;
         let mut rest = &bytes[..];
         while let Some((contents, after)) = next_frame(rest) {
             let frame: Frame<R> = serde_json::from_slice(contents).map_err(|e| {
@@ -167,6 +180,7 @@ impl Wal {
                 Error::crash(format!("{name}: the frame at byte {at} {why} ({e})"))
             })?;
             boot = frame.boot;
+            settings = frame.settings.or(settings);
             frame.records.into_iter().for_each(&mut replay);
             rest = after;
         }
@@ -183,6 +197,7 @@ impl Wal {
                 return Ok(Scanned {
                     disk,
                     boot,
+                    settings,
                     intact,
                     torn: torn.len(),
                 });
@@ -199,6 +214,12 @@ impl Wal {
         self.boot
     }
 
+    /// Stores the settings that the records depend on, so that a later start can
+    /// [compare](Scanned::settings) them with its own. Call it before the first write.
+    pub fn store_settings(&mut self, settings: Value) {
+        self.settings = Some(settings);
+    }
+
     /// Appends records and makes them durable. The first call of a boot writes a frame even without
     /// records, so that the boot number is durable before any message leaves the server.
     ///
@@ -209,7 +230,8 @@ impl Wal {
         if records.is_empty() && self.boot_written {
             return Ok(());
         }
-        let bytes = self.frame(records)?;
+        let settings = self.settings.as_ref().filter(|_| !self.boot_written);
+        let bytes = self.frame(settings, records)?;
         self.bytes += bytes.len() as u64;
         self.disk.append(&bytes)?;
         self.disk.sync().await?;
@@ -228,15 +250,23 @@ impl Wal {
     ///
     /// The disk failed. It must not be used again.
     pub async fn rewrite<R: Serialize>(&mut self, records: Vec<R>) -> io::Result<()> {
-        let bytes = self.frame(records)?;
+        let bytes = self.frame(self.settings.as_ref(), records)?;
         self.bytes = bytes.len() as u64;
         self.bytes_after_rewrite = self.bytes;
         self.disk.replace(bytes).await
     }
 
-    fn frame<R: Serialize>(&self, records: Vec<R>) -> io::Result<Vec<u8>> {
-        let boot = self.boot;
-        let contents = serde_json::to_vec(&Frame { boot, records })?;
+    fn frame<R: Serialize>(
+        &self,
+        settings: Option<&Value>,
+        records: Vec<R>,
+    ) -> io::Result<Vec<u8>> {
+        let frame = Frame {
+            boot: self.boot,
+            settings: settings.cloned(),
+            records,
+        };
+        let contents = serde_json::to_vec(&frame)?;
         let length = u32::try_from(contents.len()).map_err(io::Error::other)?;
         let mut bytes = Vec::with_capacity(HEADER_BYTES + contents.len());
         bytes.extend_from_slice(&MAGIC);

@@ -2,6 +2,7 @@
 //! node: everything that happens in one turn is one frame on disk and one message per destination.
 
 mod group;
+mod layout;
 mod movement;
 mod storage;
 
@@ -21,6 +22,7 @@ use tokio::task::yield_now;
 use tokio::time::{Instant, sleep, sleep_until};
 
 use self::group::{Group, Sleep};
+use self::layout::Layout;
 use self::movement::Movement;
 use self::storage::{Merged, Recovered, take_records};
 use crate::Options;
@@ -86,7 +88,7 @@ impl Groups {
     ///
     /// # Errors
     ///
-    /// The disk cannot be read, or its contents are damaged.
+    /// The disk cannot be read, its contents are damaged, or they were written with another placement.
     pub(crate) fn new(
         cx: &Context,
         disk: impl Disk,
@@ -94,7 +96,8 @@ impl Groups {
         placement: Placement,
         options: &Options,
     ) -> Result<Self> {
-        let recovered = storage::recover(cx, disk, files, options.log_bytes_min)?;
+        let layout = Layout::of(&placement);
+        let recovered = storage::recover(cx, disk, files, &layout, options.log_bytes_min)?;
         let Recovered {
             wal,
             archive,

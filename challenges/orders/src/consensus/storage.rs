@@ -16,6 +16,7 @@ use raft::{Disk, Output as Work, Persistent, Record, Wal};
 use serde::{Deserialize, Serialize};
 
 use super::Groups;
+use super::layout::Layout;
 use crate::archive::{Archive, FileNumber, Files, Plan};
 use crate::shop::{Command, ShardId};
 
@@ -47,11 +48,13 @@ pub(super) struct Recovered {
 ///
 /// # Errors
 ///
-/// The disk cannot be read, or its contents are damaged. No file is changed if there is damage.
+/// The disk cannot be read, its contents are damaged, or they were written with another layout. No file
+/// is changed in the last two cases.
 pub(super) fn recover(
     cx: &Context,
     disk: impl Disk,
     files: impl Files,
+    layout: &Layout,
     log_bytes_min: u64,
 ) -> Result<Recovered> {
     let mut groups: BTreeMap<ShardId, Persistent<Command>> = BTreeMap::new();
@@ -63,6 +66,15 @@ pub(super) fn recover(
     let name = disk.name();
     let failed = |e: io::Error| Error::crash(format!("the archive beside {name}: {e}"));
     let log = Wal::scan(Box::new(disk), replay)?;
+    let mismatch = match log.settings() {
+        Some(stored) => layout.difference_to(&Layout::deserialize(stored)?),
+        None => layout.conflict_with(&groups),
+    };
+    if let Some(mismatch) = mismatch {
+        return Err(Error::crash(format!(
+            "{name} {mismatch}: refusing to start. Use the original settings, or an empty data directory"
+        )));
+    }
     // A node writes to its log before it creates an archive file, so these files were not left by a crash.
     if log.is_empty() && !files.numbers().map_err(failed)?.is_empty() {
         return Err(Error::crash(format!(
@@ -70,7 +82,8 @@ pub(super) fn recover(
         )));
     }
     let archive = Archive::open(Rc::new(files), &segments).map_err(failed)?;
-    let (wal, remark) = log.open(log_bytes_min)?;
+    let (mut wal, remark) = log.open(log_bytes_min)?;
+    wal.store_settings(serde_json::to_value(layout)?);
     if let Some(remark) = remark {
         cx.log(&remark);
     }

@@ -60,7 +60,8 @@ impl OrderForm {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Command {
-    /// Adds items of a product, once for each restock id.
+    /// Adds items of a product, once for each restock id. A restock is refused if the product's stock
+    /// and sales together would exceed `u64::MAX`.
     Restock {
         /// Id of the restock.
         restock: String,
@@ -124,7 +125,8 @@ pub enum Output {
     Done,
     /// Whether this shard holds what the order takes from it.
     Reserved(bool),
-    /// The decision of an order that is settled at all shards: true if it is accepted.
+    /// The decision of an order that is settled at all shards: true if it is accepted. A refused
+    /// restock is `Decided(false)`.
     Decided(bool),
     /// The state of the payment.
     Payment(PaymentStatus),

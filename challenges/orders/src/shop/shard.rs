@@ -54,13 +54,7 @@ impl Shard {
                 restock,
                 product,
                 quantity,
-            } => {
-                let key = restock_key(restock);
-                if self.records.insert(key, Record::default()).is_none() {
-                    self.products.entry(product.clone()).or_default().stock += quantity;
-                }
-                Output::Done
-            }
+            } => self.restock(restock, product, *quantity),
             Command::Join { node } => {
                 if !self.joined.contains(node) {
                     self.joined.push(node.clone());
@@ -143,6 +137,22 @@ impl Shard {
     /// Returns all orders that are open at this shard.
     pub fn open_orders(&self) -> impl Iterator<Item = &Rc<OrderForm>> {
         self.open.values()
+    }
+
+    /// Adds items of a product, unless all its restocks together would exceed 64 bits. That sum bounds
+    /// every number of a [`Product`]. It only grows, so a retry of a refused restock is refused too.
+    fn restock(&mut self, id: &str, product: &str, quantity: u64) -> Output {
+        let key = restock_key(id);
+        if self.holds(&key) {
+            return Output::Done;
+        }
+        let Product { stock, sold, .. } = self.product(product);
+        if stock.saturating_add(sold).checked_add(quantity).is_none() {
+            return Output::Decided(false);
+        }
+        self.records.insert(key, Record::default());
+        self.products.entry(product.to_owned()).or_default().stock += quantity;
+        Output::Done
     }
 
     /// Registers an order at its home shard, which also reserves its own part, if it has one.

@@ -68,3 +68,54 @@ fn remains_of_a_crash_are_removed_only_if_the_node_starts() {
 fn second_process_on_one_directory_exits() {
     assert_second_process_exits(env!("CARGO_BIN_EXE_orders"));
 }
+
+fn with_eight_shards(cx: &Context, disk: FileDisk) -> Result<AnyNode> {
+    let files = Directory::new(disk.dir());
+    Ok(Orders::sharded(cx, disk, files, &Options::default())?.into_any())
+}
+
+fn restock(id: &str, quantity: u64) -> Value {
+    json!({"type": "restock", "restock": id, "product": "p", "quantity": quantity})
+}
+
+#[test]
+fn changed_number_of_shards_is_refused() {
+    let written = DataDir::empty(node);
+    written.ask(&[]).expect("it opens");
+    let changed = DataDir::empty(with_eight_shards);
+    changed.set_files(&written.files());
+    let error = changed.ask(&[]).expect_err("the log has one shard");
+    assert!(error.contains("written with --shards 1, not 8"), "{error}");
+    assert_eq!(changed.files(), written.files());
+}
+
+#[test]
+fn changed_number_of_shards_is_refused_for_a_directory_of_an_earlier_release() {
+    let dir = DataDir::of_earlier_release(with_eight_shards);
+    let files = dir.files();
+    let error = dir.ask(&[]).expect_err("the log has one shard");
+    assert!(error.contains("it has product p in shard 0"), "{error}");
+    assert_eq!(dir.files(), files);
+}
+
+#[test]
+fn counts_beyond_64_bits_are_refused_and_change_nothing() {
+    let order = |id: &str, lines: Value| json!({"type": "order", "order": id, "lines": lines});
+    let requests = [
+        restock("r1", u64::MAX),
+        restock("r2", 1),
+        order("o1", json!([["p", u64::MAX], ["p", 1]])),
+        order("o2", json!([["p", 5]])),
+        // The stock has room for this one, but the sales could then overflow.
+        restock("r3", 1),
+        restock("r1", u64::MAX),
+        json!({"type": "stock", "product": "p"}),
+    ];
+    let replies = DataDir::empty(node).ask(&requests).expect("it opens");
+    let codes: Vec<_> = replies.iter().map(|reply| reply["code"].as_u64()).collect();
+    assert_eq!(
+        codes,
+        [None, Some(14), Some(14), None, Some(14), None, None]
+    );
+    assert_eq!(replies[6]["stock"], u64::MAX - 5);
+}

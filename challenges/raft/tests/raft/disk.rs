@@ -263,3 +263,26 @@ fn frame_starts(bytes: &[u8]) -> Vec<usize> {
         .map(|(start, _)| start)
         .collect()
 }
+
+#[test]
+fn settings_survive_later_writes_and_a_rewrite() {
+    let disks = Disks::default();
+    let stored = || {
+        let disk = disks.open("n1", &mut ChaCha8Rng::seed_from_u64(0));
+        let log = Wal::scan(Box::new(disk), |_: Record<Op>| {}).expect("an undamaged disk");
+        log.settings().cloned()
+    };
+    write_log(&disks);
+    assert_eq!(stored(), None);
+
+    let mut wal = reopen(&disks).expect("an undamaged disk").wal;
+    wal.store_settings("eight shards".into());
+    for term in [3, 4] {
+        block_on(wal.write(vec![vote(term)])).expect("memory can be written");
+    }
+    assert_eq!(stored(), Some("eight shards".into()));
+
+    let mut wal = reopen(&disks).expect("an undamaged disk").wal;
+    block_on(wal.rewrite(vec![vote(4)])).expect("memory can be written");
+    assert_eq!(stored(), Some("eight shards".into()));
+}
