@@ -202,3 +202,40 @@ impl Shard {
         is_news
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Creates a leader whose follower 1 has acknowledged all of an empty journal, under version 0.
+    fn settled() -> Leader {
+        let mut leader = Leader::new(&Journal::default(), 2);
+        leader.progress[1].acked_version = Some(0);
+        leader
+    }
+
+    #[test]
+    fn leader_awaits_each_kind_of_acknowledgement_by_itself() {
+        assert!(!settled().awaits(1, 0));
+        assert!(settled().awaits(1, 1), "a newer record");
+
+        let mut leader = settled();
+        leader.progress[1].sent = 1;
+        assert!(leader.awaits(1, 0), "an entry");
+
+        let mut leader = settled();
+        leader.progress[1].committed_sent = 1;
+        assert!(leader.awaits(1, 0), "a commit");
+    }
+
+    #[test]
+    fn follower_without_new_entries_is_sent_only_an_unknown_record() {
+        let mut batch = Batch::default();
+        let mut add = |record| settled().add_unsent(0, 1, record, &Journal::default(), &mut batch);
+        let known = Leadership::initial(0, 2, 2);
+        let newer = known.with_in_sync(known.in_sync.clone());
+        assert!(!add(&known));
+        assert!(add(&newer));
+        assert_eq!(batch.leaderships, [(0, newer)]);
+    }
+}

@@ -4,6 +4,7 @@ mod cluster;
 mod disk;
 mod files;
 mod local_snapshots;
+mod one_server;
 mod quiet;
 mod replica;
 mod safety;

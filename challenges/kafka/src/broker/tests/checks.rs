@@ -7,7 +7,7 @@ use tokio::sync::oneshot::error::TryRecvError;
 use super::faults::FaultRates;
 use super::world::World;
 
-/// Entries before the last ones that are compared again at each step.
+/// Entries before the last ones that are compared again whenever a journal changes.
 const COMPARED: usize = 50;
 
 /// Milliseconds without faults after which all brokers must agree.
@@ -20,6 +20,10 @@ impl World {
         for (node, broker) in self.brokers.iter().enumerate() {
             let Some(broker) = broker else { continue };
             for (number, shard) in broker.shards.iter().enumerate() {
+                let lengths = (shard.journal.len(), shard.journal.committed());
+                if std::mem::replace(&mut self.checked[node][number], lengths) == lengths {
+                    continue;
+                }
                 let committed = &mut self.committed[number];
                 let ours = shard.journal.entries(0..shard.journal.committed());
                 let known = committed.len().min(ours.len());
@@ -59,6 +63,8 @@ impl World {
                 let (len, committed) = (shard.journal.len(), &self.committed[number]);
                 assert_eq!(len, committed.len(), "n{node}, shard {number}: {shard:?}");
                 assert_eq!(shard.journal.committed(), len, "n{node}, shard {number}");
+                let entries = shard.journal.entries(0..len);
+                assert_eq!(entries, committed, "n{node}, shard {number}");
                 assert!(shard.requests.is_empty(), "n{node}, shard {number}");
                 assert!(broker.wake_at() > self.now);
             }

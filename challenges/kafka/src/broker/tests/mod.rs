@@ -3,10 +3,15 @@
 //! Every message between brokers and every reply of lin-kv may be lost, duplicated, delayed and
 //! reordered, far more often than on a real network; nodes are cut off and killed. [`world`] holds
 //! the brokers and moves time, [`faults`] disturbs them, [`checks`] states what must hold.
+//!
+//! [`messages`], [`proposals`] and [`takeover`] test single rules on one broker.
 
+mod alone;
 mod checks;
 mod faults;
+mod messages;
 mod proposals;
+mod takeover;
 mod world;
 
 use faults::FaultRates;

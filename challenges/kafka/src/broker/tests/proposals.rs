@@ -4,19 +4,13 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
+use super::alone::member;
 use crate::Settings;
 use crate::broker::Broker;
-use crate::leadership::{Leadership, Member, Proposal};
+use crate::leadership::{Leadership, Proposal};
 use crate::shard::Pending;
 
 const TICK: Duration = Duration::from_millis(50);
-
-fn member(node: usize) -> Member {
-    Member {
-        node,
-        incarnation: 1,
-    }
-}
 
 /// Advances time until the broker makes a proposal for shard 0, in which all other members are
 /// silent.

@@ -74,6 +74,8 @@ pub struct World {
     pub lin_kv_calls: Vec<LinKvCall>,
     /// For each shard, all entries that any broker ever committed.
     pub committed: Vec<Vec<Entry>>,
+    /// By node and shard, the journal's length and committed length when it was last checked.
+    pub checked: Vec<Vec<(usize, usize)>>,
     /// Key, message and reply channel of unanswered sends.
     pub sends: Vec<(String, u64, oneshot::Receiver<u64>)>,
     /// The messages that were acknowledged, by key and offset.
@@ -111,6 +113,7 @@ impl World {
             lin_kv: (0..nodes).map(initial).collect(),
             lin_kv_calls: Vec::new(),
             committed: vec![Vec::new(); nodes],
+            checked: vec![vec![(0, 0); nodes]; nodes],
             sends: Vec::new(),
             acknowledged: BTreeMap::new(),
             announced: BTreeMap::new(),

@@ -1,0 +1,186 @@
+//! Rules of timing and of single messages, each tested on a server whose peers the test plays.
+
+use std::time::Duration;
+
+use glomers::NodeId;
+use raft::{Appended, Config, Entry, Index, Packet, Persistent, Raft, Record, Rpc, Term};
+
+use crate::cluster::Op;
+
+/// The server `n0`, and the time on its clock.
+struct Server {
+    raft: Raft<Op>,
+    now: Duration,
+}
+
+impl Server {
+    /// Starts a follower of term 1 that has this many entries of that term, in a cluster of five.
+    fn follower(entries: Index) -> Self {
+        let mut persistent = Persistent::default();
+        persistent.replay(Record::Term {
+            current_term: 1,
+            voted_for: None,
+        });
+        for index in 1..=entries {
+            persistent.replay(Record::Entry(entry(index)));
+        }
+        let ids = ["n0", "n1", "n2", "n3", "n4"].map(NodeId::from);
+        let mut raft = Raft::new(ids[0].clone(), &ids, Config::default(), 0, persistent);
+        raft.output();
+        let now = Duration::ZERO;
+        Self { raft, now }
+    }
+
+    /// Starts a follower whose acknowledgement of entry 1 to `n1`, the leader of term 1, is durable.
+    fn acknowledging_follower() -> Self {
+        let mut server = Self::follower(0);
+        server.receive("n1", 1, append(0, vec![entry(1)]));
+        server.raft.output();
+        // Taking an output tells the server that the previous one is durable.
+        server.raft.output();
+        server
+    }
+
+    /// Elects a follower in term 2. It has sent its first entry and received no reply.
+    fn leader(earlier_entries: Index) -> Self {
+        let mut server = Self::follower(earlier_entries);
+        server.pass(server.raft.deadline());
+        for voter in ["n1", "n2"] {
+            let (granted, voters) = (true, None);
+            server.receive(voter, 1, Rpc::PreVoteReply { granted, voters });
+        }
+        for voter in ["n1", "n2"] {
+            server.receive(voter, 2, Rpc::RequestVoteReply { vote_granted: true });
+        }
+        assert!(server.raft.is_leader());
+        server.raft.output();
+        server
+    }
+
+    fn pass(&mut self, time: Duration) {
+        self.now += time;
+        self.raft.tick(self.now);
+    }
+
+    fn receive(&mut self, from: &str, term: Term, rpc: Rpc<Op>) {
+        self.raft.step(self.now, &from.into(), Packet { term, rpc });
+    }
+
+    /// Returns the messages that may be sent once the current write has taken this long.
+    fn sent_during_write(&mut self, elapsed: Duration) -> Vec<Rpc<Op>> {
+        let messages = self.raft.prompt_messages(self.now + elapsed);
+        messages.into_iter().map(|(_, packet)| packet.rpc).collect()
+    }
+}
+
+fn entry(index: Index) -> Entry<Op> {
+    Entry {
+        index,
+        term: 1,
+        command: None,
+        voters: None,
+    }
+}
+
+/// Creates a request whose preceding entry, if any, is of term 1.
+fn append(prev_log_index: Index, entries: Vec<Entry<Op>>) -> Rpc<Op> {
+    Rpc::AppendEntries {
+        prev_log_index,
+        prev_log_term: prev_log_index.min(1),
+        entries,
+        leader_commit: 0,
+        round: 0,
+    }
+}
+
+fn reply(outcome: Appended) -> Rpc<Op> {
+    Rpc::AppendEntriesReply { outcome, round: 0 }
+}
+
+#[test]
+fn new_leader_waits_four_election_timeouts_for_its_first_replies() {
+    let mut leader = Server::leader(0);
+    let tick = Duration::from_millis(1);
+    leader.pass(4 * Config::default().election_timeout.end - tick);
+    assert!(leader.raft.is_leader());
+    leader.pass(tick);
+    assert!(!leader.raft.is_leader());
+}
+
+#[test]
+fn heartbeat_is_answered_at_once_during_a_write() {
+    let mut follower = Server::acknowledging_follower();
+    follower.receive("n1", 1, append(1, Vec::new()));
+    let sent = follower.sent_during_write(Duration::ZERO);
+    assert_eq!(sent, [reply(Appended::Matched(1))]);
+}
+
+#[test]
+fn new_entry_is_answered_with_the_durable_index_until_the_write_limit() {
+    let limit = Config::default().slow_write_limit;
+    let sent_after = |elapsed| {
+        let mut follower = Server::acknowledging_follower();
+        follower.receive("n1", 1, append(1, vec![entry(2)]));
+        follower.sent_during_write(elapsed)
+    };
+    let just_before = limit - Duration::from_millis(1);
+    assert_eq!(sent_after(just_before), [reply(Appended::Matched(1))]);
+    assert_eq!(sent_after(limit), []);
+}
+
+/// The durable index describes the log of the previous leader. The new one may have other entries there.
+#[test]
+fn new_leader_gets_no_answer_before_its_term_is_durable() {
+    let mut follower = Server::acknowledging_follower();
+    follower.receive("n2", 2, append(0, Vec::new()));
+    assert_eq!(follower.sent_during_write(Duration::ZERO), []);
+    assert_eq!(follower.sent_during_write(Duration::from_secs(1)), []);
+}
+
+#[test]
+fn late_conflict_resends_no_acknowledged_entry() {
+    let mut leader = Server::leader(3);
+    leader.receive("n1", 2, reply(Appended::Matched(1)));
+    let from_an_empty_log = Appended::Conflict {
+        prev_log_index: 3,
+        term: None,
+        index: 1,
+    };
+    leader.receive("n1", 2, reply(from_an_empty_log));
+    let sent = leader.raft.output().messages;
+    let [(_, Packet { rpc, .. })] = &sent[..] else {
+        panic!("expected one probe: {sent:?}");
+    };
+    let resumes_after_entry_1 = matches!(
+        rpc,
+        Rpc::AppendEntries {
+            prev_log_index: 1,
+            ..
+        }
+    );
+    assert!(resumes_after_entry_1, "{rpc:?}");
+}
+
+#[test]
+fn follower_learns_at_once_that_its_forwarded_command_is_committed() {
+    let mut leader = Server::leader(0);
+    let commands = vec![Op("x".to_owned())];
+    leader.receive("n4", 2, Rpc::Propose { commands });
+    leader.raft.output();
+    for follower in ["n1", "n2"] {
+        leader.receive(follower, 2, reply(Appended::Matched(2)));
+    }
+    let sent = leader.raft.output().messages;
+    let [(to, Packet { rpc, .. })] = &sent[..] else {
+        panic!("expected one message: {sent:?}");
+    };
+    assert_eq!(&**to, "n4");
+    let announces_commit = matches!(
+        rpc,
+        Rpc::AppendEntries {
+            leader_commit: 2,
+            ..
+        }
+    );
+    assert!(announces_commit, "{rpc:?}");
+}
