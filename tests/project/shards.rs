@@ -85,3 +85,25 @@ fn make_sim_runs_the_shard_of_its_environment() {
     let recipe = String::from_utf8_lossy(&output.stdout);
     assert!(recipe.contains("EDDY_SHARD=2/3 "), "{recipe}");
 }
+
+#[test]
+fn several_scenarios_of_one_test_are_merged_in_order() {
+    let campaign = Campaign::new("several");
+    let merged = campaign.run(&format!("{PASS}; {PASS}")).merge();
+    assert!(merged.expect("all passed").contains(" 20 runs"));
+
+    let only_in_shard_1 = format!("{PASS}; [ $EDDY_SHARD = 2/2 ] || {PASS}");
+    let text = campaign
+        .run(&only_in_shard_1)
+        .merge()
+        .expect_err("one is missing");
+    assert!(text.contains("PARTS MISSING: 2"), "{text}");
+}
+
+#[test]
+fn shard_in_two_files_fails_the_merge() {
+    let campaign = Campaign::new("twice");
+    campaign.run(PASS);
+    fs::copy(campaign.0.join("1.jsonl"), campaign.0.join("3.jsonl")).expect("shard 1 has results");
+    campaign.merge().expect_err("shard 1 would count twice");
+}
