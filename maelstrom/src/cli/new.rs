@@ -10,6 +10,7 @@ use clap::{Args, ValueEnum};
 
 use super::console::print;
 use super::usage;
+use crate::table::aligned;
 use rust::Source;
 
 #[derive(Args)]
@@ -36,15 +37,6 @@ enum Language {
     Java,
     Cpp,
 }
-
-/// Where to go from a starter in any language.
-const LATER: [(&str, &str); 2] = [
-    (
-        "eddy workloads unique-ids",
-        "the next challenge: its messages and its official test",
-    ),
-    ("eddy workloads", "all workloads"),
-];
 
 /// Builds a program that runs Java, wherever it is started.
 const JAVA_BUILD: &str = "javac Node.java && printf '#!/bin/sh\\nexec java -cp \"${0%%/*}\" Node\\n' > node && chmod +x node";
@@ -103,7 +95,7 @@ pub(super) fn run(options: &NewOptions) -> Result<u8> {
     let directory = &options.directory;
     if directory.exists() {
         return Err(usage(format_args!(
-            "{} exists already",
+            "{} already exists",
             directory.display()
         )));
     }
@@ -130,10 +122,18 @@ fn next_steps(directory: &Path, starter: &Starter) -> String {
     }
     let run = &starter.run;
     text += &format!("  eddy test 1 --bin {run}\n\nThen:\n");
-    let later = starter.later.iter().chain(&LATER);
-    for (command, purpose) in later {
-        text += &format!("  {command:<38}  # {purpose}\n");
-    }
+    let watch = format!("eddy test 2 --bin {run} --watch");
+    let later = [
+        ("eddy workloads unique-ids", "the protocol of challenge 2"),
+        (&*watch, "test it again after every change"),
+    ];
+    let lines: Vec<Vec<String>> = starter
+        .later
+        .iter()
+        .chain(&later)
+        .map(|(command, purpose)| vec![format!("  {command}"), format!("# {purpose}")])
+        .collect();
+    text += &aligned(&lines);
     text.trim_end().to_owned()
 }
 

@@ -152,6 +152,10 @@ impl Suite {
     /// There is none; the error lists the existing ones.
     pub fn select(suites: Vec<Suite>, name: &str) -> Result<Vec<Suite>> {
         let known: Vec<String> = suites.iter().map(|suite| suite.name.clone()).collect();
+        let challenges: Vec<String> = suites
+            .iter()
+            .filter_map(|it| it.challenge.clone())
+            .collect();
         let prefix = format!("{name}-");
         let is_wanted = |suite: &Suite| {
             name == "all"
@@ -166,7 +170,10 @@ impl Suite {
                 "" => "name a suite".to_owned(),
                 name => format!("there is no suite {name}"),
             };
-            bail!("{problem}; there are all, {}", known.join(", "));
+            if name.starts_with(|c: char| c.is_ascii_digit()) && !challenges.is_empty() {
+                bail!("{problem}; the challenges are {}", challenges.join(", "));
+            }
+            bail!("{problem}; expected all, or one of {}", known.join(", "));
         }
         Ok(suites)
     }

@@ -1,4 +1,4 @@
-// A Maelstrom node: echo, and a place for more.
+// A Maelstrom node that solves echo. Add the other challenges to it.
 // c++ -std=c++17 -O2 -pthread -o node node.cpp
 #include <chrono>
 #include <cstdlib>
@@ -25,7 +25,7 @@ void send(const std::string& dest, const std::string& fields);
 // Sends a request and returns the reply; nothing if none arrives in time.
 std::optional<Object> call(const std::string& dest, const std::string& fields, int timeout_ms = 1000);
 
-// Repeats a request in the background until it is answered. It may arrive more than once.
+// Retries a request in the background until it is answered. It may arrive more than once.
 void deliver(const std::string& dest, const std::string& fields);
 
 std::string text(const std::string& json);               // the text of a JSON string without escapes
@@ -37,7 +37,7 @@ std::string fields(const Object& body);                  // the fields of a mess
 std::optional<std::string> handle(const std::string& src, Object request) {
     (void)src; // a client, such as c2, or another node
     std::string type = text(request["type"]);
-    // Pictures show what a node says of itself.
+    // Eddy's player shows this state.
     if (type == "echo" && std::getenv("EDDY_STATE")) std::cerr << R"(state {"last":)" + request["echo"] + "}\n";
     if (type == "echo") return R"("type":"echo_ok","echo":)" + request["echo"];
     return R"("type":"error","code":10,"text":"unknown request")";

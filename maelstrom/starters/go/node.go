@@ -1,4 +1,4 @@
-// A Maelstrom node: echo, and a place for more.
+// A Maelstrom node that solves echo. Add the other challenges to it.
 package main
 
 import (
@@ -22,7 +22,7 @@ var (
 func handle(src string, request Body) Body {
 	switch request["type"] {
 	case "echo":
-		if os.Getenv("EDDY_STATE") != "" { // pictures show what a node says of itself
+		if os.Getenv("EDDY_STATE") != "" { // Eddy's player shows this state
 			fmt.Fprintf(os.Stderr, "state {\"last\":%q}\n", request["echo"])
 		}
 		return Body{"type": "echo_ok", "echo": request["echo"]}
@@ -63,7 +63,7 @@ func call(dest string, request Body, timeout time.Duration) Body {
 	}
 }
 
-// deliver repeats a request in the background until it is answered. It may arrive more than once.
+// deliver retries a request in the background until it is answered. It may arrive more than once.
 func deliver(dest string, request Body) {
 	go func() {
 		for call(dest, request, time.Second) == nil {
@@ -91,7 +91,7 @@ func with(body Body, name string, value any) Body {
 
 func answer(src string, request Body) {
 	id, ok := request["msg_id"]
-	delete(request, "msg_id") // so that a request can be sent on as it is
+	delete(request, "msg_id") // so that the request can be forwarded unchanged
 	if reply := handle(src, request); ok && reply != nil {
 		send(src, with(reply, "in_reply_to", id))
 	}

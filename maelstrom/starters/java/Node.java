@@ -4,7 +4,7 @@ import java.util.*;
 import java.util.concurrent.*;
 import java.util.concurrent.atomic.AtomicLong;
 
-/** A Maelstrom node: echo, and a place for more. */
+/** A Maelstrom node that solves echo. Add the other challenges to it. */
 public class Node {
     /** This node, and all nodes; known before the first request. */
     static String nodeId;
@@ -18,7 +18,7 @@ public class Node {
     static String handle(String src, Map<String, String> request) {
         switch (text(request.get("type"))) {
             case "echo":
-                // Pictures show what a node says of itself.
+                // Eddy's player shows this state.
                 if (System.getenv("EDDY_STATE") != null) System.err.println("state {\"last\":" + request.get("echo") + "}");
                 return "\"type\":\"echo_ok\",\"echo\":" + request.get("echo");
             default:
@@ -49,7 +49,7 @@ public class Node {
         }
     }
 
-    /** Repeats a request in the background until it is answered. It may arrive more than once. */
+    /** Retries a request in the background until it is answered. It may arrive more than once. */
     static void deliver(String dest, String fields) {
         spawn(() -> { while (call(dest, fields, 1000) == null); });
     }

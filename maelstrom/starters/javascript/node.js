@@ -1,12 +1,12 @@
 #!/usr/bin/env node
 'use strict';
-// A Maelstrom node: echo, and a place for more.
+// A Maelstrom node that solves echo. Add the other challenges to it.
 
 /** Answers a request: what it returns is the reply. */
 async function handle(request, cx) {
   switch (request.type) {
     case 'echo':
-      // Pictures show what a node says of itself.
+      // Eddy's player shows this state.
       if (process.env.EDDY_STATE) console.error('state', JSON.stringify({ last: request.echo }));
       return { type: 'echo_ok', echo: request.echo };
   }

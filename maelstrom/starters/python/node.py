@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A Maelstrom node: echo, and a place for more.
+"""A Maelstrom node that solves echo. Add the other challenges to it.
 
 Everything runs on one thread, and functions interleave only where they `await`. So state needs no lock.
 """
@@ -16,7 +16,7 @@ node_id, node_ids = "", []  # this node, and all nodes; known before the first r
 async def handle(src, request):
     """Handles a request and returns the reply. None sends no reply."""
     if request["type"] == "echo":
-        if "EDDY_STATE" in os.environ:  # pictures show what a node says of itself
+        if "EDDY_STATE" in os.environ:  # Eddy's player shows this state
             print("state", json.dumps({"last": request["echo"]}), file=sys.stderr, flush=True)
         return {"type": "echo_ok", "echo": request["echo"]}
     return {"type": "error", "code": 10, "text": f"unknown request {request['type']}"}
@@ -45,7 +45,7 @@ async def call(dest, request, timeout=1.0):
 
 
 def deliver(dest, request):
-    """Repeats a request in the background until it is answered. It may arrive more than once."""
+    """Retries a request in the background until it is answered. It may arrive more than once."""
     async def repeat():
         while await call(dest, request) is None:
             pass
@@ -63,7 +63,7 @@ msg_ids, calls, tasks = itertools.count(1), {}, set()
 
 
 async def answer(src, request):
-    msg_id = request.pop("msg_id", None)  # so that a request can be sent on as it is
+    msg_id = request.pop("msg_id", None)  # so that the request can be forwarded unchanged
     try:
         reply = await handle(src, request)
     except Exception as error:

@@ -138,13 +138,13 @@ fn suite_of_a_user_runs_with_its_targets() {
     let alone = eddy.run("suite --file mine.toml mine --exact");
     alone.expect(0, &["1 of 1 met"]);
     eddy.run("suite --file mine.toml others")
-        .expect(254, &["there are all, mine, mine-missed"]);
+        .expect(254, &["expected all, or one of mine, mine-missed"]);
     eddy.run("suite broadcast --exact")
         .expect(254, &["broadcast is a group"]);
     eddy.run("suite --file nowhere.toml")
         .expect(254, &["nowhere.toml"]);
     eddy.run("suite")
-        .expect(254, &["name a suite; there are all, echo"]);
+        .expect(254, &["name a suite; expected all, or one of echo"]);
 }
 
 #[test]

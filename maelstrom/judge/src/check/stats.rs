@@ -113,13 +113,21 @@ impl Analysis for StatsAnalysis {
             .barren()
             .map(|(f, Counts { fail, info, .. })| {
                 let error = match self.errors.get(f) {
-                    Some(error) => format!("; the first error: {}", error.words()),
+                    Some(error) => format!(". The first error: {}", plain(error)),
                     None => String::new(),
                 };
-                format!("no {f} succeeded (fail: {fail}, info: {info}){error}")
+                format!("no {f} succeeded ({fail} failed, {info} with unknown outcome){error}")
             })
             .collect();
         (!lines.is_empty()).then(|| lines.join("\n"))
+    }
+}
+
+/// Returns an operation's error without Jepsen's terms.
+fn plain(error: &Value) -> String {
+    match &*error.words() {
+        "net-timeout" => "timed out waiting for a reply".to_owned(),
+        words => words.trim_start_matches("indeterminate: ").to_owned(),
     }
 }
 
@@ -167,7 +175,7 @@ mod tests {
             invalid
                 .explanation()
                 .unwrap()
-                .starts_with("no cas succeeded (fail: 0, info: 1)")
+                .starts_with("no cas succeeded (0 failed, 1 with unknown outcome)")
         );
 
         let valid = run("crash");

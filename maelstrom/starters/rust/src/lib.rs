@@ -1,4 +1,4 @@
-//! A Maelstrom node: echo, and a place for more.
+//! A Maelstrom node that solves echo. Add the other challenges to it.
 //!
 //! `cargo doc --open -p glomers --no-deps` opens the documentation of what a node can do.
 
@@ -32,12 +32,12 @@ impl Node for MyNode {
     type Request = Request;
     type Reply = Reply;
 
-    /// Handles a request and returns the reply. To other nodes, `cx.deliver(peer, request)` repeats a message
+    /// Handles a request and returns the reply. To other nodes, `cx.deliver(peer, request)` retries a message
     /// until it is acknowledged, and `cx.call(peer, &request).await` waits for the reply.
     async fn handle(&self, request: Request, cx: &Context) -> Result<Reply> {
         match request {
             Request::Echo { echo } => {
-                cx.show(|| json!({ "last": &echo })); // pictures show what a node says of itself
+                cx.show(|| json!({ "last": &echo })); // Eddy's player shows this state
                 Ok(Reply::EchoOk { echo })
             }
         }

@@ -237,7 +237,7 @@ impl Run<'_> {
     }
 
     fn warn_about_line(&mut self, node: usize, kind: WarningKind, problem: &str, line: &str) {
-        let text = format!("a bad line on stdout: {problem}\n  {}", excerpt(line));
+        let text = format!("a bad line on stdout: {problem}:\n  {}", excerpt(line));
         self.warn_about(EndpointId::of_node(node), kind, &text);
     }
 

@@ -367,7 +367,8 @@ pub struct Warning {
 
 impl fmt::Display for Warning {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if let Some(node) = &self.node {
+        let is_subject = |node: &str| self.first.split(' ').next() == Some(node);
+        if let Some(node) = self.node.as_deref().filter(|node| !is_subject(node)) {
             write!(f, "{node}: ")?;
         }
         let Warning {

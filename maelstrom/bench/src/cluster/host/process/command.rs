@@ -8,6 +8,9 @@ use anyhow::{Context, Result, bail};
 /// The maximum length of a script's first line that is searched, in bytes. Kernels read less.
 const MAX_FIRST_LINE: u64 = 4096;
 
+/// The extensions of source files that cannot run without a build, so that `chmod` would not help.
+const COMPILED_LANGUAGES: [&str; 9] = ["go", "rs", "java", "kt", "c", "cc", "cpp", "cs", "zig"];
+
 /// The shell that runs scripts without a `#!` line, as `execvp` does.
 pub(super) const SHELL: &str = "/bin/sh";
 
@@ -44,6 +47,11 @@ impl Command {
         let program = std::path::absolute(program)
             .and_then(|path| path.metadata().map(|_| path))
             .with_context(|| {
+                if program.components().count() > 1 {
+                    return format!(
+                        "cannot run {shown} (--bin); build it first, or correct the path"
+                    );
+                }
                 // A name such as `echo` rarely means the program on the PATH, so that is only suggested.
                 let found = on_path(program).map(|path| format!(", such as {}", path.display()));
                 let example = found.unwrap_or_default();
@@ -53,6 +61,12 @@ impl Command {
             bail!("cannot run {shown}: it is a directory, expected a program (--bin)");
         }
         if rustix::fs::access(&program, rustix::fs::Access::EXEC_OK).is_err() {
+            let extension = program.extension().unwrap_or_default();
+            if COMPILED_LANGUAGES.iter().any(|known| extension == *known) {
+                bail!(
+                    "cannot run {shown}: it is source code. Build it, and give the program to --bin"
+                );
+            }
             bail!("cannot run {shown}: it is not executable (try: chmod +x {shown})");
         }
         if let Some(problem) = super::executable::foreign_system(&program) {
@@ -144,6 +158,16 @@ mod tests {
             error.contains(", such as /") && error.ends_with("/sh"),
             "{error}"
         );
+    }
+
+    #[test]
+    fn missing_program_and_source_file_must_be_built_first() {
+        let directory = tempfile::tempdir().unwrap();
+        std::fs::write(directory.path().join("node.go"), "package main").unwrap();
+        for (name, advice) in [("node", "build it first"), ("node.go", "Build it")] {
+            let error = Command::new(&directory.path().join(name), Vec::new()).unwrap_err();
+            assert!(error.to_string().contains(advice), "{error}");
+        }
     }
 
     #[test]
