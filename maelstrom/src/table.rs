@@ -14,7 +14,7 @@ const NOTE_INDENT: &str = "    ";
 pub struct Table<Cell = String> {
     header: Vec<String>,
     rows: Vec<Vec<Cell>>,
-    /// The columns that Markdown and HTML align to the right.
+    /// The columns that are aligned to the right.
     numeric: Range<usize>,
 }
 
@@ -96,7 +96,7 @@ impl Table {
                     .collect()
             }));
         }
-        aligned(&lines)
+        align(&lines, &self.numeric)
     }
 
     /// Returns the table as Markdown.
@@ -130,6 +130,10 @@ impl Table {
 
 /// Returns lines of cells as text in which columns are aligned. Lines may have different numbers of cells.
 pub fn aligned(lines: &[Vec<String>]) -> String {
+    align(lines, &(0..0))
+}
+
+fn align(lines: &[Vec<String>], numeric: &Range<usize>) -> String {
     let columns = lines.iter().map(Vec::len).max().unwrap_or(0);
     let width = |column: usize| {
         lines
@@ -147,7 +151,14 @@ pub fn aligned(lines: &[Vec<String>]) -> String {
         let cells = line
             .iter()
             .zip(&widths)
-            .map(|(cell, &width)| format!("{cell:<width$}"));
+            .enumerate()
+            .map(|(column, (cell, &width))| {
+                if numeric.contains(&column) {
+                    format!("{cell:>width$}")
+                } else {
+                    format!("{cell:<width$}")
+                }
+            });
         text += cells.collect::<Vec<_>>().join("  ").trim_end();
         text.push('\n');
     }
@@ -198,7 +209,7 @@ mod tests {
         table.push(["=1+1", "a | <b>\n\"c\", d"].map(str::to_owned));
         assert_eq!(
             table.to_text(),
-            "who   said\n=1+1  a | <b>\n      \"c\", d\n"
+            "who      said\n=1+1  a | <b>\n       \"c\", d\n"
         );
         assert_eq!(
             table.to_markdown(),

@@ -7,7 +7,9 @@ use clap::Args;
 
 use super::console::{no_store, print};
 use super::usage;
-use crate::report::{list_runs, runs_json};
+use crate::report::{RunDirectory, find_runs};
+use crate::results::StoredRun;
+use crate::views::list;
 
 #[derive(Args)]
 pub(super) struct ListOptions {
@@ -32,10 +34,18 @@ pub(super) fn run(options: &ListOptions) -> Result<u8> {
         0 => usize::MAX,
         number => number,
     };
-    if options.json {
-        print(&format!("{:#}", runs_json(&options.store, number)))
+    let paths = find_runs(&options.store);
+    let runs: Vec<_> = paths
+        .iter()
+        .take(number)
+        .map(|path| (path, StoredRun::read(&RunDirectory::open(path))))
+        .collect();
+    print(&if options.json {
+        format!("{:#}", list::to_json(&runs))
+    } else if runs.is_empty() {
+        format!("There are no runs in {}.", options.store.display())
     } else {
-        print(list_runs(&options.store, number).trim_end())
-    }
+        list::to_text(&runs, paths.len() - runs.len())
+    });
     Ok(0)
 }

@@ -1,14 +1,14 @@
 //! `eddy messages`: the messages of a past run and the log lines of its nodes, filtered.
 
+use std::collections::BTreeSet;
 use std::iter;
 use std::path::{Path, PathBuf};
 
 use anyhow::Result;
 use clap::Args;
-use serde_json::json;
-
 use eddy_bench::stderr::say;
 use eddy_bench::terminal::print_lines;
+use eddy_bench::text::shortened;
 use eddy_bench::trace::{LogLine, NodeState};
 
 use super::console::stale_link;
@@ -17,6 +17,8 @@ use crate::net::Fate;
 use crate::report::{
     MESSAGES_FILE, MessageRow, MessageTable, RunDirectory, read_states, read_table,
 };
+use crate::table::LINE_WIDTH;
+use crate::views::messages::{Entry, fate, seconds};
 
 #[derive(Args, Clone)]
 pub(super) struct MessagesOptions {
@@ -105,16 +107,11 @@ pub(super) fn run(options: &MessagesOptions) -> Result<u8> {
         options.read_log(directory)?,
         options.read_states(directory)?,
     );
-    print_lines(
-        options
-            .entries(&table, &log, &states)
-            .map(|entry| match (entry, options.json) {
-                (Entry::Message(row), false) => text_line(&table, row),
-                (Entry::Message(row), true) => json_line(&table, row),
-                (Entry::Log(line), is_json) => log_line(line, is_json),
-                (Entry::State(state), is_json) => state_line(state, is_json),
-            }),
-    );
+    for warning in options.unmatched(&table) {
+        say(format_args!("warning: {warning}"));
+    }
+    let entries = options.entries(&table, &log, &states);
+    print_lines(entries.map(|entry| entry.to_line(&table, options.json)));
     Ok(0)
 }
 
@@ -126,13 +123,6 @@ fn invocation(directory: &Path, index: usize) -> usize {
         .get(index)
         .and_then(|entry| history.invocation(entry));
     invocation.map_or(index, |invocation| invocation.index)
-}
-
-/// What a line of the output shows.
-enum Entry<'a> {
-    Message(&'a MessageRow),
-    Log(&'a LogLine),
-    State(&'a NodeState),
 }
 
 impl MessagesOptions {
@@ -169,6 +159,38 @@ impl MessagesOptions {
                 rows.next().map(Entry::Message)
             }
         })
+    }
+
+    /// Returns a sentence for each node, type and fate among the options that no message has, which suggests a typo.
+    fn unmatched(&self, table: &MessageTable) -> Vec<String> {
+        let fates: BTreeSet<&str> = table.rows.iter().flat_map(fates).collect();
+        let filters = [
+            (
+                "--node",
+                &self.node,
+                table.endpoints.iter().map(String::as_str).collect(),
+            ),
+            (
+                "--type",
+                &self.kind,
+                table.kinds.iter().map(String::as_str).collect(),
+            ),
+            ("--fate", &self.fate, fates),
+        ];
+        let mut sentences = Vec::new();
+        for (option, wanted, known) in filters {
+            let listed = shortened(
+                &Vec::from_iter(known.iter().copied()).join(", "),
+                LINE_WIDTH,
+            );
+            let missing = wanted.iter().filter(|name| !known.contains(name.as_str()));
+            sentences.extend(
+                missing.map(|name| {
+                    format!("no message matches {option} {name}; this run has {listed}")
+                }),
+            );
+        }
+        sentences
     }
 
     /// Returns the chosen log lines.
@@ -214,14 +236,10 @@ impl MessagesOptions {
             wanted.is_empty() || wanted.iter().any(|name| found.contains(&name.as_str()))
         };
         let ends = table.ends(row);
-        let mut fates = vec![fate(row)];
-        if row.is_duplicated {
-            fates.push(Fate::Duplicated.name());
-        }
         let text = self.text.as_deref().unwrap_or_default();
         any(&self.node, &ends)
             && any(&self.kind, &[&table.kinds[row.kind]])
-            && any(&self.fate, &fates)
+            && any(&self.fate, &fates(row))
             && (self.operation.is_none() || self.operation == row.operation)
             && self.is_in_time(row.sent_us)
             && table.body(row).contains(text)
@@ -234,81 +252,10 @@ impl MessagesOptions {
     }
 }
 
-fn fate(row: &MessageRow) -> &'static str {
-    row.fate.map_or("unknown", Fate::name)
-}
-
-fn seconds(micros: i64) -> f64 {
-    micros as f64 / 1e6
-}
-
-fn text_line(table: &MessageTable, row: &MessageRow) -> String {
-    let [src, dest] = table.ends(row);
-    let took = match row.received_us {
-        Some(at) => format!("{:>9.3} ms", (at - row.sent_us) as f64 / 1000.0),
-        None => format!("{:>12}", fate(row)),
-    };
-    let copies = if row.is_duplicated { " twice" } else { "" };
-    let operation = row
-        .operation
-        .map_or(String::new(), |index| format!(" (operation {index})"));
-    format!(
-        "{:>7} {:>11.6} s {took}  {src} → {dest}{copies}  {}{operation}",
-        row.id,
-        seconds(row.sent_us),
-        table.body(row)
-    )
-}
-
-fn log_line(line: &LogLine, is_json: bool) -> String {
-    let LogLine {
-        at_us, node, text, ..
-    } = line;
-    if is_json {
-        json!({ "node": node, "at_us": at_us, "log": text }).to_string()
-    } else {
-        format!(
-            "{:>7} {:>11.6} s {:>12}  {node}: {text}",
-            "",
-            seconds(*at_us),
-            "log"
-        )
-    }
-}
-
-fn state_line(state: &NodeState, is_json: bool) -> String {
-    let NodeState { at_us, node, state } = state;
-    match is_json {
-        // What a node says is a JSON object.
-        true => format!(
-            "{{\"node\":{},\"at_us\":{at_us},\"state\":{state}}}",
-            json!(node)
-        ),
-        false => format!(
-            "{:>7} {:>11.6} s {:>12}  {node} says {state}",
-            "",
-            seconds(*at_us),
-            ""
-        ),
-    }
-}
-
-fn json_line(table: &MessageTable, row: &MessageRow) -> String {
-    let body = table.body(row);
-    let line = json!({
-        "id": row.id,
-        "src": table.endpoints[row.src],
-        "dest": table.endpoints[row.dest],
-        "type": table.kinds[row.kind],
-        "sent_us": row.sent_us,
-        "received_us": row.received_us,
-        "fate": fate(row),
-        "duplicated": row.is_duplicated,
-        "operation": row.operation,
-        // A body that was shortened is no longer JSON.
-    "body": serde_json::from_str(body).unwrap_or_else(|_| json!(body)),
-    });
-    line.to_string()
+/// Returns the values of `--fate` that select a message.
+fn fates(row: &MessageRow) -> Vec<&'static str> {
+    let duplicated = row.is_duplicated.then_some(Fate::Duplicated.name());
+    iter::once(fate(row)).chain(duplicated).collect()
 }
 
 #[cfg(test)]
@@ -351,6 +298,17 @@ mod tests {
     }
 
     #[test]
+    fn name_that_no_message_has_is_reported_with_the_known_ones() {
+        let arguments = "messages --node n1 --type gosip --fate partitioned";
+        let options = CommandLine::parse_from(arguments.split(' ')).options;
+        let table = MessageTable::read(LOG.as_bytes()).unwrap();
+        assert_eq!(
+            options.unmatched(&table),
+            ["no message matches --type gosip; this run has gossip, read"]
+        );
+    }
+
+    #[test]
     fn log_lines_are_merged_by_the_number_of_the_next_message() {
         let table = MessageTable::read(LOG.as_bytes()).unwrap();
         let log =
@@ -373,21 +331,5 @@ mod tests {
         };
         assert_eq!(printed("messages"), ["1", "reading", "2", "sent"]);
         assert_eq!(printed("messages --limit 1"), ["1"]);
-    }
-
-    #[test]
-    fn line_shows_times_ends_body_and_operation() {
-        let table = MessageTable::read(LOG.as_bytes()).unwrap();
-        assert_eq!(
-            text_line(&table, &table.rows[0]),
-            "      1    0.001204 s     0.107 ms  c3 → n1  {\"type\":\"read\",\"msg_id\":1} (operation 12)"
-        );
-        let line = text_line(&table, &table.rows[1]);
-        assert!(line.contains(" partitioned  n1 → n10  "), "{line}");
-        let json = json_line(&table, &table.rows[1]);
-        assert!(
-            json.contains("\"body\":{\"type\":\"gossip\",\"value\":7}"),
-            "{json}"
-        );
     }
 }

@@ -5,7 +5,6 @@ use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, bail, ensure};
 use eddy_bench::host::{Interrupted, Interrupts};
-use eddy_bench::runner::audit_history;
 use eddy_bench::store::RunDirectory;
 
 use crate::results::{RunResult, StoredRun};
@@ -148,13 +147,8 @@ impl Maelstrom {
             .filter(|after| Some(after) != before.as_ref());
         if let Some(run) = stored.as_deref().map(RunDirectory::open) {
             let history = run.has_history().then(|| run.history()).transpose()?;
-            let history = history.unwrap_or_default();
-            if let Some(mut result) = StoredRun::read(&run, &history).result {
-                result.warnings.extend(audit_history(
-                    spec.workload.name(),
-                    &history,
-                    &spec.settings,
-                ));
+            if let Some(result) = StoredRun::with_history(&run, &history.unwrap_or_default()).result
+            {
                 return Ok(result);
             }
         }

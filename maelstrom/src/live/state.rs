@@ -14,7 +14,8 @@ use crate::history::{Operation, Process};
 use crate::steering::{Command, ScheduledCommand};
 use crate::workload::{AnyWorkload, Settings};
 use eddy_bench::explanation::value_in_words;
-use eddy_bench::trace::{EndpointRole, Faults, MessageEvent, NodeState, role, shortened};
+use eddy_bench::text::shortened;
+use eddy_bench::trace::{EndpointRole, Faults, MessageEvent, NodeState, role};
 
 /// The number of warnings that are kept.
 const NOTES_MAX: usize = 50;

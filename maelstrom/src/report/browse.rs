@@ -68,7 +68,7 @@ impl Browser {
             names.push(format!("{}{slash}", entry.file_name().to_string_lossy()));
         }
         names.sort_unstable();
-        let run = run::Run::read(&self.root, place);
+        let run = run::ListedRun::read(&self.root, place);
         let pictures = names.iter().filter(|name| is_plot(name));
         Ok(page_of(
             relative.trim_end_matches('/'),
@@ -94,7 +94,7 @@ impl Browser {
             let mut parameters = query.split('&').filter_map(|pair| pair.split_once('='));
             let (_, value) = parameters.find(|(key, _)| *key == name)?;
             let place = self.locate(&decoded(value)?)?;
-            let run = run::Run::read(&self.root, &place)?;
+            let run = run::ListedRun::read(&self.root, &place)?;
             Some((
                 RunDirectory::open(&place),
                 format!("/{}/", encoded(&run.path)),

@@ -10,11 +10,11 @@ use eddy_bench::text::{rounded, shortened};
 use maud::{Markup, html};
 use serde_json::{Value as Json, json};
 
-use super::runs::{end_of, is_run};
+use super::runs::is_run;
 use super::{RunDirectory, RunRecord, page};
 use crate::history::History;
-use crate::results::{Assessment, Metric, Metrics, RunResult, StoredRun};
-use crate::spec::{Conditions, applicable_options, official_tests};
+use crate::results::{Assessment, Metric, StoredRun};
+use crate::spec::{applicable_options, challenges_of};
 use crate::table::{Table, aligned, wrapped};
 
 /// The quantiles of latencies that are compared.
@@ -67,50 +67,42 @@ pub struct ComparedRow {
 }
 
 /// A finished run, as far as it can be read.
-struct Run {
+struct ComparedRun {
     path: String,
     stored: StoredRun,
     /// Empty if the run aborted before it wrote one.
     history: History,
 }
 
-impl Run {
-    fn read(directory: &RunDirectory) -> Result<Run> {
+impl ComparedRun {
+    fn read(directory: &RunDirectory) -> Result<ComparedRun> {
         let is_empty = is_run(directory.path()) && !directory.has_history();
         let history = if is_empty {
             History::default()
         } else {
             directory.history()?
         };
-        Ok(Run {
+        Ok(ComparedRun {
             path: directory.path().display().to_string(),
-            stored: StoredRun::read(directory, &history),
+            stored: StoredRun::with_history(directory, &history),
             history,
         })
     }
 
     fn record(&self) -> Option<&RunRecord> {
-        self.stored.record()
-    }
-
-    fn metrics(&self) -> Option<&Metrics> {
-        self.stored.result.as_ref().and_then(RunResult::metrics)
+        self.stored.record.as_ref()
     }
 
     /// Returns what the run shows about the challenges whose test it is, or else whether a warning proves a bug.
     fn assessment(&self) -> Option<String> {
         let result = self.stored.result.as_ref()?;
-        let conditions = self.record().and_then(Conditions::of);
-        let of_challenges = official_tests()
-            .into_iter()
-            .filter(|test| Some(&test.conditions) == conditions.as_ref())
-            .map(|test| {
-                let assessment = Assessment::of(&test.suite, std::slice::from_ref(result));
-                format!(
-                    "{} {} in this run",
-                    test.suite.short_name(),
-                    assessment.name()
-                )
+        let of_challenges = self
+            .record()
+            .map_or_else(Vec::new, challenges_of)
+            .iter()
+            .map(|suite| {
+                let assessment = Assessment::of(suite, std::slice::from_ref(result));
+                format!("{} {} in this run", suite.short_name(), assessment.name())
             })
             .reduce(|all, next| format!("{all}, {next}"));
         of_challenges.or(result.bug().map(|_| "not solved".to_owned()))
@@ -132,9 +124,9 @@ impl Comparison {
     pub fn of(directories: &[&RunDirectory]) -> Result<Comparison> {
         let runs = directories
             .iter()
-            .map(|directory| Run::read(directory))
-            .collect::<Result<Vec<Run>>>()?;
-        let records = runs.iter().filter_map(Run::record);
+            .map(|directory| ComparedRun::read(directory))
+            .collect::<Result<Vec<ComparedRun>>>()?;
+        let records = runs.iter().filter_map(ComparedRun::record);
         let has_latency = records.map(|record| record.latency_ms).any(|ms| ms > 0.0);
         let note = has_latency.then_some(REQUESTS_WAIT);
         let sections = [
@@ -323,7 +315,11 @@ fn section_markup(section: &Section, runs: &Section) -> Markup {
 }
 
 /// Returns a property of every run.
-fn row(name: &str, runs: &[Run], value: impl Fn(&Run) -> Option<String>) -> ComparedRow {
+fn row(
+    name: &str,
+    runs: &[ComparedRun],
+    value: impl Fn(&ComparedRun) -> Option<String>,
+) -> ComparedRow {
     let value = |run| value(run).unwrap_or("–".to_owned());
     ComparedRow {
         name: name.to_owned(),
@@ -332,8 +328,8 @@ fn row(name: &str, runs: &[Run], value: impl Fn(&Run) -> Option<String>) -> Comp
     }
 }
 
-fn identity(runs: &[Run]) -> Vec<ComparedRow> {
-    type Fact = fn(&Run) -> Option<String>;
+fn identity(runs: &[ComparedRun]) -> Vec<ComparedRow> {
+    type Fact = fn(&ComparedRun) -> Option<String>;
     let facts: [(&str, Fact); 9] = [
         ("run", |run| Some(run.path.clone())),
         ("workload", |run| Some(run.record()?.workload.clone())),
@@ -341,16 +337,16 @@ fn identity(runs: &[Run]) -> Vec<ComparedRow> {
         ("seed", |run| Some(run.record()?.known_seed()?.to_string())),
         ("label", |run| run.record()?.label.clone()),
         ("program", |run| Some(run.record()?.program.join(" "))),
-        ("verdict", |run| Some(end_of(&run.stored))),
-        ("assessment", Run::assessment),
-        ("why", Run::explanation),
+        ("verdict", |run| Some(run.stored.shown_status())),
+        ("assessment", ComparedRun::assessment),
+        ("why", ComparedRun::explanation),
     ];
     let is_known = |value: &String| !["", "–"].contains(&value.as_str());
     let rows = facts.map(|(name, fact)| row(name, runs, fact)).into_iter();
     rows.filter(|row| row.values.iter().any(is_known)).collect()
 }
 
-fn options(runs: &[Run]) -> Vec<ComparedRow> {
+fn options(runs: &[ComparedRun]) -> Vec<ComparedRow> {
     let applicable = |record: &RunRecord| {
         let options = applicable_options(record);
         RunRecord {
@@ -359,7 +355,7 @@ fn options(runs: &[Run]) -> Vec<ComparedRow> {
         }
         .options()
     };
-    let options = |run: &Run| run.record().map_or_else(Vec::new, applicable);
+    let options = |run: &ComparedRun| run.record().map_or_else(Vec::new, applicable);
     let mut names: Vec<String> = Vec::new();
     for (name, _) in runs.iter().flat_map(options) {
         if !names.contains(&name) {
@@ -367,28 +363,30 @@ fn options(runs: &[Run]) -> Vec<ComparedRow> {
         }
     }
     let rows = names.iter().map(|name| {
-        let of_name = |run: &Run| options(run).into_iter().find(|(known, _)| known == name);
+        let of_name = |run: &ComparedRun| options(run).into_iter().find(|(known, _)| known == name);
         row(name, runs, |run| of_name(run).map(|(_, value)| value))
     });
     rows.filter(|row| row.values.iter().any(|value| *value != row.values[0]))
         .collect()
 }
 
-fn metrics(runs: &[Run]) -> Vec<ComparedRow> {
-    let metrics = runs.iter().filter_map(Run::metrics);
-    let own = metrics.flat_map(|metrics| metrics.values.keys());
-    let own = own.filter(|metric| matches!(metric, Metric::Workload(_)));
-    let own: BTreeSet<&Metric> = own.collect();
+fn metrics(runs: &[ComparedRun]) -> Vec<ComparedRow> {
+    let own: BTreeSet<&Metric> = runs
+        .iter()
+        .filter_map(|run| run.stored.result.as_ref()?.metrics())
+        .flat_map(|metrics| metrics.values.keys())
+        .filter(|metric| matches!(metric, Metric::Workload(_)))
+        .collect();
     let rows = Metric::COMMON.iter().chain(own).filter_map(|metric| {
-        let value = |run: &Run| run.metrics()?.values.get(metric).copied();
+        let value = |run: &ComparedRun| run.stored.metric(metric);
         compared(metric.name(), runs.iter().map(value))
     });
-    let operations = |run: &Run| Some(run.history.pairs().count() as f64);
+    let operations = |run: &ComparedRun| Some(run.history.pairs().count() as f64);
     let operations = compared("operations", runs.iter().map(operations));
     operations.into_iter().chain(rows).collect()
 }
 
-fn latencies(runs: &[Run]) -> Vec<ComparedRow> {
+fn latencies(runs: &[ComparedRun]) -> Vec<ComparedRow> {
     let operations = runs.iter().flat_map(|run| run.history.clients());
     let functions: BTreeSet<&str> = operations.map(|operation| &*operation.f).collect();
     let all = (functions.len() != 1).then_some(None);

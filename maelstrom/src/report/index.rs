@@ -6,7 +6,8 @@ mod warnings;
 
 use eddy_bench::explanation::Explanation;
 use eddy_bench::store::{LOGS_FILE, value_at};
-use eddy_bench::trace::{latencies, rounded};
+use eddy_bench::text::rounded;
+use eddy_bench::trace::latencies;
 use maud::{Markup, PreEscaped, html};
 
 use super::links::Links;
@@ -106,11 +107,11 @@ fn why(summary: &RunSummary<'_>, results: Option<&Results>, links: &Links<'_>) -
     let failure = summary.failure.map(|failure| format!("{failure:#}"));
     // The page begins with the sentence of the explanation, and says what its anomaly means beside it.
     let reason = failure.or_else(|| results.and_then(Results::reasons));
-    let told = results
+    let named = results
         .and_then(Results::explained)
         .map(|story| &*story.anomaly);
     let terms = results.map_or_else(Vec::new, Results::terms).into_iter();
-    let terms = terms.filter(|term| Some(&**term) != told);
+    let terms = terms.filter(|term| Some(&**term) != named);
     let terms: Vec<_> = terms
         .filter_map(|term| anomalies::of_name(summary.workload, &term))
         .collect();
@@ -168,10 +169,10 @@ fn further(results: &Results, history: &History) -> Markup {
     let further = Explanation::further(results, history);
     html! {
         @if !further.is_empty() { h2 { "Further anomalies" } }
-        @for told in further.iter().take(MAX_FURTHER) {
-            h3 { (told.anomaly) }
-            (explanation::pictures(told))
-            ol.events { @for event in &told.events { li { (event.text) } } }
+        @for named in further.iter().take(MAX_FURTHER) {
+            h3 { (named.anomaly) }
+            (explanation::pictures(named))
+            ol.events { @for event in &named.events { li { (event.text) } } }
         }
     }
 }

@@ -6,7 +6,8 @@
 use std::collections::BTreeSet;
 
 use eddy_bench::svg::{Svg, px};
-use eddy_bench::trace::{EndpointRole, role, shortened};
+use eddy_bench::text::shortened;
+use eddy_bench::trace::{EndpointRole, role};
 
 use super::{MessageRow, MessageTable};
 use crate::net::Fate;

@@ -51,12 +51,12 @@ use eddy_bench::explanation::{Explanation, paths};
 use eddy_bench::recording;
 use eddy_bench::store::{DrawPages, STATES_FILE};
 pub use eddy_bench::store::{
-    LineStream, MESSAGES_FILE, RunDirectory, RunEntry, RunRecord, RunResults, RunState, RunSummary,
+    LineStream, MESSAGES_FILE, RunDirectory, RunRecord, RunResults, RunState, RunSummary,
 };
 use eddy_bench::trace::{FaultInterval, NodeState, fault_intervals};
 pub use eddy_bench::trace::{MessageRow, MessageTable};
 pub(crate) use messages::player_page;
-pub use runs::{find_runs, list_runs, runs_json};
+pub use runs::find_runs;
 
 use self::latency::Timings;
 use self::links::Links;
@@ -252,11 +252,11 @@ fn node_logs(directory: &Path) -> Vec<String> {
 /// Returns the operations that the explanation and the findings name. The explanation ends with the contradiction, so its last one
 /// is the first.
 fn anomalous_operations(results: &Results) -> Vec<usize> {
-    let told = results.explained().map(Explanation::operations);
-    let told = told.into_iter().flat_map(|told| told.into_iter().rev());
+    let named = results.explained().map(Explanation::operations);
+    let named = named.into_iter().flat_map(|named| named.into_iter().rev());
     let findings = results.findings().into_iter();
     let mut known = BTreeSet::new();
-    let named = told.chain(findings.flat_map(|finding| finding.operations));
+    let named = named.chain(findings.flat_map(|finding| finding.operations));
     let named = named.filter(|&index| known.insert(index));
     named.take(MAX_ANOMALIES).collect()
 }

@@ -19,7 +19,7 @@ pub use eddy_bench::metrics::{Metric, Metrics};
 pub use load::Load;
 pub use reference::{Reference, ReferenceRun};
 pub use run::{Ending, RunResult, first_statement};
-pub use stored::StoredRun;
+pub use stored::{StoredRun, exported_status};
 pub use suite::SuiteResult;
 pub use swarm::{SwarmResult, SwarmRun};
 pub use targets::{Spread, beside_limits, bound, number, shown};

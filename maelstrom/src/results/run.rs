@@ -23,6 +23,8 @@ pub struct RunResult {
     pub ending: Ending,
     /// Why the verdict is not valid, or why there is none.
     pub explanation: Option<String>,
+    /// The last log lines of the nodes involved in a failure, under a heading. Only a run that is stored has any.
+    pub log_lines: Vec<String>,
     /// The names of the anomalies of an invalid run, as far as they are known.
     pub anomalies: BTreeSet<String>,
     /// What Eddy noticed, whatever the verdict.
@@ -74,6 +76,7 @@ impl RunResult {
             seed: None,
             ending,
             explanation: None,
+            log_lines: Vec::new(),
             anomalies: BTreeSet::new(),
             warnings: Vec::new(),
             denied_warnings: None,
@@ -172,6 +175,8 @@ pub fn first_statement(explanation: &str) -> Option<String> {
         .next()?
         .trim()
         .trim_start_matches("workload: ")
+        .trim_start_matches("stats: ")
+        .trim_start_matches("evidence: ")
         .to_owned();
     for line in lines.take_while(|line| line.starts_with(' ')) {
         statement = statement + " " + line.trim();

@@ -1,67 +1,219 @@
 //! The results of runs in a store, of Eddy or of Maelstrom.
 
-use eddy_bench::store::{RunDirectory, RunEntry, RunRecord, RunState};
+use std::path::Path;
 
-use super::{Metrics, RunResult};
+use eddy_bench::runner::{Warning, audit_history};
+use eddy_bench::store::{RunDirectory, RunRecord, RunState, failed_checkers, value_at};
+
+use super::{Metric, Metrics, RunResult, first_statement};
+use crate::check::Verdict;
+use crate::edn::Value;
 use crate::history::History;
+use crate::workload::{Settings, Workloads};
 
-/// A stored run.
-#[derive(Clone, Debug)]
+/// A stored run. What cannot be read is left out.
+#[derive(Clone, Debug, Default)]
 pub struct StoredRun {
-    /// What was run, and how far it got.
-    pub entry: RunEntry,
+    /// The parameters of the run.
+    pub record: Option<RunRecord>,
+    /// The name of the workload's directory.
+    pub workload: String,
+    /// The node program and its arguments, as people typed them. It is empty if it is not known.
+    pub program: String,
+    /// The number of operations that the checkers counted.
+    pub operations: Option<u64>,
+    /// Whether the run is still going on.
+    pub is_running: bool,
+    /// Whether the user interrupted the run.
+    pub is_interrupted: bool,
     /// `None` if the run is still going on, or was killed.
     pub result: Option<RunResult>,
 }
 
 impl StoredRun {
-    /// Reads a run. With an empty `history` that is much faster, but the result lacks the latencies of requests, on
-    /// which Fly.io sets no limits.
-    pub fn read(directory: &RunDirectory, history: &History) -> StoredRun {
-        let entry = RunEntry::read(directory);
-        let json = directory.results_json().unwrap_or_default();
-        let explanation = json["explanation"]["text"].as_str().map(str::to_owned);
-        let result = match (&entry.results, &entry.state) {
+    /// Reads a run quickly. The result lacks the latencies of requests, on which Fly.io sets no limits.
+    pub fn read(directory: &RunDirectory) -> StoredRun {
+        StoredRun::with_history(directory, &History::default())
+    }
+
+    /// Reads a run whose history the caller has read, with all metrics.
+    pub fn with_history(directory: &RunDirectory, history: &History) -> StoredRun {
+        let (state, results) = (directory.state(), directory.results_edn());
+        let record = directory.record().ok().flatten();
+        let workload = workload_of(directory.path());
+        let result = match (&results, &state) {
             (Some(results), _) => Some(RunResult {
-                explanation: explanation.or_else(|| entry.cause.clone()),
-                warnings: directory.warnings(),
+                explanation: explanation(directory, results),
+                warnings: warnings(directory, &workload, record.as_ref(), history),
                 ..RunResult::checked(Metrics::read(results, history))
             }),
             (None, RunState::BrokeOff(reason)) => Some(RunResult::aborted(reason.clone())),
             (None, _) => None,
         };
-        let record = entry.record.as_ref();
+        let at = |path| value_at(results.as_ref()?, path);
+        let program = record.as_ref().map(|record| &record.program[..]);
         StoredRun {
+            workload,
+            program: program_of(program.unwrap_or_default(), directory.path()),
+            operations: at("stats count")
+                .and_then(Value::as_number)
+                .map(|count| count as u64),
+            is_running: state == RunState::Running,
+            is_interrupted: at("interrupted").is_some(),
             result: result.map(|result| RunResult {
-                seed: record.and_then(RunRecord::known_seed),
-                replay: record.and_then(|record| record.command.clone()),
+                seed: record.as_ref().and_then(RunRecord::known_seed),
+                replay: record.as_ref().and_then(|record| record.command.clone()),
                 directory: Some(directory.path().to_owned()),
                 ..result
             }),
-            entry,
+            record,
         }
     }
 
-    /// Returns the parameters of the run, if they are known.
-    pub fn record(&self) -> Option<&RunRecord> {
-        self.entry.record.as_ref()
+    /// Returns how the run ended: its verdict, `aborted`, `running` or `died`.
+    pub fn status(&self) -> &'static str {
+        match &self.result {
+            Some(result) => result.outcome(),
+            None if self.is_running => "running",
+            None => "died",
+        }
     }
 
-    /// Returns how the run ended, for people: its verdict, `aborted`, `running` or `died`.
-    pub fn status(&self) -> &'static str {
-        self.result
-            .as_ref()
-            .map_or(self.entry.status(), RunResult::outcome)
+    /// Returns the [status](StoredRun::status) for a table, in capitals if it needs attention.
+    pub fn shown_status(&self) -> String {
+        match self.status() {
+            "running" => "still running".to_owned(),
+            "valid" => "valid".to_owned(),
+            other => other.to_uppercase(),
+        }
+    }
+
+    /// Returns the value of a metric, if the run measured it.
+    pub fn metric(&self, metric: &Metric) -> Option<f64> {
+        self.result.as_ref()?.metrics()?.values.get(metric).copied()
     }
 
     /// Returns why the verdict is not valid, or the bug that a valid verdict misses, in one line.
     pub fn cause(&self) -> Option<String> {
-        match &self.entry.cause {
-            Some(cause) => Some(cause.trim_start_matches("workload: ").to_owned()),
-            None => {
-                let result = self.result.as_ref()?;
-                result.bug().and(result.flaw())
+        let result = self.result.as_ref()?;
+        if result.verdict() == Some(Verdict::Valid) {
+            result.flaw()
+        } else {
+            first_statement(result.explanation.as_deref()?)
+        }
+    }
+}
+
+/// Returns a status as CSV and JSON files have it. Scripts know an aborted run by an older name.
+pub fn exported_status(status: &str) -> &str {
+    if status == "aborted" {
+        "broke off"
+    } else {
+        status
+    }
+}
+
+fn explanation(directory: &RunDirectory, results: &Value) -> Option<String> {
+    let json = directory.results_json().unwrap_or_default();
+    let text = json["explanation"]["text"].as_str().map(str::to_owned);
+    text.or_else(|| failed_checkers(results))
+}
+
+/// Returns the warnings of a run. Maelstrom stores none about its history, so they are derived from it here.
+fn warnings(
+    directory: &RunDirectory,
+    workload: &str,
+    record: Option<&RunRecord>,
+    history: &History,
+) -> Vec<Warning> {
+    let mut warnings = directory.warnings();
+    if !directory.is_maelstroms() {
+        return warnings;
+    }
+    let name = record.map_or(workload, |record| &record.workload);
+    let Ok(workload) = Workloads::default().find(name) else {
+        return warnings;
+    };
+    let settings = record.map_or_else(
+        || Settings::of_history(&*workload),
+        |record| record.settings(&*workload),
+    );
+    warnings.extend(if history.is_empty() {
+        audit_history(name, &directory.history().unwrap_or_default(), &settings)
+    } else {
+        audit_history(name, history, &settings)
+    });
+    warnings
+}
+
+/// Returns the name of the directory above that of a run.
+fn workload_of(run: &Path) -> String {
+    let run = run.canonicalize().unwrap_or_else(|_| run.to_owned());
+    let name = run.parent().and_then(Path::file_name);
+    name.unwrap_or_default().to_string_lossy().into_owned()
+}
+
+/// Returns a command without the path of the directory that holds the store, and without that of an interpreter.
+fn program_of(command: &[String], run: &Path) -> String {
+    // The run is in STORE/WORKLOAD/TIME.
+    let run = run.canonicalize().unwrap_or_else(|_| run.to_owned());
+    let place = run.ancestors().nth(3).unwrap_or(Path::new("/"));
+    let words = command.iter().map(|word| {
+        let path = Path::new(word);
+        let in_place = path.strip_prefix(place).unwrap_or(path);
+        match (path.parent().and_then(Path::file_name), path.file_name()) {
+            (Some(parent), Some(name)) if parent == "bin" && in_place.is_absolute() => {
+                name.as_ref()
             }
+            _ => in_place,
+        }
+    });
+    let words: Vec<_> = words.map(|word| word.to_string_lossy()).collect();
+    words.join(" ")
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use super::*;
+
+    #[test]
+    fn aborted_run_has_its_program_and_the_first_line_of_its_reason() {
+        let place = tempfile::tempdir().unwrap();
+        let path = place.path().join("store/echo/time");
+        fs::create_dir_all(&path).unwrap();
+        let mut directory = RunDirectory::at(&path).unwrap();
+        let node = place.path().canonicalize().unwrap().join("alice/node.py");
+        let record = RunRecord {
+            program: vec!["/usr/bin/python3".into(), node.display().to_string()],
+            ..RunRecord::default()
+        };
+        directory.begin(&record).unwrap();
+        assert_eq!(StoredRun::read(&directory).status(), "running");
+        directory.write_failure("Node n0 exited\nIts log").unwrap();
+        let run = StoredRun::read(&directory);
+        assert_eq!(run.status(), "aborted");
+        assert_eq!(run.cause().as_deref(), Some("Node n0 exited"));
+        assert_eq!(run.program, "python3 alice/node.py");
+    }
+
+    #[test]
+    fn run_of_maelstrom_is_explained_by_its_failed_checkers() {
+        let place = tempfile::tempdir().unwrap();
+        let directory = RunDirectory::open(place.path());
+        for (section, is_valid, cause) in [
+            ("", true, None),
+            (":anomaly-types (:G1a :G1c)", false, Some("G1a, G1c")),
+            (":lost-count 3", false, Some("3 values lost")),
+        ] {
+            let results = format!(
+                "{{:stats {{:valid? true, :count 9}}, :workload {{:valid? {is_valid} {section}}}, :valid? {is_valid}}}"
+            );
+            fs::write(directory.file("results.edn"), results).unwrap();
+            let run = StoredRun::read(&directory);
+            assert_eq!(run.status() == "valid", is_valid);
+            assert_eq!((run.cause().as_deref(), run.operations), (cause, Some(9)));
         }
     }
 }

@@ -1,6 +1,9 @@
 //! The runs of one suite on one test harness.
 
+use std::collections::BTreeSet;
 use std::slice;
+
+use eddy_bench::runner::Warning;
 
 use super::assessment::is_slow_only_under_load;
 use super::targets::{missed, worst};
@@ -107,6 +110,19 @@ impl SuiteResult {
         runs()
             .position(|run| run.flaw().is_some())
             .or_else(|| runs().position(|run| self.shortfall(run).is_some()))
+    }
+
+    /// Returns the first warning of each kind in any run. Those that prove a bug come first.
+    pub fn first_warnings(&self) -> Vec<&Warning> {
+        let mut kinds = BTreeSet::new();
+        let mut warnings: Vec<&Warning> = self
+            .runs
+            .iter()
+            .flat_map(|run| &run.warnings)
+            .filter(|warning| kinds.insert(warning.kind))
+            .collect();
+        warnings.sort_by_key(|warning| !warning.kind.proves_bug());
+        warnings
     }
 
     /// Returns the operations per second of the slowest run, if that is well below the requested rate.

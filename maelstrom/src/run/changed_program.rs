@@ -12,7 +12,6 @@ use eddy_bench::host::{Interrupted, Interrupts};
 use eddy_bench::stderr::say;
 
 use super::in_memory;
-use crate::history::History;
 use crate::report::{RunDirectory, find_runs};
 use crate::results::StoredRun;
 use crate::seed::Seed;
@@ -100,8 +99,6 @@ fn earlier_failure(spec: &TestSpec, seed: Seed) -> Option<String> {
         .take(RUNS_SEARCHED)
         .map(|path| RunDirectory::open(path))
         .find(is_earlier)?;
-    StoredRun::read(&earlier, &History::default())
-        .result?
-        .flaw()?;
+    StoredRun::read(&earlier).result?.flaw()?;
     Some(earlier.path().display().to_string())
 }

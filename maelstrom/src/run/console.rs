@@ -20,7 +20,8 @@ use eddy_bench::stderr::say;
 use eddy_bench::store::is_copied_link;
 use eddy_bench::terminal::escaped;
 pub(crate) use eddy_bench::terminal::print;
-use eddy_bench::trace::{Faults, counted};
+use eddy_bench::text::counted;
+use eddy_bench::trace::Faults;
 
 /// The interval at which the spinner of the last phases moves.
 const TICK_INTERVAL: Duration = Duration::from_millis(120);

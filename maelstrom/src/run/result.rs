@@ -125,6 +125,7 @@ fn checked(
     let is_denied = denies_warnings && results.verdict() == Verdict::Valid && !lines.is_empty();
     RunResult {
         explanation: results.explanation(),
+        log_lines: results.log_lines(),
         anomalies: results.failures(),
         warnings: warnings.to_vec(),
         denied_warnings: is_denied.then(|| lines.join("\n")),

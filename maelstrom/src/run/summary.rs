@@ -14,7 +14,7 @@ use crate::spec::{Output, this_program};
 use eddy_bench::stderr::say;
 use eddy_bench::store::{stable_latency, value_at};
 use eddy_bench::terminal::{Colour, print_in};
-use eddy_bench::trace::{self, counted, cut_off};
+use eddy_bench::text::{self, counted, cut_off};
 use serde_json::Value as Json;
 
 /// The most lines of a summary.
@@ -123,7 +123,7 @@ impl Summary<'_> {
         lines
     }
 
-    /// Returns what follows the cause: warnings, the next step, and upstream's last line.
+    /// Returns what follows the cause: warnings, the next step, and Maelstrom's last line.
     fn tail(&self, verdict: Verdict) -> Vec<String> {
         let warnings = [
             by_kind(self.warnings),
@@ -172,17 +172,17 @@ impl Summary<'_> {
         (self.results.verdict() != Verdict::Invalid).then(|| bug_line(bug))
     }
 
-    /// Returns why the verdict is not `valid`, in at most `room` lines: the story of what went wrong, and
-    /// then what the checkers say.
+    /// Returns why the verdict is not `valid`, in at most `room` lines: the explanation, and then what the
+    /// checkers report.
     fn cause(&self, room: usize) -> Vec<String> {
         let story = self.results.explained().into_iter();
-        let told = story.flat_map(|story| {
+        let named = story.flat_map(|story| {
             [story.headline()]
                 .into_iter()
                 .chain(story.lines())
                 .chain(story.replay_summary())
         });
-        let mut lines: Vec<String> = told.map(|line| shortened(&line)).collect();
+        let mut lines: Vec<String> = named.map(|line| shortened(&line)).collect();
         lines.extend(self.last_moves());
         lines.extend(self.results.log_lines());
         let reasons = self.results.reasons().unwrap_or_default();
@@ -289,7 +289,7 @@ fn shortened(line: &str) -> String {
 }
 
 fn rounded(number: f64) -> String {
-    trace::rounded(number, 2)
+    text::rounded(number, 2)
 }
 
 #[cfg(test)]

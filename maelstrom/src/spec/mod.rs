@@ -18,7 +18,7 @@ use std::path::Path;
 use std::time::Duration;
 
 pub use command_line::{command_line, command_line_without_seed, quoted, this_program};
-pub use official::{Conditions, OfficialTest, applicable_options, official_tests};
+pub use official::{Conditions, OfficialTest, applicable_options, challenges_of, official_tests};
 pub use options::{Output, TestOptions, Verbosity};
 pub use record::record;
 pub use run_plan::{RunPlan, ends_all_runs};

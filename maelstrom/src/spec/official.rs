@@ -37,6 +37,11 @@ pub fn official_tests() -> Vec<OfficialTest> {
     Suite::official().into_iter().map(test).collect()
 }
 
+/// Returns the challenges whose test a stored run is.
+pub fn challenges_of(record: &RunRecord) -> Vec<Suite> {
+    Conditions::of(record).map_or_else(Vec::new, |conditions| conditions.challenges())
+}
+
 impl TestSpec {
     /// Returns the conditions of this test's runs.
     pub fn conditions(&self) -> Conditions {
@@ -52,14 +57,11 @@ impl TestSpec {
 
     /// Returns the challenges whose test this is, whatever the node program.
     pub fn challenges(&self) -> Vec<Suite> {
-        let conditions = self.conditions();
         // Pauses add to the latencies that a challenge limits.
-        let is_undisturbed = self.commands.is_none() && !self.options.simulation.preempt;
-        official_tests()
-            .into_iter()
-            .filter(|test| test.conditions == conditions && is_undisturbed)
-            .map(|test| test.suite)
-            .collect()
+        if self.commands.is_some() || self.options.simulation.preempt {
+            return Vec::new();
+        }
+        self.conditions().challenges()
     }
 }
 
@@ -84,6 +86,15 @@ impl Conditions {
             return None;
         }
         Some(Conditions::of_options(record))
+    }
+
+    /// Returns the challenges whose test has these conditions.
+    fn challenges(&self) -> Vec<Suite> {
+        official_tests()
+            .into_iter()
+            .filter(|test| test.conditions == *self)
+            .map(|test| test.suite)
+            .collect()
     }
 
     fn of_options(record: &RunRecord) -> Conditions {

@@ -1,20 +1,15 @@
 //! The screen of `eddy test 3c`: solved or not, the metrics, the diagnosis, and what to try next.
 
-use std::collections::BTreeSet;
-
 use eddy_bench::terminal::{Colour, print, print_in};
 use eddy_bench::text::counted;
 
 use super::conditions;
 use super::scorecard::{Attempt, Line};
 use crate::results::{Assessment, Bench, Metric, RunResult, SuiteResult};
-use crate::simulation::WarningKind;
+use crate::simulation::{Warning, WarningKind};
 use crate::spec::{TestOptions, TestSpec, quoted, this_program};
 use crate::suite::Suite;
 use crate::table::{Table, aligned, wrapped};
-
-/// The metrics of a test with several nodes.
-const METRICS: [Metric; 3] = [Metric::MsgsPerOp, Metric::Median, Metric::Max];
 
 /// The most kinds of warning that are shown.
 const WARNINGS_MAX: usize = 3;
@@ -62,7 +57,9 @@ impl Screen<'_> {
             "Your options change the test, so this is not the result of the official one.";
         let mut remarks = Vec::from_iter(assessment.reason().map(|reason| wrapped(reason, "")));
         remarks.extend(shown.and_then(crash_details));
-        remarks.extend(result.caveat().map(|caveat| wrapped(&caveat, "")));
+        remarks.extend(shown.into_iter().flat_map(|run| run.log_lines.clone()));
+        let caveat = result.caveat().filter(|_| result.is_correct());
+        remarks.extend(caveat.map(|caveat| wrapped(&caveat, "")));
         remarks.extend(self.is_changed().then(|| changed.to_owned()));
         remarks.extend(warnings(result));
         let mut parts = vec![String::from_iter(
@@ -102,7 +99,11 @@ impl Screen<'_> {
     fn metrics(&self, result: &SuiteResult) -> Option<String> {
         result.runs.iter().find_map(RunResult::metrics)?;
         let mut table = Table::new(["worst run", "yours", "Fly.io's limit", "our solution"]);
-        let metrics: &[Metric] = if self.line.has_peers() { &METRICS } else { &[] };
+        let metrics: &[Metric] = if self.line.has_peers() {
+            &Metric::MAIN
+        } else {
+            &[]
+        };
         let comparisons = self.line.comparisons(metrics);
         comparisons.iter().for_each(|it| table.push(it.cells()));
         (!comparisons.is_empty()).then(|| table.to_text())
@@ -177,10 +178,11 @@ pub(super) fn program_options(options: &TestOptions) -> String {
     words.join(" ")
 }
 
-/// Returns whether the nodes refuse requests or answer them in the wrong form, which a smaller run would not explain.
+/// Returns whether the nodes refuse or ignore requests, or send malformed messages. A smaller run would not explain that.
 fn breaks_protocol(run: &RunResult) -> bool {
-    let kinds = [WarningKind::ErrorReply, WarningKind::MalformedReply];
-    kinds.into_iter().any(|kind| run.warning(kind).is_some())
+    let mut kinds = run.warnings.iter().map(|warning| warning.kind);
+    run.anomalies.contains("stats")
+        || kinds.any(|kind| kind == WarningKind::ErrorReply || kind.is_violation())
 }
 
 /// Returns the challenge after this one.
@@ -204,15 +206,19 @@ pub(super) fn crash_details(run: &RunResult) -> Option<String> {
     (!lines.is_empty()).then(|| lines.join("\n"))
 }
 
-/// Returns a line for each of the first kinds of warning, except the one that the assessment quotes.
+/// Returns a line for each of the first kinds of warning, except those that the assessment quotes.
 fn warnings(result: &SuiteResult) -> Vec<String> {
     let assessment = result.assessment();
     let reason = assessment.reason().unwrap_or_default();
-    let all = || result.runs.iter().flat_map(|run| &run.warnings);
-    let quoted = all().filter(|warning| reason.contains(&warning.first));
-    let mut kinds: BTreeSet<_> = quoted.map(|warning| warning.kind).collect();
-    all()
-        .filter(|warning| kinds.insert(warning.kind))
+    // A checker introduces the same error with other words, so only the end of a warning's first line is compared.
+    let is_quoted = |warning: &Warning| {
+        let line = warning.first.lines().next().unwrap_or_default();
+        reason.contains(line.rsplit_once(": ").map_or(line, |(_, end)| end))
+    };
+    result
+        .first_warnings()
+        .into_iter()
+        .filter(|warning| !is_quoted(warning))
         .take(WARNINGS_MAX)
         .map(|warning| wrapped(&format!("warning: {warning}"), ""))
         .collect()

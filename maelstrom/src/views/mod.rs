@@ -3,11 +3,14 @@
 pub mod challenge;
 pub mod json;
 pub mod junit;
+pub mod list;
+pub mod messages;
 pub mod ranking;
 pub mod scorecard;
 pub mod seeds;
 pub mod suites;
 pub mod swarm;
+pub mod traffic;
 
 use eddy_bench::text::counted;
 

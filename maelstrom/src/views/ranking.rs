@@ -8,9 +8,6 @@ use crate::results::{Assessment, Bench, Metric, Spread, SuiteResult, bound, numb
 use crate::suite::Suite;
 use crate::table::{Table, wrapped};
 
-/// The metrics of the table. The chart has the first on its x axis, and a panel for each of the others.
-const METRICS: [Metric; 3] = [Metric::MsgsPerOp, Metric::Median, Metric::Max];
-
 /// The greatest length of a program's name, with which the table fits 100 columns.
 const NAME_CHARS_MAX: usize = 22;
 
@@ -104,7 +101,7 @@ impl Ranking {
     /// Returns the table, with the program that needs the most messages first.
     pub fn to_text(&self) -> String {
         let mut header = vec!["  program".to_owned()];
-        header.extend(METRICS.iter().map(|metric| metric.name().to_owned()));
+        header.extend(Metric::MAIN.iter().map(|metric| metric.name().to_owned()));
         header.extend(
             self.suites
                 .iter()
@@ -123,7 +120,7 @@ impl Ranking {
                 "{marker} {}",
                 shortened(&entry.name, NAME_CHARS_MAX)
             )];
-            cells.extend(METRICS.iter().map(|metric| entry.cell(metric)));
+            cells.extend(Metric::MAIN.iter().map(|metric| entry.cell(metric)));
             cells.extend(self.suites.iter().map(|suite| {
                 let mark = match entry.assessment(suite) {
                     _ if !entry.result.is_correct() => "wrong",
@@ -139,7 +136,7 @@ impl Ranking {
             let limit = |metric: &Metric| Some(bound(metric, *suite.limits.get(metric)?));
             let mut cells = vec![format!("  Fly.io's limit, {}", suite.short_name())];
             cells.extend(
-                METRICS
+                Metric::MAIN
                     .iter()
                     .map(|metric| limit(metric).unwrap_or_default()),
             );
@@ -175,9 +172,9 @@ impl Ranking {
         reasons
     }
 
-    /// Returns the chart. A program without metrics has no point.
+    /// Returns the chart, with msgs/op on the x axis and a panel for each latency. A program without metrics has no point.
     pub fn to_svg(&self) -> String {
-        let [msgs_per_op, latencies @ ..] = &METRICS;
+        let [msgs_per_op, latencies @ ..] = &Metric::MAIN;
         let point = |entry: &Entry| {
             Some(Point {
                 name: entry
@@ -222,7 +219,7 @@ impl Ranking {
                 "caveat": entry.result.caveat(),
                 "correct": entry.result.is_correct(),
             });
-            for metric in &METRICS {
+            for metric in &Metric::MAIN {
                 json["metrics"][metric.name()] = json!(Spread::of(&entry.result.runs, metric));
             }
             for suite in &self.suites {

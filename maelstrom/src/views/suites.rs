@@ -11,9 +11,6 @@ use crate::results::{Assessment, Metric, RunResult, SuiteResult, bound, shown};
 use crate::suite::{GoalUse, Suite};
 use crate::table::{LINE_WIDTH, Table, wrapped};
 
-/// The metrics that are shown without a target, the most important first, as far as there is room.
-const USUAL: [Metric; 3] = [Metric::MsgsPerOp, Metric::Median, Metric::Max];
-
 /// Returns a table for each program, what the marks in them mean, and the outcome of all suites.
 pub fn to_text(results: &[SuiteResult]) -> String {
     let has_bench_column = results.iter().any(|it| it.bench != results[0].bench);
@@ -30,7 +27,7 @@ pub fn to_text(results: &[SuiteResult]) -> String {
             .filter(|it| it.suite.bin == program)
             .collect();
         let with_usual = |count: usize| table(&group, &metrics(&group, count), has_bench_column);
-        let table = (1..=USUAL.len())
+        let table = (1..=Metric::MAIN.len())
             .rev()
             .map(with_usual)
             .find(|table| table.width() <= LINE_WIDTH)
@@ -74,11 +71,11 @@ pub fn links(results: &[SuiteResult], json: &Path, are_built_in: bool) -> String
     lines.join("\n")
 }
 
-/// Returns the metrics that have targets, and the first `usual` of the usual ones. The fraction of successful operations
+/// Returns the metrics that have targets, and the first `usual` of the main ones. The fraction of successful operations
 /// is left out if there is nothing to see.
 fn metrics(group: &[&SuiteResult], usual: usize) -> Vec<Metric> {
     let mut metrics: BTreeSet<&Metric> = group.iter().flat_map(|it| targeted(it)).collect();
-    metrics.extend(&USUAL[..usual]);
+    metrics.extend(&Metric::MAIN[..usual]);
     let is_notable = |result: &&SuiteResult| {
         result.suite.limits.contains_key(&Metric::Ok)
             || result.worst(&Metric::Ok).is_some_and(|ok| ok < 1.0)
@@ -183,9 +180,7 @@ fn notes(table: &mut Table, result: &SuiteResult) {
             .for_each(|miss| table.note(miss));
     }
     note_assessment(table, result);
-    let mut kinds = BTreeSet::new();
-    let warnings = result.runs.iter().flat_map(|run| &run.warnings);
-    for warning in warnings.filter(|warning| kinds.insert(warning.kind)) {
+    for warning in result.first_warnings() {
         table.note(&format!("warning: {warning}"));
     }
 }

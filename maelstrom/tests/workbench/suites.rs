@@ -91,6 +91,31 @@ fn upstream_runs_the_same_binary_with_the_same_options_and_fills_the_same_table(
 }
 
 #[test]
+fn valid_run_of_maelstrom_whose_history_proves_a_bug_is_solved_in_no_command() {
+    let place = workplace();
+    let stand_in = STAND_IN
+        .replace("echo/run", "txn-rw-register/run")
+        .replace(r#":echo, :value "a""#, ":txn, :value [[:r 1 nil]]")
+        .replace(r#":echo, :value {:echo "a"}"#, ":txn, :value [[:r 1 0]]");
+    script(place.path(), "maelstrom", &stand_in);
+    let store = "store/upstream/store";
+    for (arguments, expected) in [
+        ("test 6a --bin echo --bench maelstrom", 1),
+        ("suite 6a --bin echo --bench maelstrom", 1),
+        (&format!("list --store {store}"), 0),
+        (&format!("list --store {store} --json"), 0),
+        (&format!("compare {store}/latest {store}/latest"), 0),
+    ] {
+        let (code, text) = eddy(place.path(), arguments);
+        assert_eq!(code, Some(expected), "{arguments}: {text}");
+        assert!(
+            text.contains("a warning proves a bug"),
+            "{arguments}: {text}"
+        );
+    }
+}
+
+#[test]
 fn maelstrom_that_the_user_names_is_the_default_and_may_be_a_jar() {
     let place = workplace();
     let (code, text) = eddy(place.path(), "suite echo --bin-dir .");

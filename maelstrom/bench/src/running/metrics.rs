@@ -45,6 +45,9 @@ impl Metric {
         Metric::Lag,
     ];
 
+    /// The metrics by which Fly.io compares solutions, the most important first.
+    pub const MAIN: [Metric; 3] = [Metric::MsgsPerOp, Metric::Median, Metric::Max];
+
     /// Returns the name in tables and in JSON.
     pub fn name(&self) -> &str {
         match self {

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use eddy_bench::trace::counted;
+use eddy_bench::text::counted;
 use eddy_judge::check::Verdict;
 use eddy_judge::check::models::NamedModel;
 use serde_json::{Value as Json, json};

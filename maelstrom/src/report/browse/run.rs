@@ -6,41 +6,40 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 use std::time::SystemTime;
 
-use crate::history::History;
 use crate::report::RunDirectory;
 use crate::report::runs::{find_runs, is_run};
 use crate::results::StoredRun;
 
-/// A run.
+/// A stored run with its address.
 #[derive(Clone, Debug)]
-pub(super) struct Run {
+pub(super) struct ListedRun {
     /// Its directory in the store, `WORKLOAD/TIME`.
     pub path: String,
     /// What was run, and how it ended.
     pub stored: StoredRun,
 }
 
-impl Run {
+impl ListedRun {
     /// Reads the run in a directory of the store; `None` if there is none.
-    pub fn read(root: &Path, place: &Path) -> Option<Run> {
+    pub fn read(root: &Path, place: &Path) -> Option<ListedRun> {
         let path = place.strip_prefix(root).ok()?;
         if path.iter().count() != 2 || !is_run(place) {
             return None;
         }
-        Some(Run {
+        Some(ListedRun {
             path: path.to_str()?.to_owned(),
-            stored: StoredRun::read(&RunDirectory::open(place), &History::default()),
+            stored: StoredRun::read(&RunDirectory::open(place)),
         })
     }
 
     /// Returns whose run it is, if that was said.
     pub fn label(&self) -> Option<&str> {
-        self.stored.record()?.label.as_deref()
+        self.stored.record.as_ref()?.label.as_deref()
     }
 
     /// Returns the description of the run in one line, without the seed.
     pub fn description(&self) -> &str {
-        let record = self.stored.record();
+        let record = self.stored.record.as_ref();
         let text = record.map_or("", |record| &record.description);
         text.split_once(": ").map_or(text, |(_, rest)| rest)
     }
@@ -70,12 +69,12 @@ fn modified(path: &Path) -> Option<SystemTime> {
 /// Reads the runs of a store. A finished run is read only once.
 #[derive(Default)]
 pub(super) struct Runs {
-    known: Mutex<BTreeMap<PathBuf, (SystemTime, Run)>>,
+    known: Mutex<BTreeMap<PathBuf, (SystemTime, ListedRun)>>,
 }
 
 impl Runs {
     /// Returns all runs, the newest first.
-    pub fn read(&self, root: &Path) -> Vec<Run> {
+    pub fn read(&self, root: &Path) -> Vec<ListedRun> {
         let mut known = self.known.lock().unwrap_or_else(PoisonError::into_inner);
         let runs = find_runs(root).into_iter().filter_map(|place| {
             let written = modified(&place.join("results.edn"));
@@ -83,7 +82,7 @@ impl Runs {
             if let Some((_, run)) = cached {
                 return Some(run.clone());
             }
-            let run = Run::read(root, &place)?;
+            let run = ListedRun::read(root, &place)?;
             if let Some(written) = written {
                 known.insert(place, (written, run.clone()));
             }

@@ -9,9 +9,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use eddy_bench::text::counted;
 use maud::{Markup, html};
 
-use super::run::Run;
+use super::run::ListedRun;
 use crate::report::page::{badge, encoded};
-use crate::results::{Bench, SuiteResult};
+use crate::results::{Bench, SuiteResult, exported_status};
 use crate::spec::{Conditions, OfficialTest};
 use crate::suite::Suite;
 use crate::table::Table;
@@ -53,7 +53,7 @@ impl Test<'_> {
 /// The outcome of a student's attempt at one test.
 struct Best<'a> {
     /// The run that shows it.
-    run: &'a Run,
+    run: &'a ListedRun,
     status: &'static str,
     cause: Option<String>,
     /// The number of the student's runs of the test.
@@ -61,7 +61,7 @@ struct Best<'a> {
 }
 
 impl<'a> Best<'a> {
-    fn of_run(run: &'a Run) -> Best<'a> {
+    fn of_run(run: &'a ListedRun) -> Best<'a> {
         let has_bug = run.stored.status() == "valid" && run.stored.cause().is_some();
         Best {
             run,
@@ -76,8 +76,8 @@ impl<'a> Best<'a> {
     }
 
     /// Assesses the runs of one build, the newest first.
-    fn of_attempt(runs: &[&'a Run], suite: &Suite) -> Best<'a> {
-        let (finished, results): (Vec<&Run>, Vec<_>) = runs
+    fn of_attempt(runs: &[&'a ListedRun], suite: &Suite) -> Best<'a> {
+        let (finished, results): (Vec<&ListedRun>, Vec<_>) = runs
             .iter()
             .filter_map(|run| Some((*run, run.stored.result.clone()?)))
             .unzip();
@@ -115,10 +115,10 @@ impl<'a> Best<'a> {
 type Attempts<'a> = BTreeMap<(&'a str, Test<'a>), Best<'a>>;
 
 /// Finds the best attempts among runs, which are listed the newest first. Of equally good ones the newest counts.
-fn best_attempts<'a>(runs: &'a [Run], tests: &'a [OfficialTest]) -> Attempts<'a> {
-    let mut builds: Vec<((&str, Test<'_>), Vec<&Run>)> = Vec::new();
+fn best_attempts<'a>(runs: &'a [ListedRun], tests: &'a [OfficialTest]) -> Attempts<'a> {
+    let mut builds: Vec<((&str, Test<'_>), Vec<&ListedRun>)> = Vec::new();
     for run in runs {
-        let student = run.label().unwrap_or(&run.stored.entry.program);
+        let student = run.label().unwrap_or(&run.stored.program);
         for test in tests_of(run, tests) {
             let same = builds
                 .iter_mut()
@@ -146,8 +146,8 @@ fn best_attempts<'a>(runs: &'a [Run], tests: &'a [OfficialTest]) -> Attempts<'a>
 }
 
 /// Returns the tests that a run counts for.
-fn tests_of<'a>(run: &'a Run, tests: &'a [OfficialTest]) -> Vec<Test<'a>> {
-    let conditions = run.stored.record().and_then(Conditions::of);
+fn tests_of<'a>(run: &'a ListedRun, tests: &'a [OfficialTest]) -> Vec<Test<'a>> {
+    let conditions = run.stored.record.as_ref().and_then(Conditions::of);
     let official: Vec<Test<'_>> = tests
         .iter()
         .enumerate()
@@ -158,25 +158,25 @@ fn tests_of<'a>(run: &'a Run, tests: &'a [OfficialTest]) -> Vec<Test<'a>> {
         return official;
     }
     let options = Some(run.description()).filter(|text| !text.is_empty());
-    vec![Test::Other(options.unwrap_or(&run.stored.entry.workload))]
+    vec![Test::Other(options.unwrap_or(&run.stored.workload))]
 }
 
 /// Returns whether two runs are known to be of the same build with the same arguments. A run that the student
 /// interrupted says nothing about its build.
-fn is_same_build(a: &Run, b: &Run) -> bool {
-    let build = |run: &Run| {
-        let results = run.stored.entry.results.as_ref();
+fn is_same_build(a: &ListedRun, b: &ListedRun) -> bool {
+    let build = |run: &ListedRun| {
         let record = run
             .stored
-            .record()
-            .filter(|_| results.is_none_or(|it| it.get("interrupted").is_none()))?;
+            .record
+            .as_ref()
+            .filter(|_| !run.stored.is_interrupted)?;
         Some((record.program_stamp.clone()?, record.program.clone()))
     };
     build(a).is_some() && build(a) == build(b)
 }
 
 /// Returns the page: a table with a row for each student and a column for each official test, then the other runs.
-pub(super) fn content(runs: &[Run], tests: &[OfficialTest]) -> Markup {
+pub(super) fn content(runs: &[ListedRun], tests: &[OfficialTest]) -> Markup {
     let (official, others): (Attempts<'_>, Attempts<'_>) = best_attempts(runs, tests)
         .into_iter()
         .partition(|((_, test), _)| matches!(test, Test::Official(..)));
@@ -224,7 +224,7 @@ pub(super) fn content(runs: &[Run], tests: &[OfficialTest]) -> Markup {
 }
 
 /// Returns the table as CSV, a line for each student and test.
-pub(super) fn csv(runs: &[Run], tests: &[OfficialTest]) -> String {
+pub(super) fn csv(runs: &[ListedRun], tests: &[OfficialTest]) -> String {
     let mut table = Table::new([
         "student",
         "challenge",
@@ -235,16 +235,10 @@ pub(super) fn csv(runs: &[Run], tests: &[OfficialTest]) -> String {
         "directory",
     ]);
     for ((student, test), best) in best_attempts(runs, tests) {
-        // Spreadsheets have always seen this name for a run that aborted.
-        let status = if best.status == "aborted" {
-            "broke off"
-        } else {
-            best.status
-        };
         table.push([
             student.to_owned(),
             test.name(),
-            status.to_owned(),
+            exported_status(best.status).to_owned(),
             best.cause.unwrap_or_default(),
             best.count.to_string(),
             best.run.readable_time(),
@@ -258,7 +252,7 @@ pub(super) fn csv(runs: &[Run], tests: &[OfficialTest]) -> String {
 mod tests {
     use super::*;
     use crate::history::History;
-    use crate::report::{RunEntry, RunRecord, RunState};
+    use crate::report::RunRecord;
     use crate::results::{Metrics, RunResult, StoredRun};
     use eddy_bench::runner::{Warning, WarningKind};
 
@@ -272,7 +266,7 @@ mod tests {
         }
     }
 
-    fn valid_run(record: RunRecord, msgs_per_op: f64) -> Run {
+    fn valid_run(record: RunRecord, msgs_per_op: f64) -> ListedRun {
         let results = format!(
             "{{:valid? true, :net {{:servers {{:msgs-per-op {msgs_per_op:.1}}}}},
                :workload {{:stable-latencies {{0.5 300, 1 500}}}}}}"
@@ -283,18 +277,11 @@ mod tests {
                 &results,
                 &History::default(),
             ))),
-            entry: RunEntry {
-                state: RunState::Finished,
-                verdict: Some(crate::check::Verdict::Valid),
-                cause: None,
-                record: Some(record),
-                program: String::new(),
-                workload: "broadcast".to_owned(),
-                results: Some(results),
-            },
+            record: Some(record),
+            ..StoredRun::default()
         };
         let path = "broadcast/time".to_owned();
-        Run { path, stored }
+        ListedRun { path, stored }
     }
 
     #[test]

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use eddy_bench::trace::shortened;
+use eddy_bench::text::shortened;
 use maud::{Markup, html};
 
 use crate::edn::Value;

@@ -14,7 +14,8 @@ use crate::seed::Seed;
 use crate::simulation::{Kept, Reduction, Run, Shrunk, shrink_budget, shrink_replays};
 use crate::spec::{TestSpec, Verbosity, command_line};
 use eddy_bench::host::{Interrupted, Interrupts};
-use eddy_bench::trace::{counted, fault_intervals};
+use eddy_bench::text::counted;
+use eddy_bench::trace::fault_intervals;
 
 /// Shrinks the failing run of a seed, stores the smallest run and prints it. Returns whether there is one.
 ///

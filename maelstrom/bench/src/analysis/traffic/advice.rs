@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use super::{Path, Spread, Traffic};
+use super::{Path, Traffic, ValueStats};
 
 /// The share of the messages from which a cost is worth a step. Our final broadcast solution stays below it, and every
 /// earlier step is above it.
@@ -81,7 +81,7 @@ fn broadcast(traffic: &Traffic, max_latency_ms: Option<f64>) -> Option<Advice> {
     }
 }
 
-fn lost_values(traffic: &Traffic, spread: &Spread) -> Advice {
+fn lost_values(traffic: &Traffic, spread: &ValueStats) -> Advice {
     let finding = format!(
         "The network dropped {} messages, and {} of {} values never reached every node.",
         traffic.dropped, spread.incomplete, spread.values
@@ -118,7 +118,7 @@ fn wait_at_every_hop(path: &Path) -> Option<Advice> {
     })
 }
 
-fn largest_waste(traffic: &Traffic, spread: &Spread) -> Option<Advice> {
+fn largest_waste(traffic: &Traffic, spread: &ValueStats) -> Option<Advice> {
     let costs = &spread.costs;
     let share = |messages: f64| messages / traffic.messages as f64;
     let spent_on = |messages: f64, what: &str| {
@@ -183,7 +183,7 @@ fn largest_waste(traffic: &Traffic, spread: &Spread) -> Option<Advice> {
         .map(|(_, advice)| advice)
 }
 
-fn duplicates(spread: &Spread, finding: String) -> Advice {
+fn duplicates(spread: &ValueStats, finding: String) -> Advice {
     let remedy = if spread.links > spread.tree_links {
         "Send values along a spanning tree, such as a star, and never back to their sender. Each node then receives \
          each value once."
@@ -194,7 +194,7 @@ fn duplicates(spread: &Spread, finding: String) -> Advice {
     Advice::new("star", finding, remedy)
 }
 
-fn many_links(spread: &Spread) -> Advice {
+fn many_links(spread: &ValueStats) -> Advice {
     let finding = format!(
         "Batches travel over {} links between nodes, and a spanning tree has only {}.",
         spread.links, spread.tree_links
@@ -203,7 +203,7 @@ fn many_links(spread: &Spread) -> Advice {
     Advice::new("star", finding, remedy)
 }
 
-fn unbatched(spread: &Spread) -> Advice {
+fn unbatched(spread: &ValueStats) -> Advice {
     let finding = format!(
         "A message carries {:.1} values on average, although clients add {:.0} values per second.",
         spread.per_message(),

@@ -18,7 +18,7 @@ use crate::values::is_reply;
 
 pub use advice::{Advice, advise};
 pub use net_journal::{NET_JOURNAL, read_net_journal};
-pub use spread::{Hop, Path, Spread, Untraceable};
+pub use spread::{Hop, Path, Untraceable, ValueStats};
 
 /// The messages between servers in one run. As in Maelstrom, services count as servers.
 #[derive(Debug, Serialize)]
@@ -49,7 +49,7 @@ pub struct Traffic {
     /// The node that sent and received the most messages.
     pub busiest: Option<NodeCount>,
     /// How the clients' values spread, in the workloads that add values to a set.
-    pub values: Option<Spread>,
+    pub values: Option<ValueStats>,
     /// Why the values of such a workload could not be followed.
     pub untraceable: Option<Untraceable>,
 }
@@ -113,7 +113,7 @@ impl Traffic {
             let reply = earlier.answer.map(|reply| &table.rows[reply]);
             !is_dropped(earlier) && !reply.is_some_and(is_dropped)
         };
-        let (values, untraceable) = match Spread::of(table, &messages, workload) {
+        let (values, untraceable) = match ValueStats::of(table, &messages, workload) {
             Ok(spread) => (spread, None),
             Err(reason) => (None, Some(reason)),
         };

@@ -22,7 +22,7 @@ pub enum Untraceable {
 /// How the values spread.
 #[derive(Debug, Default, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub struct Spread {
+pub struct ValueStats {
     /// The number of values that clients added.
     pub values: usize,
     /// The number of values that clients added per second.
@@ -120,13 +120,13 @@ struct Receipt<'a> {
 /// The first receipt of each value at each node.
 type Receipts<'a> = HashMap<(usize, i64), Receipt<'a>>;
 
-impl Spread {
+impl ValueStats {
     /// Follows the values through the messages. Returns `None` if the workload has no values or nothing was sent.
     pub(super) fn of(
         table: &MessageTable,
         messages: &[Message<'_>],
         workload: &str,
-    ) -> Result<Option<Spread>, Untraceable> {
+    ) -> Result<Option<ValueStats>, Untraceable> {
         if !["broadcast", "g-set"].contains(&workload) || messages.is_empty() {
             return Ok(None);
         }
@@ -143,7 +143,8 @@ impl Spread {
             .collect();
         let nodes = nodes(table);
         let tree_links = 2 * nodes.len().saturating_sub(1);
-        let mut spread = Spread::deliver(messages, &observed.carried, tree_links, &mut receipts);
+        let mut spread =
+            ValueStats::deliver(messages, &observed.carried, tree_links, &mut receipts);
 
         let has = |node: usize, value: i64| {
             receipts.contains_key(&(node, value)) || observed.was_seen(node, value)
@@ -170,14 +171,14 @@ impl Spread {
         values: &[Vec<i64>],
         tree_links: usize,
         receipts: &mut Receipts<'a>,
-    ) -> Spread {
+    ) -> ValueStats {
         let mut arrivals: Vec<(i64, usize)> = messages
             .iter()
             .enumerate()
             .filter_map(|(index, message)| Some((message.row.received_us?, index)))
             .collect();
         arrivals.order();
-        let mut spread = Spread::default();
+        let mut spread = ValueStats::default();
         let mut delivered = HashSet::default();
         let mut by_link: HashMap<(usize, usize), usize> = HashMap::default();
         let mut bare_replies = 0.0;

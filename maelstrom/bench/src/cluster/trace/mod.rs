@@ -11,7 +11,6 @@ mod moves;
 mod states;
 mod versioned;
 
-pub use crate::text::{counted, cut_off, floor_char_boundary, rounded, shortened};
 pub use events::MessageEvent;
 pub use faults::{COLOURS, FaultInterval, Faults, fault_intervals};
 pub use latencies::{Timing, latencies, sort, timings};

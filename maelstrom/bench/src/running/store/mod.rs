@@ -4,9 +4,9 @@
 //! whose program was killed can still be judged. [`RunDirectory::state`] distinguishes runs that
 //! have finished, that still run, that aborted and that died.
 
-mod entry;
 mod files;
 mod links;
+mod lookup;
 mod pages;
 mod reading;
 mod record;
@@ -33,9 +33,9 @@ use crate::history::{History, Operation};
 use crate::local_time::LocalTime;
 use crate::trace::{LogLine, NodeState};
 
-pub(crate) use entry::anomalies;
-pub use entry::{RunEntry, stable_latency, value_at};
 pub use links::is_copied_link;
+pub(crate) use lookup::anomalies;
+pub use lookup::{failed_checkers, stable_latency, value_at};
 pub(crate) use pages::draw;
 pub use pages::{DrawPages, LOGS_FILE, MESSAGES_FILE, RunSummary, STATES_FILE};
 pub use record::RunRecord;

@@ -81,10 +81,15 @@ impl RunDirectory {
             .with_context(|| path.display().to_string())
     }
 
+    /// Returns whether Maelstrom performed the run, judging by the lack of Eddy's record.
+    pub fn is_maelstroms(&self) -> bool {
+        !self.file(RECORD).is_file()
+    }
+
     /// Returns the warnings that the run stored. For a run of Maelstrom, these are the errors in its log after which it
     /// ignored a node.
     pub fn warnings(&self) -> Vec<Warning> {
-        if !self.file(RECORD).is_file() {
+        if self.is_maelstroms() {
             return upstream::warnings(&self.file(LOG_UPSTREAM));
         }
         let results = self.results_json().unwrap_or_default();
@@ -167,7 +172,7 @@ impl RunDirectory {
     }
 
     /// Returns the results map of `results.edn`; `None` if there is none.
-    pub(super) fn results_edn(&self) -> Option<Value> {
+    pub fn results_edn(&self) -> Option<Value> {
         edn::parse(&self.read("results.edn").ok()?).ok()
     }
 

@@ -108,9 +108,7 @@ fn run_that_was_not_judged_has_an_unknown_verdict_and_the_reason() {
         .unwrap();
     assert_eq!(json["verdict"], "unknown");
     assert_eq!(json["interrupted"], true);
-    let entry = RunEntry::read(&run);
-    assert_eq!(entry.status(), "unknown");
-    assert_eq!(entry.cause.as_deref(), Some("nobody waited"));
+    assert_eq!(json["explanation"]["text"], "nobody waited");
     let edn = fs::read_to_string(run.file("results.edn")).unwrap();
     assert!(edn.ends_with(" :valid? :unknown}\n"), "{edn}");
 }
@@ -227,46 +225,6 @@ fn results_json_contains_everything_known_about_the_run() {
     assert_eq!(json["page"], "store/index.html");
 }
 
-#[test]
-fn entry_of_a_run_says_whose_it_is_and_why_it_failed() {
-    let (place, mut run) = directory();
-    let node = place.path().canonicalize().unwrap().join("alice/node.py");
-    let program = ["/usr/bin/python3".into(), node.display().to_string()];
-    let record = RunRecord {
-        label: Some("Alice".to_owned()),
-        program: program.into(),
-        ..record()
-    };
-    run.begin(&record).unwrap();
-    assert_eq!(RunEntry::read(&run).status(), "running");
-    run.write_failure("Node n0 exited\nIts log is …").unwrap();
-    let other = RunDirectory::open(run.path());
-    let entry = RunEntry::read(&other);
-    assert_eq!(entry.status(), "broke off");
-    assert_eq!(entry.cause.as_deref(), Some("Node n0 exited"));
-    assert_eq!(entry.program, "python3 alice/node.py");
-    let json = entry.to_json();
-    assert_eq!([&json["verdict"], &json["label"]], ["broke off", "Alice"]);
-    assert_eq!(entry.record.unwrap().label.as_deref(), Some("Alice"));
-}
-
-#[test]
-fn entry_of_a_run_of_upstream_has_the_verdict_of_its_results() {
-    let (_place, run) = directory();
-    let write = |text: &str| fs::write(run.file("results.edn"), text).unwrap();
-    write("{:stats {:valid? true, :count 9},\n :valid? true}");
-    let entry = RunEntry::read(&run);
-    assert_eq!((entry.status(), entry.cause.as_deref()), ("valid", None));
-    assert_eq!(entry.metric(&["stats", "count"]), Some(9.0));
-    write("{:workload {:valid? false, :anomaly-types (:G1a :G1c)}, :valid? false}");
-    let entry = RunEntry::read(&run);
-    assert_eq!(entry.status(), "invalid");
-    assert_eq!(entry.cause.as_deref(), Some("workload: G1a, G1c"));
-    write("{:workload {:valid? false, :lost-count 3}, :valid? false}");
-    let cause = RunEntry::read(&run).cause;
-    assert_eq!(cause.as_deref(), Some("workload: 3 values lost"));
-}
-
 /// The beginning of a log as upstream writes it, with two of the many entries that cannot be read.
 const UPSTREAM_LOG: &str = r#"2024-01-06 15:07:51,693{GMT}	INFO	[jepsen test runner] jepsen.core: Command line:
 lein run test -w txn-rw-register --bin ./node --node-count 2 --nemesis partition -- --slow
@@ -338,9 +296,6 @@ fn upstream_run_that_broke_off_has_the_reason_of_its_log() {
     fs::write(run.file("jepsen.log"), UPSTREAM_LOG.to_owned() + crash).unwrap();
     let reason = "Node n0 crashed with exit status 1.\n\nTraceback: no such file";
     assert_eq!(run.state(), RunState::BrokeOff(reason.to_owned()));
-    let entry = RunEntry::read(&run);
-    assert_eq!(entry.status(), "broke off");
-    assert_eq!(entry.program, "./node --slow");
 }
 
 #[test]

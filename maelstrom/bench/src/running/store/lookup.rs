@@ -1,0 +1,46 @@
+//! Looks up values in a results map, of Eddy or of Maelstrom.
+
+use crate::check::Verdict;
+use crate::edn::Value;
+
+/// Returns the value of a results map at a path, such as `stats count`.
+pub fn value_at<'a>(results: &'a Value, path: &str) -> Option<&'a Value> {
+    path.split(' ')
+        .try_fold(results, |value, key| value.get(key))
+}
+
+/// Returns a quantile of the stable latencies in a results map, in milliseconds.
+pub fn stable_latency(results: &Value, quantile: f64) -> Option<f64> {
+    let latencies = value_at(results, "workload stable-latencies")?.as_map()?;
+    let mut latencies = latencies.iter();
+    let (_, latency) = latencies.find(|(key, _)| key.as_number() == Some(quantile))?;
+    latency.as_number()
+}
+
+/// Returns the anomalies that a checker names in its results.
+pub(crate) fn anomalies(section: &Value) -> impl Iterator<Item = String> {
+    let lists = ["anomaly-types", "bad-error-types"].into_iter();
+    let names = lists.filter_map(|list| section.get(list)?.as_seq());
+    let names = names.flatten().filter_map(Value::as_keyword);
+    names.map(str::to_owned)
+}
+
+/// Returns the checkers whose verdict is not valid, with the anomalies that they name. Maelstrom's results have no
+/// better explanation.
+pub fn failed_checkers(results: &Value) -> Option<String> {
+    let sections = results.as_map()?.iter();
+    let at_fault = sections.filter(|(_, section)| Verdict::of_results(section) != Verdict::Valid);
+    let named = at_fault.filter_map(|(key, section)| {
+        let key = key.as_keyword().filter(|key| *key != "valid?")?;
+        let lost = section.get("lost-count").and_then(Value::as_int);
+        let lost = lost.filter(|count| *count > 0);
+        let lost = lost.map(|count| format!("{count} values lost"));
+        let anomalies: Vec<String> = anomalies(section).chain(lost).collect();
+        Some(match anomalies.is_empty() {
+            true => key.to_owned(),
+            false => format!("{key}: {}", anomalies.join(", ")),
+        })
+    });
+    let named: Vec<String> = named.collect();
+    (!named.is_empty()).then(|| named.join("; "))
+}

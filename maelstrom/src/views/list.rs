@@ -1,0 +1,72 @@
+//! The output of `eddy list`.
+
+use std::path::{Path, PathBuf};
+
+use serde_json::{Value as Json, json};
+
+use crate::report::RunRecord;
+use crate::results::{Metric, StoredRun, exported_status, shown};
+use crate::table::Table;
+
+/// Returns a line for each run, followed by why it failed. `hidden` is the number of older runs that are left out.
+pub fn to_text(runs: &[(&PathBuf, StoredRun)], hidden: usize) -> String {
+    let header = [
+        "run",
+        "verdict",
+        "operations",
+        "ok",
+        "label",
+        "program",
+        "what",
+    ];
+    let mut table = Table::new(header);
+    for (path, run) in runs {
+        table.push(cells(path, run));
+        if let Some(cause) = run.cause() {
+            table.literal_note(&cause);
+        }
+    }
+    let mut text = table.to_text();
+    if hidden > 0 {
+        text += &format!("… and {hidden} older runs (--number 0 shows all)");
+    }
+    text.trim_end().to_owned()
+}
+
+fn cells(path: &Path, run: &StoredRun) -> [String; 7] {
+    let record = run.record.as_ref();
+    let label = record.and_then(|record| record.label.clone());
+    [
+        path.display().to_string(),
+        run.shown_status(),
+        run.operations
+            .map_or("–".to_owned(), |count| count.to_string()),
+        shown(&Metric::Ok, run.metric(&Metric::Ok)),
+        label.unwrap_or("–".to_owned()),
+        run.program.clone(),
+        record
+            .map_or(&run.workload, |record| &record.description)
+            .clone(),
+    ]
+}
+
+/// Returns an object for each run. What is not known is `null`.
+pub fn to_json(runs: &[(&PathBuf, StoredRun)]) -> Json {
+    let of_run = |(path, run): &(&PathBuf, StoredRun)| {
+        let record = run.record.as_ref();
+        json!({
+            "verdict": exported_status(run.status()),
+            "cause": run.cause(),
+            "label": record.and_then(|record| record.label.as_ref()),
+            "program": run.program,
+            "workload": record.map_or(&run.workload, |record| &record.workload),
+            "started": record.map(|record| &record.started),
+            "seed": record.and_then(RunRecord::known_seed),
+            "description": record.map(|record| &record.description),
+            "operations": run.operations,
+            "ok-fraction": run.metric(&Metric::Ok),
+            "run": path,
+        })
+    };
+    runs.iter().map(of_run).collect()
+}

@@ -1,0 +1,133 @@
+//! The lines of `eddy messages`.
+
+use eddy_bench::trace::{LogLine, MessageRow, MessageTable, NodeState};
+use serde_json::json;
+
+use crate::net::Fate;
+
+/// What a line of the output shows.
+pub enum Entry<'a> {
+    Message(&'a MessageRow),
+    Log(&'a LogLine),
+    State(&'a NodeState),
+}
+
+impl Entry<'_> {
+    /// Returns the entry as a line of text or of JSON.
+    pub fn to_line(&self, table: &MessageTable, is_json: bool) -> String {
+        match self {
+            Entry::Message(row) if is_json => json_line(table, row),
+            Entry::Message(row) => text_line(table, row),
+            Entry::Log(line) => log_line(line, is_json),
+            Entry::State(state) => state_line(state, is_json),
+        }
+    }
+}
+
+/// Returns what became of a message.
+pub fn fate(row: &MessageRow) -> &'static str {
+    row.fate.map_or("unknown", Fate::name)
+}
+
+/// Converts a time of the record to seconds.
+pub fn seconds(micros: i64) -> f64 {
+    micros as f64 / 1e6
+}
+
+fn text_line(table: &MessageTable, row: &MessageRow) -> String {
+    let [src, dest] = table.ends(row);
+    let took = match row.received_us {
+        Some(at) => format!("{:>9.3} ms", (at - row.sent_us) as f64 / 1000.0),
+        None => format!("{:>12}", fate(row)),
+    };
+    let copies = if row.is_duplicated { " twice" } else { "" };
+    let operation = row
+        .operation
+        .map_or(String::new(), |index| format!(" (operation {index})"));
+    format!(
+        "{:>7} {:>11.6} s {took}  {src} → {dest}{copies}  {}{operation}",
+        row.id,
+        seconds(row.sent_us),
+        table.body(row)
+    )
+}
+
+fn log_line(line: &LogLine, is_json: bool) -> String {
+    let LogLine {
+        at_us, node, text, ..
+    } = line;
+    if is_json {
+        json!({ "node": node, "at_us": at_us, "log": text }).to_string()
+    } else {
+        format!(
+            "{:>7} {:>11.6} s {:>12}  {node}: {text}",
+            "",
+            seconds(*at_us),
+            "log"
+        )
+    }
+}
+
+fn state_line(state: &NodeState, is_json: bool) -> String {
+    let NodeState { at_us, node, state } = state;
+    if is_json {
+        // A state is a JSON object already.
+        format!(
+            "{{\"node\":{},\"at_us\":{at_us},\"state\":{state}}}",
+            json!(node)
+        )
+    } else {
+        format!(
+            "{:>7} {:>11.6} s {:>12}  {node} says {state}",
+            "",
+            seconds(*at_us),
+            ""
+        )
+    }
+}
+
+fn json_line(table: &MessageTable, row: &MessageRow) -> String {
+    let body = table.body(row);
+    let line = json!({
+        "id": row.id,
+        "src": table.endpoints[row.src],
+        "dest": table.endpoints[row.dest],
+        "type": table.kinds[row.kind],
+        "sent_us": row.sent_us,
+        "received_us": row.received_us,
+        "fate": fate(row),
+        "duplicated": row.is_duplicated,
+        "operation": row.operation,
+        // A body that was shortened is no longer JSON.
+        "body": serde_json::from_str(body).unwrap_or_else(|_| json!(body)),
+    });
+    line.to_string()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const LOG: &str = r#"{"origin":0}
+[1204,1,"c3","n1",12,{"type":"read","msg_id":1}]
+[1311,1]
+[2000000,2,"n1","n10",null,{"type":"gossip","value":7}]
+[2000000,2,"partitioned"]
+"#;
+
+    #[test]
+    fn line_shows_times_ends_body_and_operation() {
+        let table = MessageTable::read(LOG.as_bytes()).unwrap();
+        assert_eq!(
+            text_line(&table, &table.rows[0]),
+            "      1    0.001204 s     0.107 ms  c3 → n1  {\"type\":\"read\",\"msg_id\":1} (operation 12)"
+        );
+        let line = text_line(&table, &table.rows[1]);
+        assert!(line.contains(" partitioned  n1 → n10  "), "{line}");
+        let json = json_line(&table, &table.rows[1]);
+        assert!(
+            json.contains("\"body\":{\"type\":\"gossip\",\"value\":7}"),
+            "{json}"
+        );
+    }
+}

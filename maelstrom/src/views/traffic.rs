@@ -1,0 +1,200 @@
+//! The output of `eddy traffic`.
+
+use eddy_bench::text::{counted, shortened};
+use eddy_bench::traffic::{Advice, Path as ValuePath, Traffic, Untraceable, ValueStats};
+use serde_json::{Value as Json, json};
+
+use crate::report::RunRecord;
+use crate::table::{Table, aligned, wrapped};
+
+/// The most types that get a line of their own.
+const TYPES_MAX: usize = 12;
+
+/// The greatest length of a type's name, in characters.
+const TYPE_CHARS_MAX: usize = 40;
+
+const INVALID: &str = "This run is invalid, so its traffic may differ from that of a correct program. Fix that first; \
+                       the run's page explains the failure.";
+
+/// Where the messages of a run go, and what to improve next.
+pub struct Report<'a> {
+    pub record: &'a RunRecord,
+    pub traffic: &'a Traffic,
+    pub advice: Option<Advice>,
+    /// What kept the nodes from running to the end of the test. It takes the place of advice.
+    pub problem: Option<String>,
+    pub is_invalid: bool,
+}
+
+impl Report<'_> {
+    pub fn to_json(&self) -> Json {
+        json!({ "traffic": self.traffic, "advice": self.advice, "problem": self.problem })
+    }
+
+    pub fn to_text(&self) -> String {
+        let traffic = self.traffic;
+        let mut parts = vec![wrapped(&self.record.description, "")];
+        if traffic.messages == 0 {
+            parts.push("The servers sent each other no messages.".to_owned());
+        } else {
+            parts.extend([types(traffic).to_text(), aligned(&facts(traffic))]);
+        }
+        let slowest = traffic.values.as_ref().and_then(|it| it.slowest.as_ref());
+        parts.extend(slowest.map(path));
+        parts.extend(caveats(traffic).iter().map(|caveat| wrapped(caveat, "")));
+        parts.push(self.conclusion());
+        let parts: Vec<&str> = parts.iter().map(|part| part.trim_end()).collect();
+        parts.join("\n\n")
+    }
+
+    fn conclusion(&self) -> String {
+        if let Some(problem) = &self.problem {
+            return wrapped(problem, "");
+        }
+        let invalid = self.is_invalid.then(|| wrapped(INVALID, ""));
+        let advice = self.advice.as_ref().map(|advice| {
+            format!(
+                "{}\nNext step: \"{}\" in challenges/{}/README.md",
+                wrapped(&format!("{} {}", advice.finding, advice.remedy), ""),
+                advice.step,
+                self.record.workload
+            )
+        });
+        let parts: Vec<String> = invalid.into_iter().chain(advice).collect();
+        if !parts.is_empty() {
+            parts.join("\n\n")
+        } else if self.traffic.dropped > 0 {
+            "Faults distort the costs of this run. For advice, run the test without faults."
+                .to_owned()
+        } else {
+            "Eddy has no advice for this run: no avoidable cost stands out.".to_owned()
+        }
+    }
+}
+
+fn percent(part: usize, whole: usize) -> String {
+    format!("{:.1}%", 100.0 * part as f64 / whole.max(1) as f64)
+}
+
+fn types(traffic: &Traffic) -> Table {
+    let header = ["type", "messages", "share", "msgs/op", "bytes", "share"];
+    let mut table = Table::new(header).with_numbers_in(1..header.len());
+    let mut add = |name: &str, messages: usize, bytes: usize| {
+        table.push([
+            shortened(name, TYPE_CHARS_MAX),
+            messages.to_string(),
+            percent(messages, traffic.messages),
+            format!("{:.2}", traffic.per_op(messages)),
+            bytes.to_string(),
+            percent(bytes, traffic.bytes),
+        ]);
+    };
+    let (frequent, rare) = traffic.types.split_at(traffic.types.len().min(TYPES_MAX));
+    for kind in frequent {
+        add(&kind.name, kind.messages, kind.bytes);
+    }
+    if !rare.is_empty() {
+        let messages = rare.iter().map(|kind| kind.messages).sum();
+        let bytes = rare.iter().map(|kind| kind.bytes).sum();
+        add(&counted(rare.len(), "other type"), messages, bytes);
+    }
+    add("total", traffic.messages, traffic.bytes);
+    table
+}
+
+fn facts(traffic: &Traffic) -> Vec<Vec<String>> {
+    let share = |count: usize| format!("{} of the messages", percent(count, traffic.messages));
+    let mut retries = share(traffic.retries);
+    if traffic.needless_retries > 0 {
+        let needless = percent(traffic.needless_retries, traffic.retries);
+        retries += &format!("; {needless} of these although nothing was lost");
+    }
+    let mut facts = vec![("replies", share(traffic.replies)), ("retries", retries)];
+    if traffic.dropped > 0 {
+        facts.push(("dropped by the network", share(traffic.dropped)));
+    }
+    facts.extend(traffic.busiest.as_ref().map(|busiest| {
+        let factor = busiest.messages as f64 / busiest.mean;
+        let (node, share) = (&busiest.node, share(busiest.messages));
+        (
+            "busiest node",
+            format!("{node} sends or receives {share}, {factor:.1} times the average"),
+        )
+    }));
+    facts.extend(traffic.values.iter().flat_map(value_facts));
+    facts
+        .into_iter()
+        .map(|(name, value)| vec![name.to_owned(), value])
+        .collect()
+}
+
+fn value_facts(spread: &ValueStats) -> Vec<(&'static str, String)> {
+    let share = |count: usize| percent(count, spread.deliveries);
+    let mut known = format!(
+        "{} of the values that arrived",
+        share(spread.duplicates + spread.resent)
+    );
+    if spread.resent > 0 {
+        known += &format!("; {} from the same sender again", share(spread.resent));
+    }
+    let per_message = format!(
+        "{:.1} in the {} messages that delivered any",
+        spread.per_message(),
+        spread.carriers
+    );
+    let mut facts = vec![
+        ("values per message", per_message),
+        ("already known", known),
+        (
+            "links with values",
+            format!(
+                "{}; a spanning tree has {}",
+                spread.links, spread.tree_links
+            ),
+        ),
+    ];
+    if spread.incomplete > 0 {
+        let count = format!(
+            "{} of {} values never reached every node",
+            spread.incomplete, spread.values
+        );
+        facts.push(("incomplete", count));
+    }
+    facts
+}
+
+fn path(path: &ValuePath) -> String {
+    let (network_ms, waiting_ms) = (path.network_ms(), path.waiting_ms());
+    let heading = format!(
+        "The slowest value, {}, took {:.0} ms: {network_ms:.0} ms in the network and {waiting_ms:.0} ms waiting at nodes.",
+        path.value,
+        network_ms + waiting_ms
+    );
+    let mut table = Table::new(["  hop", "waiting ms", "network ms"]).with_numbers_in(1..3);
+    for hop in &path.hops {
+        table.push([
+            format!("  {} → {}", hop.from, hop.to),
+            format!("{:.0}", hop.waiting_ms),
+            format!("{:.0}", hop.network_ms),
+        ]);
+    }
+    format!("{heading}\n{}", table.to_text())
+}
+
+/// Returns what could not be measured.
+fn caveats(traffic: &Traffic) -> Vec<String> {
+    let truncated = (traffic.truncated > 0).then(|| {
+        let count = counted(traffic.truncated, "message");
+        format!("Only the beginning of {count} was read, so the bytes are a lower bound.")
+    });
+    let untraceable = traffic.untraceable.map(|reason| {
+        let reason = match reason {
+            Untraceable::LongMessages => "some messages are too long",
+            Untraceable::NotInMessages => {
+                "no field of the messages holds the values that reads show as plain integers"
+            }
+        };
+        format!("Values were not followed, because {reason}.")
+    });
+    truncated.into_iter().chain(untraceable).collect()
+}
