@@ -1,7 +1,8 @@
 //! The moves of the adversary, on the first page of a run.
 
 use eddy_bench::explanation::Explanation;
-use eddy_bench::trace::{AdversaryMove, adversary_moves, counted};
+use eddy_bench::text::counted;
+use eddy_bench::trace::{AdversaryMove, adversary_moves};
 use maud::{Markup, html};
 
 use crate::history::History;
