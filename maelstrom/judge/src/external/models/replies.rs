@@ -393,6 +393,10 @@ impl Written {
             (Some(AnswerKind::Data), _) => None,
             (Some(AnswerKind::Empty), _) => Some(Reply::Nothing),
             (Some(AnswerKind::No | AnswerKind::Open), _) => Some(Reply::Unknown),
+            // A wrapper may hold another one, as in `{"result": {"value": 5, "err": ""}}`.
+            (_, Some(inner)) if field(inner, Field::Value, transcript).is_some() => {
+                self.reply(inner, None, takes, transcript)
+            }
             (_, Some(inner)) => Some(Reply::Value(
                 self.as_written(inner, transcript).unwrap_or(inner.clone()),
             )),

@@ -201,15 +201,13 @@ impl Draft {
         let (name, content) = variant
             .and_then(|map| map.iter().next())
             .map_or((&operation, None), |(name, content)| (name, Some(content)));
-        // Go writes the constants of an enumeration as numbers.
-        let number = name
-            .as_int()
-            .filter(|_| is_named)
-            .map(|number| number.to_string());
+        // Go writes the constants of an enumeration as numbers, and Porcupine's register tells its two operations by a bool.
+        let is_constant = name.as_int().is_some() || matches!(name, Value::Bool(_));
+        let constant = (is_named && is_constant).then(|| name.to_string());
         let text = name
             .as_name()
             .map(|name| name.trim().trim_start_matches(':'));
-        let Some(name) = text.or(number.as_deref()) else {
+        let Some(name) = text.or(constant.as_deref()) else {
             return;
         };
         let meaning = to.dialect.operation(name);
