@@ -33,7 +33,7 @@ pub(super) struct HarnessOptions {
 
     /// How long a node may take to answer init, in seconds [default: 10]
     #[arg(long, value_name = "S", value_parser = parse_interval)]
-    init_timeout: Option<Duration>,
+    pub init_timeout: Option<Duration>,
 }
 
 impl HarnessOptions {

@@ -126,7 +126,7 @@ fn challenges(options: &ScorecardOptions) -> Result<Vec<(Suite, Option<Program>)
         }
         suites.retain(|suite| selected.iter().any(|other| other.name == suite.name));
     }
-    let selection = programs.select(&suites)?;
+    let selection = programs.select(&suites, options.harness.init_timeout)?;
     if !selection.notes.is_empty() {
         say(&selection.notes);
     }

@@ -14,6 +14,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 use eddy_bench::host::Command;
@@ -93,14 +94,14 @@ impl Programs {
         })
     }
 
-    /// Chooses the program for each challenge.
+    /// Chooses the program for each challenge. `init_timeout` applies to the programs that are asked.
     ///
     /// # Errors
     ///
     /// No challenge has a program, or the only file for a challenge is not executable.
-    pub fn select(mut self, suites: &[Suite]) -> Result<Selection> {
+    pub fn select(mut self, suites: &[Suite], init_timeout: Option<Duration>) -> Result<Selection> {
         if suites.iter().any(|suite| self.program(suite).is_none()) {
-            self.ask_unknown_programs();
+            self.ask_unknown_programs(init_timeout);
         }
         let programs: Vec<Option<Program>> =
             suites.iter().map(|suite| self.program(suite)).collect();
@@ -203,13 +204,13 @@ impl Programs {
             })
     }
 
-    fn ask_unknown_programs(&mut self) {
+    fn ask_unknown_programs(&mut self, init_timeout: Option<Duration>) {
         for candidate in &self.candidates {
             let is_unknown =
                 candidate.kind == Kind::Program && candidate.purpose == Purpose::Unknown;
             if is_unknown && !self.is_listed(candidate) && probe::mentions_protocol(&candidate.path)
             {
-                let answer = probe::implemented_challenges(&candidate.path);
+                let answer = probe::implemented_challenges(&candidate.path, init_timeout);
                 self.answers.insert(candidate.path.clone(), answer);
             }
         }
@@ -253,7 +254,7 @@ impl Programs {
             (_, Purpose::OtherWorkload, _) => "for another workload",
             (_, Purpose::Challenge { .. }, _) => "for a challenge that was not selected",
             (.., Some(Ok(_))) => "did not answer the request of any selected challenge",
-            (.., Some(Err(error))) => return format!("cannot run: {error}"),
+            (.., Some(Err(error))) => return format!("{error:#}"),
             (.., None) => "the path names no challenge",
         };
         reason.to_owned()

@@ -8,13 +8,13 @@ use std::sync::mpsc;
 use std::time::{Duration, Instant};
 use std::{fs, thread};
 
-use anyhow::Result;
+use anyhow::{Context, Result};
 use eddy_bench::host::Scratch;
 use rustix::process::{Pid, Signal, kill_process_group};
 use serde_json::{Value, json};
 
-/// How long a program may take to start and answer `init`. A JVM on a busy machine needs several seconds.
-const START_TIMEOUT: Duration = Duration::from_secs(10);
+/// How long a program may take to start and answer `init`, unless the user says otherwise. It is the limit of a test.
+const INIT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How long a program may take to react to a request. Only a program that ignores the request takes this long.
 const REPLY_TIMEOUT: Duration = Duration::from_secs(3);
@@ -32,12 +32,25 @@ pub(super) fn mentions_protocol(file: &Path) -> bool {
 ///
 /// # Errors
 ///
-/// The program cannot be started.
-pub(super) fn implemented_challenges(program: &Path) -> Result<Vec<u8>> {
+/// The program cannot be started, or does not answer `init` within `init_timeout`.
+#[expect(clippy::disallowed_methods, reason = "the program runs in real time")]
+pub(super) fn implemented_challenges(
+    program: &Path,
+    init_timeout: Option<Duration>,
+) -> Result<Vec<u8>> {
+    let (init_timeout, began) = (init_timeout.unwrap_or(INIT_TIMEOUT), Instant::now());
+    Node::start(program, init_timeout)?;
+    let questions = questions();
+    // Processes that run side by side slow each other down. That matters for a JVM on a busy machine.
+    let slack = began.elapsed() * questions.len() as u32;
+    let ask = |question| {
+        let node = Node::start(program, init_timeout.saturating_add(slack))?;
+        anyhow::Ok(answers(node, question, REPLY_TIMEOUT + slack))
+    };
     // Many programs exit on a request that they do not know, so each challenge gets a process of its own.
     let outcomes = thread::scope(|scope| {
-        questions()
-            .map(|question| scope.spawn(move || answers(program, question)))
+        questions
+            .map(|question| scope.spawn(move || ask(question)))
             .map(|probe| probe.join().expect("a probe does not panic"))
     });
     let mut implemented = Vec::new();
@@ -93,19 +106,12 @@ fn questions() -> [Question; 6] {
     ]
 }
 
-/// Returns whether a one-node cluster of the program answers a question.
-fn answers(program: &Path, question: Question) -> Result<bool> {
-    let mut node = Node::start(program)?;
-    let init = json!({"type": "init", "node_id": "n0", "node_ids": ["n0"]});
+/// Returns whether a node answers a question. `timeout` applies to each request.
+fn answers(mut node: Node, question: Question, timeout: Duration) -> bool {
     let mut reply = Value::Null;
-    for (msg_id, request) in (1..).zip([init].into_iter().chain(question.requests)) {
+    for (msg_id, request) in (2..).zip(question.requests) {
         let acknowledgement = format!("{}_ok", request["type"].as_str().unwrap_or_default());
         node.send(msg_id, request);
-        let timeout = if msg_id == 1 {
-            START_TIMEOUT
-        } else {
-            REPLY_TIMEOUT
-        };
         let is_service_call = |message: &Value| {
             question
                 .service
@@ -114,12 +120,12 @@ fn answers(program: &Path, question: Question) -> Result<bool> {
         match node.receive(timeout, |message| {
             message["body"]["in_reply_to"] == msg_id || is_service_call(message)
         }) {
-            Some(message) if is_service_call(&message) => return Ok(true),
+            Some(message) if is_service_call(&message) => return true,
             Some(message) if message["body"]["type"] == acknowledgement => reply = message,
-            _ => return Ok(false),
+            _ => return false,
         }
     }
-    Ok(reply["body"].get(question.field).is_some())
+    reply["body"].get(question.field).is_some()
 }
 
 /// A running program, which is killed with its children when this is dropped.
@@ -130,7 +136,8 @@ struct Node {
 }
 
 impl Node {
-    fn start(program: &Path) -> Result<Node> {
+    /// Starts a one-node cluster, and waits until it has answered `init`.
+    fn start(program: &Path, init_timeout: Duration) -> Result<Node> {
         let directory = Scratch::create()?;
         let mut process = Command::new(std::path::absolute(program)?)
             .current_dir(directory.path())
@@ -139,7 +146,8 @@ impl Node {
             .stdout(Stdio::piped())
             .stderr(Stdio::null())
             .process_group(0)
-            .spawn()?;
+            .spawn()
+            .context("cannot run")?;
         let stdout = BufReader::new(process.stdout.take().expect("stdout is piped"));
         let (sender, messages) = mpsc::sync_channel(0);
         thread::spawn(move || {
@@ -149,11 +157,20 @@ impl Node {
                 .filter_map(|line| serde_json::from_str(&line).ok())
                 .try_for_each(|message| sender.send(message))
         });
-        Ok(Node {
+        let mut node = Node {
             process,
             messages,
             _directory: directory,
-        })
+        };
+        node.send(
+            1,
+            json!({"type": "init", "node_id": "n0", "node_ids": ["n0"]}),
+        );
+        node.receive(init_timeout, |message| message["body"]["type"] == "init_ok")
+            .with_context(|| {
+                format!("exited, or did not answer init within {init_timeout:?} (--init-timeout)")
+            })?;
+        Ok(node)
     }
 
     fn send(&mut self, msg_id: u64, mut body: Value) {

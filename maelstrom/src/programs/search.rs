@@ -25,9 +25,9 @@ const IGNORED_DIRECTORIES: [&str; 9] = [
 ];
 
 /// Extensions of files that are not programs, even where a file system marks every file as executable.
-const IGNORED_EXTENSIONS: [&str; 20] = [
+const IGNORED_EXTENSIONS: [&str; 21] = [
     "go", "rs", "java", "c", "cpp", "h", "md", "toml", "json", "txt", "mod", "sum", "lock", "d",
-    "o", "a", "rlib", "so", "dylib", "dll",
+    "o", "a", "rlib", "so", "dylib", "dll", "class",
 ];
 
 /// The first bytes of ELF, Mach-O and Windows programs.

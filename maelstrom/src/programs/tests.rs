@@ -53,7 +53,7 @@ fn compiled(names: &[&str]) -> TempDir {
 }
 
 fn select(directory: &TempDir) -> Result<Selection> {
-    Programs::open(directory.path(), None, &Suite::official())?.select(&Suite::official())
+    Programs::open(directory.path(), None, &Suite::official())?.select(&Suite::official(), None)
 }
 
 /// Returns the choices as `1=echo 3a=broadcast`.
@@ -136,8 +136,20 @@ fn program_without_a_telling_name_is_asked() {
         "{selection:?}"
     );
     assert!(!directory.path().join("other.ran").exists());
-    let implemented = probe::implemented_challenges(&directory.path().join("node"));
+    let implemented = probe::implemented_challenges(&directory.path().join("node"), None);
     assert_eq!(implemented.unwrap(), [1, 3]);
+}
+
+#[test]
+fn program_that_does_not_answer_init_is_named_but_java_classes_are_not() {
+    let broken = "#!/bin/sh\nexec false init_ok";
+    let directory = directory(&[("node*", broken), ("Echo.class*", COMPILED)]);
+    let error = select(&directory).unwrap_err().to_string();
+    assert!(
+        error.contains("init within 10s (--init-timeout)): node"),
+        "{error}"
+    );
+    assert!(!error.contains("Echo.class"), "{error}");
 }
 
 #[test]
