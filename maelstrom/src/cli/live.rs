@@ -163,7 +163,7 @@ fn with_fair_model(mut options: TestOptions) -> TestOptions {
     if options.workload == "txn-rw-register" {
         let models = options.workload_options.entry(MODELS.to_owned());
         models.or_insert_with(|| {
-            print("Transactions are judged as read-committed; --consistency-models names others.");
+            print("Transactions are checked against read-committed; --consistency-models selects other models.");
             "read-committed".to_owned()
         });
     }
@@ -213,7 +213,7 @@ fn refuse_batches(options: &TestOptions) -> Result<(), &'static str> {
     if simulation.preempt {
         return Err("--preempt is an option of eddy test, not of eddy live");
     }
-    if options.test_count > 1
+    if options.test_count.is_some_and(|count| count > 1)
         || options.shrink
         || options.shrink_for.is_some()
         || options.junit.is_some()
@@ -230,7 +230,7 @@ fn accept(spec: TestSpec) -> Result<TestSpec, String> {
     let (threads, nodes) = (spec.settings.concurrency, spec.settings.nodes.len());
     if spec.options.schedule.is_some() && !spec.options.is_simulated() {
         return Err(
-            "a live cluster takes its commands from you: repeat a schedule with eddy test"
+            "a live cluster takes its commands from you: replay a schedule with eddy test"
                 .to_owned(),
         );
     }

@@ -161,7 +161,8 @@ impl MessagesOptions {
         })
     }
 
-    /// Returns a sentence for each node, type and fate among the options that no message has, which suggests a typo.
+    /// Returns a sentence for each node, type and fate among the options that no message has, which suggests a typo, or
+    /// else one if the options select no message at all.
     fn unmatched(&self, table: &MessageTable) -> Vec<String> {
         let fates: BTreeSet<&str> = table.rows.iter().flat_map(fates).collect();
         let filters = [
@@ -189,6 +190,9 @@ impl MessagesOptions {
                     format!("no message matches {option} {name}; this run has {listed}")
                 }),
             );
+        }
+        if sentences.is_empty() && !table.rows.iter().any(|row| self.accepts(table, row)) {
+            sentences.push("no message matches these options".to_owned());
         }
         sentences
     }

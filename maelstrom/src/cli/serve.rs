@@ -33,7 +33,7 @@ pub(super) fn run(options: &ServeOptions) -> Result<u8> {
     }
     // Process 1 of a container ends only by a handler, which stays.
     drop(Interrupts::watch()?);
-    let browser = Browser::open(store)?.with_tests(crate::spec::official_tests());
+    let browser = Browser::open(store)?;
     let server = Server::listen(host, *port)?;
     print(&format!(
         "Showing the runs in {} at http://{}/ until Ctrl-C",

@@ -6,6 +6,7 @@ use anyhow::{Context, Result, bail};
 use clap::{Args, ValueEnum};
 use eddy_bench::host::Command;
 use eddy_bench::local_time::LocalTime;
+use eddy_bench::stderr::say;
 
 use super::console::print;
 use super::harness_options::HarnessOptions;
@@ -157,6 +158,9 @@ pub(super) fn run(options: &SuiteOptions, workbench: &Workbench) -> Result<u8> {
     };
     let harness = Harness::choose(&tasks, request, workbench)?;
     check_programs(options, &tasks).map_err(usage)?;
+    for problem in harness.ineffective_options() {
+        say(format_args!("warning: {problem}"));
+    }
     print(&format!("{}\n", harness.announcement));
     let began = LocalTime::now();
     let results = harness.run()?;

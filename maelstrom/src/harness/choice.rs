@@ -70,6 +70,17 @@ impl Harness {
     pub fn specs(&self) -> impl Iterator<Item = &TestSpec> {
         self.jobs.iter().map(|job| &job.spec)
     }
+
+    /// Returns a sentence for each option that has an effect on none of the tests.
+    pub fn ineffective_options(&self) -> Vec<String> {
+        self.specs()
+            .map(TestSpec::ineffective_options)
+            .reduce(|mut common, next| {
+                common.retain(|problem| next.contains(problem));
+                common
+            })
+            .unwrap_or_default()
+    }
 }
 
 struct Choice {

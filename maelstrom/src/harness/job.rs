@@ -111,6 +111,12 @@ impl Job {
             .map(|(_, seed)| seed)
     }
 
+    /// Returns whether the suite is that of a challenge, but its test is not.
+    pub fn is_changed(&self) -> bool {
+        let is_same = |official: &Suite| official.challenge == self.suite.challenge;
+        Suite::official().iter().any(is_same) && !self.spec.challenges().iter().any(is_same)
+    }
+
     /// Returns whether two jobs differ only in their targets, as 3d and 3e do, so that they can share their runs.
     pub fn has_same_runs(&self, other: &Job) -> bool {
         let runs = |job: &Job| {
@@ -129,12 +135,11 @@ impl Job {
 
 /// Returns the seeds that the user asks for, by any of the options that set the number of runs.
 fn requested_seeds(task: &Task, request: &Request) -> Result<Option<Seeds>, String> {
-    let test_count = Some(task.options.test_count).filter(|count| *count > 1);
     let mut given = [
         request.seeds.clone(),
         request.repeat.map(Seeds::Count),
         task.options.simulation.seeds.clone(),
-        test_count.map(Seeds::Count),
+        task.options.test_count.map(Seeds::Count),
     ]
     .into_iter()
     .flatten();
@@ -186,6 +191,7 @@ mod tests {
         assert_eq!(seeds(""), [1, 2, 6, 7, 8, 9, 10, 11, 12, 18]);
         assert_eq!(seeds("--seeds 3"), [1, 2, 6]);
         assert_eq!(seeds("--test-count 3"), [1, 2, 6]);
+        assert_eq!(seeds("--test-count 1"), [1]);
         assert_eq!(seeds("--seeds 2..4"), [2, 3, 4]);
         assert_eq!(seeds("--seed 3"), [3]);
         assert_eq!(seeds("--seeds 2 --nemesis-interval 100000000"), [1, 2]);
@@ -203,6 +209,7 @@ mod tests {
             ("--junit a.xml", "before the --"),
             ("--bin other", "before the --"),
             ("--profile swift", "second --"),
+            ("--shrink-for 3", "not provided: --shrink"),
         ] {
             let error = seeds("1", options, &request).unwrap_err().to_string();
             assert!(error.contains(expected), "{options}: {error}");
@@ -212,11 +219,11 @@ mod tests {
     #[test]
     fn options_of_every_built_in_suite_fit_together() {
         for suite in Suite::named("all").unwrap() {
-            assert!(
-                !seeds(&suite.name, "", &Request::default())
-                    .unwrap()
-                    .is_empty()
-            );
+            let workbench = Workbench::new();
+            let task = Task::new(suite, Path::new("node"), &workbench).unwrap();
+            let job = Job::new(&task, Bench::Simulated, &Request::default(), &workbench).unwrap();
+            assert!(job.seeds().next().is_some(), "{}", job.suite.name);
+            assert_eq!(job.spec.ineffective_options(), [""; 0]);
         }
     }
 }

@@ -190,7 +190,7 @@ pub(super) fn lacks_feature(options: &TestOptions) -> Option<String> {
 
 /// Returns the first option of a test that only Eddy has, in words.
 pub(super) fn lacks_option(options: &TestOptions) -> Option<String> {
-    if options.test_count > 1 {
+    if options.test_count.is_some_and(|count| count > 1) {
         return Some(
             "Maelstrom reports only the last run of --test-count (use --repeat)".to_owned(),
         );

@@ -78,6 +78,7 @@ impl Harness {
             let mut result = SuiteResult {
                 skipped: job.skipped.clone(),
                 is_interrupted: (runs.len() as u64) < *wanted,
+                is_changed: job.is_changed(),
                 settings: Some(job.spec.settings.clone()),
                 ..SuiteResult::new(
                     job.suite.clone(),

@@ -4,6 +4,7 @@ use std::ffi::OsString;
 use std::path::Path;
 
 use anyhow::{Result, anyhow, bail};
+use clap::error::ErrorKind;
 
 use crate::Workbench;
 use crate::spec::TestOptions;
@@ -45,23 +46,14 @@ impl Task {
         words.extend(suite.options.iter().map(Into::into));
         words.push("--".into());
         words.extend(suite.args.iter().map(Into::into));
-        let options = TestOptions::parse(words, workbench).map_err(|problem| {
-            // The rest of clap's message is about the usage of `eddy test`.
-            let problem = problem.to_string();
-            let problem = problem.lines().next().unwrap_or_default();
-            anyhow!(
-                "the options of {}: {}\nExpected options of `eddy test`. Arguments for the node follow after a \
-                 second --",
-                suite.name,
-                problem.trim_start_matches("error: ")
-            )
-        })?;
-        let elsewhere = "give it to `eddy suite` itself, before the --";
+        let options = TestOptions::parse(words, workbench)
+            .map_err(|error| anyhow!("the options of {}: {}", suite.name, problem_of(&error)))?;
+        let before_dashes = "give it to `eddy suite` itself, before the --";
         let single = "give it to `eddy test`";
         let misplaced = [
-            ("--bin", options.program() != program, elsewhere),
-            ("--junit", options.junit.is_some(), elsewhere),
-            ("--json", options.json, elsewhere),
+            ("--bin", options.program() != program, before_dashes),
+            ("--junit", options.junit.is_some(), before_dashes),
+            ("--json", options.json, before_dashes),
             ("--shrink", options.shrink, single),
             ("--verbose", options.verbose, single),
         ];
@@ -82,5 +74,19 @@ impl Task {
     pub(super) fn needs_simulation(&self) -> bool {
         let simulation = &self.options.simulation;
         simulation.simulate || simulation.swarm || simulation.preempt || simulation.shrunk.is_some()
+    }
+}
+
+/// Returns the first paragraph of clap's message. The rest is about the usage of `eddy test`.
+fn problem_of(error: &clap::Error) -> String {
+    let text = error.to_string();
+    let lines = text.trim_start_matches("error: ").lines().map(str::trim);
+    let problem = Vec::from_iter(lines.take_while(|line| !line.is_empty())).join(" ");
+    if error.kind() == ErrorKind::UnknownArgument {
+        format!(
+            "{problem}\nExpected options of `eddy test`. Arguments for the node follow after a second --"
+        )
+    } else {
+        problem
     }
 }

@@ -104,7 +104,7 @@ impl Live {
     fn command(&self, body: Json) -> Response {
         match serde_json::from_value(body) {
             Ok(command) => self.give(command),
-            Err(error) => Response::problem(400, &format!("This is no command: {error}")),
+            Err(error) => Response::problem(400, &format!("This is not a command: {error}")),
         }
     }
 

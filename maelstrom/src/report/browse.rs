@@ -19,7 +19,7 @@ use self::run::Runs;
 use super::page::{self, encoded};
 use super::{Comparison, RunDirectory};
 use crate::http::{HTML, Method, Request, Response, Site, TEXT};
-use crate::spec::OfficialTest;
+use crate::spec::official_tests;
 
 /// The style of pictures among the files of a directory.
 const PICTURE_STYLE: &str = "img { max-width: 100%; background: white }";
@@ -28,8 +28,6 @@ const PICTURE_STYLE: &str = "img { max-width: 100%; background: white }";
 pub struct Browser {
     root: PathBuf,
     runs: Runs,
-    /// The tests that count in the table of students.
-    tests: Vec<OfficialTest>,
 }
 
 impl Browser {
@@ -43,13 +41,7 @@ impl Browser {
             .canonicalize()
             .with_context(|| format!("there is no store at {}", root.display()))?;
         let runs = Runs::default();
-        let tests = Vec::new();
-        Ok(Browser { root, runs, tests })
-    }
-
-    /// Sets the tests that count in the table of students.
-    pub fn with_tests(self, tests: Vec<OfficialTest>) -> Browser {
-        Browser { tests, ..self }
+        Ok(Browser { root, runs })
     }
 
     /// Returns the file or directory of this name; `None` outside the store.
@@ -126,11 +118,11 @@ impl Site for Browser {
         match relative {
             "compare" => return self.compare(request.uri().query().unwrap_or_default()),
             "students" => {
-                let content = students::content(&runs(), &self.tests);
+                let content = students::content(&runs(), official_tests());
                 return page_of("Students", students::STYLE, &page::home(), &content);
             }
             "students.csv" => {
-                let csv = students::csv(&runs(), &self.tests);
+                let csv = students::csv(&runs(), official_tests());
                 return Response::of("text/csv; charset=utf-8", csv);
             }
             _ => {}

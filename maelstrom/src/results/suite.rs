@@ -29,6 +29,8 @@ pub struct SuiteResult {
     pub skipped: Option<String>,
     /// Whether the user interrupted the command before all runs of this suite had finished.
     pub is_interrupted: bool,
+    /// Whether the user's options make the test differ from that of the suite's challenge.
+    pub is_changed: bool,
     /// The settings of the test, if they are known.
     pub settings: Option<Settings>,
     /// The runs that finished, in the order of their seeds.
@@ -43,6 +45,7 @@ impl SuiteResult {
             bench,
             skipped: None,
             is_interrupted: false,
+            is_changed: false,
             settings: None,
             runs,
         }
@@ -164,13 +167,23 @@ impl SuiteResult {
         ))
     }
 
-    /// Returns what a reader must know before trusting the metrics, in one line.
+    /// Returns a sentence about options that change an official test.
+    pub fn change_caveat(&self) -> Option<String> {
+        let text = "Your options change the test, so this is not the result of the official one.";
+        self.is_changed.then(|| text.to_owned())
+    }
+
+    /// Returns what a reader must know before trusting the result, in one line.
     pub fn caveat(&self) -> Option<String> {
-        let caveats = [self.rate_caveat(), SuiteResult::load_caveat([self])];
+        let caveats = [
+            self.change_caveat(),
+            self.rate_caveat(),
+            SuiteResult::load_caveat([self]),
+        ];
         caveats
             .into_iter()
             .flatten()
-            .reduce(|rate, load| format!("{rate} {load}"))
+            .reduce(|all, next| format!("{all} {next}"))
     }
 }
 

@@ -203,7 +203,7 @@ impl Summary<'_> {
             .into_iter()
             .flat_map(|it| &it.events);
         let end = events.map(|event| event.at).max();
-        let mut moves = trace::adversary_moves(self.run.history);
+        let mut moves = eddy_bench::trace::adversary_moves(self.run.history);
         moves.retain(|it| Some(it.at) <= end);
         let last = &moves[moves.len().saturating_sub(MOVES_MAX)..];
         let heading =

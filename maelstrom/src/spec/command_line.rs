@@ -63,7 +63,10 @@ fn command_line_of(program: &str, spec: &TestSpec, seed: Option<Seed>) -> String
     let is_listed =
         |list: &String| !list.is_empty() || simulation.swarm && options.nemesis.is_some();
     let faults = Some(options.faults().join(",")).filter(is_listed);
-    let interval = unless(10.0, options.nemesis_interval.as_secs_f64());
+    let interval = unless(
+        super::DEFAULT_NEMESIS_INTERVAL.as_secs_f64(),
+        options.nemesis_interval.as_secs_f64(),
+    );
     let init_timeout = options.init_timeout.map(|timeout| timeout.as_secs_f64());
     let mut words = vec![program.to_owned(), "test".to_owned()];
     words.extend(options.is_simulated().then(|| "--simulate".to_owned()));

@@ -38,6 +38,9 @@ use values::{Concurrency, refuse_dashes};
 /// The time limit of a live cluster that nobody ends, in seconds: a day.
 pub const ENDLESS_TIME_LIMIT: &str = "86400";
 
+/// The default of `--nemesis-interval`.
+const DEFAULT_NEMESIS_INTERVAL: Duration = Duration::from_secs(10);
+
 /// A test that is ready to run: its options, resolved and checked.
 #[derive(Clone, Debug)]
 pub struct TestSpec {
@@ -71,6 +74,35 @@ impl TestSpec {
     ) -> anyhow::Result<TestSpec> {
         let options = TestOptions::parse(arguments, bench)?;
         options.resolve(bench).map_err(anyhow::Error::msg)
+    }
+
+    /// Returns a sentence for each option that was given and cannot have an effect on this test.
+    pub fn ineffective_options(&self) -> Vec<String> {
+        let options = &self.options;
+        let own = self.workload.options();
+        let mut problems: Vec<String> = options
+            .workload_options
+            .keys()
+            .filter(|name| own.iter().all(|spec| spec.name != **name))
+            .map(|name| format!("--{name} has no effect on this workload"))
+            .collect();
+        let has_faults = !options.faults().is_empty() || options.simulation.swarm;
+        if !has_faults && options.nemesis_interval != DEFAULT_NEMESIS_INTERVAL {
+            problems.push("--nemesis-interval has no effect without --nemesis".to_owned());
+        }
+        let logging = [
+            ("--log-stderr", options.log_stderr),
+            ("--log-net-send", options.log_net_send),
+            ("--log-net-recv", options.log_net_recv),
+        ];
+        for (name, is_given) in logging {
+            if is_given && options.simulation.seeds.is_some() {
+                problems.push(format!(
+                    "{name} has no effect on the seeds that pass; use --seed for one run"
+                ));
+            }
+        }
+        problems
     }
 }
 
@@ -186,6 +218,22 @@ mod tests {
             ("--nodes a,b --node-count 1", "n0"),
         ] {
             assert_eq!(spec(arguments).unwrap().settings.nodes.join(" "), nodes);
+        }
+    }
+
+    #[test]
+    fn options_without_an_effect_are_named() {
+        for (arguments, expected) in [
+            ("--topology line", Some("--topology")),
+            ("--topology line -w broadcast", None),
+            ("--nemesis-interval 3", Some("--nemesis-interval")),
+            ("--nemesis-interval 3 --nemesis partition", None),
+            ("--log-stderr --seeds 3", Some("--log-stderr")),
+            ("--log-stderr", None),
+        ] {
+            let problems = spec(arguments).unwrap().ineffective_options();
+            let name = problems.first().and_then(|text| text.split(' ').next());
+            assert_eq!(name, expected, "{arguments}");
         }
     }
 

@@ -1,6 +1,7 @@
 //! Recognizes the official tests, among tests and among stored runs.
 
 use std::collections::BTreeMap;
+use std::sync::LazyLock;
 
 use eddy_bench::store::RunRecord;
 
@@ -23,7 +24,12 @@ pub struct OfficialTest {
 }
 
 /// Returns the tests of Fly.io's challenges, in their order.
-pub fn official_tests() -> Vec<OfficialTest> {
+pub fn official_tests() -> &'static [OfficialTest] {
+    static TESTS: LazyLock<Vec<OfficialTest>> = LazyLock::new(parse_official_tests);
+    &TESTS
+}
+
+fn parse_official_tests() -> Vec<OfficialTest> {
     let test = |suite: Suite| {
         let words = ["--bin", "node"].into_iter();
         let words = words.chain(suite.options.iter().map(String::as_str));
@@ -91,9 +97,9 @@ impl Conditions {
     /// Returns the challenges whose test has these conditions.
     fn challenges(&self) -> Vec<Suite> {
         official_tests()
-            .into_iter()
+            .iter()
             .filter(|test| test.conditions == *self)
-            .map(|test| test.suite)
+            .map(|test| test.suite.clone())
             .collect()
     }
 

@@ -103,9 +103,9 @@ pub struct TestOptions {
     #[arg(long, value_name = "S", allow_negative_numbers = true, value_parser = parse_interval)]
     pub init_timeout: Option<Duration>,
 
-    /// How many times to run the test; stops at the first run that is not valid
-    #[arg(long, value_name = "N", default_value = "1", allow_negative_numbers = true, value_parser = positive)]
-    pub test_count: u64,
+    /// How many times to run the test; stops at the first run that is not valid [default: 1]
+    #[arg(long, value_name = "N", allow_negative_numbers = true, value_parser = positive)]
+    pub test_count: Option<u64>,
 
     /// Exit with code 1 if a valid run has warnings
     #[arg(long)]

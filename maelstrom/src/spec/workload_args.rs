@@ -35,7 +35,7 @@ impl TestOptions {
     }
 }
 
-/// Adds the options of all workloads to a command, each once. As in upstream, all workloads accept an
+/// Adds the options of all workloads to a command, each once. As in Maelstrom, all workloads accept an
 /// option of one of them, and the others ignore it.
 pub fn with_options(command: Command, workloads: &Workloads) -> Command {
     let options = all(workloads).into_values();

@@ -53,14 +53,16 @@ impl Screen<'_> {
     fn details(&self, result: &SuiteResult) -> String {
         let assessment = result.assessment();
         let shown = result.runs.get(result.witness().unwrap_or(0));
-        let changed =
-            "Your options change the test, so this is not the result of the official one.";
         let mut remarks = Vec::from_iter(assessment.reason().map(|reason| wrapped(reason, "")));
         remarks.extend(shown.and_then(crash_details));
         remarks.extend(shown.into_iter().flat_map(|run| run.log_lines.clone()));
-        let caveat = result.caveat().filter(|_| result.is_correct());
+        // The rate and the load say nothing about an incorrect program.
+        let caveat = if result.is_correct() {
+            result.caveat()
+        } else {
+            result.change_caveat()
+        };
         remarks.extend(caveat.map(|caveat| wrapped(&caveat, "")));
-        remarks.extend(self.is_changed().then(|| changed.to_owned()));
         remarks.extend(warnings(result));
         let mut parts = vec![String::from_iter(
             remarks.iter().map(|remark| format!("{remark}\n")),
@@ -83,17 +85,6 @@ impl Screen<'_> {
         );
         parts.push(aligned(&links));
         parts.join("\n").trim_end().to_owned()
-    }
-
-    /// Returns whether the person's options make the test differ from the challenge's.
-    fn is_changed(&self) -> bool {
-        let suite = &self.line.suite;
-        suite.challenge.is_some()
-            && self
-                .spec
-                .challenges()
-                .iter()
-                .all(|it| it.name != suite.name)
     }
 
     fn metrics(&self, result: &SuiteResult) -> Option<String> {

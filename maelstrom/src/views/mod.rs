@@ -18,12 +18,15 @@ use crate::results::SuiteResult;
 use crate::spec::TestSpec;
 use crate::table::Table;
 
-/// Adds notes on why a suite is not solved, and on a low request rate.
+/// Adds notes on why a suite is not solved, on a changed test and on a low request rate.
 fn note_assessment(table: &mut Table, result: &SuiteResult) {
     if let Some(reason) = result.assessment().reason() {
         table.note(reason);
     }
-    if let Some(caveat) = result.rate_caveat() {
+    for caveat in [result.change_caveat(), result.rate_caveat()]
+        .into_iter()
+        .flatten()
+    {
         table.note(&caveat);
     }
     let Some(run) = result.witness().map(|index| &result.runs[index]) else {

@@ -267,6 +267,15 @@ fn bad_arguments_are_refused_with_what_was_expected() {
             "suite 1 --bin maelstrom-echo -- --shrink",
             "give it to `eddy test`",
         ),
+        ("test 3a 3b --bin maelstrom-echo", "two challenges"),
+        (
+            "test 1 --bin maelstrom-echo --key-count 3",
+            "--key-count has no effect",
+        ),
+        (
+            "test -w echo --bin maelstrom-echo --bench eddy --seeds 2",
+            "use --test-count",
+        ),
         ("rank broadcast --bin nowhere", "cannot run nowhere"),
         ("traffic", "there is no run at store/latest"),
     ] {

@@ -102,6 +102,15 @@ impl Challenge {
             "{name} is not a test of the workload {}: leave out one of the two",
             options.workload
         );
+        if let Some(second) = options.node_args[..options.node_args.len() - after_dashes]
+            .get(1)
+            .filter(|word| Suite::official().iter().any(|it| it.is_called(word)))
+        {
+            bail!(
+                "{name} and {second} are two challenges: name one, or a group such as 3. Arguments for the node follow \
+                 after --"
+            );
+        }
         Ok(Some(Challenge {
             name: options.node_args.remove(0),
             suites: Suite::for_any_program(suites),
@@ -117,6 +126,9 @@ impl Challenge {
             .specs()
             .map(|spec| with_shrink_options(spec, options))
             .collect();
+        if let Some(problem) = harness.ineffective_options().first() {
+            return Err(usage(format_args!("{problem}: leave it out")));
+        }
         if options.shrink && !specs[0].options.is_simulated() {
             return Err(usage(
                 "--shrink with a challenge needs simulation. In real time, add it to the replay command of a failed run",
@@ -230,7 +242,7 @@ fn request(command: &TestCommand) -> Request {
         benches: Vec::from_iter(command.bench),
         simulate: options.simulation.simulate,
         seeds: options.simulation.seeds.clone(),
-        repeat: Some(options.test_count).filter(|count| *count > 1),
+        repeat: options.test_count,
         limits_messages: true,
         is_quiet: options.quiet,
         ..Request::default()

@@ -73,11 +73,16 @@ pub(super) fn run(mut command: TestCommand, workbench: &Workbench) -> Result<u8>
     match command.bench.filter(|_| challenge.is_none()) {
         Some(Bench::Simulated) => command.test.simulation.simulate = true,
         Some(Bench::Eddy) if !command.test.is_simulated() => {}
-        Some(other) => {
-            return Err(usage(format_args!(
-                "--bench {} needs a challenge here, as in `eddy test 3c`",
-                other.name()
-            )));
+        Some(Bench::Eddy) => {
+            return Err(usage(
+                "--bench eddy runs in real time, but another option asks for simulation. For several runs in real time, \
+                 use --test-count",
+            ));
+        }
+        Some(Bench::Maelstrom) => {
+            return Err(usage(
+                "--bench maelstrom needs a challenge, as in `eddy test 3c`",
+            ));
         }
         None => {}
     }

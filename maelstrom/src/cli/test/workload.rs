@@ -36,6 +36,10 @@ pub(super) fn run(options: TestOptions, bench: &Workbench) -> Result<u8> {
     if spec.options.is_simulated() {
         SupervisedHost::check_available()?;
     }
+    // Maelstrom accepts them too, so scripts that pass them must keep working.
+    for problem in spec.ineffective_options() {
+        say(format_args!("warning: {problem}"));
+    }
     // From the first run to the last report, whatever signals come.
     let interrupts = Interrupts::watch()?;
     spec.official = spec.challenges();
@@ -61,7 +65,7 @@ fn one_after_the_other(spec: &TestSpec, interrupts: &Interrupts, bench: &Workben
             cases,
         )
     };
-    for round in 0..options.test_count {
+    for round in 0..options.test_count.unwrap_or(1) {
         let seed = options.seed_of(round);
         let name = format!("seed {seed}");
         // A program that is killed leaves a report with this run.

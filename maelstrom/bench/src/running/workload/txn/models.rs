@@ -23,7 +23,7 @@ fn unknown_model(name: &str) -> String {
     let nearest = nearest(&name.to_lowercase(), names.iter().copied());
     let nearest = nearest.expect("there are models");
     format!(
-        "must name known models, and {name} is none: did you mean {nearest}? There are {}",
+        "there is no model {name}; did you mean {nearest}? The models are {}",
         names.join(", ")
     )
 }
