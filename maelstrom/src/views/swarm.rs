@@ -189,9 +189,9 @@ impl SwarmScreen<'_> {
         faults.sort();
         faults.dedup();
         let mut notes = if faults.is_empty() {
-            "There were no faults.".to_owned()
+            "Faults: none.".to_owned()
         } else {
-            format!("The seeds chose their faults from {}.", list(faults))
+            format!("Faults: {}.", list(faults))
         };
         if self.inconclusive() > 0 {
             let runs = counted(self.inconclusive(), "run");

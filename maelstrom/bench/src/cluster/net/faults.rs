@@ -72,6 +72,8 @@ pub struct Faults {
     affected_count: u64,
     intervention: Option<Intervention>,
     pub(super) dropped: Dropped,
+    /// The number of the first message that a partition can catch in flight.
+    pub(super) first_caught: u64,
     /// The time at which the history began, on the network's clock.
     pub(super) origin: Duration,
 }
@@ -122,6 +124,11 @@ impl Faults {
     /// Returns the messages that were dropped while the network [intercepted](super::Net::intercept) them.
     pub(crate) fn dropped(&mut self) -> &mut Dropped {
         &mut self.dropped
+    }
+
+    /// Lets the messages before the one with this number arrive, although the network intercepts.
+    pub(crate) fn spare_messages_before(&mut self, id: u64) {
+        self.first_caught = id;
     }
 
     /// Returns a time of the history on the network's clock.

@@ -38,9 +38,12 @@ impl Net {
         }
         loop {
             let (at, message) = in_flight.take_due(now)?;
-            if !(self.intercepts && self.faults.borrow_mut().is_partitioned(now, &message)) {
+            let mut faults = self.faults.borrow_mut();
+            let can_be_caught = self.intercepts && message.id >= faults.first_caught;
+            if !(can_be_caught && faults.is_partitioned(now, &message)) {
                 return Some((at, message));
             }
+            drop(faults);
             self.drop_message(now, message, Fate::Partitioned);
         }
     }

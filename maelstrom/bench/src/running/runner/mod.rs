@@ -458,7 +458,16 @@ impl<'a> Run<'a> {
             if let (Some(attack), Route::Peers { from, to }) = (&mut self.attack, route)
                 && from != to
             {
-                attack.sent(at, from, to, &body);
+                let (id, body) = (self.net.next_id(), body.clone());
+                attack.sent(
+                    at,
+                    &Message {
+                        id,
+                        src,
+                        dest,
+                        body,
+                    },
+                );
             }
         }
         let id = self.net.send_for(operation, now, src, dest, body);

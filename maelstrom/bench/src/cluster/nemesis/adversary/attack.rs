@@ -2,6 +2,7 @@
 
 mod clients;
 mod network;
+mod stall;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -12,8 +13,9 @@ use super::round::{Crash, Cut, Ending, Round, Style};
 use super::traffic::{Sign, Traffic};
 use super::{Adversary, Move, MoveId, Moves};
 use crate::edn::Value;
+use crate::nemesis::partition::Blocked;
 use crate::nemesis::{FaultContext, FaultRecord, Loss, crash};
-use crate::net::{Body, FaultId};
+use crate::net::{FaultId, Message};
 use crate::seed::{ChaCha8Rng, Seed};
 
 /// The failover time until one has been measured, and in a cluster that needs no failover.
@@ -46,6 +48,8 @@ pub(crate) struct Request {
 #[derive(Clone, Copy, Debug)]
 enum Step {
     Open,
+    /// The stall of this round begins, and lasts at most this many failover times.
+    Stall(u64, f64),
     /// The stall of this round is over.
     EndStall(u64),
     /// This round has waited for its event in vain.
@@ -55,7 +59,9 @@ enum Step {
     /// Write and read on the connected side, if this is still the latest series of polls.
     Poll(u64),
     Send(Request),
-    TookOver(usize),
+    Campaigns(usize),
+    /// This node took over, with the message of this number.
+    TookOver(usize, u64),
     Acknowledged(Request),
     Crash(usize),
 }
@@ -78,15 +84,19 @@ pub(crate) struct Attack {
     round_began: Duration,
     /// Whether the round still waits for its ending.
     is_waiting: bool,
-    is_stalled: bool,
+    stall: stall::Progress,
     /// The number of messages that connected nodes have sent in this round.
     sent_count: u64,
     /// The victim first.
     isolated: Vec<usize>,
     /// The connected node that broadcast last in this round.
     in_charge: Option<usize>,
+    /// The connected node that campaigned last in this round.
+    candidate: Option<usize>,
     /// The node that took over last in this round.
     took_over: Option<usize>,
+    /// The links that the round cuts.
+    blocked: Blocked,
     partition: Option<FaultId>,
     loss: Option<Loss>,
     polls: clients::Polls,
@@ -115,11 +125,13 @@ impl Attack {
             round: Round::opening(),
             round_began: now,
             is_waiting: true,
-            is_stalled: false,
+            stall: stall::Progress::Over,
             sent_count: 0,
             isolated: Vec::new(),
             in_charge: None,
+            candidate: None,
             took_over: None,
+            blocked: Blocked::new(),
             partition: None,
             loss: None,
             polls: clients::Polls::default(),
@@ -131,9 +143,12 @@ impl Attack {
     }
 
     /// Sees a message from one node to another.
-    pub fn sent(&mut self, now: Duration, from: usize, to: usize, body: &Body) {
+    pub fn sent(&mut self, now: Duration, message: &Message) {
         self.now = now;
-        let sign = self.traffic.sent(now, from, to, body);
+        let (from, sign) = (message.src.index(), self.traffic.sent(now, message));
+        if sign == Sign::Candidacy && self.round.has_late_messages_at_candidacy {
+            self.after(Duration::ZERO, Step::Campaigns(from));
+        }
         if self.isolated.contains(&from) {
             return;
         }
@@ -141,15 +156,25 @@ impl Attack {
         if self.round.crash == Some(Crash::Sender(self.sent_count)) && self.makes(Move::Kill) {
             self.after(Duration::ZERO, Step::Crash(from));
         }
+        if self.round.ending == Ending::Answer && self.candidate == Some(message.dest.index()) {
+            self.end_round();
+        }
         if sign == Sign::Nothing {
             return;
         }
         if self.in_charge.replace(from).is_none() && self.round.number == 0 {
             self.start_polling();
         }
-        // A leader's answers to late messages can look like an election.
-        if sign == Sign::Takeover && self.took_over.replace(from) != Some(from) {
-            self.after(Duration::ZERO, Step::TookOver(from));
+        match sign {
+            Sign::Candidacy => {
+                self.candidate = Some(from);
+                self.time_stall();
+            }
+            // A leader's answers to late messages can look like an election.
+            Sign::Takeover(first_id) if self.took_over.replace(from) != Some(from) => {
+                self.after(Duration::ZERO, Step::TookOver(from, first_id));
+            }
+            _ => {}
         }
     }
 
@@ -171,12 +196,16 @@ impl Attack {
         let round = self.round.number;
         match self.steps.pop_first().map(|(_, step)| step) {
             Some(Step::Open) => self.open(),
+            Some(Step::Stall(number, length)) if number == round => self.stall(length, cx),
             Some(Step::EndStall(number)) if number == round => self.end_stall(cx),
             Some(Step::GiveUp(number)) if number == round && self.is_waiting => self.give_up(cx),
             Some(Step::EndRound(number)) if number == round => self.next_round(cx),
             Some(Step::Poll(series)) => self.poll(series, cx),
             Some(Step::Send(request)) => self.requests.push(request),
-            Some(Step::TookOver(node)) => self.on_takeover(node, cx),
+            Some(Step::Campaigns(node)) if self.makes(Move::LateAtCandidacy) => {
+                self.deliver_messages_to(node, cx);
+            }
+            Some(Step::TookOver(node, first_id)) => self.on_takeover(node, first_id, cx),
             Some(Step::Acknowledged(request)) => self.on_acknowledgement(request, cx),
             Some(Step::Crash(node)) => self.crash(&[node], "right after it sent a message", cx),
             _ => {}
@@ -215,34 +244,30 @@ impl Attack {
         self.polls.stop();
         self.sent_count = 0;
         self.is_waiting = true;
+        self.candidate = None;
         self.took_over = None;
         self.choose_victims(cx);
         self.send_burst(cx);
-        match self.round.stall.filter(|_| self.makes(Move::Stall)) {
-            Some(length) => self.stall(self.scaled(length), cx),
-            None => {
-                self.round.stall = None;
-                self.play(cx);
-            }
-        }
-    }
-
-    /// Makes the round's cut, and waits for its ending.
-    fn play(&mut self, cx: &mut FaultContext<'_>) {
         self.round_began = self.now;
         self.cut(cx);
+        self.plan_stall();
         let has_loss = self.round.has_loss && self.makes(Move::Loss);
         self.set_loss(has_loss, cx);
         if self.round.has_late_messages_at_start && self.makes(Move::LateAtStart) {
             self.deliver_recent_messages(cx);
         }
+        self.await_ending();
+    }
+
+    fn await_ending(&mut self) {
         let limit = match (self.round.ending, self.failover) {
             (Ending::Time(length), _) => self.scaled(length),
             (Ending::Acknowledgement, None) => FIRST_WAIT,
+            _ if self.round.stall.is_some() => self.scaled(ROUND_MAX + stall::LENGTH_MAX),
             _ => self.scaled(ROUND_MAX),
         };
         self.after(limit, Step::GiveUp(self.round.number));
-        if self.round.ending == Ending::Takeover {
+        if matches!(self.round.ending, Ending::Takeover | Ending::Answer) {
             return;
         }
         if self.makes(Move::EarlyWrites) {
@@ -260,16 +285,16 @@ impl Attack {
         self.next_round(cx);
     }
 
-    fn on_takeover(&mut self, node: usize, cx: &mut FaultContext<'_>) {
+    fn on_takeover(&mut self, node: usize, first_id: u64, cx: &mut FaultContext<'_>) {
         self.tell("takeover", format!("{} took over.", cx.nodes[node]));
         if self.round.has_late_messages_at_takeover && self.makes(Move::LateAtTakeover) {
             self.deliver_messages_of(node, cx);
         }
-        if self.is_stalled {
-            return;
-        }
         self.time_failover();
-        if self.round.ending == Ending::Takeover {
+        if self.round.spares_earlier_messages {
+            cx.faults.borrow_mut().spare_messages_before(first_id);
+        }
+        if matches!(self.round.ending, Ending::Takeover | Ending::Answer) {
             self.end_round();
         } else if self.is_waiting {
             self.start_polling();

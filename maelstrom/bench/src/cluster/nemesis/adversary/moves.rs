@@ -28,6 +28,7 @@ pub(crate) enum Move {
     Loss,
     LateAtStart,
     LateAtTakeover,
+    LateAtCandidacy,
     Linger,
     Kill,
     /// One request of the burst at the start of the round.
@@ -50,9 +51,10 @@ impl MoveId {
             Move::Loss => 6,
             Move::LateAtStart => 7,
             Move::LateAtTakeover => 8,
-            Move::Linger => 9,
-            Move::Kill => 10,
-            Move::Burst(position) => 11 + position,
+            Move::LateAtCandidacy => 9,
+            Move::Linger => 10,
+            Move::Kill => 11,
+            Move::Burst(position) => 12 + position,
         };
         debug_assert!(place < IDS_PER_ROUND);
         MoveId(round * IDS_PER_ROUND + place)

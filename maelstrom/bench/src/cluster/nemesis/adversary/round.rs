@@ -21,6 +21,7 @@ const BURST_MAX: u64 = 12;
 /// How often the rounds of one run make their optional moves, as probabilities.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Style {
+    burst_of_writes: f64,
     heal: f64,
     stall: f64,
     loss: f64,
@@ -33,10 +34,11 @@ impl Style {
         let mut rng = seed.stream("adversary style");
         let mut one_of = |choices: &[f64]| *choices.choose(&mut rng).expect("there are choices");
         Style {
-            heal: one_of(&[0.0, 0.0, 0.3]),
-            stall: one_of(&[0.0, 0.15, 0.5]),
-            loss: one_of(&[0.0, 0.0, 0.5]),
-            late: one_of(&[0.0, 0.5, 0.5]),
+            burst_of_writes: one_of(&[0.3, 0.9]),
+            heal: one_of(&[0.0, 0.0, 0.0, 0.3]),
+            stall: one_of(&[0.0, 0.1, 0.4]),
+            loss: one_of(&[0.0, 0.0, 0.0, 0.5]),
+            late: one_of(&[0.0, 0.5]),
             kill: one_of(&[0.15, 0.5]) * f64::from(kills),
         }
     }
@@ -68,8 +70,19 @@ pub(super) enum Ending {
     Acknowledgement,
     /// A node takes over, and has had no time to replicate anything. No writes are sent meanwhile.
     Takeover,
+    /// A node answers a candidate. The next round catches that vote in flight, and may deliver it in a later election.
+    Answer,
     /// This many failover times pass.
     Time(f64),
+}
+
+/// When a round cuts all links for a while. Their messages then arrive together.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) enum Stall {
+    /// After this many failover times, for that many. Requests time out, and acknowledgements are old when they arrive.
+    Timed { after: f64, length: f64 },
+    /// From one candidacy to the next, so that there are rival candidates.
+    AtCandidacy,
 }
 
 /// Whom a round kills and restarts.
@@ -90,8 +103,7 @@ pub(super) struct Round {
     pub cut: Cut,
     pub burst: Burst,
     pub ending: Ending,
-    /// How long all links are cut first. Their messages then arrive together, which makes rival candidates.
-    pub stall: Option<f64>,
+    pub stall: Option<Stall>,
     /// How long the round goes on after the event that ends it.
     pub linger: Option<f64>,
     /// The key that is read beside the one acknowledged last.
@@ -99,6 +111,9 @@ pub(super) struct Round {
     pub has_loss: bool,
     pub has_late_messages_at_start: bool,
     pub has_late_messages_at_takeover: bool,
+    pub has_late_messages_at_candidacy: bool,
+    /// Whether the messages that were sent before a takeover still arrive, whatever the next round cuts.
+    pub spares_earlier_messages: bool,
     pub crash: Option<Crash>,
 }
 
@@ -120,15 +135,19 @@ impl Round {
             has_loss: false,
             has_late_messages_at_start: false,
             has_late_messages_at_takeover: false,
+            has_late_messages_at_candidacy: false,
+            spares_earlier_messages: false,
             crash: None,
         }
     }
 
     pub fn sample(seed: Seed, style: Style, number: u64) -> Round {
         let rng = &mut seed.stream(&format!("adversary round {number}"));
+        let are_writes = rng.random_bool(style.burst_of_writes);
+        let has_burst = are_writes || rng.random();
         let burst = Burst {
-            are_writes: rng.random_bool(0.65),
-            count: chance(rng, 0.7, |rng| rng.random_range(1..=BURST_MAX)).unwrap_or(0),
+            are_writes,
+            count: u64::from(has_burst) * rng.random_range(1..=BURST_MAX),
             key: SHARED_KEYS + number % (KEYS - SHARED_KEYS),
         };
         let isolation = Round {
@@ -151,20 +170,42 @@ impl Round {
         } else {
             isolation.cut
         };
-        let ending = match rng.random_range(0..10) {
+        let stall = chance(rng, style.stall, |rng| {
+            if rng.random() {
+                return Stall::AtCandidacy;
+            }
+            Stall::Timed {
+                after: rng.random_range(0.0..1.5),
+                length: rng.random_range(0.3..1.5),
+            }
+        });
+        // If two rivals both win, they depose each other unless they are separated at once.
+        let has_rivals = stall == Some(Stall::AtCandidacy) && rng.random_bool(0.8);
+        let ending = match rng.random_range(0..20) {
             _ if cut != isolation.cut => Ending::Time(rng.random_range(0.0..2.0)),
-            0..5 => Ending::Acknowledgement,
-            5..9 => Ending::Takeover,
+            _ if has_rivals => Ending::Takeover,
+            0..10 => Ending::Acknowledgement,
+            10..18 => Ending::Takeover,
+            18 => Ending::Answer,
             _ => Ending::Time(rng.random_range(0.0..2.0)),
+        };
+        let linger = match ending {
+            _ if has_rivals => None,
+            Ending::Acknowledgement => chance(rng, 0.3, |rng| rng.random_range(0.0..0.6)),
+            // A new leader needs a few heartbeats to replicate the entries of earlier terms.
+            Ending::Takeover => chance(rng, 0.5, |rng| rng.random_range(0.0..1.0)),
+            Ending::Answer | Ending::Time(_) => None,
         };
         Round {
             cut,
             ending,
-            stall: chance(rng, style.stall, |rng| rng.random_range(0.3..1.5)),
-            linger: chance(rng, 0.4, |rng| rng.random_range(0.0..0.6)),
+            stall,
+            linger,
+            spares_earlier_messages: has_rivals || rng.random_bool(0.2),
             has_loss: rng.random_bool(style.loss),
             has_late_messages_at_start: rng.random_bool(style.late),
             has_late_messages_at_takeover: rng.random_bool(0.8),
+            has_late_messages_at_candidacy: rng.random_bool(style.late),
             crash: chance(rng, style.kill, |rng| match rng.random_range(0..4) {
                 0 => Crash::Victim,
                 1 => Crash::All,

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use serde_json::value::RawValue;
 
-use crate::net::Body;
+use crate::net::{Body, Message};
 
 /// The longest time between two messages of one broadcast. In real time, a node that starts a thread for each peer
 /// needs about this long. Much more would also join the retries to different peers.
@@ -52,20 +52,26 @@ impl Shape {
     }
 }
 
-/// The last message of a node that was not a reply.
+/// A message that may be the first of a broadcast.
 #[derive(Clone)]
 struct Sent {
     at: Duration,
-    to: usize,
+    id: u64,
     body: Body,
+    /// Its receiver, and those of the messages that continued it.
+    receivers: Vec<usize>,
 }
 
 /// What a message shows about its sender.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Sign {
     Nothing,
+    /// A routine broadcast.
     Broadcast,
-    Takeover,
+    /// An unusual broadcast.
+    Candidacy,
+    /// A routine broadcast after an unusual one. It began with the message of this number.
+    Takeover(u64),
 }
 
 /// What the adversary has seen of the messages between nodes.
@@ -82,12 +88,13 @@ pub(super) struct Traffic {
 
 impl Traffic {
     /// Sees a message from one node to another.
-    pub fn sent(&mut self, at: Duration, from: usize, to: usize, body: &Body) -> Sign {
+    pub fn sent(&mut self, at: Duration, message: &Message) -> Sign {
+        let from = message.src.index();
         self.recent_senders.push_back(from);
         if self.recent_senders.len() > RECENT_SENDERS {
             self.recent_senders.pop_front();
         }
-        let Some(shape) = self.broadcast_shape(at, from, to, body) else {
+        let Some((first_id, shape)) = self.broadcast(at, message) else {
             return Sign::Nothing;
         };
         if self.is_learning {
@@ -97,30 +104,43 @@ impl Traffic {
         self.last_broadcast = Some(shape);
         if !is_routine {
             self.candidates.insert(from);
+            Sign::Candidacy
         } else if self.candidates.remove(&from) {
-            return Sign::Takeover;
+            Sign::Takeover(first_id)
+        } else {
+            Sign::Broadcast
         }
-        Sign::Broadcast
     }
 
-    /// Returns the shape of a message if it continues a broadcast.
-    fn broadcast_shape(
-        &mut self,
-        at: Duration,
-        from: usize,
-        to: usize,
-        body: &Body,
-    ) -> Option<Shape> {
-        if body.contains("\"in_reply_to\"") {
+    /// Returns the number of the first message of a broadcast and their shape, if this message is the second.
+    fn broadcast(&mut self, at: Duration, message: &Message) -> Option<(u64, Shape)> {
+        if message.body.contains("\"in_reply_to\"") {
             return None;
         }
-        let body = body.clone();
-        let before = self.last_sent.insert(from, Sent { at, to, body })?;
-        if before.to == to || at - before.at > BROADCAST_SPAN {
+        let (from, to) = (message.src.index(), message.dest.index());
+        let sent = Sent {
+            at,
+            id: message.id,
+            receivers: vec![to],
+            body: message.body.clone(),
+        };
+        let first = self.last_sent.entry(from).or_insert_with(|| sent.clone());
+        if first.receivers.contains(&to) || at - first.at > BROADCAST_SPAN {
+            *first = sent;
             return None;
         }
-        let shape = Shape::of(&self.last_sent[&from].body);
-        Shape::of(&before.body).resembles(&shape).then_some(shape)
+        // Parsing is the adversary's main cost, so the third and later messages are taken on trust.
+        if first.receivers.len() > 1 {
+            first.receivers.push(to);
+            return None;
+        }
+        let shape = Shape::of(&message.body);
+        if first.body != message.body && !Shape::of(&first.body).resembles(&shape) {
+            *first = sent;
+            return None;
+        }
+        first.receivers.push(to);
+        Some((first.id, shape))
     }
 
     /// Takes the last broadcast and those that follow for routine, because the cluster has just acknowledged a write.
@@ -143,11 +163,20 @@ impl Traffic {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::net::EndpointId;
 
     fn broadcast(traffic: &mut Traffic, second: u64, from: usize, body: &str) -> Sign {
-        let (at, body) = (Duration::from_secs(second), body.into());
-        assert_eq!(traffic.sent(at, from, (from + 1) % 3, &body), Sign::Nothing);
-        traffic.sent(at, from, (from + 2) % 3, &body)
+        let [first, second] = [1, 2].map(|offset| {
+            let message = Message {
+                id: 0,
+                src: EndpointId::of_node(from),
+                dest: EndpointId::of_node((from + offset) % 3),
+                body: body.into(),
+            };
+            traffic.sent(Duration::from_secs(second), &message)
+        });
+        assert_eq!(first, Sign::Nothing);
+        second
     }
 
     #[test]
@@ -180,7 +209,7 @@ mod tests {
                 broadcast(traffic, 5, 1, without_empty_fields),
                 broadcast(traffic, 6, 1, routine),
             ];
-            let takeovers = signs.map(|sign| sign == Sign::Takeover);
+            let takeovers = signs.map(|sign| sign == Sign::Takeover(0));
             assert_eq!(takeovers, [false, false, false, true, false], "{routine}");
         }
     }

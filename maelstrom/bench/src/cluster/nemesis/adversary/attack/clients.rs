@@ -44,7 +44,7 @@ impl Attack {
     /// Polls from a moment after now until the round has its ending.
     pub(super) fn start_polling(&mut self) {
         self.polls.series += 1;
-        let wait = self.scaled_between(0.05, 0.3);
+        let wait = self.scaled_between(0.05, 0.5);
         self.after(wait, Step::Poll(self.polls.series));
     }
 
@@ -110,8 +110,9 @@ impl Attack {
             }
             return;
         }
-        // The writes of a burst would end every round at once in a cluster that stays available.
-        if !request.cause.is(Move::Round) {
+        // In a cluster that stays available, the victim's own writes would end every round at once. Those of an earlier
+        // victim count: a leader that commits them has just committed the entries of an old term.
+        if self.isolated.contains(&request.node) {
             return;
         }
         let isolated = self.isolated.clone();
@@ -123,11 +124,14 @@ impl Attack {
             text += &format!(" Read it back on the isolated {}.", names(&isolated, cx));
         }
         self.tell("acknowledgement", text);
-        if self.round.ending == Ending::Acknowledgement && self.is_waiting && !self.is_stalled {
+        if self.round.ending == Ending::Acknowledgement && self.is_waiting {
             if self.polls.count > 1 {
                 self.time_failover();
             }
             self.end_round();
+        } else if self.round.ending == Ending::Takeover && !self.is_waiting {
+            // This is what the round lingered for.
+            self.after(Duration::ZERO, Step::EndRound(self.round.number));
         }
     }
 

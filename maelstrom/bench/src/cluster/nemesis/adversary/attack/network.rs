@@ -1,11 +1,9 @@
-//! What an attack does to the network: cuts, stalls, loss and late messages.
-
-use std::time::Duration;
+//! What an attack does to the network: cuts, loss and late messages.
 
 use rand::RngExt;
 use rand::seq::SliceRandom;
 
-use super::{Attack, Step, names};
+use super::{Attack, names};
 use crate::edn::Value;
 use crate::nemesis::adversary::round::Cut;
 use crate::nemesis::partition::{Blocked, healed, isolate, split};
@@ -74,7 +72,7 @@ impl Attack {
 
     /// Replaces the partition in force with that of the round.
     pub(super) fn cut(&mut self, cx: &mut FaultContext<'_>) {
-        let blocked = match self.round.cut {
+        self.blocked = match self.round.cut {
             Cut::Victim { .. } => {
                 let order = [self.isolated.clone(), self.connected(cx)].concat();
                 split(&order, self.isolated.len())
@@ -82,12 +80,10 @@ impl Attack {
             Cut::RandomLinks => self.random_links(cx),
             Cut::Heal => Blocked::new(),
         };
-        if blocked.values().any(|senders| !senders.is_empty()) {
-            self.partition(&blocked, cx);
-        } else if self.partition.is_some() {
+        if self.partition.is_some() && !cuts_a_link(&self.blocked) {
             self.tell("heal", "Healed the network.".to_owned());
-            self.heal(cx);
         }
+        self.partition(&self.blocked.clone(), cx);
     }
 
     fn random_links(&mut self, cx: &FaultContext<'_>) -> Blocked {
@@ -106,36 +102,11 @@ impl Attack {
         blocked
     }
 
-    /// Cuts all links for a while.
-    pub(super) fn stall(&mut self, length: Duration, cx: &mut FaultContext<'_>) {
-        let nodes = 0..cx.nodes.len();
-        let others = |node| nodes.clone().filter(|other| *other != node).collect();
-        let blocked: Blocked = nodes.clone().map(|node| (node, others(node))).collect();
-        if nodes.len() > 1 {
-            let text = format!("Held back all messages for {} ms.", length.as_millis());
-            self.tell("stall", text);
-            self.partition(&blocked, cx);
-        }
-        (self.is_stalled, self.round_began) = (true, self.now);
-        self.after(length, Step::EndStall(self.round.number));
-    }
-
-    /// Delivers what the connected nodes sent each other during the stall, in its order.
-    pub(super) fn end_stall(&mut self, cx: &mut FaultContext<'_>) {
-        self.is_stalled = false;
-        let mut faults = cx.faults.borrow_mut();
-        let [began, now] = [self.round_began, self.now].map(|at| faults.network_time(at));
-        let is_connected = |end: EndpointId| !self.isolated.contains(&end.index());
-        faults.dropped().deliver_late(|dropped| {
-            let ends = [dropped.message.src, dropped.message.dest];
-            (dropped.at >= began && ends.into_iter().all(is_connected)).then_some(now)
-        });
-        drop(faults);
-        self.play(cx);
-    }
-
-    fn partition(&mut self, blocked: &Blocked, cx: &mut FaultContext<'_>) {
+    pub(super) fn partition(&mut self, blocked: &Blocked, cx: &mut FaultContext<'_>) {
         self.heal(cx);
+        if !cuts_a_link(blocked) {
+            return;
+        }
         let (id, result) = isolate(blocked, cx);
         self.partition = Some(id);
         self.records.push(FaultRecord {
@@ -177,6 +148,13 @@ impl Attack {
         self.deliver_some(OWN_MESSAGES, is_own, &whose, cx);
     }
 
+    /// Delivers old messages to a candidate, which may mistake them for the votes of this election.
+    pub(super) fn deliver_messages_to(&mut self, node: usize, cx: &FaultContext<'_>) {
+        let is_own = |it: &DroppedMessage| it.message.dest == EndpointId::of_node(node);
+        let whose = format!(" to the candidate {}", cx.nodes[node]);
+        self.deliver_some(RECENT_MESSAGES, is_own, &whose, cx);
+    }
+
     /// Delivers a share of the newest `count` messages that were dropped and are chosen.
     fn deliver_some(
         &mut self,
@@ -209,4 +187,8 @@ impl Attack {
             self.tell("late-messages", text);
         }
     }
+}
+
+fn cuts_a_link(blocked: &Blocked) -> bool {
+    blocked.values().any(|senders| !senders.is_empty())
 }

@@ -1,0 +1,94 @@
+//! Stalls: all links stop for a while, and then deliver what they held back.
+
+use std::time::Duration;
+
+use super::{Attack, Step};
+use crate::nemesis::FaultContext;
+use crate::nemesis::adversary::Move;
+use crate::nemesis::adversary::round::Stall;
+use crate::nemesis::partition::Blocked;
+use crate::net::EndpointId;
+
+/// How many failover times a stall waits for the next candidacy.
+pub(super) const LENGTH_MAX: f64 = 2.0;
+
+/// How far the stall of a round has come.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Progress {
+    AwaitsCandidacy,
+    AwaitsTime,
+    /// It began at this time.
+    Active(Duration),
+    Over,
+}
+
+impl Attack {
+    pub(super) fn plan_stall(&mut self) {
+        self.round.stall = self.round.stall.filter(|_| self.makes(Move::Stall));
+        self.stall = match self.round.stall {
+            None => Progress::Over,
+            Some(Stall::AtCandidacy) => Progress::AwaitsCandidacy,
+            Some(Stall::Timed { after, length }) => {
+                self.after(self.scaled(after), Step::Stall(self.round.number, length));
+                Progress::AwaitsTime
+            }
+        };
+    }
+
+    /// Sees the candidacy of a connected node, which may begin or end the stall.
+    pub(super) fn time_stall(&mut self) {
+        let round = self.round.number;
+        match (self.stall, self.round.stall) {
+            (Progress::AwaitsCandidacy, _) => {
+                self.stall = Progress::AwaitsTime;
+                self.after(Duration::ZERO, Step::Stall(round, LENGTH_MAX));
+            }
+            (Progress::Active(_), Some(Stall::AtCandidacy)) => {
+                self.after(Duration::ZERO, Step::EndStall(round));
+            }
+            _ => {}
+        }
+    }
+
+    /// Cuts all links for at most this many failover times.
+    pub(super) fn stall(&mut self, length: f64, cx: &mut FaultContext<'_>) {
+        let nodes = 0..cx.nodes.len();
+        if nodes.len() < 2 {
+            return;
+        }
+        let others = |node| nodes.clone().filter(|other| *other != node).collect();
+        let blocked: Blocked = nodes.clone().map(|node| (node, others(node))).collect();
+        let when = match self.round.stall {
+            Some(Stall::AtCandidacy) => ", because an election seemed to begin",
+            _ => "",
+        };
+        self.tell("stall", format!("Began to hold back all messages{when}."));
+        self.partition(&blocked, cx);
+        self.stall = Progress::Active(self.now);
+        self.after(self.scaled(length), Step::EndStall(self.round.number));
+    }
+
+    /// Delivers what the stall held back on the links that the round does not cut, in its order.
+    pub(super) fn end_stall(&mut self, cx: &mut FaultContext<'_>) {
+        let Progress::Active(since) = self.stall else {
+            return;
+        };
+        self.stall = Progress::Over;
+        let mut faults = cx.faults.borrow_mut();
+        let [since, now] = [since, self.now].map(|at| faults.network_time(at));
+        let is_cut = |src: EndpointId, dest: EndpointId| {
+            let senders = self.blocked.get(&dest.index());
+            senders.is_some_and(|senders| senders.contains(&src.index()))
+        };
+        faults.dropped().deliver_late(|dropped| {
+            let is_held = !is_cut(dropped.message.src, dropped.message.dest);
+            (dropped.at >= since && is_held).then_some(now)
+        });
+        drop(faults);
+        self.tell(
+            "stall",
+            "Delivered the messages that were held back.".to_owned(),
+        );
+        self.partition(&self.blocked.clone(), cx);
+    }
+}

@@ -1,0 +1,396 @@
+//! A Raft without a disk, correct or with one flaw.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use glomers::prelude::*;
+use tokio::sync::oneshot;
+
+const HEARTBEAT: Duration = Duration::from_millis(150);
+const TICK: Duration = Duration::from_millis(10);
+const BATCH_MAX: usize = 50;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Flaw {
+    /// The leader answers reads from its own state.
+    LocalRead,
+    /// The same, within a lease that counts from the arrival of an acknowledgement.
+    Lease,
+    /// A waiting client is found by the index of its entry alone.
+    ReplacedEntry,
+    /// A follower forwards a request again if the reply is late.
+    ForwardsAgain,
+    /// A vote does not compare the logs.
+    VotesForAnyLog,
+    /// A vote compares only their lengths.
+    VotesByLength,
+    /// A vote compares only their last terms.
+    VotesByTerm,
+    VotesTwice,
+    /// A candidate counts the votes of earlier terms.
+    CountsOldVotes,
+    /// A leader commits an entry of an earlier term by counting its replicas: Figure 8 of the paper.
+    CommitsOldTerm,
+    /// A follower cuts its log even without a conflict.
+    AlwaysTruncates,
+    /// A follower does not compare the term of the previous entry.
+    IgnoresPreviousTerm,
+    /// A follower accepts entries from a leader of an earlier term.
+    AcceptsOldLeader,
+    /// A leader counts the acknowledgements of earlier terms.
+    CountsOldAcknowledgements,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(tag = "type", rename_all = "snake_case")]
+pub enum Operation {
+    Read { key: u64 },
+    Write { key: u64, value: u64 },
+    Cas { key: u64, from: u64, to: u64 },
+}
+
+#[derive(Clone, Serialize, Deserialize)]
+pub struct Entry {
+    term: u64,
+    operation: Operation,
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Message {
+    Vote { last: (u64, usize) },
+    Voted { granted: bool },
+    Append(Append),
+    Appended { success: bool, index: usize },
+}
+
+#[derive(Serialize, Deserialize)]
+pub struct Append {
+    previous: (u64, usize),
+    entries: Vec<Entry>,
+    commit: usize,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Request {
+    Read { key: u64 },
+    Write { key: u64, value: u64 },
+    Cas { key: u64, from: u64, to: u64 },
+    Raft { term: u64, message: Message },
+}
+
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+enum Role {
+    #[default]
+    Follower,
+    Candidate,
+    Leader,
+}
+
+#[derive(Default)]
+struct State {
+    flaw: Option<Flaw>,
+    role: Role,
+    term: u64,
+    voted_for: Option<String>,
+    leader: Option<String>,
+    votes: BTreeSet<String>,
+    deadline: Option<Instant>,
+    log: Vec<Entry>,
+    commit: usize,
+    applied: usize,
+    registers: BTreeMap<u64, u64>,
+    /// By the index of the entry: its term, and the client.
+    waiting: BTreeMap<usize, (u64, oneshot::Sender<Result<Value>>)>,
+    next: BTreeMap<String, usize>,
+    matched: BTreeMap<String, usize>,
+    acknowledged_at: BTreeMap<String, Instant>,
+}
+
+pub struct Raft(RefCell<State>);
+
+impl Raft {
+    pub fn new(flaw: Option<Flaw>) -> Raft {
+        Raft(RefCell::new(State {
+            flaw,
+            ..State::default()
+        }))
+    }
+
+    async fn serve(&self, operation: Operation, cx: &Context) -> Result<Value> {
+        if self.0.borrow().role == Role::Leader {
+            let answer = self.0.borrow_mut().propose(operation, cx);
+            return answer.await.unwrap_or_else(|_| Err(unknown_outcome()));
+        }
+        let forwards_again = self.0.borrow().has(Flaw::ForwardsAgain);
+        let patience = Duration::from_millis(if forwards_again { 300 } else { 30_000 });
+        for attempt in 0..if forwards_again { 5 } else { 1 } {
+            let leader = self.0.borrow().leader.clone();
+            let Some(leader) = leader.filter(|_| cx.sender().starts_with('c')) else {
+                if attempt == 0 {
+                    return Err(Error::new(ErrorCode::TemporarilyUnavailable, "no leader"));
+                }
+                cx.sleep(patience).await;
+                continue;
+            };
+            match cx.call_within::<Value>(patience, &leader, &operation).await {
+                Ok(mut reply) => {
+                    let fields = reply.as_object_mut().expect("a reply is an object");
+                    fields.retain(|name, _| ["type", "value"].contains(&name.as_str()));
+                    return Ok(reply);
+                }
+                Err(error) if attempt == 0 && error.code.is_definite() => return Err(error),
+                Err(_) => {}
+            }
+        }
+        Err(unknown_outcome())
+    }
+}
+
+fn unknown_outcome() -> Error {
+    Error::new(ErrorCode::Timeout, "the outcome is unknown")
+}
+
+impl Node for Raft {
+    type Request = Request;
+    type Reply = Value;
+
+    async fn handle(&self, request: Request, cx: &Context) -> Result<Value> {
+        let operation = match request {
+            Request::Read { key } => Operation::Read { key },
+            Request::Write { key, value } => Operation::Write { key, value },
+            Request::Cas { key, from, to } => Operation::Cas { key, from, to },
+            Request::Raft { term, message } => {
+                self.0.borrow_mut().receive(term, message, cx);
+                return Ok(json!({}));
+            }
+        };
+        self.serve(operation, cx).await
+    }
+
+    async fn background(&self, cx: &Context) {
+        self.0.borrow_mut().reset_timer(cx);
+        loop {
+            cx.sleep(TICK).await;
+            self.0.borrow_mut().tick(cx);
+        }
+    }
+}
+
+impl State {
+    fn has(&self, flaw: Flaw) -> bool {
+        self.flaw == Some(flaw)
+    }
+
+    fn send(&self, to: &str, message: Message, cx: &Context) {
+        cx.send(
+            to,
+            &json!({ "type": "raft", "term": self.term, "message": message }),
+        );
+    }
+
+    fn reset_timer(&mut self, cx: &Context) {
+        let timeout = Duration::from_millis(cx.rng().random_range(400..800));
+        self.deadline = Some(Instant::now() + timeout);
+    }
+
+    fn term_at(&self, index: usize) -> u64 {
+        index.checked_sub(1).map_or(0, |at| self.log[at].term)
+    }
+
+    fn last(&self) -> (u64, usize) {
+        (self.term_at(self.log.len()), self.log.len())
+    }
+
+    fn tick(&mut self, cx: &Context) {
+        if self.deadline > Some(Instant::now()) {
+            return;
+        }
+        if self.role == Role::Leader {
+            self.deadline = Some(Instant::now() + HEARTBEAT);
+            return self.replicate(cx);
+        }
+        self.term += 1;
+        self.role = Role::Candidate;
+        self.leader = None;
+        self.voted_for = Some(cx.id().to_owned());
+        self.votes = BTreeSet::from([cx.id().to_owned()]);
+        self.reset_timer(cx);
+        for peer in cx.peers() {
+            self.send(peer, Message::Vote { last: self.last() }, cx);
+        }
+    }
+
+    fn replicate(&self, cx: &Context) {
+        for (peer, next) in &self.next {
+            let index = (*next).min(self.log.len());
+            let append = Append {
+                previous: (self.term_at(index), index),
+                entries: self.log[index..].iter().take(BATCH_MAX).cloned().collect(),
+                commit: self.commit,
+            };
+            self.send(peer, Message::Append(append), cx);
+        }
+    }
+
+    fn propose(&mut self, operation: Operation, cx: &Context) -> oneshot::Receiver<Result<Value>> {
+        let (client, answer) = oneshot::channel();
+        if matches!(operation, Operation::Read { .. }) && self.may_read_locally(cx) {
+            let _ = client.send(self.execute(&operation));
+            return answer;
+        }
+        let term = self.term;
+        self.log.push(Entry { term, operation });
+        self.waiting.insert(self.log.len(), (term, client));
+        self.replicate(cx);
+        answer
+    }
+
+    fn may_read_locally(&self, cx: &Context) -> bool {
+        let times = self.acknowledged_at.values();
+        let recent = times.filter(|at| at.elapsed() < Duration::from_millis(350));
+        let has_lease =
+            2 * (1 + recent.count()) > cx.nodes().len() && self.term_at(self.commit) == self.term;
+        self.has(Flaw::LocalRead) || self.has(Flaw::Lease) && has_lease
+    }
+
+    fn receive(&mut self, term: u64, message: Message, cx: &Context) {
+        if term > self.term {
+            if self.role == Role::Leader {
+                self.reset_timer(cx);
+            }
+            (self.term, self.role) = (term, Role::Follower);
+            (self.voted_for, self.leader) = (None, None);
+        }
+        let is_current = term == self.term;
+        match message {
+            Message::Vote { last } => self.vote(is_current, last, cx),
+            Message::Voted { granted } => {
+                let counts = is_current || self.has(Flaw::CountsOldVotes);
+                if granted && counts && self.role == Role::Candidate {
+                    self.count_vote(cx);
+                }
+            }
+            Message::Append(append) => self.append(is_current, append, cx),
+            Message::Appended { success, index } => {
+                let counts = is_current || success && self.has(Flaw::CountsOldAcknowledgements);
+                if counts && self.role == Role::Leader {
+                    self.count_acknowledgement(success, index, cx);
+                }
+            }
+        }
+        self.apply();
+    }
+
+    fn vote(&mut self, is_current: bool, last: (u64, usize), cx: &Context) {
+        let is_fresh = match self.flaw {
+            Some(Flaw::VotesForAnyLog) => true,
+            Some(Flaw::VotesByLength) => last.1 >= self.last().1,
+            Some(Flaw::VotesByTerm) => last.0 >= self.last().0,
+            _ => last >= self.last(),
+        };
+        let is_free = self.voted_for.as_ref().is_none_or(|it| it == cx.sender());
+        let granted = is_current && is_fresh && (is_free || self.has(Flaw::VotesTwice));
+        if granted {
+            self.voted_for = Some(cx.sender().to_owned());
+            self.reset_timer(cx);
+        }
+        self.send(cx.sender(), Message::Voted { granted }, cx);
+    }
+
+    fn count_vote(&mut self, cx: &Context) {
+        self.votes.insert(cx.sender().to_owned());
+        if 2 * self.votes.len() <= cx.nodes().len() {
+            return;
+        }
+        (self.role, self.leader) = (Role::Leader, None);
+        let peers = || cx.peers().iter().map(ToString::to_string);
+        self.next = peers().map(|peer| (peer, self.log.len())).collect();
+        self.matched = peers().map(|peer| (peer, 0)).collect();
+        self.acknowledged_at.clear();
+        self.deadline = None;
+        self.tick(cx);
+    }
+
+    fn append(&mut self, is_current: bool, append: Append, cx: &Context) {
+        if is_current {
+            (self.role, self.leader) = (Role::Follower, Some(cx.sender().to_owned()));
+            self.reset_timer(cx);
+        }
+        let (previous_term, mut index) = append.previous;
+        let success = (is_current || self.has(Flaw::AcceptsOldLeader))
+            && index <= self.log.len()
+            && (self.term_at(index) == previous_term || self.has(Flaw::IgnoresPreviousTerm));
+        if success {
+            if self.has(Flaw::AlwaysTruncates) {
+                self.log.truncate(index);
+            }
+            for entry in append.entries {
+                if self.log.get(index).is_none_or(|it| it.term != entry.term) {
+                    self.log.truncate(index);
+                    self.log.push(entry);
+                }
+                index += 1;
+            }
+            self.commit = self.commit.max(append.commit.min(index));
+        } else {
+            index = self.commit;
+        }
+        self.commit = self.commit.min(self.log.len());
+        self.send(cx.sender(), Message::Appended { success, index }, cx);
+    }
+
+    fn count_acknowledgement(&mut self, success: bool, index: usize, cx: &Context) {
+        let follower = cx.sender().to_owned();
+        let matched = self.matched.entry(follower.clone()).or_default();
+        if success {
+            *matched = (*matched).max(index);
+        }
+        self.next.insert(follower.clone(), index.max(*matched));
+        self.acknowledged_at.insert(follower, Instant::now());
+        let mut lengths = Vec::from_iter(self.matched.values().copied().chain([self.log.len()]));
+        lengths.sort_unstable();
+        let on_quorum = lengths[(lengths.len() - 1) / 2].min(self.log.len());
+        if self.term_at(on_quorum) == self.term || self.has(Flaw::CommitsOldTerm) {
+            self.commit = self.commit.max(on_quorum);
+        }
+    }
+
+    fn apply(&mut self) {
+        while self.applied < self.commit {
+            let Entry { term, operation } = self.log[self.applied].clone();
+            self.applied += 1;
+            let mut reply = self.execute(&operation);
+            let Some((proposed_in, client)) = self.waiting.remove(&self.applied) else {
+                continue;
+            };
+            let is_write = matches!(operation, Operation::Write { .. });
+            if proposed_in != term && !(is_write && self.has(Flaw::ReplacedEntry)) {
+                reply = Err(unknown_outcome());
+            }
+            let _ = client.send(reply);
+        }
+    }
+
+    fn execute(&mut self, operation: &Operation) -> Result<Value> {
+        let missing = || Error::new(ErrorCode::KeyDoesNotExist, "no such key");
+        match *operation {
+            Operation::Read { key } => {
+                let value = self.registers.get(&key).ok_or_else(missing)?;
+                Ok(json!({ "type": "read_ok", "value": value }))
+            }
+            Operation::Write { key, value } => {
+                self.registers.insert(key, value);
+                Ok(json!({ "type": "write_ok" }))
+            }
+            Operation::Cas { key, from, to } => {
+                let value = self.registers.get_mut(&key).ok_or_else(missing)?;
+                if *value != from {
+                    return Err(Error::new(ErrorCode::PreconditionFailed, "another value"));
+                }
+                *value = to;
+                Ok(json!({ "type": "cas_ok" }))
+            }
+        }
+    }
+}
