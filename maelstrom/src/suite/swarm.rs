@@ -165,3 +165,48 @@ impl Suite {
         })
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+
+    /// Returns the faults of all strategies for five nodes.
+    fn faults(given: &[&str], has_partitions: bool) -> String {
+        let demands = Demands {
+            workload: "kafka",
+            nodes: 5,
+            faults: given.iter().map(ToString::to_string).collect(),
+            has_partitions,
+        };
+        let lists: BTreeSet<String> = demands
+            .strategies()
+            .into_iter()
+            .filter_map(|(_, options)| Some(options.last()?.replace("--nemesis=", "")))
+            .collect();
+        Vec::from_iter(lists).join(" | ")
+    }
+
+    #[test]
+    fn messages_are_lost_only_with_partitions_and_nodes_killed_only_on_request() {
+        assert_eq!(faults(&[], false), " | delay");
+        assert_eq!(faults(&["kill"], false), " | delay,kill");
+        assert_eq!(
+            faults(&[], true),
+            " | adversary | partition,one-way,loss,delay"
+        );
+        assert_eq!(
+            faults(&["partition", "kill"], false),
+            " | adversary,kill | partition,one-way,loss,delay,kill"
+        );
+    }
+
+    #[test]
+    fn only_the_parts_after_one_with_partitions_follow_it() {
+        let official = Suite::official();
+        let following = official.iter().filter(|suite| suite.follows_partitions());
+        let names = Vec::from_iter(following.map(Suite::short_name));
+        assert_eq!(names, ["3d", "3e", "6c"]);
+    }
+}

@@ -20,3 +20,4 @@ mod shards;
 mod simulated;
 mod starters;
 mod suites;
+mod swarm;

@@ -1,5 +1,6 @@
 //! The bench as those who test nodes use it.
 
+mod adversary;
 mod anomalies;
 mod explore;
 mod layers;

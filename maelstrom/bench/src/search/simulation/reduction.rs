@@ -54,7 +54,8 @@ pub struct Reduction {
 
 impl Reduction {
     /// Lowers the number of nodes, the number of clients and the time limit to this reduction's bounds. Faults still end
-    /// at the same time, so a shorter run has a shorter fault-free tail.
+    /// at the same time, so a shorter run has a shorter fault-free tail. If only an adversary's moves are left, the rate
+    /// becomes 0, and the main phase ends with its last round.
     pub fn bound(&self, settings: &mut Settings, fault_free_tail: &mut Duration) {
         if let Some(nodes) = self.nodes {
             settings.nodes.truncate(nodes);
@@ -66,6 +67,9 @@ impl Reduction {
             let faults_end = settings.time_limit.saturating_sub(*fault_free_tail);
             settings.time_limit = settings.time_limit.min(limit);
             *fault_free_tail = settings.time_limit.saturating_sub(faults_end);
+        }
+        if self.moves != Kept::All && self.operations == Kept::Only(BTreeSet::new()) {
+            (settings.rate, *fault_free_tail) = (0.0, Duration::ZERO);
         }
     }
 

@@ -58,6 +58,10 @@ impl PlayedAttack {
         self.moves.len()
     }
 
+    pub fn whole(&self) -> Kept {
+        self.keep(|_| true)
+    }
+
     /// Returns the attack up to `extra` rounds after the failure. Until then it is the same run.
     pub fn until_failure(&self, extra: u64) -> Kept {
         self.keep(|id| id.round() <= self.failed_in + extra)

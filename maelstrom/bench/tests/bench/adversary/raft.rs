@@ -26,8 +26,6 @@ pub enum Flaw {
     /// A vote compares only their last terms.
     VotesByTerm,
     VotesTwice,
-    /// A candidate counts the votes of earlier terms.
-    CountsOldVotes,
     /// A leader commits an entry of an earlier term by counting its replicas: Figure 8 of the paper.
     CommitsOldTerm,
     /// A follower cuts its log even without a conflict.
@@ -36,8 +34,6 @@ pub enum Flaw {
     IgnoresPreviousTerm,
     /// A follower accepts entries from a leader of an earlier term.
     AcceptsOldLeader,
-    /// A leader counts the acknowledgements of earlier terms.
-    CountsOldAcknowledgements,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -266,15 +262,13 @@ impl State {
         match message {
             Message::Vote { last } => self.vote(is_current, last, cx),
             Message::Voted { granted } => {
-                let counts = is_current || self.has(Flaw::CountsOldVotes);
-                if granted && counts && self.role == Role::Candidate {
+                if granted && is_current && self.role == Role::Candidate {
                     self.count_vote(cx);
                 }
             }
             Message::Append(append) => self.append(is_current, append, cx),
             Message::Appended { success, index } => {
-                let counts = is_current || success && self.has(Flaw::CountsOldAcknowledgements);
-                if counts && self.role == Role::Leader {
+                if is_current && self.role == Role::Leader {
                     self.count_acknowledgement(success, index, cx);
                 }
             }

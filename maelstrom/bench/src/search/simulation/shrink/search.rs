@@ -22,6 +22,9 @@ const ROUNDS_MAX: usize = 3;
 /// random numbers in twenty is then still found most of the time.
 const ATTACK_MISSES_MAX: u64 = 60;
 
+/// The most trials of a whole attack without the workload's requests. Each takes one part of the budget of 60.
+const QUIET_TRIALS: u64 = 15;
+
 /// The most sampled attacks. Starting the processes of a short run takes longer than its messages, which the budget
 /// counts.
 const ATTACK_TRIALS_MAX: u64 = 300;
@@ -106,8 +109,25 @@ impl Search<'_> {
         }
     }
 
+    /// Tries the whole attack without the workload's own requests. That is another run, so it takes several trials.
+    fn leave_out_traffic(&mut self) {
+        let has_traffic = self.observed.decisions.operations > 0;
+        let Some(attack) = self.observed.attack.clone().filter(|_| has_traffic) else {
+            return;
+        };
+        (0..QUIET_TRIALS).any(|variation| {
+            self.try_out(Reduction {
+                operations: Kept::Only(BTreeSet::new()),
+                moves: attack.whole(),
+                variation,
+                ..self.best.clone()
+            })
+        });
+    }
+
     /// Cuts the attack off after the failure, and then goes on from every sampled part of it that still fails.
     fn reduce_attack(&mut self) {
+        self.leave_out_traffic();
         let Some(attack) = self.observed.attack.clone() else {
             return;
         };
@@ -117,6 +137,9 @@ impl Search<'_> {
                 ..self.best.clone()
             })
         });
+        if self.observed.decisions.operations > 0 {
+            self.reduce_time();
+        }
         let mut rng = Seed(self.observed.fingerprint).stream("smaller attacks");
         let mut misses = 0;
         for _ in 0..ATTACK_TRIALS_MAX {
@@ -129,9 +152,6 @@ impl Search<'_> {
             };
             if rng.random() {
                 candidate.variation = self.trials;
-            }
-            if self.observed.decisions.operations > 0 && rng.random() {
-                candidate.operations = Kept::Only(BTreeSet::new());
             }
             if self.observed.nodes > 3 && !self.observed.has_scripts && rng.random_bool(0.3) {
                 candidate.nodes = Some(3);

@@ -1,0 +1,96 @@
+//! `eddy test NAME --swarm`, and the adversary on real programs.
+
+use std::fs;
+
+use serde_json::Value as Json;
+use tempfile::TempDir;
+
+use crate::comparing::{can_simulate, eddy, workplace};
+
+/// Returns a directory with `raft.py`, whose argument selects a flaw.
+fn with_raft() -> TempDir {
+    let place = workplace();
+    let raft = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/../benchmarks/nodes/flawed/raft.py"
+    );
+    fs::copy(raft, place.path().join("raft.py")).unwrap();
+    place
+}
+
+#[test]
+fn failure_ends_the_search_and_its_replay_shows_the_moves() {
+    if !can_simulate() {
+        return;
+    }
+    let place = with_raft();
+    let search = "test lin-kv --bin /usr/bin/env --swarm --seeds 30 --time-limit 6";
+    let screen = eddy(
+        &place,
+        &format!("{search} -- python3 raft.py local-read"),
+        1,
+    );
+    assert!(
+        screen.starts_with("lin-kv under the swarm: NOT SOLVED") && screen.lines().count() <= 24,
+        "{screen}"
+    );
+    let replay = screen
+        .lines()
+        .find_map(|line| line.strip_prefix("replay:  eddy "));
+    let summary = eddy(&place, replay.unwrap(), 1);
+    let page = fs::read_to_string(place.path().join("store/latest/index.html")).unwrap();
+    for text in [summary, page] {
+        assert!(text.contains("which was in charge"), "{text}");
+    }
+}
+
+#[test]
+fn solved_challenge_suggests_the_swarm_which_keeps_to_its_faults() {
+    if !can_simulate() {
+        return;
+    }
+    let place = workplace();
+    let solved = eddy(&place, "test 1 --bin maelstrom-echo --seeds 1", 0);
+    assert!(solved.contains("eddy test 1 --swarm --bin"), "{solved}");
+
+    // This node never retries, which 3b allows and 3c does not.
+    let search = |challenge: &str, code| -> Json {
+        let options = "--swarm --seeds 6 --node-count 3 --rate 20 --time-limit 4 --json";
+        let command = format!("test {challenge} --bin maelstrom-broadcast {options}");
+        serde_json::from_str(&eddy(&place, &command, code)).unwrap()
+    };
+    let survived = search("3b", 0);
+    assert_eq!(survived["runs"], 6);
+    assert_eq!(survived["strategies"][0]["faults"][0], "delay");
+    assert_eq!(survived["strategies"][1]["preempted"], 2);
+    assert_eq!(search("3c", 1)["failure"]["anomalies"][0], "lost");
+}
+
+#[test]
+fn program_that_serves_no_request_does_not_survive() {
+    if !can_simulate() {
+        return;
+    }
+    let command = "test 5a --bin maelstrom-kafka --swarm --seeds 2 --rate 20";
+    assert!(eddy(&workplace(), command, 1).contains("NOT SOLVED"));
+}
+
+#[test]
+fn options_that_cannot_be_honored_are_refused() {
+    let place = workplace();
+    for (options, expected) in [
+        ("3c --swarm --test-count 2", "--seeds sets the number"),
+        ("3c --swarm --nemesis-interval 2", "each seed chooses"),
+        ("3c --swarm --bench eddy", "runs in real time"),
+        ("3c --swarm --nemesis storm", "there are partition"),
+        ("all --swarm", "names several challenges"),
+        ("-w echo --nemesis adversary --concurrency 2", "1n"),
+        (
+            "-w echo --nemesis adversary --nemesis-interval 2",
+            "no effect on the adversary",
+        ),
+    ] {
+        let error = eddy(&place, &format!("test {options} --bin maelstrom-echo"), 254);
+        assert!(error.contains(expected), "{options}: {error}");
+    }
+}
