@@ -4,9 +4,10 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Instant;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result};
 
 use crate::figures::{Table, Target};
+use crate::run;
 
 const NODE: &str = "cargo build --release -p broadcast";
 const FIRST_RUN: &str = "make test-broadcast";
@@ -58,17 +59,4 @@ fn seconds_on_fresh_clone(command: &str) -> Result<f64> {
     let start = Instant::now();
     run(&mut shell)?;
     Ok(start.elapsed().as_secs_f64())
-}
-
-fn run(command: &mut Command) -> Result<()> {
-    let output = command
-        .output()
-        .with_context(|| format!("starting {command:?}"))?;
-    ensure!(
-        output.status.success(),
-        "{command:?} failed:\n{}{}",
-        String::from_utf8_lossy(&output.stdout),
-        String::from_utf8_lossy(&output.stderr)
-    );
-    Ok(())
 }

@@ -17,10 +17,12 @@ mod figures;
 mod first_run;
 mod histories;
 mod memory;
+mod nodes;
 mod processes;
 mod saturate;
 mod simulate;
 mod simulated;
+mod swarm;
 
 use std::path::PathBuf;
 use std::process::{Command, ExitCode};
@@ -33,7 +35,7 @@ use figures::Table;
 #[derive(Parser)]
 #[command(about = "Measures the runtime and the workbench")]
 struct Options {
-    /// What to measure [default: all but analyze, check, saturate, simulate and first-run, which take minutes]
+    /// What to measure [default: all but analyze, check, saturate, simulate, swarm and first-run, which take minutes]
     #[arg(value_enum)]
     parts: Vec<Part>,
 
@@ -61,9 +63,13 @@ struct Options {
     #[arg(long, value_name = "N,…", value_delimiter = ',', default_values_t = [1, 10, 100, 1_000])]
     clients: Vec<usize>,
 
-    /// Programs that saturate measures, lin-kv or kafka [default: both]
+    /// Programs to measure: lin-kv or kafka in saturate, and flaws or solutions in swarm [default: all]
     #[arg(long, value_name = "NAME,…", value_delimiter = ',')]
     programs: Vec<String>,
+
+    /// Seeds in which swarm looks for false alarms of each correct program
+    #[arg(long, value_name = "N", default_value_t = 1_000, value_parser = clap::value_parser!(u64).range(1..))]
+    seeds: u64,
 
     /// Judges one history in this process
     #[arg(long, hide = true)]
@@ -95,6 +101,8 @@ enum Part {
     Saturate,
     /// eddy test --simulate on Go and Python nodes, beside real time
     Simulate,
+    /// eddy test --swarm on flawed and correct programs
+    Swarm,
     /// make test-broadcast on a fresh clone, beside building only the node
     FirstRun,
 }
@@ -105,7 +113,12 @@ impl Part {
         match parts.is_empty() {
             true => !matches!(
                 self,
-                Part::Analyze | Part::Check | Part::Saturate | Part::Simulate | Part::FirstRun
+                Part::Analyze
+                    | Part::Check
+                    | Part::Saturate
+                    | Part::Simulate
+                    | Part::Swarm
+                    | Part::FirstRun
             ),
             false => parts.contains(&self),
         }
@@ -145,6 +158,7 @@ fn measure(options: &Options) -> Result<bool> {
             Part::Processes => processes::measure(&mut table, options.rounds)?,
             Part::Simulated => simulated::measure(&mut table, options.rounds)?,
             Part::Simulate => simulate::measure(&mut table, options.rounds)?,
+            Part::Swarm => swarm::measure(&mut table, &options.programs, options.seeds)?,
             Part::FirstRun => first_run::measure(&mut table, options.rounds)?,
             Part::Memory => memory::measure(&mut table, options.messages)?,
             Part::Check => check::measure(options.rounds)?,
@@ -161,15 +175,34 @@ fn measure(options: &Options) -> Result<bool> {
 
 /// Returns the path of a program that `make bench` built; `place` is relative to the build directory.
 fn program(place: &str) -> Result<PathBuf> {
-    let this = std::env::current_exe().context("finding this program")?;
-    let release = this.parent().context("a program is in a directory")?;
-    let program = release.join(place);
+    let program = build_directory()?.join(place);
     ensure!(
         program.exists(),
         "{} is missing: run `make bench`",
         program.display()
     );
     Ok(program)
+}
+
+/// Returns the directory of this program, such as `target/release`.
+fn build_directory() -> Result<PathBuf> {
+    let this = std::env::current_exe().context("finding this program")?;
+    let directory = this.parent().context("a program is in a directory")?;
+    Ok(directory.to_owned())
+}
+
+/// Runs a command that must succeed, and returns its standard output.
+fn run(command: &mut Command) -> Result<Vec<u8>> {
+    let output = command
+        .output()
+        .with_context(|| format!("starting {command:?}"))?;
+    ensure!(
+        output.status.success(),
+        "{command:?} failed:\n{}{}",
+        String::from_utf8_lossy(&output.stdout),
+        String::from_utf8_lossy(&output.stderr)
+    );
+    Ok(output.stdout)
 }
 
 /// Returns a command that runs this program again.

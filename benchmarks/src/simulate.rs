@@ -1,6 +1,6 @@
 //! `eddy test --simulate` on Go and Python nodes, beside the same tests in real time.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
@@ -9,7 +9,7 @@ use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 
 use crate::figures::{Table, Target, median};
-use crate::program;
+use crate::{nodes, program};
 
 /// The options of the Gossip Glomers challenges.
 const CHALLENGE_3C: &str =
@@ -44,11 +44,9 @@ struct Run {
 ///
 /// Go, Python or a built program is missing, or a run is not valid.
 pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
-    let sources = Path::new(env!("CARGO_MANIFEST_DIR")).join("nodes");
-    let build = tempfile::tempdir().context("a temporary directory")?;
-    let go = build_go(&sources.join("broadcast.go"), build.path())?;
-    let python = find_python()?;
-    let script = sources.join("broadcast.py");
+    let go = nodes::build_go("broadcast.go")?;
+    let python = nodes::find_python()?;
+    let script = nodes::source("broadcast.py");
     let go_3c = Test {
         node: &go,
         options: CHALLENGE_3C,
@@ -65,7 +63,7 @@ pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
         ..go_3c
     };
 
-    let raft_script = sources.join("raft.py");
+    let raft_script = nodes::source("raft.py");
     let python_raft = Test {
         node: &python,
         options: RAFT,
@@ -98,32 +96,6 @@ pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
         );
     }
     Ok(())
-}
-
-fn build_go(source: &Path, directory: &Path) -> Result<PathBuf> {
-    let node = directory.join("broadcast");
-    let status = Command::new("go")
-        .args(["build", "-o"])
-        .args([&node, source])
-        .status()
-        .context("starting go, which the benchmark `simulate` needs")?;
-    ensure!(status.success(), "go build ended with {status}");
-    Ok(node)
-}
-
-/// Returns the interpreter itself. The `python3` on the `PATH` may be a wrapper script that takes longer to start than
-/// the test takes to simulate.
-fn find_python() -> Result<PathBuf> {
-    let output = Command::new("python3")
-        .args(["-c", "import sys; print(sys.executable, end='')"])
-        .output()
-        .context("starting python3, which the benchmark `simulate` needs")?;
-    ensure!(
-        output.status.success(),
-        "python3 ended with {}",
-        output.status
-    );
-    Ok(String::from_utf8(output.stdout)?.into())
 }
 
 /// Adds the speed-up over real time. Returns the real-time run and a simulated one.

@@ -1,0 +1,62 @@
+//! The node programs that `make bench` does not build beforehand: those in `nodes/`, and solutions of earlier commits.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use anyhow::{Context, Result};
+
+use crate::{build_directory, run};
+
+/// Returns the path of a file in `nodes/`.
+pub fn source(file: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR"))
+        .join("nodes")
+        .join(file)
+}
+
+/// Builds a Go file in `nodes/`, and returns the path of the program.
+pub fn build_go(file: &str) -> Result<PathBuf> {
+    let node = build_directory()?.join("go").join(file).with_extension("");
+    run(Command::new("go")
+        .args(["build", "-o"])
+        .args([&node, &source(file)]))
+    .context("this benchmark needs Go")?;
+    Ok(node)
+}
+
+/// Returns the interpreter itself. The `python3` on the `PATH` may be a wrapper script that takes longer to start than
+/// the test takes to simulate.
+pub fn find_python() -> Result<PathBuf> {
+    let path =
+        run(Command::new("python3").args(["-c", "import sys; print(sys.executable, end='')"]))
+            .context("this benchmark needs Python")?;
+    Ok(String::from_utf8(path)?.into())
+}
+
+/// Builds a solution as it was at a commit, and returns the path of the program. Returns `None` if Git or that commit is
+/// missing, as in a source archive or a shallow clone.
+pub fn build_at_commit(solution: &str, commit: &str) -> Result<Option<PathBuf>> {
+    let git = || {
+        let mut git = Command::new("git");
+        git.current_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join(".."));
+        git
+    };
+    if run(git().args(["cat-file", "-e", &format!("{commit}^{{commit}}")])).is_err() {
+        return Ok(None);
+    }
+    let directory = build_directory()?.with_file_name(commit);
+    fs::create_dir_all(&directory).with_context(|| format!("creating {}", directory.display()))?;
+    // The files get the time of the commit, so Cargo builds them only once.
+    let archive = directory.join("sources.tar");
+    run(git().args(["archive", commit, "--output"]).arg(&archive))?;
+    run(Command::new("tar")
+        .arg("-xf")
+        .arg(&archive)
+        .current_dir(&directory))?;
+    run(Command::new("cargo")
+        .args(["build", "--release", "--locked", "--target-dir", "target"])
+        .args(["-p", solution])
+        .current_dir(&directory))?;
+    Ok(Some(directory.join("target/release").join(solution)))
+}
