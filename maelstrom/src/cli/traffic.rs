@@ -4,13 +4,13 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Result, bail};
 use clap::Args;
-use eddy_bench::traffic::{NET_JOURNAL, Traffic, advise, read_net_journal};
+use eddy_bench::traffic::{NET_JOURNAL, Traffic, read_net_journal};
 
 use super::console::print;
 use super::usage;
 use crate::check::Verdict;
 use crate::report::{MESSAGES_FILE, MessageTable, RunDirectory, RunRecord, RunState, read_table};
-use crate::results::{Metric, StoredRun};
+use crate::results::StoredRun;
 use crate::spec::challenges_of;
 use crate::views::traffic::Report;
 
@@ -42,15 +42,12 @@ pub(super) fn run(options: &TrafficOptions) -> Result<u8> {
     let table = messages(&options.run, &record).map_err(usage)?;
     let operations = directory.history()?.pairs().count();
     let traffic = Traffic::of(&table, &record.workload, operations);
-    let problem = problem(&directory);
-    let advice =
-        advise(&traffic, &record.workload, latency_limit_ms(&record)).filter(|_| problem.is_none());
     let result = StoredRun::read(&directory).result;
     let report = Report {
         record: &record,
         traffic: &traffic,
-        advice,
-        problem,
+        challenges: challenges_of(&record),
+        problem: problem(&directory),
         is_invalid: result.and_then(|result| result.verdict()) == Some(Verdict::Invalid),
     };
     print(&if options.json {
@@ -91,12 +88,4 @@ fn messages(run: &Path, record: &RunRecord) -> Result<MessageTable> {
             run.display()
         )
     }
-}
-
-/// Returns the strictest limit for the maximum latency among the challenges whose test a run is.
-fn latency_limit_ms(record: &RunRecord) -> Option<f64> {
-    challenges_of(record)
-        .iter()
-        .filter_map(|suite| suite.limits.get(&Metric::Max).copied())
-        .reduce(f64::min)
 }

@@ -1,10 +1,12 @@
 //! The output of `eddy traffic`.
 
 use eddy_bench::text::{counted, shortened};
-use eddy_bench::traffic::{Advice, Path as ValuePath, Traffic, Untraceable, ValueStats};
+use eddy_bench::traffic::{Advice, Path as ValuePath, Traffic, Untraceable, ValueStats, advise};
 use serde_json::{Value as Json, json};
 
 use crate::report::RunRecord;
+use crate::results::Metric;
+use crate::suite::Suite;
 use crate::table::{Table, aligned, wrapped};
 
 /// The most types that get a line of their own.
@@ -20,7 +22,8 @@ const INVALID: &str = "This run is invalid, so its traffic may differ from that 
 pub struct Report<'a> {
     pub record: &'a RunRecord,
     pub traffic: &'a Traffic,
-    pub advice: Option<Advice>,
+    /// The challenges whose test the run is.
+    pub challenges: Vec<Suite>,
     /// What kept the nodes from running to the end of the test. It takes the place of advice.
     pub problem: Option<String>,
     pub is_invalid: bool,
@@ -28,7 +31,7 @@ pub struct Report<'a> {
 
 impl Report<'_> {
     pub fn to_json(&self) -> Json {
-        json!({ "traffic": self.traffic, "advice": self.advice, "problem": self.problem })
+        json!({ "traffic": self.traffic, "advice": self.advice(), "problem": self.problem })
     }
 
     pub fn to_text(&self) -> String {
@@ -39,12 +42,42 @@ impl Report<'_> {
         } else {
             parts.extend([types(traffic).to_text(), aligned(&facts(traffic))]);
         }
-        let slowest = traffic.values.as_ref().and_then(|it| it.slowest.as_ref());
-        parts.extend(slowest.map(path));
+        parts.extend(self.slowest().map(path));
         parts.extend(caveats(traffic).iter().map(|caveat| wrapped(caveat, "")));
         parts.push(self.conclusion());
         let parts: Vec<&str> = parts.iter().map(|part| part.trim_end()).collect();
         parts.join("\n\n")
+    }
+
+    fn slowest(&self) -> Option<&ValuePath> {
+        self.traffic.values.as_ref()?.slowest.as_ref()
+    }
+
+    /// Returns the challenges whose latency limit the slowest value misses although its path is short.
+    fn missed_by_waiting(&self) -> Vec<&str> {
+        let is_missed = |suite: &&Suite| {
+            self.slowest()
+                .is_some_and(|path| waits_too_long(path, suite))
+        };
+        self.challenges
+            .iter()
+            .filter(is_missed)
+            .map(Suite::short_name)
+            .collect()
+    }
+
+    fn advice(&self) -> Option<Advice> {
+        // The steps of the lesson save messages or hops, which does not help a node that only waits too long.
+        let missed = self.missed_by_waiting().len();
+        if self.problem.is_some() || (missed > 0 && missed == self.challenges.len()) {
+            return None;
+        }
+        let strictest_limit = self
+            .challenges
+            .iter()
+            .filter_map(latency_limit_ms)
+            .reduce(f64::min);
+        advise(self.traffic, &self.record.workload, strictest_limit)
     }
 
     fn conclusion(&self) -> String {
@@ -52,7 +85,12 @@ impl Report<'_> {
             return wrapped(problem, "");
         }
         let invalid = self.is_invalid.then(|| wrapped(INVALID, ""));
-        let advice = self.advice.as_ref().map(|advice| {
+        let missed = self.missed_by_waiting();
+        let waiting = (!missed.is_empty()).then(|| {
+            let names = missed.join(" and ");
+            format!("To meet the latency limit of {names}, send batches more often.")
+        });
+        let advice = self.advice().map(|advice| {
             format!(
                 "{}\nNext step: \"{}\" in challenges/{}/README.md",
                 wrapped(&format!("{} {}", advice.finding, advice.remedy), ""),
@@ -60,7 +98,7 @@ impl Report<'_> {
                 self.record.workload
             )
         });
-        let parts: Vec<String> = invalid.into_iter().chain(advice).collect();
+        let parts: Vec<String> = [invalid, waiting, advice].into_iter().flatten().collect();
         if !parts.is_empty() {
             parts.join("\n\n")
         } else if self.traffic.dropped > 0 {
@@ -70,6 +108,18 @@ impl Report<'_> {
             "Eddy has no advice for this run: no avoidable cost stands out.".to_owned()
         }
     }
+}
+
+fn latency_limit_ms(suite: &Suite) -> Option<f64> {
+    suite.limits.get(&Metric::Max).copied()
+}
+
+/// Returns whether a path of one or two hops would meet a suite's latency limit, if the value did not wait at nodes.
+fn waits_too_long(path: &ValuePath, suite: &Suite) -> bool {
+    let network_ms = path.network_ms();
+    path.hops.len() <= 2
+        && latency_limit_ms(suite)
+            .is_some_and(|limit| network_ms < limit && limit < network_ms + path.waiting_ms())
 }
 
 fn percent(part: usize, whole: usize) -> String {
@@ -197,4 +247,35 @@ fn caveats(traffic: &Traffic) -> Vec<String> {
         format!("Values were not followed, because {reason}.")
     });
     truncated.into_iter().chain(untraceable).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use eddy_bench::traffic::Hop;
+
+    use super::*;
+
+    #[test]
+    fn short_path_waits_too_long_only_for_the_limits_that_it_misses() {
+        for (hops, waiting_ms, expected) in [
+            (1, 300.0, [false, false]),
+            (1, 800.0, [true, false]),
+            (2, 1200.0, [true, true]),
+            (3, 1200.0, [false, false]),
+        ] {
+            let hop = |_| Hop {
+                from: "n0".to_owned(),
+                to: "n1".to_owned(),
+                waiting_ms,
+                network_ms: 100.0,
+            };
+            let path = ValuePath {
+                value: 0,
+                hops: (0..hops).map(hop).collect(),
+            };
+            let found =
+                ["3d", "3e"].map(|name| waits_too_long(&path, &Suite::named(name).unwrap()[0]));
+            assert_eq!(found, expected, "{hops} hops, {waiting_ms} ms");
+        }
+    }
 }
