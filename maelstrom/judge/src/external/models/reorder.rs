@@ -15,6 +15,7 @@ use super::object::Sequential;
 use super::objects::Objects;
 use super::operations::{Attempt, shortened};
 use crate::check::Verdict;
+use crate::sort::Sort;
 
 /// The work after which a search gives up, in elements of states that it has copied. That takes a few seconds, and
 /// a few hundred megabytes.
@@ -72,7 +73,7 @@ pub(super) fn judge<M: Sequential>(model: &M, objects: &Objects<'_>, order: Orde
     if order == Order::Any || objects.len() == 1 {
         return undecided.unwrap_or_default();
     }
-    steps.sort_by_key(|step| step.attempt.invoked);
+    steps.order_by_key(|step| step.attempt.invoked);
     left = budget;
     Search::new(model, &steps, order).run(objects, &mut left)
 }
@@ -139,6 +140,9 @@ impl<'a, M: Sequential> Search<'a, M> {
                 latest.insert(session, step);
             }
         }
+        // `BTreeMap::from` would compile a sort for each model.
+        let mut numbers = BTreeMap::new();
+        numbers.insert(model.initial(), 0);
         Search {
             model,
             steps,
@@ -150,7 +154,7 @@ impl<'a, M: Sequential> Search<'a, M> {
                 .count(),
             path: Vec::new(),
             states: vec![model.initial()],
-            numbers: BTreeMap::from([(model.initial(), 0)]),
+            numbers,
             current: BTreeMap::new(),
             fingerprint: 0,
             visited: HashSet::default(),

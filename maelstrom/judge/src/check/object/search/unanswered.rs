@@ -23,10 +23,13 @@ impl<S: Clone + Ord> UnansweredPaths<S> {
     pub(super) fn from(at: &Situation<S>) -> UnansweredPaths<S> {
         let mut here = at.clone();
         here.steps.clear();
+        // `BTreeMap::from` would compile a sort for each model.
+        let mut known = BTreeMap::new();
+        known.insert(at.state.clone(), vec![at.used.clone()]);
         UnansweredPaths {
             length: 0,
             latest: vec![here],
-            known: BTreeMap::from([(at.state.clone(), vec![at.used.clone()])]),
+            known,
         }
     }
 }
