@@ -2,7 +2,7 @@
 //!
 //! The C library knows the time zone. A date-time crate would add a tenth of the node's compile time to the first run.
 
-use std::time::{Duration, SystemTime};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 const SECONDS_PER_DAY: i64 = 24 * 60 * 60;
 
@@ -22,8 +22,11 @@ pub struct LocalTime {
 
 impl LocalTime {
     /// Returns the current time.
+    #[expect(clippy::disallowed_methods, reason = "no simulation depends on it")]
     pub fn now() -> LocalTime {
-        let since_epoch = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
+        let since_epoch = SystemTime::now()
+            .duration_since(UNIX_EPOCH)
+            .unwrap_or_default();
         LocalTime::new(since_epoch, local_offset(since_epoch))
     }
 
