@@ -251,7 +251,7 @@ fn leader(state: &Json) -> Option<String> {
 
 /// What a student does: finds a vote, the moment at which an entry is safe, and the successor of a killed leader.
 #[test]
-fn simulated_raft_shows_votes_safe_entries_and_the_next_leader() {
+fn browser_shows_votes_committed_entries_and_the_next_leader_of_simulated_raft() {
     if challenge("glomers-book").is_none() {
         return;
     }
@@ -339,7 +339,7 @@ fn simulated_raft_shows_votes_safe_entries_and_the_next_leader() {
 }
 
 #[test]
-fn leader_that_is_killed_on_the_page_has_a_successor() {
+fn leader_that_is_killed_in_the_browser_has_a_successor() {
     let eddy = Eddy::new();
     let Some((cluster, mut page)) = played(&eddy, "leader-election", "--node-count 3 --rate 30")
     else {
@@ -366,7 +366,7 @@ fn leader_that_is_killed_on_the_page_has_a_successor() {
 }
 
 #[test]
-fn last_piece_is_sold_twice_across_a_partition_and_the_page_says_oversold() {
+fn last_piece_is_sold_twice_across_a_partition_and_the_browser_shows_oversold() {
     let eddy = Eddy::new();
     let options = "--node-count 4 --rate 0 -- --strategy bully";
     let Some((cluster, mut page)) = played(&eddy, "orders", options) else {

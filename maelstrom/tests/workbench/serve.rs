@@ -75,7 +75,7 @@ fn server_without_free_files_answers_again_as_soon_as_it_has_some() {
 }
 
 #[test]
-fn run_is_found_by_its_verdict_and_its_messages_are_listed() {
+fn browser_finds_a_run_by_its_verdict_and_lists_its_messages() {
     let Some(mut page) = Browser::open() else {
         return;
     };

@@ -22,9 +22,11 @@ def echo(body):
     if MODE == "storm":
         while True:
             sys.stdout.write("{}\n" * 10_000)
-    while MODE == "deaf":
-        send(me, {"type": "note", "text": "x" * 1_000_000})
-        time.sleep(0.001)
+    if MODE == "deaf":
+        note = json.dumps({"src": me, "dest": me, "body": {"type": "note", "text": "x" * 1_000_000}})
+        while True:
+            print(note, flush=True)
+            time.sleep(0.001)
     # A file outside the data directory makes each run differ from the one before.
     with open("runs", "a") as runs:
         runs.write("x" if body["msg_id"] == 1 else "")
