@@ -1,6 +1,7 @@
 //! Many seeds of one scenario.
 //!
 //! `EDDY_SEED=7319` replays one, `EDDY_SEEDS=1000` widens; the default is a small fixed range.
+//! `EDDY_SEEDS_PERCENT=33` runs a third of each scenario's default range.
 //! `EDDY_SHARD=3/16` performs the third of sixteen parts, and `EDDY_RESULTS=FILE` appends the outcome of
 //! each scenario as a line of JSON. Seeds run in parallel on all cores. A failure names its seed and the
 //! command that replays it.
@@ -47,7 +48,7 @@ pub fn for_seeds(count: u64, scenario: impl Fn(Seed) + Sync) -> Totals {
     let seeds = match number_from_env("EDDY_SEED") {
         Some(seed) => vec![seed],
         None => {
-            let count = number_from_env("EDDY_SEEDS").unwrap_or(count);
+            let count = number_from_env("EDDY_SEEDS").unwrap_or_else(|| scaled(count));
             Shard::from_env().seeds(&described.name, 0..count).collect()
         }
     };
@@ -70,6 +71,15 @@ pub fn for_seeds(count: u64, scenario: impl Fn(Seed) + Sync) -> Totals {
         resume_unwind(panic);
     }
     total
+}
+
+/// Returns the share of a default number of seeds that `EDDY_SEEDS_PERCENT` asks for, rounded up.
+fn scaled(count: u64) -> u64 {
+    match number_from_env("EDDY_SEEDS_PERCENT") {
+        None => count,
+        Some(0) => panic!("EDDY_SEEDS_PERCENT must be at least 1, not 0"),
+        Some(percent) => count.saturating_mul(percent).div_ceil(100),
+    }
 }
 
 /// Returns the reduction that `EDDY_SHRUNK` asks for.
