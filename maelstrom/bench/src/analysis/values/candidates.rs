@@ -2,32 +2,42 @@
 
 use serde_json::Value as Json;
 
-use super::encoding::{BETWEEN, text};
+use super::encoding::{BETWEEN, append_text, text};
 use super::{Facts, Field, ValueFields};
 
 /// The maximum length of an array that may be an entry of a store, such as `["w", 3, 7]`.
 const TUPLE_MAX: usize = 5;
 
+/// Receives the path of a field and a value in it. Messages hold millions of values, so both are only borrowed.
+type Found<'a> = &'a mut dyn FnMut(&str, &str);
+
 impl ValueFields<'_> {
-    /// Returns what a message's data holds that may be a value, with the fields.
-    pub(super) fn values(&self, row: usize) -> Vec<(Field, String)> {
-        let (message, mut found) = (&self.table.rows[row], Vec::new());
-        self.collect(&Json::Object(self.table.data(message)), "", &mut found);
-        let found = found.into_iter();
-        let found = found.map(|(path, text)| ((message.kind, path), text));
-        found.collect()
+    /// Returns what a message's data holds that may be a value and is wanted, with the fields.
+    pub(super) fn values(
+        &self,
+        row: usize,
+        is_wanted: impl Fn(&str) -> bool,
+    ) -> Vec<(Field, String)> {
+        let (message, mut values) = (&self.table.rows[row], Vec::new());
+        let data = Json::Object(self.table.data(message));
+        self.collect(&data, "", &mut |path, text| {
+            if is_wanted(text) {
+                values.push(((message.kind, path.to_owned()), text.to_owned()));
+            }
+        });
+        values
     }
 
-    fn collect(&self, value: &Json, path: &str, found: &mut Vec<(String, String)>) {
+    fn collect(&self, value: &Json, path: &str, found: Found<'_>) {
         let is_element = self.facts == Facts::Elements;
         if !is_element {
-            found.extend(entries_in(value, path));
+            collect_entries(value, path, found);
         }
         match value {
             Json::Object(entries) => {
                 for (name, value) in entries {
                     if is_element {
-                        found.push((format!("{path}{{}}"), name.clone()));
+                        found(&format!("{path}{{}}"), name);
                     }
                     // The entries of a map from values or nodes to something are one field.
                     let is_key =
@@ -49,26 +59,30 @@ impl ValueFields<'_> {
                 let items = items.iter();
                 items.for_each(|item| self.collect(item, &path, found));
             }
-            scalar if is_element => found.extend(text(scalar).map(|text| (path.to_owned(), text))),
+            scalar if is_element => {
+                if let Some(text) = text(scalar) {
+                    found(path, &text);
+                }
+            }
             _ => {}
         }
     }
 }
 
-/// Returns each two parts of a value that may be a key and its value, with their field.
-fn entries_in(value: &Json, path: &str) -> Vec<(String, String)> {
+/// Finds each two parts of a value that may be a key and its value, with their field.
+fn collect_entries(value: &Json, path: &str, found: Found<'_>) {
     let parts: Vec<(String, &Json)> = match value {
         Json::Object(entries) => entries.keys().cloned().zip(entries.values()).collect(),
         Json::Array(items) if items.len() <= TUPLE_MAX => {
             (0..).map(|at| at.to_string()).zip(items).collect()
         }
-        _ => return Vec::new(),
+        _ => return,
     };
-    let mut found = Vec::new();
     for (name, part) in &parts {
         let others = parts.iter().filter(|(other, _)| other != name);
-        let beside =
-            others.filter_map(|(other, key)| Some((format!("{path}.{other}.{name}"), text(key)?)));
+        let beside = others.filter_map(|(other, key)| {
+            text(key).map(|key| (format!("{path}.{other}.{name}"), key))
+        });
         let named = value
             .is_object()
             .then(|| (format!("{path}{{}}"), name.clone()));
@@ -76,10 +90,15 @@ fn entries_in(value: &Json, path: &str) -> Vec<(String, String)> {
         let values = part
             .as_array()
             .map_or(std::slice::from_ref(*part), Vec::as_slice);
-        for (field, key) in beside.chain(named) {
-            let values = values.iter().filter_map(text);
-            found.extend(values.map(|value| (field.clone(), format!("{key}{BETWEEN}{value}"))));
+        for (field, mut entry) in beside.chain(named) {
+            entry.push(BETWEEN);
+            let key_length = entry.len();
+            for value in values {
+                entry.truncate(key_length);
+                if append_text(value, &mut entry) {
+                    found(&field, &entry);
+                }
+            }
         }
     }
-    found
 }

@@ -20,10 +20,20 @@ pub fn element(value: &Value) -> Option<String> {
 
 /// Returns a number or a text as text: as the name of an entry both look the same.
 pub(super) fn text(value: &Json) -> Option<String> {
+    let mut text = String::new();
+    append_text(value, &mut text).then_some(text)
+}
+
+/// Appends the [`text`] of a value, and returns whether it has one.
+pub(super) fn append_text(value: &Json, out: &mut String) -> bool {
     match value {
-        // Some JSON libraries write 7 back as `7.0`.
-        Json::Number(number) => Some(number.to_string().trim_end_matches(".0").to_owned()),
-        Json::String(text) => Some(text.clone()),
-        _ => None,
+        Json::Number(number) => match number.as_u64() {
+            Some(integer) => out.push_str(itoa::Buffer::new().format(integer)),
+            // Some JSON libraries write 7 back as `7.0`.
+            None => out.push_str(number.to_string().trim_end_matches(".0")),
+        },
+        Json::String(text) => out.push_str(text),
+        _ => return false,
     }
+    true
 }

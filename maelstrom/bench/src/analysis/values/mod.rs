@@ -144,9 +144,9 @@ impl<'a> ValueFields<'a> {
 
     /// Returns the values that a message between servers carries.
     pub(super) fn carried_by(&self, row: usize) -> impl Iterator<Item = String> {
-        self.values(row)
+        self.values(row, |text| self.given.contains_key(text))
             .into_iter()
-            .filter(|(field, text)| self.trusted.contains(field) && self.given.contains_key(text))
+            .filter(|(field, _)| self.trusted.contains(field))
             .map(|(_, text)| text)
     }
 
@@ -183,13 +183,13 @@ impl<'a> ValueFields<'a> {
 
     /// Returns the messages and fields in which texts occur, for each text.
     fn occurring(&self, traffic: &[usize], texts: &BTreeSet<String>) -> Occurrences {
+        let wanted: foldhash::HashSet<&str> = texts.iter().map(String::as_str).collect();
         let mut found = Occurrences::new();
         for &row in traffic {
             let body = self.table.body(&self.table.rows[row]);
             let may_hold = |text: &String| text.split(BETWEEN).all(|part| body.contains(part));
             if texts.iter().any(may_hold) {
-                let values = self.values(row).into_iter();
-                for (field, text) in values.filter(|(_, text)| texts.contains(text)) {
+                for (field, text) in self.values(row, |text| wanted.contains(text)) {
                     found.entry(text).or_default().push((row, field));
                 }
             }
@@ -212,7 +212,7 @@ impl<'a> ValueFields<'a> {
             let of_kind: Vec<usize> = of_kind.collect();
             let step = of_kind.len().div_ceil(SAMPLED_MESSAGES).max(1);
             let values = of_kind.iter().step_by(step);
-            let values = values.flat_map(|&row| self.values(row));
+            let values = values.flat_map(|&row| self.values(row, |_| true));
             for (field, text) in values.filter(|(field, _)| fields.contains(field)) {
                 if !self.given.contains_key(&text) {
                     refuted.insert(field);
