@@ -31,11 +31,13 @@ const { NodeError } = (() => {
     constructor(code, text) {
       super(text);
       this.code = code;
+      /** Whether an earlier attempt of `retry` may have taken effect, whatever the code says. */
+      this.followsUnknownOutcome = false;
     }
 
     /** Whether the request certainly had no effect. After a timeout (0) or a crash (13) it may have had one. */
     get isDefinite() {
-      return [1, 10, 11, 12, 14, 20, 21, 22, 30].includes(this.code);
+      return !this.followsUnknownOutcome && [1, 10, 11, 12, 14, 20, 21, 22, 30].includes(this.code);
     }
   }
 
@@ -103,11 +105,17 @@ const { NodeError } = (() => {
 
     /** Repeats an attempt until it succeeds or fails for good. It may take effect more than once. */
     async retry(attempt) {
+      let mayHaveTakenEffect = false;
       for (let pause = 50; ; pause = Math.min(2 * pause, 1000)) {
         try {
           return await attempt();
         } catch (error) {
-          if (!(error instanceof NodeError) || (error.isDefinite && error.code !== 11)) throw error;
+          if (!(error instanceof NodeError)) throw error;
+          if (error.isDefinite && error.code !== 11) {
+            error.followsUnknownOutcome = mayHaveTakenEffect;
+            throw error;
+          }
+          mayHaveTakenEffect ||= !error.isDefinite;
         }
         await this.sleep(pause * (1 - Math.random() / 2));
       }
@@ -202,7 +210,8 @@ const { NodeError } = (() => {
       checkBody(reply, 'reply');
     } catch (error) {
       if (!(error instanceof NodeError)) console.error(`${JSON.stringify(request)} from ${src}:`, error);
-      reply = { type: 'error', code: error?.code ?? 13, text: error?.message ?? `${error}` };
+      const code = error?.followsUnknownOutcome ? 13 : (error?.code ?? 13);
+      reply = { type: 'error', code, text: error?.message ?? `${error}` };
     }
     if (id !== undefined) write(src, { ...reply, in_reply_to: id });
   }
