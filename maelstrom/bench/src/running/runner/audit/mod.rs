@@ -176,9 +176,10 @@ impl Audit {
         history: &History,
         settings: &Settings,
     ) -> Vec<Finding> {
+        let faults = fault_intervals(history);
         self.consensus
             .findings(&settings.nodes)
-            .chain(self.offsets.findings(&settings.nodes))
+            .chain(self.offsets.findings(&settings.nodes, &faults))
             .chain(reads::findings(workload, history, settings))
             .collect()
     }

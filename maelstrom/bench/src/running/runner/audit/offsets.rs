@@ -8,6 +8,7 @@ use serde::Deserialize;
 
 use super::{Finding, WarningKind, seconds};
 use crate::net::Body;
+use crate::trace::FaultInterval;
 use crate::workload::Settings;
 
 /// In a cluster, a node may acknowledge a commit and then hand it to the key's owner. It gets this long, plus two round
@@ -178,8 +179,19 @@ impl Offsets {
         }
     }
 
-    pub fn findings(&self, nodes: &[String]) -> impl Iterator<Item = Finding> {
-        self.regressions.iter().map(|(&node, (count, regression))| {
+    /// Returns a finding for each node whose first regression no fault can explain. During a fault, a node of a cluster
+    /// may ask a replica or a deposed leader that lacks the commit. That only makes consumers read messages again.
+    pub fn findings(
+        &self,
+        nodes: &[String],
+        faults: &[FaultInterval],
+    ) -> impl Iterator<Item = Finding> {
+        let is_excused = move |Regression { commit, at, .. }: &Regression| {
+            let is_disturbed = |fault: &FaultInterval| fault.is_between(commit.requested, *at);
+            nodes.len() > 1 && faults.iter().any(is_disturbed)
+        };
+        let regressions = self.regressions.iter();
+        regressions.filter(move |(_, (_, first))| !is_excused(first)).map(|(&node, (count, regression))| {
             let Regression { key, commit, listed, at } = regression;
             let listed = listed.map_or("no offset".to_owned(), |offset| format!("offset {offset}"));
             Finding {

@@ -100,6 +100,10 @@ fn sliding_window_without_before_is_not_a_changed_entry() {
 }
 
 fn listed_after(commits: &[i64], listed: &str) -> Vec<String> {
+    texts(commit_and_list(commits, listed).violations("kafka", &History::default(), &settings(1)))
+}
+
+fn commit_and_list(commits: &[i64], listed: &str) -> Audit {
     let mut audit = Audit::new(&settings(1));
     let mut call = |id: u64, request: String, reply: String| {
         let (client, node) = (9, 0);
@@ -124,7 +128,23 @@ fn listed_after(commits: &[i64], listed: &str) -> Vec<String> {
         r#""type":"list_committed_offsets","keys":["k"]"#.to_owned(),
         reply,
     );
-    texts(audit.violations("kafka", &History::default(), &settings(1)))
+    audit
+}
+
+#[test]
+fn fault_excuses_a_stale_committed_offset_only_in_a_cluster() {
+    let partition = history("nemesis info start-partition :one\n0 invoke poll nil");
+    let partition = History::new(partition.iter().cloned().map(|mut entry| {
+        entry.time += secs(2);
+        entry
+    }));
+    let audit = commit_and_list(&[3], "{}");
+    let count = |history, nodes| audit.violations("kafka", history, &settings(nodes)).len();
+    let calm = History::default();
+    assert_eq!(
+        [count(&calm, 2), count(&partition, 1), count(&partition, 2)],
+        [1, 1, 0]
+    );
 }
 
 #[test]
