@@ -10,6 +10,7 @@ use eddy_bench::nemesis::Faults;
 use eddy_bench::net::Latency;
 use eddy_bench::recording::Recording;
 use eddy_bench::simulation::{Load, Run, Simulation, ms, secs};
+use eddy_bench::steering::Steering;
 use eddy_bench::trace::MessageTable;
 use glomers::Context;
 use serde::Serialize;
@@ -90,12 +91,11 @@ pub fn answer(question: &Question) -> Result<Answer, String> {
     if question.own {
         return Err("only a conversation can run nodes of one's own".to_owned());
     }
-    answer_on(question, Network::Independent)
+    answer_complete(question.complete(Network::Independent)?)
 }
 
-/// Answers a question about a run on this network.
-pub(crate) fn answer_on(question: &Question, network: Network) -> Result<Answer, String> {
-    let complete = question.complete(network)?;
+/// Answers a question of which nothing is open.
+pub(crate) fn answer_complete(complete: Complete) -> Result<Answer, String> {
     let run = perform(&complete)?;
     Ok(Answer::of(&run, complete))
 }
@@ -132,8 +132,11 @@ impl Answer {
 /// Performs the run of a question.
 pub(crate) fn perform(question: &Complete) -> Result<Run, String> {
     let make = question.step.nodes();
-    let (simulation, load) = prepare(question);
-    let simulation = simulation.nodes(question.setting.nodes, move |cx: &Context| make(cx));
+    let (simulation, mut load) = prepare(question);
+    let mut simulation = simulation.nodes(question.setting.nodes, move |cx: &Context| make(cx));
+    if let Some(reduction) = &question.shrunk {
+        simulation.reduce(reduction.clone(), &mut load);
+    }
     validate(&simulation, &load)?;
     Ok(simulation.run_once(load))
 }
@@ -151,11 +154,15 @@ pub(crate) fn prepare(question: &Complete) -> (Simulation, Load) {
     if let Some(availability) = question.availability {
         load = load.availability(availability);
     }
-    let simulation = Simulation::new(question.seed)
+    let mut simulation = Simulation::new(question.seed)
         .latency(Latency::constant(ms(setting.latency_ms)))
-        .commands(question.commands.clone())
         .record_all_messages()
         .watch_states();
+    // An adversary that is the only source of requests numbers its keys and values from 0, so they fit into pictures.
+    let commands = &question.commands;
+    if setting.rate > 0.0 || !commands.is_empty() || commands.controls_messages() {
+        simulation = simulation.commands(commands.clone());
+    }
     let known = Faults::default();
     let faults = question.faults.iter().map(|name| known.find(name));
     let faults = faults.filter_map(|fault| Some(fault.ok()?.schedule(FAULT_INTERVAL)));

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use eddy_bench::check::Availability;
 use eddy_bench::nemesis::Faults;
+use eddy_bench::simulation::Reduction;
 use eddy_bench::steering::Schedule;
 use serde::{Deserialize, Serialize};
 
@@ -40,7 +41,7 @@ pub struct Question {
     /// The number of nodes.
     #[serde(default)]
     pub nodes: Option<usize>,
-    /// Operations per second, over all clients.
+    /// Operations per second, over all clients. With 0, only the commands and the adversary send requests.
     #[serde(default)]
     pub rate: Option<f64>,
     /// The time that a message between two nodes takes, in milliseconds.
@@ -86,6 +87,19 @@ pub(crate) struct Complete {
     /// The workload's options that differ from their defaults.
     pub options: Vec<(String, String)>,
     pub brief: bool,
+    /// The part of the run that is kept, if it was shrunk.
+    pub shrunk: Option<Reduction>,
+}
+
+impl Complete {
+    /// Keeps the part of the run that a token of the shrinker names, if there is one.
+    pub fn shrunk_to(self, token: Option<&str>) -> Result<Complete, String> {
+        let shrunk = token.map(str::parse).transpose();
+        Ok(Complete {
+            shrunk: shrunk.map_err(|problem| format!("shrunk: {problem}"))?,
+            ..self
+        })
+    }
 }
 
 impl Question {
@@ -103,7 +117,10 @@ impl Question {
         let usual = step.setting;
         let setting = Setting {
             nodes: within("nodes", self.nodes, usual.nodes, 1..=MAX_NODES)?,
-            rate: within("rate", self.rate, usual.rate, 0.01..=MAX_RATE)?,
+            rate: match self.rate {
+                Some(0.0) => 0.0,
+                rate => within("a rate other than 0", rate, usual.rate, 0.01..=MAX_RATE)?,
+            },
             latency_ms: within(
                 "latency_ms",
                 self.latency_ms,
@@ -133,6 +150,7 @@ impl Question {
             availability: availability.map_err(|problem| format!("availability: {problem}"))?,
             options: self.options_of(&challenge)?,
             brief: self.brief,
+            shrunk: None,
             challenge,
             step,
         })

@@ -2,11 +2,14 @@
 //!
 //! `make pictures` brings them up to date, and `make pictures LESSON=broadcast` those of one lesson.
 
+use std::collections::BTreeMap;
 use std::fs::{self, read_to_string};
 use std::path::{Path, PathBuf};
 
+use book::Conversation;
 use book::pictures::{Lesson, list_runs, replay};
 use expect_test::expect_file;
+use serde_json::{Value as Json, json};
 
 fn challenges() -> Vec<PathBuf> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../challenges");
@@ -155,4 +158,54 @@ fn replay_prints_responses_metrics_and_the_verdict() {
     assert!(fixed.contains("Verdict: valid"), "{fixed}");
     let unknown = replay(&folder, "paxos", None).unwrap_err();
     assert!(unknown.contains("it has copies, "), "{unknown}");
+}
+
+/// Returns the lin-kv lesson's run with the adversary, as `lesson.toml` has it.
+fn figure_8() -> toml::Table {
+    let script = include_str!("../../challenges/lin-kv/lesson.toml");
+    let script: toml::Table = script.parse().unwrap();
+    let mut runs = script["run"].as_array().unwrap().iter();
+    let run = runs.find(|run| run.get("overwrite").is_some()).unwrap();
+    run.as_table().unwrap().clone()
+}
+
+#[test]
+fn page_replays_the_shrunk_attack_against_any_step() {
+    let run = figure_8();
+    let ask = |step: &str, shrunk: &str| -> Json {
+        let request = json!({
+            "challenge": "lin-kv", "step": step, "network": "maelstrom", "commands": "",
+            "nodes": run["nodes"], "rate": run["rate"], "latency_ms": run["latency-ms"], "seconds": run["seconds"],
+            "faults": run["faults"], "seed": run["seed"], "shrunk": shrunk,
+        });
+        serde_json::from_str(&Conversation::default().turn(&request.to_string())).unwrap()
+    };
+    let token = run["shrunk"].as_str().unwrap();
+    let flawed = ask("no-term-check", token);
+    assert_eq!(flawed["verdict"], "invalid");
+    assert_eq!(flawed["figures"][0]["name"], "operations");
+    assert!(flawed["figures"][0]["value"].as_f64().unwrap() <= 12.0);
+    for step in ["small-raft", "raft"] {
+        assert_eq!(ask(step, token)["verdict"], "valid", "{step}");
+    }
+    let error = ask("raft", "0,x")["error"].to_string();
+    assert!(error.contains("shrunk: expected a token"), "{error}");
+}
+
+#[test]
+#[ignore = "shrinks five attacks, which takes half a minute"]
+fn spoiled_attack_fails_with_a_replacement_that_works() {
+    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("lessons/attack/lin-kv");
+    fs::create_dir_all(&folder).unwrap();
+    fs::write(folder.join("README.md"), "").unwrap();
+    let generate = |attack: &str| {
+        let mut run = figure_8();
+        run.extend(attack.parse::<toml::Table>().unwrap());
+        let script = toml::to_string(&BTreeMap::from([("run", [run])])).unwrap();
+        fs::write(folder.join("lesson.toml"), script).unwrap();
+        Lesson::of(&folder).map(|lesson| lesson.unwrap().pictures.len())
+    };
+    let problem = generate("shrunk = '0,a0'").unwrap_err();
+    let (_, replacement) = problem.split_once("`make pictures`:").expect(&problem);
+    assert_eq!(generate(replacement), Ok(1));
 }

@@ -19,7 +19,7 @@ import { by } from '../../../maelstrom/src/report/assets/cluster/dom.js';
  * A question; see `question.rs`.
  * @typedef {Partial<Setting> & { challenge: string, step?: string, seed?: number, commands?: string, faults?: string[],
  *   concurrency?: number, availability?: string, options?: Record<string, string>, own?: boolean, brief?: boolean,
- *   network?: 'maelstrom' | 'independent' }} Question
+ *   network?: 'maelstrom' | 'independent', shrunk?: string }} Question
  */
 
 /** @typedef {{ kind: string, text: string, disproves_solution: boolean }} Warning */

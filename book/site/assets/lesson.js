@@ -215,7 +215,8 @@ export class Lesson {
     const summary = steps.find((step) => step.name === answer.step)?.summary ?? '';
     const scenario = this.run ? `Scenario “${this.run}”${this.isEdited ? ', edited' : ''}: ` : '';
     // A scenario that lists its requests has a negligible rate of random ones.
-    const load = rate < 0.1 ? 'scripted requests' : `${rate} ops/s`;
+    const requests = this.scenario?.request.faults?.includes('adversary') ? 'the adversary' : 'scripted requests';
+    const load = rate < 0.1 ? requests : `${rate} ops/s`;
     const setting = `${scenario}${nodes} ${nodes > 1 ? 'nodes' : 'node'}, ${load}, ${latency_ms} ms per hop`;
     by('summary').replaceChildren(
       element('b', {}, steps.length > 1 ? answer.step : name),

@@ -174,12 +174,25 @@ fn replicated_register() -> Step {
 }
 
 fn registers() -> Vec<Step> {
+    use lin_kv::node::StepNode;
+    use lin_kv::steps::small_raft::SmallRaft;
     use lin_kv::{REQUEST_TIMEOUT, Strategy};
 
-    steps_on_disks(THREE, |step: Strategy, cx, disk| {
+    let mut steps = steps_on_disks(THREE, |step: Strategy, cx, disk| {
         let options = Options::with_request_timeout(REQUEST_TIMEOUT);
         step.node(cx, || Ok(disk), options)
-    })
+    });
+    // It opens a disk like the other steps, so it gets the same random numbers as `small-raft` and runs alike up to
+    // the wrong commit.
+    let flawed = on_disks(
+        "no-term-check",
+        "The small Raft without the term check. Wrong: a committed entry can be overwritten",
+        THREE,
+        |cx, _disk| any(StepNode(SmallRaft::without_term_check(cx))),
+    );
+    // The solution stays the last step.
+    steps.insert(steps.len() - 1, flawed);
+    steps
 }
 
 fn transactions() -> Vec<Step> {

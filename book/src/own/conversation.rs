@@ -7,10 +7,11 @@ use std::task::{Context, Poll, Waker};
 
 use eddy_bench::seed::Seed;
 use serde::Serialize;
+use serde::de::DeserializeOwned;
 use serde_json::{Map, Value as Json, json};
 
 use super::remote_host::{Exchange, RemoteHost};
-use crate::answer::{Answer, answer_on, prepare, validate};
+use crate::answer::{Answer, answer_complete, prepare, validate};
 use crate::catalog;
 use crate::network::Network;
 use crate::question::{Complete, Question};
@@ -21,6 +22,7 @@ const CATALOG: &str = r#""catalog""#;
 /// Answers questions, one line each. The line `"catalog"` asks for the [challenges](catalog::all).
 ///
 /// With `"network":"maelstrom"`, a question's run uses the network of the official tests. The default is `independent`.
+/// With `"shrunk":TOKEN`, it is the smaller run that a token of the shrinker names.
 ///
 /// The answer to a question about [own nodes](Question::own) begins with a [`Happening`](super::Happening). The next
 /// line is then what the nodes did, an [`Acted`](super::Acted), and so on, until the [`Answer`] comes, with an
@@ -28,6 +30,13 @@ const CATALOG: &str = r#""catalog""#;
 #[derive(Default)]
 pub struct Conversation {
     suspended: Option<Suspended>,
+}
+
+/// A question, with the fields that only a conversation takes.
+struct Request {
+    question: Question,
+    network: Network,
+    shrunk: Option<String>,
 }
 
 /// A run whose nodes act on the other side.
@@ -69,17 +78,17 @@ impl Conversation {
                     return self.go_on(suspended);
                 }
                 // Anything else is another question, or wrong.
-                Err(problem) => parse_question(line).map_err(|_| problem)?,
+                Err(problem) => Request::parse(line).map_err(|_| problem)?,
             };
         }
         if line.trim() == CATALOG {
             return written(&catalog::all());
         }
-        let (question, network) = parse_question(line)?;
-        if question.own {
-            self.go_on(Suspended::begin(question.complete(network)?)?)
+        let request = Request::parse(line)?;
+        if request.question.own {
+            self.go_on(Suspended::begin(request.complete()?)?)
         } else {
-            written(&answer_on(&question, network)?)
+            written(&answer_complete(request.complete()?)?)
         }
     }
 
@@ -122,15 +131,33 @@ impl Suspended {
     }
 }
 
-/// Parses a question and its optional `network`.
-fn parse_question(line: &str) -> Result<(Question, Network), String> {
-    let mut fields: Map<String, Json> = parse(line)?;
-    let network = match fields.remove("network") {
-        Some(name) => serde_json::from_value(name).map_err(|error| format!("network: {error}"))?,
-        None => Network::Independent,
-    };
-    let question = serde_json::from_value(fields.into()).map_err(|error| error.to_string())?;
-    Ok((question, network))
+impl Request {
+    fn parse(line: &str) -> Result<Request, String> {
+        let mut fields: Map<String, Json> = parse(line)?;
+        Ok(Request {
+            network: take(&mut fields, "network")?.unwrap_or(Network::Independent),
+            shrunk: take(&mut fields, "shrunk")?,
+            question: serde_json::from_value(fields.into()).map_err(|error| error.to_string())?,
+        })
+    }
+
+    fn complete(&self) -> Result<Complete, String> {
+        if self.question.own && self.shrunk.is_some() {
+            return Err("shrunk cannot be used with own nodes".to_owned());
+        }
+        self.question
+            .complete(self.network)?
+            .shrunk_to(self.shrunk.as_deref())
+    }
+}
+
+/// Removes an optional field, and returns its value.
+fn take<T: DeserializeOwned>(
+    fields: &mut Map<String, Json>,
+    name: &str,
+) -> Result<Option<T>, String> {
+    let value = fields.remove(name).unwrap_or_default();
+    serde_json::from_value(value).map_err(|error| format!("{name}: {error}"))
 }
 
 fn parse<'a, T: serde::Deserialize<'a>>(line: &'a str) -> Result<T, String> {

@@ -1,6 +1,7 @@
 //! Runs the scenarios of a lesson, checks its claims, and generates the parts of its files that come from the programs.
 
 use std::collections::BTreeMap;
+use std::convert::identity;
 use std::fs;
 use std::path::Path;
 
@@ -10,7 +11,7 @@ use super::blocks::{self, Command};
 use super::replay::Report;
 use super::scene::Scene;
 use super::spec::{Claim, LessonRun, Spec};
-use super::{draw, figures, items};
+use super::{attack, draw, figures, items};
 use crate::network::Network;
 
 /// The words with which a README says that a run is not on the network of the official tests.
@@ -56,6 +57,7 @@ impl Lesson {
                     run.name()
                 ));
             }
+            let earlier_problems = problems.len();
             for claim in run.claims() {
                 match lesson.check(challenge, run, &claim) {
                     Ok(report) => {
@@ -67,6 +69,9 @@ impl Lesson {
                         claim.step
                     )),
                 }
+            }
+            if run.overwrite.is_some() && problems.len() > earlier_problems {
+                problems.push(attack::replacement(challenge, run).unwrap_or_else(identity));
             }
         }
         if !problems.is_empty() {
@@ -120,6 +125,9 @@ impl Lesson {
         if let Some(logs) = &run.logs {
             add(&logs.file, logs.draw(done)?);
         }
+        if let Some(overwrite) = &run.overwrite {
+            add(&overwrite.file, overwrite.draw(done)?);
+        }
         if let Some(slots) = &run.slots {
             add(&slots.file, slots.draw(done)?);
         }
@@ -151,7 +159,7 @@ impl Lesson {
                     Ok(Some(if words.contains(&"all") {
                         format!("{prompt}\n{report}")
                     } else {
-                        format!("{prompt}\n...\n{}", report.verdict)
+                        format!("{prompt}\n...\n{}", report.conclusion)
                     }))
                 }
                 ["json"] => serde_json::Deserializer::from_str(content)

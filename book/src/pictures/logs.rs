@@ -6,6 +6,8 @@ use eddy_bench::svg::{Svg, px};
 use eddy_bench::trace::fault_intervals;
 use serde::Deserialize;
 
+use super::state::{Entry, State};
+
 const STYLE: &str = concat!(
     include_str!("picture.css"),
     ".entry { fill: var(--card); stroke: var(--link); stroke-width: 2; stroke-dasharray: 4 3; }\n",
@@ -16,8 +18,10 @@ const STYLE: &str = concat!(
 const WIDTH: f64 = 960.0;
 /// The room for the names of nodes.
 const LEFT: f64 = 74.0;
-/// The room above the first node, for what happens at each moment.
+/// The room above the first node, for two lines on what happens at each moment.
 const TOP: f64 = 70.0;
+/// The height of a line of text.
+const LINE: f64 = 21.0;
 /// The distance of two nodes.
 const PITCH: f64 = 74.0;
 /// The room below the last node, for the legend.
@@ -36,45 +40,20 @@ pub(super) struct Logs {
     /// What the picture shows, for those who do not see it.
     pub title: String,
     /// The nodes from top to bottom.
-    lanes: Vec<String>,
+    pub lanes: Vec<String>,
     /// The times in seconds since the history began, and what has happened then.
-    moments: Vec<(f64, String)>,
-}
-
-/// What a node [shows](glomers::Context::show) of its log, or of its values.
-#[derive(Deserialize)]
-struct State {
-    role: String,
-    term: Option<u64>,
-    #[serde(alias = "has")]
-    log: Vec<Entry>,
-    /// The number of entries before those in `log`.
-    #[serde(default)]
-    before: usize,
-    /// The number of committed entries. Values without a log are always drawn solid.
-    committed: Option<usize>,
-}
-
-/// An entry or a value, alone or with the term of the entry.
-#[derive(Deserialize)]
-#[serde(untagged)]
-enum Entry {
-    Alone(String),
-    InTerm { entry: String },
-}
-
-impl Entry {
-    /// Returns the text of the entry. Keys are JSON; people read them without quotes.
-    fn text(&self) -> String {
-        let (Self::Alone(text) | Self::InTerm { entry: text }) = self;
-        text.replace('"', "")
-    }
+    pub moments: Vec<(f64, String)>,
+    /// If it is given, each log is drawn from this index on, with the term of each entry. By default its end is drawn.
+    pub from_index: Option<usize>,
 }
 
 impl Logs {
     /// Draws the picture as a file of its own.
     pub fn draw(&self, run: &Run) -> Result<String, String> {
-        let height = TOP + PITCH * self.lanes.len() as f64 + BOTTOM;
+        let lines = self.moments.iter().map(|(_, text)| text.lines().count());
+        let top = TOP + LINE * lines.max().unwrap_or(0).saturating_sub(2) as f64;
+        let pitch = PITCH + self.from_index.map_or(0.0, |_| LINE);
+        let height = top + pitch * self.lanes.len() as f64 + BOTTOM;
         let attributes = [
             ("role", "img".to_owned()),
             ("aria-label", self.title.clone()),
@@ -84,14 +63,14 @@ impl Logs {
         let column = (WIDTH - LEFT) / self.moments.len() as f64;
         let mut has_logs = false;
         for (row, node) in self.lanes.iter().enumerate() {
-            let y = TOP + PITCH * row as f64;
+            let y = top + pitch * row as f64;
             svg.text("name", (16.0, y + 36.0), node);
             for (place, (at, _)) in self.moments.iter().enumerate() {
                 let x = LEFT + column * place as f64;
                 match state(run, node, *at)? {
                     Some(state) => {
                         has_logs |= state.committed.is_some();
-                        state.draw(&mut svg, (x, y), column - 16.0);
+                        self.draw_state(&mut svg, &state, (x, y), column - 16.0);
                     }
                     None => svg.text("never-text", (x, y + 36.0), "dead"),
                 }
@@ -103,13 +82,47 @@ impl Logs {
                 svg.line("tick", (x - 14.0, 14.0), (x - 14.0, height - BOTTOM));
             }
             for (line, text) in text.lines().enumerate() {
-                svg.text("", (x, 30.0 + 21.0 * line as f64), text);
+                svg.text("", (x, 30.0 + LINE * line as f64), text);
             }
         }
         if has_logs {
             legend(&mut svg, height - 18.0);
         }
         Ok(svg.finish())
+    }
+
+    /// Draws a node's role, and the entries that fit into a room of this width.
+    fn draw_state(&self, svg: &mut Svg, state: &State, (x, y): (f64, f64), room: f64) {
+        let leads = ["leader", "primary"].contains(&&*state.role);
+        let class = if leads { "small leads" } else { "small" };
+        svg.text(class, (x, y + 10.0), &state.role_in_term());
+        // A leader begins its term with an entry that has no text.
+        let entries: Vec<(usize, &Entry)> = state
+            .entries_from(self.from_index.unwrap_or(1))
+            .filter(|(_, entry)| !entry.text().is_empty())
+            .collect();
+        let longest = entries.iter().map(|(_, entry)| entry.text().len()).max();
+        let width = ENTRY.0.max(CHARACTER * longest.unwrap_or(0) as f64);
+        let fitting = (room / (width + GAP)) as usize;
+        let hidden = match self.from_index {
+            Some(_) => 0,
+            None => entries.len().saturating_sub(fitting),
+        };
+        for (place, (index, entry)) in entries[hidden..].iter().take(fitting).enumerate() {
+            let is_safe = state.committed.is_none() || state.is_committed(*index);
+            let (frame, label) = if is_safe {
+                ("safe", "safe-text middle")
+            } else {
+                ("entry", "middle")
+            };
+            let left = x + (width + GAP) * place as f64;
+            let middle = left + width / 2.0;
+            rect(svg, frame, (left, y + 18.0), (width, ENTRY.1));
+            svg.text(label, (middle, y + 40.0), &entry.text());
+            if let Some(term) = self.from_index.and(entry.term()) {
+                svg.text("small middle", (middle, y + 67.0), &format!("term {term}"));
+            }
+        }
     }
 }
 
@@ -125,45 +138,9 @@ fn legend(svg: &mut Svg, y: f64) {
     }
 }
 
-impl State {
-    /// Draws the last entries that fit into a room of this width.
-    fn draw(&self, svg: &mut Svg, (x, y): (f64, f64), room: f64) {
-        let leads = ["leader", "primary"].contains(&&*self.role);
-        let class = if leads { "small leads" } else { "small" };
-        let role = match self.term {
-            Some(term) => format!("{} in term {term}", self.role),
-            None => self.role.clone(),
-        };
-        svg.text(class, (x, y + 10.0), &role);
-        // A leader begins its term with an entry that has no text.
-        let entries = self.log.iter().map(Entry::text).enumerate();
-        let entries: Vec<(usize, String)> = entries.filter(|(_, text)| !text.is_empty()).collect();
-        let longest = entries.iter().map(|(_, text)| text.len()).max();
-        let width = ENTRY.0.max(CHARACTER * longest.unwrap_or(0) as f64);
-        let fitting = (room / (width + GAP)) as usize;
-        let hidden = entries.len().saturating_sub(fitting);
-        for (place, (index, word)) in entries[hidden..].iter().enumerate() {
-            let committed = self.committed.unwrap_or(usize::MAX);
-            let is_safe = self.before + index < committed;
-            let class = if is_safe { "safe" } else { "entry" };
-            let left = x + (width + GAP) * place as f64;
-            rect(svg, class, (left, y + 18.0), (width, ENTRY.1));
-            let class = if is_safe {
-                "safe-text middle"
-            } else {
-                "middle"
-            };
-            svg.text(class, (left + width / 2.0, y + 40.0), word);
-        }
-    }
-}
-
 /// Returns what a node showed last before a time; `None` if it is dead.
 fn state(run: &Run, node: &str, at: f64) -> Result<Option<State>, String> {
-    let at = (at * 1e6) as i64;
-    let mut states = run.states().iter();
-    let last = states.rfind(|state| state.node == node && state.at_us <= at);
-    let last = last.ok_or_else(|| format!("{node} has shown no state by then"))?;
+    let at = (at * 1e6).round() as i64;
     let is_dead = fault_intervals(run.history()).iter().any(|fault| {
         let [from, to] = [fault.from, fault.to].map(|at| at.as_micros() as i64);
         fault.name == "kill" && (from..to).contains(&at) && fault.nodes.iter().any(|it| it == node)
@@ -171,10 +148,7 @@ fn state(run: &Run, node: &str, at: f64) -> Result<Option<State>, String> {
     if is_dead {
         return Ok(None);
     }
-    let state = serde_json::from_str(&last.state);
-    state
-        .map(Some)
-        .map_err(|error| format!("the state of {node} has no log: {error}"))
+    State::of(run, node, at).map(Some)
 }
 
 pub(super) fn rect(svg: &mut Svg, class: &str, at: (f64, f64), size: (f64, f64)) {

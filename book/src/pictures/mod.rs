@@ -56,6 +56,22 @@
 //! texts = [["write", "write {/value}"], ["write_ok", "done"]]
 //! ```
 //!
+//! A run can be a shrunk attack of the adversary, in which a committed log entry is overwritten. The moments of its
+//! picture and their captions come from the run:
+//!
+//! ```toml
+//! rate = 0
+//! faults = ["adversary"]
+//! # If these two lines are missing or no longer show an overwrite, the test searches for an attack that does, and fails
+//! # with the lines that replace them.
+//! seed = 7
+//! shrunk = "0,a0.32.43.64"
+//!
+//! [run.overwrite]
+//! file = "overwritten.svg"
+//! title = "A later leader overwrites a committed entry"
+//! ```
+//!
 //! Each step names its heading and the run that makes its point. The book runs that scenario when a reader selects the
 //! step, and the site does not build if a name does not match:
 //!
@@ -74,7 +90,7 @@
 //! | info string | content |
 //! |---|---|
 //! | `rust src/node.rs learn Node::handle` | These items of the file, whole and with their doc comments. |
-//! | `console` | A first line such as `$ make lesson-broadcast RUN=flood`, then the verdict and explanation that it prints. |
+//! | `console` | A first line such as `$ make lesson-broadcast RUN=flood`, then the adversary's moves, verdict and explanation that it prints. |
 //! | `console all` | The same, with the whole output. |
 //! | `rust` | An excerpt, typed by hand, that must occur in the challenge's sources. `// …` marks a gap. |
 //! | `json` | Messages, typed by hand, that must be valid JSON. |
@@ -83,9 +99,11 @@
 //! them is out of date, if a claim is false, or if the README has a `make lesson-NAME` command without a claim.
 //!
 //! `spec` reads the file and `lesson` checks it. `figures`, `blocks` and `items` fill in the README, and `replay` prints a
-//! run. The other modules draw: `scene` and `draw` the path of a value, `exchange` messages, `logs` the state of nodes,
+//! run. `overwrite` finds an overwritten entry in the nodes' `state`, and `attack` searches for a run that has one.
+//! The other modules draw: `scene` and `draw` the path of a value, `exchange` messages, `logs` the state of nodes,
 //! `slots` the work of workers, and `lines` one request and its reply. They share `canvas` and `fault`.
 
+mod attack;
 mod blocks;
 mod canvas;
 mod draw;
@@ -96,10 +114,12 @@ mod items;
 mod lesson;
 mod lines;
 mod logs;
+mod overwrite;
 mod replay;
 mod scene;
 mod slots;
 mod spec;
+mod state;
 
 pub use self::lesson::Lesson;
 pub use self::replay::{list_runs, replay};

@@ -5,10 +5,11 @@ use std::path::Path;
 
 use eddy_bench::explanation::Explanation;
 use eddy_bench::simulation::Run;
-use eddy_bench::trace::MessageTable;
+use eddy_bench::trace::{MessageTable, adversary_moves};
 use serde_json::{Map, Value as Json};
 
 use super::figures;
+use super::overwrite::Overwrite;
 use super::spec::{LessonRun, Spec};
 use crate::network::Network;
 
@@ -48,10 +49,10 @@ pub fn replay(folder: &Path, name: &str, step: Option<&str>) -> Result<String, S
 
 /// What the replay of a run prints.
 pub(super) struct Report {
-    /// The scenario, the schedule with its responses, and the metrics.
+    /// The scenario, the schedule with its responses, the metrics, and the logs around an overwritten entry.
     details: String,
-    /// The verdict and its explanation.
-    pub verdict: String,
+    /// The moves of the adversary, if there is one, and the verdict with its explanation.
+    pub conclusion: String,
 }
 
 impl Report {
@@ -60,24 +61,28 @@ impl Report {
         let mut details = vec![format!("{challenge}, {}", scenario(lesson_run, step))];
         details.extend(section("Schedule", timeline(lesson_run, &table)));
         details.extend(section("Metrics", metrics(run)));
+        if let Some(overwrite) = Overwrite::find(run) {
+            details.extend(section("Logs", overwrite.lines(run)));
+        }
 
-        let mut verdict = vec![format!("Verdict: {}", run.verdict().name())];
+        let mut conclusion = moves(run);
+        conclusion.push(format!("Verdict: {}", run.verdict().name()));
         if let Some(story) = Explanation::of(run.results(), run.history(), Some(&table)) {
-            verdict.push(wrapped(&story.headline(), 0));
-            verdict.extend(story.lines().iter().map(|line| wrapped(line, TIME_WIDTH)));
+            conclusion.push(wrapped(&story.headline(), 0));
+            conclusion.extend(story.lines().iter().map(|line| wrapped(line, TIME_WIDTH)));
         } else if let Some(explanation) = run.results().explanation() {
-            verdict.extend(explanation.lines().map(|line| wrapped(line, 2)));
+            conclusion.extend(explanation.lines().map(|line| wrapped(line, 2)));
         }
         Report {
             details: details.join("\n"),
-            verdict: verdict.join("\n"),
+            conclusion: conclusion.join("\n"),
         }
     }
 }
 
 impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}\n\n{}", self.details, self.verdict)
+        write!(f, "{}\n\n{}", self.details, self.conclusion)
     }
 }
 
@@ -114,6 +119,7 @@ fn scenario(run: &LessonRun, step: &str) -> String {
         run.latency_ms.map(|ms| format!("{ms} ms latency")),
         run.seconds.map(|seconds| format!("{seconds} s")),
         (!run.faults.is_empty()).then(|| format!("faults: {}", run.faults.join(", "))),
+        run.shrunk.as_ref().map(|_| "shrunk".to_owned()),
         (run.network() == Network::Independent)
             .then(|| "messages delivered independently".to_owned()),
     ];
@@ -159,6 +165,19 @@ fn response(table: &MessageTable, seconds: f64, node: &str, body: &Json) -> Opti
     response.remove("msg_id");
     response.remove("in_reply_to");
     Some(Json::Object(response).to_string())
+}
+
+/// Returns the moves of the adversary under a title and before an empty line, or nothing if it made none.
+fn moves(run: &Run) -> Vec<String> {
+    let mut lines: Vec<String> = adversary_moves(run.history())
+        .iter()
+        .map(|made| wrapped(&made.to_string(), TIME_WIDTH))
+        .collect();
+    if !lines.is_empty() {
+        lines.insert(0, "Adversary".to_owned());
+        lines.push(String::new());
+    }
+    lines
 }
 
 fn metrics(run: &Run) -> Vec<String> {

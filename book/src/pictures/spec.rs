@@ -11,10 +11,12 @@ use serde::de::IgnoredAny;
 use super::exchange::Exchange;
 use super::lines::Lines;
 use super::logs::Logs;
+use super::overwrite::OverwritePicture;
 use super::slots::Slots;
 use crate::Question;
 use crate::answer::perform;
 use crate::network::Network;
+use crate::question::Complete;
 
 /// The content of a `lesson.toml`.
 #[derive(Deserialize)]
@@ -39,6 +41,8 @@ pub(super) struct LessonRun {
     /// A later step that the lesson claims is valid in the same scenario.
     fixed_by: Option<String>,
     pub seed: Option<u64>,
+    /// The shrinker's token for the part of the run that is kept.
+    pub shrunk: Option<String>,
     pub nodes: Option<usize>,
     pub rate: Option<f64>,
     pub latency_ms: Option<u64>,
@@ -69,6 +73,7 @@ pub(super) struct LessonRun {
     variants: Vec<Claim>,
     pub picture: Option<Picture>,
     pub logs: Option<Logs>,
+    pub overwrite: Option<OverwritePicture>,
     pub slots: Option<Slots>,
     pub lines: Option<Lines>,
     pub exchange: Option<Exchange>,
@@ -172,6 +177,12 @@ impl LessonRun {
 
     /// Simulates this scenario with the nodes of `step`.
     pub fn simulate(&self, challenge: &str, step: &str) -> Result<Run, String> {
+        let question = self.question(challenge, step)?;
+        perform(&question.shrunk_to(self.shrunk.as_deref())?)
+    }
+
+    /// Returns the question that asks for this scenario with the nodes of `step`, before it is shrunk.
+    pub fn question(&self, challenge: &str, step: &str) -> Result<Complete, String> {
         let question = Question {
             challenge: challenge.to_owned(),
             step: Some(step.to_owned()),
@@ -187,6 +198,6 @@ impl LessonRun {
             options: self.options.clone(),
             ..Question::default()
         };
-        perform(&question.complete(self.network())?)
+        question.complete(self.network())
     }
 }

@@ -66,6 +66,8 @@ struct Request {
     latency_ms: Option<u64>,
     seconds: Option<u64>,
     seed: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    shrunk: Option<String>,
     #[serde(rename(serialize = "concurrency"))]
     clients: Option<usize>,
     #[serde(default)]

@@ -35,6 +35,8 @@ pub struct SmallRaft(Rc<Server>);
 struct Server {
     /// The number of nodes.
     nodes: usize,
+    /// Whether a leader also commits entries of earlier terms by counting replicas, which is a bug.
+    skips_term_check: bool,
     role: Cell<Role>,
     /// The latest term that this node has seen.
     term: Cell<u64>,
@@ -116,20 +118,15 @@ pub struct Answer {
 impl SmallRaft {
     /// Creates a follower with an empty log.
     pub fn new(cx: &Context) -> Self {
+        Self(Rc::new(Server::new(cx)))
+    }
+
+    /// Creates a follower that, as a leader, commits any entry that a quorum has, whatever its term. Such an entry can
+    /// be overwritten, as in Figure 8 of the paper.
+    pub fn without_term_check(cx: &Context) -> Self {
         Self(Rc::new(Server {
-            nodes: cx.nodes().len(),
-            role: Cell::new(Role::Follower),
-            term: Cell::default(),
-            voted_for: RefCell::default(),
-            votes: Cell::default(),
-            leader: RefCell::default(),
-            last_heard: Cell::new(Instant::now()),
-            log: RefCell::default(),
-            commit_index: Cell::default(),
-            registers: RefCell::default(),
-            clients: RefCell::default(),
-            match_index: RefCell::default(),
-            log_appended: Notify::new(),
+            skips_term_check: true,
+            ..Server::new(cx)
         }))
     }
 }
@@ -175,6 +172,25 @@ impl Step for SmallRaft {
 }
 
 impl Server {
+    fn new(cx: &Context) -> Self {
+        Self {
+            nodes: cx.nodes().len(),
+            skips_term_check: false,
+            role: Cell::new(Role::Follower),
+            term: Cell::default(),
+            voted_for: RefCell::default(),
+            votes: Cell::default(),
+            leader: RefCell::default(),
+            last_heard: Cell::new(Instant::now()),
+            log: RefCell::default(),
+            commit_index: Cell::default(),
+            registers: RefCell::default(),
+            clients: RefCell::default(),
+            match_index: RefCell::default(),
+            log_appended: Notify::new(),
+        }
+    }
+
     /// Adopts a higher term and becomes a follower (§5.1).
     fn observe_term(&self, term: u64) {
         if term > self.term.get() {
@@ -195,7 +211,9 @@ impl Server {
         cx.show(|| {
             let log = self.log.borrow();
             let before = log.len().saturating_sub(SHOWN_ENTRIES);
-            let entries = log[before..].iter().map(|entry| entry.operation.word());
+            let entries = log[before..]
+                .iter()
+                .map(|entry| json!({ "entry": entry.operation.word(), "term": entry.term }));
             json!({
                 "role": self.role.get(),
                 "term": self.term.get(),

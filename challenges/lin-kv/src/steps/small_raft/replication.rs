@@ -112,7 +112,7 @@ impl Server {
         lengths.sort_unstable_by(|one, other| other.cmp(one));
         // In descending order, the middle length is the greatest that a quorum has reached.
         if let Some(&index) = lengths.get(self.nodes / 2)
-            && self.end_at(index).term == self.term.get()
+            && (self.end_at(index).term == self.term.get() || self.skips_term_check)
         {
             self.commit_and_apply(index);
         }

@@ -291,8 +291,9 @@ impl Simulation {
         }
     }
 
-    /// Leaves out what a reduction does not keep.
-    fn reduce(&mut self, reduction: Reduction, load: &mut Load) {
+    /// Leaves out what a reduction does not keep. The nodes and the commands must have been given.
+    #[doc(hidden)]
+    pub fn reduce(&mut self, reduction: Reduction, load: &mut Load) {
         // The number of clients does not follow the number of nodes down.
         load.settings = self.settings(load);
         reduction.bound(&mut load.settings, &mut load.fault_free_tail);

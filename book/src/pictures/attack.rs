@@ -1,0 +1,86 @@
+//! Searches for a small attack of the adversary that overwrites a committed entry.
+//!
+//! A lesson pins its attack, so that a replay is one run and every step can face the same attack. This search finds the
+//! next one when a change to the adversary or to the nodes has spoiled it.
+
+use anyhow::{Error, ensure};
+use eddy_bench::simulation::{Reduction, Run, shrink_replays};
+use eddy_bench::trace::adversary_moves;
+
+use super::overwrite::Overwrite;
+use super::spec::LessonRun;
+use crate::answer::perform;
+use crate::question::Complete;
+
+/// The most seeds that are tried.
+const SEEDS_MAX: u64 = 2000;
+
+/// The number of shrunk attacks of which the smallest is chosen. More take longer, and fewer give a longer story.
+const CANDIDATES: usize = 5;
+
+/// The cost of shrinking one attack, in multiples of the cost of its run. The shrinker gives up before it is spent.
+const SHRINK_BUDGET: u64 = 1000;
+
+/// A shrunk run that overwrites a committed entry.
+struct Attack {
+    seed: u64,
+    shrunk: Reduction,
+    /// The number of operations and moves, which a reader has to follow.
+    size: usize,
+}
+
+/// Returns the advice to put another attack into `lesson.toml`, which ends with the lines to put there.
+///
+/// # Errors
+///
+/// The run cannot be simulated, or no seed gives an attack that fits the claims of the lesson.
+pub(super) fn replacement(challenge: &str, run: &LessonRun) -> Result<String, String> {
+    let candidates: Vec<Attack> = (1..=SEEDS_MAX)
+        .filter_map(|seed| attack_of(challenge, run, seed).transpose())
+        .take(CANDIDATES)
+        .collect::<Result<_, _>>()?;
+    let name = run.name();
+    let Attack { seed, shrunk, .. } = candidates
+        .iter()
+        .min_by_key(|attack| attack.size)
+        .ok_or_else(|| {
+            format!(
+                "{challenge}, RUN={name}: none of {SEEDS_MAX} seeds overwrites a committed entry"
+            )
+        })?;
+    Ok(format!(
+        "{challenge}: put these lines into run {name} of lesson.toml, and run `make pictures`:\n\
+         seed = {seed}\nshrunk = \"{shrunk}\""
+    ))
+}
+
+/// Returns the shrunk attack of a seed, if it overwrites an entry and gives every verdict that the lesson claims.
+fn attack_of(challenge: &str, run: &LessonRun, seed: u64) -> Result<Option<Attack>, String> {
+    let simulate = |step: &str, shrunk: &Reduction| -> Result<Run, String> {
+        perform(&Complete {
+            seed,
+            shrunk: Some(shrunk.clone()),
+            ..run.question(challenge, step)?
+        })
+    };
+    let whole = Reduction::default();
+    if Overwrite::find(&simulate(&run.step, &whole)?).is_none() {
+        return Ok(None);
+    }
+    let smallest = shrink_replays(SHRINK_BUDGET, whole, &|reduction| {
+        let smaller = simulate(&run.step, reduction).map_err(Error::msg)?;
+        ensure!(Overwrite::find(&smaller).is_some(), "no overwrite");
+        Ok(smaller)
+    });
+    let Some(shrunk) = smallest.map(|smallest| smallest.reduction) else {
+        return Ok(None);
+    };
+    for claim in run.claims() {
+        if simulate(&claim.step, &shrunk)?.verdict().name() != claim.expect {
+            return Ok(None);
+        }
+    }
+    let attacked = simulate(&run.step, &shrunk)?;
+    let size = attacked.operations() + adversary_moves(attacked.history()).len();
+    Ok(Some(Attack { seed, shrunk, size }))
+}

@@ -1,0 +1,163 @@
+//! Finds Figure 8 of the Raft paper in the states of a run: a log entry that is committed and later overwritten.
+
+use eddy_bench::history::{Kind, Operation};
+use eddy_bench::simulation::Run;
+use serde::Deserialize;
+
+use super::logs::Logs;
+use super::state::{Entry, State};
+
+/// A picture of the logs at the moments of an [`Overwrite`].
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct OverwritePicture {
+    pub file: String,
+    /// What the picture shows, for those who do not see it.
+    title: String,
+}
+
+/// An acknowledged write whose entry is replaced by that of another write, on the node that committed it.
+pub(super) struct Overwrite {
+    index: usize,
+    /// The entry is appended, a rival is appended at its index, the entry is committed, and the rival replaces it.
+    moments: [Moment; 4],
+}
+
+struct Moment {
+    /// The time in microseconds since the history began.
+    at_us: i64,
+    /// What happens, in two short lines.
+    caption: String,
+}
+
+/// A state, with the node that showed it and the time.
+struct Shown<'a> {
+    at_us: i64,
+    node: &'a str,
+    state: State,
+}
+
+impl OverwritePicture {
+    /// Draws the picture as a file of its own. Fails if the run has no overwrite.
+    pub fn draw(&self, run: &Run) -> Result<String, String> {
+        let overwrite = Overwrite::find(run).ok_or("no committed entry is overwritten")?;
+        let moments = overwrite.moments.iter().map(|moment| {
+            let (seconds, index) = (moment.seconds(), overwrite.index);
+            let caption = format!("{seconds:.3} s, from index {index}\n{}", moment.caption);
+            (seconds, caption)
+        });
+        let logs = Logs {
+            file: self.file.clone(),
+            title: self.title.clone(),
+            lanes: run.settings().nodes.clone(),
+            moments: moments.collect(),
+            from_index: Some(overwrite.index),
+        };
+        logs.draw(run)
+    }
+}
+
+impl Overwrite {
+    /// Returns the overwrite at the lowest index of a run, if there is one.
+    pub fn find(run: &Run) -> Option<Overwrite> {
+        let states: Vec<Shown<'_>> = run
+            .states()
+            .iter()
+            .map(|shown| {
+                Some(Shown {
+                    at_us: shown.at_us,
+                    node: &shown.node,
+                    state: serde_json::from_str(&shown.state).ok()?,
+                })
+            })
+            .collect::<Option<_>>()?;
+        let commit_indexes = states.iter().filter_map(|shown| shown.state.committed);
+        (1..=commit_indexes.max()?).find_map(|index| Overwrite::at(index, &states, run))
+    }
+
+    fn at(index: usize, states: &[Shown<'_>], run: &Run) -> Option<Overwrite> {
+        let first_with = |entry: &Entry| {
+            states
+                .iter()
+                .find(|shown| shown.state.entry(index) == Some(entry))
+        };
+        let position = states
+            .iter()
+            .position(|shown| shown.state.is_committed(index))?;
+        let committed = &states[position];
+        let entry = committed.state.entry(index)?;
+        let (replaced, rival) = states[position..]
+            .iter()
+            .filter(|shown| shown.node == committed.node)
+            .filter_map(|shown| Some((shown, shown.state.entry(index)?)))
+            .find(|(_, other)| *other != entry)?;
+        let (appended, rivalled) = (first_with(entry)?, first_with(rival)?);
+        let completion = run.history().completion(write_of(run, appended)?)?;
+        let is_acknowledged =
+            completion.kind == Kind::Ok && completion.time.as_micros() as i64 >= committed.at_us;
+        let is_in_order = appended.at_us < rivalled.at_us && rivalled.at_us < committed.at_us;
+        if !is_acknowledged || !is_in_order || write_of(run, rivalled).is_none() {
+            return None;
+        }
+        let moment = |shown: &Shown<'_>, action: String| Moment {
+            at_us: shown.at_us,
+            caption: format!("{} {action}", shown.node),
+        };
+        let (entry, rival) = (entry.text(), rival.text());
+        Some(Overwrite {
+            index,
+            moments: [
+                moment(appended, format!("appends {entry}")),
+                moment(rivalled, format!("appends {rival}\nat the same index")),
+                moment(committed, format!("commits {entry},\nand acknowledges it")),
+                moment(replaced, format!("replaces {entry}\nwith {rival}")),
+            ],
+        })
+    }
+
+    /// Returns each moment as a line of text, followed by a line for the log of each node.
+    pub fn lines(&self, run: &Run) -> Vec<String> {
+        let mut lines = vec![format!(
+            "From index {}. `k=v` writes key k and `k?` reads it. `*` marks an entry that the node has committed.",
+            self.index
+        )];
+        for moment in &self.moments {
+            let caption = moment.caption.replace('\n', " ");
+            lines.push(format!("{:>6.3} s  {caption}.", moment.seconds()));
+            for node in &run.settings().nodes {
+                let log = State::of(run, node, moment.at_us)
+                    .map_or_else(|problem| problem, |state| self.log_of(&state));
+                lines.push(format!("{:12}{node}  {log}", "").trim_end().to_owned());
+            }
+        }
+        lines
+    }
+
+    fn log_of(&self, state: &State) -> String {
+        let entries: Vec<String> = state
+            .entries_from(self.index)
+            .map(|(index, entry)| {
+                let mark = if state.is_committed(index) { "*" } else { "" };
+                let term = entry.term().map(|term| format!(" (term {term})"));
+                format!("{}{mark}{}", entry.text(), term.unwrap_or_default())
+            })
+            .collect();
+        format!("{:<22}{}", state.role_in_term(), entries.join(", "))
+    }
+}
+
+impl Moment {
+    fn seconds(&self) -> f64 {
+        self.at_us as f64 / 1e6
+    }
+}
+
+/// Returns the invocation of the write whose entry a node has just appended, or `None` if that is another operation.
+/// States do not say which operation an entry belongs to, so this takes the last one that began before.
+fn write_of<'a>(run: &'a Run, appended: &Shown<'_>) -> Option<&'a Operation> {
+    run.history()
+        .iter()
+        .filter(|entry| entry.is_client() && entry.kind == Kind::Invoke)
+        .rfind(|invocation| invocation.time.as_micros() as i64 <= appended.at_us)
+        .filter(|invocation| invocation.f == "write")
+}

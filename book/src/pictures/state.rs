@@ -1,0 +1,79 @@
+//! What a node [shows](glomers::Context::show) of its log, or of its values.
+
+use eddy_bench::simulation::Run;
+use serde::Deserialize;
+
+/// One report of a node. Indexes start at 1.
+#[derive(Deserialize)]
+pub(super) struct State {
+    pub role: String,
+    term: Option<u64>,
+    #[serde(alias = "has")]
+    log: Vec<Entry>,
+    /// The number of entries before those in `log`.
+    #[serde(default)]
+    before: usize,
+    /// The number of committed entries. Values without a log have none.
+    pub committed: Option<usize>,
+}
+
+/// An entry or a value, alone or with the term of the entry.
+#[derive(Clone, PartialEq, Deserialize)]
+#[serde(untagged)]
+pub(super) enum Entry {
+    Alone(String),
+    InTerm { entry: String, term: Option<u64> },
+}
+
+impl State {
+    /// Returns what a node showed last up to a time, in microseconds since the history began.
+    pub fn of(run: &Run, node: &str, at_us: i64) -> Result<State, String> {
+        let last = run
+            .states()
+            .iter()
+            .rfind(|state| state.node == node && state.at_us <= at_us)
+            .ok_or_else(|| format!("{node} has shown no state by then"))?;
+        serde_json::from_str(&last.state)
+            .map_err(|error| format!("the state of {node} has no log: {error}"))
+    }
+
+    /// Returns a text such as `leader in term 3`.
+    pub fn role_in_term(&self) -> String {
+        match self.term {
+            Some(term) => format!("{} in term {term}", self.role),
+            None => self.role.clone(),
+        }
+    }
+
+    /// Returns the shown entries from an index on, with their indexes.
+    pub fn entries_from(&self, first: usize) -> impl Iterator<Item = (usize, &Entry)> {
+        (self.before + 1..)
+            .zip(&self.log)
+            .filter(move |(index, _)| *index >= first)
+    }
+
+    /// Returns the entry at an index, if it is among those shown.
+    pub fn entry(&self, index: usize) -> Option<&Entry> {
+        self.log.get(index.checked_sub(self.before + 1)?)
+    }
+
+    /// Returns whether the node takes the entry at an index for committed.
+    pub fn is_committed(&self, index: usize) -> bool {
+        self.committed.is_some_and(|committed| index <= committed)
+    }
+}
+
+impl Entry {
+    /// Returns the text of the entry. Keys are JSON; people read them without quotes.
+    pub fn text(&self) -> String {
+        let (Self::Alone(text) | Self::InTerm { entry: text, .. }) = self;
+        text.replace('"', "")
+    }
+
+    pub fn term(&self) -> Option<u64> {
+        match self {
+            Self::Alone(_) => None,
+            Self::InTerm { term, .. } => *term,
+        }
+    }
+}
