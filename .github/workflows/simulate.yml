@@ -1,5 +1,5 @@
-# Once a week: the simulated scenarios over many seeds, split evenly over 16 machines, and the use of all this
-# from outside the repository.
+# Once a week: the simulated scenarios over many seeds and those of the adversary over ten times as many, each split
+# evenly over 16 machines, and the use of all this from outside the repository.
 name: weekly
 on:
   schedule: [{ cron: "0 3 * * 0" }]
@@ -10,23 +10,30 @@ jobs:
       fail-fast: false
       matrix:
         shard: [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16]
+        campaign: [{ name: all, seeds: 2000, filter: "" }, { name: adversary, seeds: 20000, filter: "adversary::" }]
     runs-on: ubuntu-latest
     timeout-minutes: 350
     steps:
       - uses: actions/checkout@v5
       - uses: Swatinem/rust-cache@v2
-      - run: make sim SEEDS=2000 SHARD=${{ matrix.shard }}/16 RESULTS=${{ github.workspace }}/seeds.jsonl
+      - run: >-
+          make sim SEEDS=${{ matrix.campaign.seeds }} FILTER=${{ matrix.campaign.filter }}
+          SHARD=${{ matrix.shard }}/16 RESULTS=${{ github.workspace }}/seeds.jsonl
       - uses: actions/upload-artifact@v6
         if: always()
-        with: { name: "seeds-${{ matrix.shard }}", path: seeds.jsonl }
+        with: { name: "${{ matrix.campaign.name }}-${{ matrix.shard }}", path: seeds.jsonl }
   merge:
     needs: shard
     if: always()
+    strategy:
+      fail-fast: false
+      matrix:
+        campaign: [all, adversary]
     runs-on: ubuntu-latest
     steps:
       - uses: actions/checkout@v5
       - uses: actions/download-artifact@v7
-      - run: scripts/merge-seeds seeds-*/seeds.jsonl
+      - run: scripts/merge-seeds ${{ matrix.campaign }}-*/seeds.jsonl
   outside:
     runs-on: ubuntu-latest
     timeout-minutes: 60
