@@ -1,6 +1,9 @@
 //! The specification of broadcast, in virtual time.
 
 mod adaptivity;
+mod adversary;
+#[path = "../../../../tests/support/attack.rs"]
+mod attack;
 mod challenges;
 mod compat;
 mod delivery;

@@ -6,7 +6,7 @@ use eddy::workload;
 use glomers::prelude::*;
 
 /// Generates all faults but crashes, which lose the values that only the crashed node held.
-fn swarm() -> Swarm {
+pub fn swarm() -> Swarm {
     Swarm::of(workload::Broadcast)
         .nodes(2..=12)
         .latency_up_to(ms(200))
@@ -14,7 +14,7 @@ fn swarm() -> Swarm {
         .without(&[FaultKind::Kill])
 }
 
-fn run(drawn: &Configuration) -> Run {
+pub fn run(drawn: &Configuration) -> Run {
     let mut rng = drawn.rng();
     let windows = match rng.random_range(0..4) {
         0 => Windows::frugal(),

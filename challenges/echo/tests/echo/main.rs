@@ -1,5 +1,8 @@
 //! The specification of echo, in simulation.
 
+mod adversary;
+#[path = "../../../../tests/support/attack.rs"]
+mod attack;
 mod lesson;
 mod process;
 mod transcript;

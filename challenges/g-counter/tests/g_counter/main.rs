@@ -1,5 +1,8 @@
 //! The specification of the grow-only counter, in simulation.
 
+mod adversary;
+#[path = "../../../../tests/support/attack.rs"]
+mod attack;
 mod every_order;
 mod foreign_value;
 mod reads;

@@ -6,11 +6,11 @@ use g_counter::{Ack, GCounter};
 use glomers::Context;
 
 /// Generates no faults of links, since the nodes do not communicate.
-fn swarm() -> Swarm {
+pub fn swarm() -> Swarm {
     Swarm::of(workload::GCounter).without(&FaultKind::OF_LINKS)
 }
 
-fn run(drawn: &Configuration) -> Run {
+pub fn run(drawn: &Configuration) -> Run {
     let counter = |_: &Context| GCounter::new(Ack::SeqKv, Ack::SeqKv.period());
     let simulation = drawn.simulation().nodes(drawn.nodes, counter);
     simulation.run(drawn.load())

@@ -1,5 +1,8 @@
 //! The specification of the grow-only set.
 
+mod adversary;
+#[path = "../../../../tests/support/attack.rs"]
+mod attack;
 mod every_order;
 mod limit;
 mod options;

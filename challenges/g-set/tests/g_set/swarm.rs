@@ -7,7 +7,7 @@ use g_set::GSet;
 use glomers::prelude::*;
 
 /// Draws all faults but crashes, which lose the elements that only the crashed node held.
-fn swarm() -> Swarm {
+pub fn swarm() -> Swarm {
     Swarm::of(workload::GSet)
         .nodes(1..=9)
         .latency_up_to(ms(300))
@@ -15,7 +15,7 @@ fn swarm() -> Swarm {
         .without(&[FaultKind::Kill])
 }
 
-fn run(drawn: &Configuration) -> Run {
+pub fn run(drawn: &Configuration) -> Run {
     let windows = Windows::every(ms(drawn.rng().random_range(1..1000)));
     drawn
         .simulation()

@@ -1,5 +1,8 @@
 //! Load balancing in virtual time.
 
+mod adversary;
+#[path = "../../../../tests/support/attack.rs"]
+mod attack;
 mod cluster;
 mod cost;
 mod every_order;

@@ -7,7 +7,7 @@ use glomers::prelude::*;
 use jobs::Jobs;
 use jobs::policy::Kind;
 
-fn swarm() -> Swarm {
+pub fn swarm() -> Swarm {
     Swarm::of(workload::Jobs)
         .nodes(1..=7)
         .clients_per_node(5..=40)
@@ -15,14 +15,14 @@ fn swarm() -> Swarm {
         .time_limit(secs(12), secs(4))
 }
 
-fn run(drawn: &Configuration) -> Run {
+pub fn run(drawn: &Configuration, policy: Kind) -> Run {
     let mut rng = drawn.rng();
     let share = rng.random_range(0.1..0.8);
     let skew = rng.random_range(0.0..=1.0);
     let load = drawn.load().option("load", share).option("skew", skew);
     drawn
         .simulation()
-        .nodes(drawn.nodes, |cx: &Context| Jobs::new(cx, Kind::Best))
+        .nodes(drawn.nodes, move |cx: &Context| Jobs::new(cx, policy))
         .note(format_args!("load {share:.2}, skew {skew:.2}"))
         .run(load)
 }
@@ -30,7 +30,7 @@ fn run(drawn: &Configuration) -> Run {
 #[test]
 fn random_faults_lose_no_job_and_repeat_none_that_they_did_not_hit() {
     swarm().for_each(10, |drawn| {
-        let run = run(drawn);
+        let run = run(drawn, Kind::Best);
         // A killed worker forgets what it ran. If every client was waiting for it, no job came later.
         let verdict = run.results().workload().verdict();
         if run.kills() == 0 || verdict != Verdict::Unknown {
@@ -41,5 +41,5 @@ fn random_faults_lose_no_job_and_repeat_none_that_they_did_not_hit() {
 
 #[test]
 fn equal_seeds_give_equal_runs() {
-    swarm().assert_repeatable(2, run);
+    swarm().assert_repeatable(2, |drawn| run(drawn, Kind::Best));
 }

@@ -1,6 +1,9 @@
 //! The specification of the logs: the challenges with their options and targets ([`official`]), under
 //! faults ([`faults`], [`swarm`]), the steps of the lesson ([`steps`]), and the options of the binary ([`options`]).
 
+mod adversary;
+#[path = "../../../../tests/support/attack.rs"]
+mod attack;
 mod every_order;
 mod faults;
 mod official;

@@ -7,7 +7,7 @@ use glomers::prelude::*;
 use kafka::{Kafka, Settings};
 
 /// Generates no kills: [`run`] adds one, since two replicas promise to survive one at a time.
-fn swarm() -> Swarm {
+pub fn swarm() -> Swarm {
     Swarm::of(workload::Kafka)
         .nodes(2..=5)
         .clients_per_node(2..=3)
@@ -17,7 +17,7 @@ fn swarm() -> Swarm {
         .without(&[FaultKind::Kill])
 }
 
-fn run(drawn: &Configuration) -> Run {
+pub fn run(drawn: &Configuration) -> Run {
     let settings = Settings::default();
     let at = ms(drawn.rng().random_range(0..12_000));
     drawn

@@ -1,5 +1,8 @@
 //! The specification of leader election, in virtual time.
 
+mod adversary;
+#[path = "../../../../tests/support/attack.rs"]
+mod attack;
 mod clocks;
 mod cluster;
 mod cost;

@@ -8,7 +8,7 @@ use raft::Disks;
 
 use crate::cluster::{LatestClaim, LeaseOptions, Strategy, analysis, nodes};
 
-fn swarm() -> Swarm {
+pub fn swarm() -> Swarm {
     Swarm::of(workload::LeaderElection)
         .nodes(1..=7)
         .latency_up_to(ms(20))
@@ -16,7 +16,7 @@ fn swarm() -> Swarm {
 }
 
 /// Runs a drawn configuration. Disks lose unsynced bytes, and clock rates differ by up to 1 %.
-fn run(drawn: &Configuration) -> Run {
+pub fn run(drawn: &Configuration, strategy: Strategy) -> Run {
     let mut rng = drawn.rng();
     let sync = ms(rng.random_range(0..10));
     let clock_rates: Vec<f64> = (0..drawn.nodes)
@@ -28,7 +28,7 @@ fn run(drawn: &Configuration) -> Run {
         clock_rates,
     };
     let note = format!("syncs of {sync:?}, clocks at {:.4?}", options.clock_rates);
-    let nodes = nodes(Strategy::Lease, options, &LatestClaim::default());
+    let nodes = nodes(strategy, options, &LatestClaim::default());
     let simulation = drawn.simulation().nodes(drawn.nodes, nodes).note(note);
     simulation.run(drawn.load())
 }
@@ -36,7 +36,7 @@ fn run(drawn: &Configuration) -> Run {
 #[test]
 fn random_faults_give_at_most_one_leader() {
     swarm().for_each(10, |drawn| {
-        let run = run(drawn);
+        let run = run(drawn, Strategy::Lease);
         run.assert_valid();
         assert_eq!(analysis(&run).split_brain(), ms(0));
     });
@@ -44,5 +44,5 @@ fn random_faults_give_at_most_one_leader() {
 
 #[test]
 fn same_seed_gives_same_messages() {
-    swarm().assert_repeatable(2, run);
+    swarm().assert_repeatable(2, |drawn| run(drawn, Strategy::Lease));
 }

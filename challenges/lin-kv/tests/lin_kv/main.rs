@@ -1,5 +1,8 @@
 //! Specification of lin-kv: the cost of operations, behaviour under faults, and durability.
 
+mod adversary;
+#[path = "../../../../tests/support/attack.rs"]
+mod attack;
 mod cluster;
 mod cost;
 mod data_dir;

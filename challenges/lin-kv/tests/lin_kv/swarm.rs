@@ -6,17 +6,17 @@ use eddy::net::Latency;
 use eddy::simulation::{Configuration, Load, Run, Simulation, Swarm, ms, secs};
 use eddy::workload;
 use glomers::prelude::*;
-use lin_kv::{LinKv, REQUEST_TIMEOUT};
+use lin_kv::{LinKv, REQUEST_TIMEOUT, Strategy};
 use raft::{Disks, Options};
 
-fn swarm() -> Swarm {
+pub fn swarm() -> Swarm {
     Swarm::of(workload::LinKv)
         .rate(50.0..=150.0)
         .latency_up_to(ms(30))
         .time_limit(secs(15), secs(4))
 }
 
-fn run(drawn: &Configuration) -> Run {
+pub fn run(drawn: &Configuration, strategy: Strategy) -> Run {
     let mut rng = drawn.rng();
     let sync_time = ms(rng.random_range(0..5));
     let disks = Disks::new(sync_time);
@@ -28,8 +28,8 @@ fn run(drawn: &Configuration) -> Run {
         options.log_bytes_min, options.raft.message_bytes_max
     );
     let make = move |cx: &Context| {
-        let disk = disks.open(cx.id(), &mut cx.rng());
-        LinKv::new(cx, disk, options.clone())
+        let disk = || Ok(disks.open(cx.id(), &mut cx.rng()));
+        strategy.node(cx, disk, options.clone())
     };
     let simulation = drawn.simulation().nodes(drawn.nodes, make).note(note);
     // An even number of clients for each node, so that on each node half of them only read.
@@ -41,12 +41,12 @@ fn run(drawn: &Configuration) -> Run {
 /// frequent. In a harsh run some operations may never succeed.
 #[test]
 fn random_faults_preserve_linearizability() {
-    swarm().for_each(10, |drawn| run(drawn).assert_safe());
+    swarm().for_each(10, |drawn| run(drawn, Strategy::Raft).assert_safe());
 }
 
 #[test]
 fn same_seed_gives_same_messages() {
-    swarm().assert_repeatable(2, run);
+    swarm().assert_repeatable(2, |drawn| run(drawn, Strategy::Raft));
 }
 
 /// Runs a cluster with frequent changes of leader. Without `keep_disks`, a restarted node finds an

@@ -1,5 +1,8 @@
 //! The shop in virtual time.
 
+mod adversary;
+#[path = "../../../../tests/support/attack.rs"]
+mod attack;
 mod cluster;
 mod cost;
 mod data_dir;

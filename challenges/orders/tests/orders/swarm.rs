@@ -9,7 +9,7 @@ use rand::RngExt;
 
 use crate::cluster::{Strategy, nodes};
 
-fn swarm() -> Swarm {
+pub fn swarm() -> Swarm {
     Swarm::of(workload::Orders)
         .nodes(2..=7)
         .latency_up_to(ms(30))
@@ -19,7 +19,7 @@ fn swarm() -> Swarm {
 /// Logs are short, so that snapshots are frequent, orders leave memory soon, and disks lose what was not
 /// synced. Up to two nodes join during the run. In half of the runs, nodes that do not answer are
 /// replaced, also if they only were slow.
-fn run(drawn: &Configuration) -> Run {
+pub fn run(drawn: &Configuration, strategy: Strategy) -> Run {
     let mut rng = drawn.rng();
     let sync = ms(rng.random_range(0..10));
     let options = Options {
@@ -43,7 +43,7 @@ fn run(drawn: &Configuration) -> Run {
         options.replace_after,
         options.idle
     );
-    let nodes = nodes(Strategy::Sharded, options, Disks::new(sync));
+    let nodes = nodes(strategy, options, Disks::new(sync));
     let simulation = drawn.simulation().nodes(drawn.nodes, nodes).note(note);
     simulation.run(drawn.load())
 }
@@ -51,7 +51,7 @@ fn run(drawn: &Configuration) -> Run {
 #[test]
 fn no_mixture_of_faults_makes_the_shop_lie() {
     swarm().for_each(10, |drawn| {
-        let run = run(drawn);
+        let run = run(drawn, Strategy::Sharded);
         // Two nodes that are killed twice a second may sell nothing, and then there is nothing to judge.
         let is_judged = drawn.nodes > 2 || run.failure().is_some() || !has_sold_nothing(&run);
         if is_judged {
@@ -60,12 +60,12 @@ fn no_mixture_of_faults_makes_the_shop_lie() {
     });
 }
 
-fn has_sold_nothing(run: &Run) -> bool {
+pub fn has_sold_nothing(run: &Run) -> bool {
     let analysis: Option<&OrdersAnalysis> = run.results().workload_as();
     analysis.is_some_and(|shop| shop.verdict() == Verdict::Unknown)
 }
 
 #[test]
 fn same_seed_gives_the_same_run_message_for_message() {
-    swarm().assert_repeatable(1, run);
+    swarm().assert_repeatable(1, |drawn| run(drawn, Strategy::Sharded));
 }

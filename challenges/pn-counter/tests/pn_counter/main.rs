@@ -1,5 +1,8 @@
 //! The specification of the counter that goes up and down.
 
+mod adversary;
+#[path = "../../../../tests/support/attack.rs"]
+mod attack;
 #[path = "../../../raft/tests/support/driven.rs"]
 mod driven;
 mod every_order;

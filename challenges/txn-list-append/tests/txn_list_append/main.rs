@@ -1,6 +1,9 @@
 //! Specification of both implementations of txn-list-append: strict serializability under faults, and
 //! the cost of transactions.
 
+mod adversary;
+#[path = "../../../../tests/support/attack.rs"]
+mod attack;
 mod data_dir;
 mod every_order;
 mod steps;

@@ -2,6 +2,9 @@
 //! kind of fault ([`faults`], [`swarm`]), and checks for anomalies that the workload's checker
 //! cannot see ([`checks`], [`unseen`]), also in the steps of the lesson ([`steps`]).
 
+mod adversary;
+#[path = "../../../../tests/support/attack.rs"]
+mod attack;
 mod checks;
 mod every_order;
 mod faults;

@@ -7,13 +7,13 @@ use txn_rw_register::Registers;
 
 use crate::load::{assert_nothing_partial, transactions};
 
-fn swarm() -> Swarm {
+pub fn swarm() -> Swarm {
     Swarm::of(workload::TxnRwRegister)
         .rate(50.0..=150.0)
         .latency_up_to(ms(200))
 }
 
-fn run(drawn: &Configuration) -> Run {
+pub fn run(drawn: &Configuration) -> Run {
     let round = ms(drawn.rng().random_range(1..500));
     drawn
         .simulation()

@@ -1,6 +1,9 @@
 //! The specification of unique ids, in simulation: the challenge's options, wrong clocks, and killed
 //! and paused nodes.
 
+mod adversary;
+#[path = "../../../../tests/support/attack.rs"]
+mod attack;
 mod ids;
 mod steps;
 

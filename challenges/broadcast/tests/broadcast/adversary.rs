@@ -1,0 +1,65 @@
+//! The solutions and the steps of the lesson against the adversary.
+
+use broadcast::Variant;
+use eddy::simulation::{Configuration, Run, Swarm, secs};
+use glomers::Context;
+
+use crate::attack::{Traffic, assert_survives};
+
+/// No node waits for an election, so short runs are enough.
+fn swarm() -> Swarm {
+    crate::swarm::swarm().time_limit(secs(6), secs(1))
+}
+
+fn run_step(drawn: &Configuration, step: Variant) -> Run {
+    drawn
+        .simulation()
+        .nodes(drawn.nodes, move |cx: &Context| step.node(cx))
+        .run(drawn.load())
+}
+
+fn assert_step_survives(step: Variant) {
+    assert_survives(swarm(), Traffic::BetweenNodes, |drawn| {
+        run_step(drawn, step)
+    });
+}
+
+#[test]
+fn rounds_lose_no_value() {
+    assert_survives(swarm(), Traffic::BetweenNodes, crate::swarm::run);
+}
+
+#[test]
+fn simple_loses_no_value() {
+    assert_step_survives(Variant::Simple);
+}
+
+#[test]
+fn timed_loses_no_value() {
+    assert_step_survives(Variant::Timed);
+}
+
+#[test]
+fn batches_lose_no_value() {
+    assert_step_survives(Variant::Batches);
+}
+
+#[test]
+fn tree_loses_no_value() {
+    assert_step_survives(Variant::Tree);
+}
+
+#[test]
+fn star_loses_no_value() {
+    assert_step_survives(Variant::Star);
+}
+
+#[test]
+fn gossip_loses_no_value() {
+    assert_step_survives(Variant::Gossip);
+}
+
+#[test]
+fn retry_loses_no_value() {
+    assert_step_survives(Variant::Retry);
+}

@@ -1,0 +1,11 @@
+//! The solution against the adversary.
+
+use eddy::simulation::secs;
+
+use crate::attack::{Traffic, assert_survives};
+
+#[test]
+fn echo_changes_no_value_despite_kills() {
+    let swarm = crate::swarm().time_limit(secs(3), secs(1));
+    assert_survives(swarm, Traffic::NoneBetweenNodes, crate::run);
+}

@@ -1,0 +1,50 @@
+//! The solutions and the steps of the lesson against the adversary.
+
+use eddy::simulation::{Configuration, FaultKind, Run, Swarm, secs};
+use g_counter::Variant;
+use glomers::Context;
+
+use crate::attack::{Traffic, assert_finds, assert_survives, has_anomaly};
+
+/// No node waits for an election, so short runs are enough.
+fn swarm() -> Swarm {
+    crate::swarm::swarm().time_limit(secs(6), secs(1))
+}
+
+fn run_step(drawn: &Configuration, step: Variant) -> Run {
+    drawn
+        .simulation()
+        .nodes(drawn.nodes, move |cx: &Context| step.node(cx))
+        .run(drawn.load())
+}
+
+fn assert_step_survives(step: Variant) {
+    assert_survives(swarm(), Traffic::NoneBetweenNodes, |drawn| {
+        run_step(drawn, step)
+    });
+}
+
+#[test]
+fn versions_keep_the_sum_despite_kills() {
+    assert_survives(swarm(), Traffic::NoneBetweenNodes, crate::swarm::run);
+}
+
+#[test]
+fn simple_keeps_the_sum_despite_kills() {
+    assert_step_survives(Variant::Simple);
+}
+
+#[test]
+fn change_first_keeps_the_sum_despite_kills() {
+    assert_step_survives(Variant::ChangeFirst);
+}
+
+/// A burst of adds sends several writes at once, and an older total can reach the store last. The step `memory` writes
+/// in the same way.
+#[test]
+fn delayed_write_of_own_key_is_found() {
+    let swarm = swarm().without(&[FaultKind::Kill]);
+    assert_finds(swarm, |drawn| {
+        has_anomaly(&run_step(drawn, Variant::OwnKey))
+    });
+}

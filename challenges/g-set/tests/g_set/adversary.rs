@@ -1,0 +1,40 @@
+//! The solution and the steps of the lesson against the adversary.
+
+use eddy::simulation::{Configuration, Run, Swarm, secs};
+use g_set::Strategy;
+use glomers::Context;
+
+use crate::attack::{Traffic, assert_survives};
+
+/// No node waits for an election, so short runs are enough.
+fn swarm() -> Swarm {
+    crate::swarm::swarm().time_limit(secs(6), secs(1))
+}
+
+fn run_step(drawn: &Configuration, step: Strategy) -> Run {
+    drawn
+        .simulation()
+        .nodes(drawn.nodes, move |cx: &Context| step.node(cx))
+        .run(drawn.load())
+}
+
+fn assert_step_survives(step: Strategy) {
+    assert_survives(swarm(), Traffic::BetweenNodes, |drawn| {
+        run_step(drawn, step)
+    });
+}
+
+#[test]
+fn rounds_lose_no_element() {
+    assert_survives(swarm(), Traffic::BetweenNodes, crate::swarm::run);
+}
+
+#[test]
+fn whole_loses_no_element() {
+    assert_step_survives(Strategy::Whole);
+}
+
+#[test]
+fn retry_loses_no_element() {
+    assert_step_survives(Strategy::Retry);
+}

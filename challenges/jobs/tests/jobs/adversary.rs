@@ -1,0 +1,51 @@
+//! Every policy against the adversary.
+
+use eddy::simulation::{FaultKind, secs};
+use jobs::policy::Kind;
+
+use crate::attack::{Traffic, assert_survives};
+use crate::swarm::{run, swarm};
+
+/// Few clients and short runs keep the tests cheap. No node has a disk, so none is killed.
+fn assert_policy_survives(policy: Kind) {
+    let swarm = swarm()
+        .clients_per_node(2..=6)
+        .time_limit(secs(4), secs(1))
+        .without(&[FaultKind::Kill]);
+    assert_survives(swarm, Traffic::BetweenNodes, |drawn| run(drawn, policy));
+}
+
+#[test]
+fn best_loses_no_job() {
+    assert_policy_survives(Kind::Best);
+}
+
+#[test]
+fn two_choices_loses_no_job() {
+    assert_policy_survives(Kind::TwoChoices);
+}
+
+#[test]
+fn least_response_time_loses_no_job() {
+    assert_policy_survives(Kind::LeastResponseTime);
+}
+
+#[test]
+fn least_connections_loses_no_job() {
+    assert_policy_survives(Kind::LeastConnections);
+}
+
+#[test]
+fn weighted_round_robin_loses_no_job() {
+    assert_policy_survives(Kind::WeightedRoundRobin);
+}
+
+#[test]
+fn round_robin_loses_no_job() {
+    assert_policy_survives(Kind::RoundRobin);
+}
+
+#[test]
+fn random_loses_no_job() {
+    assert_policy_survives(Kind::Random);
+}

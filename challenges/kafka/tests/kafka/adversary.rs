@@ -1,0 +1,61 @@
+//! The solutions and the steps of the lesson against the adversary.
+
+use eddy::simulation::{Configuration, FaultKind, Run, Swarm, secs};
+use eddy::workload;
+use glomers::Context;
+use kafka::Variant;
+
+use crate::attack::{Traffic, assert_finds, assert_survives, has_anomaly};
+
+/// A low rate keeps the runs cheap. The adversary kills no node, because none has a disk.
+fn swarm() -> Swarm {
+    crate::swarm::swarm().rate(20.0..=60.0)
+}
+
+fn run_step(drawn: &Configuration, step: Variant) -> Run {
+    drawn
+        .simulation()
+        .nodes(drawn.nodes, move |cx: &Context| step.node(cx))
+        .run(drawn.load())
+}
+
+/// The steps append a forwarded message again if it arrives twice.
+fn assert_step_survives(step: Variant, traffic: Traffic) {
+    let swarm = swarm()
+        .time_limit(secs(10), secs(3))
+        .without(&[FaultKind::Duplication]);
+    assert_survives(swarm, traffic, |drawn| run_step(drawn, step));
+}
+
+#[test]
+fn in_sync_loses_no_message_despite_one_kill() {
+    assert_survives(swarm(), Traffic::BetweenNodes, crate::swarm::run);
+}
+
+#[test]
+fn simple_loses_no_message() {
+    assert_step_survives(Variant::Simple, Traffic::BetweenNodes);
+}
+
+#[test]
+fn copies_lose_no_message() {
+    assert_step_survives(Variant::Copies, Traffic::BetweenNodes);
+}
+
+#[test]
+fn leader_loses_no_message() {
+    assert_step_survives(Variant::Leader, Traffic::BetweenNodes);
+}
+
+#[test]
+fn compare_and_set_loses_no_message() {
+    assert_step_survives(Variant::CompareAndSet, Traffic::NoneBetweenNodes);
+}
+
+/// No step fails only under partitions, so here the adversary also kills nodes.
+#[test]
+fn lost_log_of_a_killed_leader_is_found() {
+    assert_finds(Swarm::of(workload::Kafka).nodes(2..=5), |drawn| {
+        has_anomaly(&run_step(drawn, Variant::Leader))
+    });
+}

@@ -1,0 +1,41 @@
+//! The solution and the steps of the lesson against the adversary.
+
+use eddy::simulation::FaultKind;
+use lin_kv::Strategy;
+
+use crate::attack::{Traffic, assert_finds, assert_survives, has_anomaly};
+use crate::swarm::{run, swarm};
+
+/// The steps have no disk, and execute a forwarded request again if it arrives twice.
+fn assert_step_survives(step: Strategy) {
+    let swarm = swarm().without(&[FaultKind::Kill, FaultKind::Duplication]);
+    assert_survives(swarm, Traffic::BetweenNodes, |drawn| run(drawn, step));
+}
+
+#[test]
+fn raft_stays_linearizable_despite_kills() {
+    assert_survives(swarm(), Traffic::BetweenNodes, |drawn| {
+        run(drawn, Strategy::Raft)
+    });
+}
+
+#[test]
+fn small_raft_stays_linearizable() {
+    assert_step_survives(Strategy::SmallRaft);
+}
+
+#[test]
+fn majority_stays_linearizable() {
+    assert_step_survives(Strategy::Majority);
+}
+
+#[test]
+fn primary_stays_linearizable() {
+    assert_step_survives(Strategy::Primary);
+}
+
+#[test]
+fn split_brain_of_successor_is_found() {
+    let swarm = swarm().without(&[FaultKind::Kill]);
+    assert_finds(swarm, |drawn| has_anomaly(&run(drawn, Strategy::Successor)));
+}

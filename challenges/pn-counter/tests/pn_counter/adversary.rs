@@ -1,0 +1,47 @@
+//! The solution and the steps of the lesson against the adversary.
+
+use eddy::simulation::{Configuration, Run, Swarm, secs};
+use glomers::Context;
+use pn_counter::Strategy;
+
+use crate::attack::{Traffic, assert_finds, assert_survives, has_anomaly};
+
+/// No node waits for an election, so short runs are enough.
+fn swarm() -> Swarm {
+    crate::swarm::swarm().time_limit(secs(6), secs(1))
+}
+
+fn run_step(drawn: &Configuration, step: Strategy) -> Run {
+    drawn
+        .simulation()
+        .nodes(drawn.nodes, move |cx: &Context| step.node(cx))
+        .run(drawn.load())
+}
+
+fn assert_step_survives(step: Strategy) {
+    assert_survives(swarm(), Traffic::BetweenNodes, |drawn| {
+        run_step(drawn, step)
+    });
+}
+
+#[test]
+fn rounds_keep_the_sum() {
+    assert_survives(swarm(), Traffic::BetweenNodes, crate::swarm::run);
+}
+
+#[test]
+fn merge_keeps_the_sum() {
+    assert_step_survives(Strategy::Merge);
+}
+
+#[test]
+fn totals_keep_the_sum() {
+    assert_step_survives(Strategy::Totals);
+}
+
+#[test]
+fn double_count_of_retry_is_found() {
+    assert_finds(swarm(), |drawn| {
+        has_anomaly(&run_step(drawn, Strategy::Retry))
+    });
+}

@@ -1,0 +1,28 @@
+//! The solution and the steps of the lesson against the adversary.
+
+use txn_list_append::Strategy;
+
+use crate::attack::{Traffic, assert_survives};
+use crate::swarm::{run, swarm};
+
+/// These steps keep their state in lin-kv, so they survive kills too.
+fn assert_step_survives(step: Strategy) {
+    assert_survives(swarm(), Traffic::NoneBetweenNodes, |drawn| run(drawn, step));
+}
+
+#[test]
+fn raft_stays_serializable_despite_kills() {
+    assert_survives(swarm(), Traffic::BetweenNodes, |drawn| {
+        run(drawn, Strategy::Raft)
+    });
+}
+
+#[test]
+fn root_stays_serializable_despite_kills() {
+    assert_step_survives(Strategy::Root);
+}
+
+#[test]
+fn whole_stays_serializable_despite_kills() {
+    assert_step_survives(Strategy::Whole);
+}

@@ -1,0 +1,35 @@
+//! The solution and the steps of the lesson against the adversary.
+
+use eddy::simulation::{FaultKind, secs};
+use glomers::Context;
+use unique_ids::Strategy;
+
+use crate::attack::{Traffic, assert_survives};
+
+fn assert_step_survives(step: Strategy, left_out: &[FaultKind]) {
+    let swarm = crate::swarm()
+        .rate(50.0..=100.0)
+        .time_limit(secs(6), secs(1))
+        .without(left_out);
+    assert_survives(swarm, Traffic::NoneBetweenNodes, |drawn| {
+        drawn
+            .simulation()
+            .nodes(drawn.nodes, move |cx: &Context| step.node(cx))
+            .run(drawn.load())
+    });
+}
+
+#[test]
+fn incarnation_repeats_no_id_despite_kills() {
+    assert_step_survives(Strategy::Incarnation, &[]);
+}
+
+#[test]
+fn timestamp_repeats_no_id() {
+    assert_step_survives(Strategy::Timestamp, &[FaultKind::Kill]);
+}
+
+#[test]
+fn node_count_repeats_no_id() {
+    assert_step_survives(Strategy::NodeCount, &[FaultKind::Kill]);
+}
