@@ -117,9 +117,12 @@ impl<S: Step> Node for StepNode<S> {
             Request::Send { key, msg } => Reply::SendOk {
                 offset: step.send(key, msg, logs, cx).await?,
             },
-            Request::Poll { offsets } => Reply::PollOk {
-                msgs: step.poll(offsets, logs, cx).await?,
-            },
+            Request::Poll { offsets } => {
+                let mut msgs = step.poll(offsets, logs, cx).await?;
+                // Maelstrom's checker crashes if a key appears only with empty lists.
+                msgs.retain(|_, found| !found.is_empty());
+                Reply::PollOk { msgs }
+            }
             Request::CommitOffsets { offsets } => {
                 self.commit(offsets);
                 Reply::CommitOffsetsOk

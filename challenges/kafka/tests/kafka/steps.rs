@@ -6,11 +6,13 @@ use std::time::Duration;
 use eddy::check::log::ErrorType;
 use eddy::history::Kind;
 use eddy::nemesis::{Fault, Kill, Target};
-use eddy::net::Latency;
+use eddy::net::{EventKind, Latency};
 use eddy::seed::Seed;
 use eddy::simulation::{Run, Simulation, for_seeds, ms, secs};
+use eddy::steering::Schedule;
 use glomers::Context;
 use kafka::Variant;
+use serde_json::{Value, json};
 
 use super::{analysis, load, requests};
 
@@ -64,6 +66,35 @@ fn each_step_from_compare_and_set_on_serves_two_nodes() {
         run.assert_valid();
         let messages = run.messages_per_op();
         assert!(messages < messages_max, "{step:?}: {messages}");
+    }
+}
+
+/// Maelstrom's checker crashes if a key appears in polls, but never with a message.
+#[test]
+fn poll_leaves_out_a_key_that_has_no_messages() {
+    let poll = r#"{"at": 1, "do": "request", "node": "n0", "body": {"type": "poll", "offsets": {"a": 0}}}"#;
+    let steps = [
+        Variant::Memory,
+        Variant::ReadWrite,
+        Variant::CompareAndSet,
+        Variant::Leader,
+        Variant::Simple,
+        Variant::Copies,
+        Variant::InSync,
+    ];
+    for step in steps {
+        let run = cluster(Seed(1), 1, step)
+            .commands(Schedule::parse(poll, &["n0".to_owned()]).unwrap())
+            .record_all_messages()
+            .run(load(1, 0.0).time_limit(secs(2)));
+        let reply = run
+            .journal()
+            .events()
+            .iter()
+            .filter(|event| event.kind == EventKind::Send)
+            .map(|event| serde_json::from_str::<Value>(&event.message.body).unwrap())
+            .find(|body| body["type"] == "poll_ok");
+        assert_eq!(reply.unwrap()["msgs"], json!({}), "{step:?}");
     }
 }
 
