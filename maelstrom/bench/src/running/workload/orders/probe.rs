@@ -5,8 +5,9 @@ use crate::edn::Value;
 use crate::generator::{Access, Invocation};
 use crate::workload::Settings;
 
-/// One write in so many is a restock. The others order two products, which may belong to different shards.
-const WRITES_PER_RESTOCK: u64 = 2;
+/// One write in so many is a restock. The others order two products, which may belong to different shards. The
+/// adversary alternates between two keys, so with an even number one product would get all restocks.
+const WRITES_PER_RESTOCK: u64 = 3;
 
 /// A restock adds about what two orders take, so that some orders are rejected.
 const RESTOCK_QUANTITY: u64 = 4;
