@@ -45,8 +45,8 @@ pub fn assert_survives(
     assert_survives_unless_vacuous(swarm, traffic, |_| false, scenario);
 }
 
-/// Does the same for a workload whose checker has no verdict on some runs, because too little succeeded. Such a run
-/// does not count as a real test.
+/// Does the same for a workload whose checker rejects a run in which too little succeeded. `is_vacuous` returns
+/// whether that is the checker's only objection. Such a run does not count as a real test.
 pub fn assert_survives_unless_vacuous(
     swarm: Swarm,
     traffic: Traffic,

@@ -1,11 +1,13 @@
 //! The solutions and the steps of the lesson against the adversary.
 
+use eddy::check::log::ErrorType;
 use eddy::simulation::{Configuration, FaultKind, Run, Swarm, secs};
 use eddy::workload;
 use glomers::Context;
 use kafka::Variant;
 
-use crate::attack::{Traffic, assert_finds, assert_survives, has_anomaly};
+use crate::analysis;
+use crate::attack::{Traffic, assert_finds, assert_survives_unless_vacuous, has_anomaly};
 
 /// A low rate keeps the runs cheap. The adversary kills no node, because none has a disk.
 fn swarm() -> Swarm {
@@ -19,17 +21,28 @@ fn run_step(drawn: &Configuration, step: Variant) -> Run {
         .run(drawn.load())
 }
 
+/// If faults block every send, the checker calls the run invalid only because it has nothing to check.
+fn is_vacuous(run: &Run) -> bool {
+    let errors = analysis(run).errors();
+    errors.keys().eq([&ErrorType::EmptyTransactionGraph])
+}
+
 /// The steps append a forwarded message again if it arrives twice.
 fn assert_step_survives(step: Variant, traffic: Traffic) {
     let swarm = swarm()
         .time_limit(secs(10), secs(3))
         .without(&[FaultKind::Duplication]);
-    assert_survives(swarm, traffic, |drawn| run_step(drawn, step));
+    assert_survives_unless_vacuous(swarm, traffic, is_vacuous, |drawn| run_step(drawn, step));
 }
 
 #[test]
 fn in_sync_loses_no_message_despite_one_kill() {
-    assert_survives(swarm(), Traffic::BetweenNodes, crate::swarm::run);
+    assert_survives_unless_vacuous(
+        swarm(),
+        Traffic::BetweenNodes,
+        is_vacuous,
+        crate::swarm::run,
+    );
 }
 
 #[test]
@@ -56,6 +69,7 @@ fn compare_and_set_loses_no_message() {
 #[test]
 fn lost_log_of_a_killed_leader_is_found() {
     assert_finds(Swarm::of(workload::Kafka).nodes(2..=5), |drawn| {
-        has_anomaly(&run_step(drawn, Variant::Leader))
+        let run = run_step(drawn, Variant::Leader);
+        has_anomaly(&run) && !is_vacuous(&run)
     });
 }
