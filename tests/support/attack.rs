@@ -72,7 +72,7 @@ pub fn assert_survives_unless_vacuous(
         runs.effective += usize::from(has_succeeded && was_hit);
     });
     let runs = runs.into_inner().expect("counting does not panic");
-    println!("{runs:?}");
+    eprintln!("{runs:?}");
     // A replay or a shard may consist of a few seeds that all happen to have no effect.
     let is_set = |name| std::env::var_os(name).is_some_and(|value| !value.is_empty());
     let is_small_part = runs.all < 10 && (is_set("EDDY_SEED") || is_set("EDDY_SHARD"));
