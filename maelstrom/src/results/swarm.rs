@@ -7,8 +7,8 @@ use crate::check::Verdict;
 use crate::suite::Strategy;
 use crate::workload::Settings;
 
-/// The name of the checker which requires that every kind of operation succeeds at least once.
-const STATISTICS: &str = "stats";
+/// The failures that only say that too few operations succeeded: none of some kind, or no send of kafka.
+const LACK_OF_EVIDENCE: [&str; 2] = ["stats", "empty-transaction-graph"];
 
 /// What a swarm found.
 pub struct SwarmResult {
@@ -37,7 +37,10 @@ impl SwarmRun {
         let result = &self.result;
         let lacks_evidence = match result.verdict() {
             Some(Verdict::Unknown) => true,
-            Some(Verdict::Invalid) => result.anomalies.iter().all(|name| name == STATISTICS),
+            Some(Verdict::Invalid) => result
+                .anomalies
+                .iter()
+                .all(|name| LACK_OF_EVIDENCE.contains(&name.as_str())),
             Some(Verdict::Valid) | None => false,
         };
         lacks_evidence && result.bug().is_none()

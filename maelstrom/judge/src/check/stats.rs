@@ -62,6 +62,8 @@ pub struct StatsAnalysis {
     pub by_f: BTreeMap<String, Counts>,
     /// The first error of each function.
     errors: BTreeMap<String, Value>,
+    /// Whether one success of any function is enough.
+    accepts_any_success: bool,
 }
 
 /// Counts completions.
@@ -83,10 +85,21 @@ pub fn check(history: &History) -> StatsAnalysis {
 }
 
 impl StatsAnalysis {
+    /// Requires only that some operation succeeded, of whichever function. That suits a run whose faults keep a correct
+    /// cluster unavailable most of the time.
+    pub fn accepting_any_success(self) -> StatsAnalysis {
+        StatsAnalysis {
+            accepts_any_success: true,
+            ..self
+        }
+    }
+
     /// The functions that should have ended `ok` at least once, and never did.
     fn barren(&self) -> impl Iterator<Item = (&str, &Counts)> {
+        let is_excused = self.accepts_any_success && self.overall.ok > 0;
         self.by_f
             .iter()
+            .filter(move |_| !is_excused)
             .map(|(f, counts)| (f.as_str(), counts))
             .filter(|(f, counts)| counts.ok == 0 && !NEVER_OK.contains(f))
     }
@@ -135,6 +148,15 @@ fn plain(error: &Value) -> String {
 mod tests {
     use super::*;
     use crate::check::tests::{history, value};
+
+    #[test]
+    fn any_success_can_be_enough_but_none_is_not() {
+        let failed = "0 invoke cas [1 2]\n0 fail cas [1 2]";
+        let verdict = |text: &str| check(&history(text)).accepting_any_success().verdict();
+        assert_eq!(verdict(failed), Verdict::Invalid);
+        let with_read = format!("{failed}\n0 invoke read nil\n0 ok read 1");
+        assert_eq!(verdict(&with_read), Verdict::Valid);
+    }
 
     #[test]
     fn one_ok_of_each_function_is_enough() {

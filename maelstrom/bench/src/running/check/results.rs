@@ -20,7 +20,7 @@ use crate::edn::{InOrder, Value};
 use crate::history::History;
 use crate::sort::Sort;
 use crate::store::anomalies;
-use crate::trace::LogLine;
+use crate::trace::{LogLine, adversary_moves};
 use crate::workload::{Settings, Workload};
 
 /// The keys of results in the order of upstream. Others come before the workload, and the verdict is last.
@@ -65,13 +65,17 @@ pub fn check(
     settings: &Settings,
     net: Option<Value>,
 ) -> Results {
+    let mut stats = stats::check(history);
+    if !adversary_moves(history).is_empty() {
+        stats = stats.accepting_any_success();
+    }
     let mut results = Results {
         workload: match history.well_formed() {
             Ok(()) => guarded(|| workload.check(history, settings))
                 .map_or_else(|error| Rc::new(error) as Rc<dyn Analysis>, Rc::from),
             Err(not_well_formed) => Rc::new(not_well_formed),
         },
-        stats: stats::check(history),
+        stats,
         availability: availability::check(history, settings.availability),
         exceptions: exceptions::check(history),
         evidence: evidence::check(history, workload),
