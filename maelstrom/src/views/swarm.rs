@@ -216,7 +216,8 @@ impl SwarmScreen<'_> {
         if let Some(run) = self.witness() {
             links.extend(run.replay.clone().map(|replay| ("replay:", replay)));
             links.extend(run.report().map(|it| ("report:", it.display().to_string())));
-            if !self.options.shrink && !run.anomalies.is_empty() {
+            let has_bug = self.result.runs.last().is_some_and(SwarmRun::has_failed);
+            if !self.options.shrink && has_bug && !run.anomalies.is_empty() {
                 let shrink = command(format!("--seed {} --shrink", run.seed.unwrap_or_default()));
                 links.push(("next:", format!("{shrink}  # the smallest run that fails")));
             }

@@ -7,6 +7,16 @@ use tempfile::TempDir;
 
 use crate::comparing::{can_simulate, eddy, workplace};
 
+/// A node that answers only `init`.
+const MUTE: &str = r#"
+import json, sys
+for line in sys.stdin:
+    message = json.loads(line)
+    if message["body"]["type"] == "init":
+        body = {"type": "init_ok", "in_reply_to": message["body"]["msg_id"]}
+        print(json.dumps({"src": message["dest"], "dest": message["src"], "body": body}), flush=True)
+"#;
+
 /// Returns a directory with `raft.py`, whose argument selects a flaw.
 fn with_raft() -> TempDir {
     let place = workplace();
@@ -71,8 +81,16 @@ fn program_that_serves_no_request_does_not_survive() {
     if !can_simulate() {
         return;
     }
-    let command = "test 5a --bin maelstrom-kafka --swarm --seeds 2 --rate 20";
-    assert!(eddy(&workplace(), command, 1).contains("NOT SOLVED"));
+    let place = workplace();
+    fs::write(place.path().join("mute.py"), MUTE).unwrap();
+    let command = "test 5a --bin /usr/bin/env --swarm --seeds 2 --rate 20 -- python3 mute.py";
+    let screen = eddy(&place, command, 1);
+    assert!(
+        screen.contains("NOT SOLVED")
+            && screen.contains("In 2 runs")
+            && !screen.contains("--shrink"),
+        "{screen}"
+    );
 }
 
 #[test]
