@@ -10,6 +10,7 @@ mod record;
 mod run_plan;
 mod simulation;
 mod stamp;
+mod swarm;
 pub mod values;
 pub mod workload_args;
 

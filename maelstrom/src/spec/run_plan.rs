@@ -12,7 +12,7 @@ use super::{ENDLESS_TIME_LIMIT, TestSpec};
 use crate::nemesis::{Adversary, Fault, Nemesis, Schedule};
 use crate::net::{InFlight, Latency};
 use crate::seed::Seed;
-use crate::simulation::{Configuration, FaultKind, Reduction, Run, Swarm};
+use crate::simulation::{Configuration, FaultKind, Reduction, Run};
 use crate::steering;
 use crate::suite::Suite;
 use crate::workload::Settings;
@@ -24,9 +24,6 @@ use eddy_bench::text::counted;
 /// The shares of a run that may be partitioned if the run is to test both a partition and the recovery from it. In a
 /// test of 20 s, the lower bound is ten broadcasts of 3c. The upper bound leaves five seconds in which writes replicate.
 const PARTITIONED_SHARES: RangeInclusive<f64> = 0.1..=0.75;
-
-/// The share of a swarm's seeds that get the adversary, if it is named beside random faults of the network.
-const ADVERSARY_SHARE: f64 = 0.5;
 
 /// One run of a test.
 pub struct RunPlan<'a> {
@@ -75,72 +72,6 @@ impl TestSpec {
                 Nemesis::new(run.schedules()).time_partitioned(nodes, seed, *time_limit);
             PARTITIONED_SHARES.contains(&partitioned.div_duration_f64(*time_limit))
         })
-    }
-
-    /// Returns the kinds of fault that a swarm chooses from: those of `--nemesis`, or all.
-    fn swarm_kinds(&self) -> Vec<FaultKind> {
-        let named = self.options.faults();
-        let is_allowed = |kind: &FaultKind| {
-            self.options.nemesis.is_none() || named.iter().any(|name| name == kind.option_name())
-        };
-        FaultKind::ALL.into_iter().filter(is_allowed).collect()
-    }
-
-    fn clients_per_node(&self) -> usize {
-        self.settings
-            .concurrency
-            .div_ceil(self.settings.nodes.len())
-    }
-
-    /// Returns the settings for a cluster of the first `count` nodes, each with at least `clients_min` clients and as few
-    /// as the workload allows.
-    fn settings_for(&self, count: usize, clients_min: usize) -> Settings {
-        let with_clients = |per_node: usize| Settings {
-            nodes: self.settings.nodes[..count].to_vec(),
-            concurrency: per_node * count,
-            ..self.settings.clone()
-        };
-        (clients_min..self.clients_per_node())
-            .map(with_clients)
-            .find(|settings| self.workload.validate(settings).is_ok())
-            .unwrap_or_else(|| with_clients(self.clients_per_node()))
-    }
-
-    /// Returns the swarm whose upper bounds are the test's options.
-    fn swarm(&self) -> Swarm {
-        let nodes_max = self.settings.nodes.len();
-        let can_run = |count: &usize| {
-            let settings = self.settings_for(*count, self.clients_per_node());
-            self.workload.validate(&settings).is_ok()
-        };
-        // A single node replicates nothing, and a solution for a cluster need not run on one.
-        let nodes_min = (2..nodes_max).find(can_run).unwrap_or(nodes_max);
-        let allowed = self.swarm_kinds();
-        let mut excluded = FaultKind::ALL.to_vec();
-        excluded.retain(|kind| !allowed.contains(kind));
-        let adversary_share = if self.options.adversary().is_none() {
-            0.0
-        } else if allowed.iter().any(|kind| kind.is_made_by_adversary()) {
-            ADVERSARY_SHARE
-        } else {
-            1.0
-        };
-        let Settings {
-            rate, time_limit, ..
-        } = self.settings;
-        let swarm = Swarm::of_any(self.workload.clone())
-            .nodes(nodes_min..=nodes_max)
-            .clients_per_node(1..=self.clients_per_node())
-            .rate(rate..=rate)
-            // The same share as in `Swarm::of`.
-            .time_limit(time_limit, time_limit / 3)
-            .adversary(adversary_share)
-            .without(&excluded);
-        if self.latency.mean().is_zero() {
-            swarm
-        } else {
-            swarm.latency_up_to(self.latency.mean())
-        }
     }
 }
 
