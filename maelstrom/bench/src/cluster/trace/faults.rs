@@ -96,7 +96,10 @@ impl FaultInterval {
 /// The faults of a run so far.
 #[derive(Clone, Debug, Default)]
 pub struct Faults {
+    /// The intervals that later entries can still change.
     intervals: Vec<FaultInterval>,
+    /// All others. They are kept apart so that the time per entry does not grow with the length of the run.
+    past: Vec<FaultInterval>,
     /// The function and the index of the last entry, if that was the request for an action. What was done follows it.
     requested: Option<(String, usize)>,
     /// For each kind the number of starts less that of repairs.
@@ -113,6 +116,10 @@ impl Faults {
         let request = request.map(|(_, index)| index);
         if request.is_none() {
             self.requested = Some((entry.f.to_string(), entry.index));
+            let repaired = self
+                .intervals
+                .extract_if(.., |fault| fault.repair.is_some());
+            self.past.extend(repaired);
         }
         let named = |is_its: fn(&Kind, &str) -> bool, prefix| {
             let kind = KINDS.iter().find(|kind| is_its(kind, &entry.f));
@@ -204,14 +211,15 @@ impl Faults {
 
     /// Returns all intervals so far, by kind of fault, in order of time. Those of faults in force end at `end`.
     pub fn intervals(mut self, end: Duration) -> Vec<FaultInterval> {
-        for fault in &mut self.intervals {
+        self.past.append(&mut self.intervals);
+        for fault in &mut self.past {
             fault.to = fault.to.min(end.max(fault.from));
         }
-        self.intervals.order_by_key(|fault| {
+        self.past.order_by_key(|fault| {
             let place = COLOURS.iter().position(|(name, _)| *name == fault.name);
             (place.unwrap_or(COLOURS.len()), fault.index, fault.to)
         });
-        self.intervals
+        self.past
     }
 }
 
@@ -338,6 +346,24 @@ mod tests {
             (&*intervals[2].place, &intervals[2].nodes[..]),
             ("n1", &["n1".to_owned()][..])
         );
+    }
+
+    #[test]
+    fn repaired_faults_are_not_searched_again() {
+        let round = "nemesis info start-partition :one
+                     nemesis info start-partition [:isolated {}]
+                     nemesis info stop-partition nil
+                     nemesis info stop-partition :network-healed";
+        let history = history(&[round; 100].join("\n"));
+        let mut faults = Faults::default();
+        for entry in history.iter() {
+            faults.see(entry);
+            assert!(faults.intervals.len() <= 1);
+        }
+        let intervals = faults.intervals(history.end());
+        let repairs: Vec<_> = intervals.iter().map(|fault| fault.repair).collect();
+        let results: Vec<_> = (0..100).map(|round| Some(4 * round + 3)).collect();
+        assert_eq!(repairs, results);
     }
 
     #[test]
