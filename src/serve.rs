@@ -3,6 +3,7 @@
 
 use std::future::{pending, poll_fn};
 use std::io;
+use std::pin::Pin;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -43,18 +44,22 @@ pub(crate) fn of_any_type<'m, M: IntoNode>(make: impl FnOnce(&Context) -> M + 'm
 }
 
 /// Runs a node like [`serve`], and gives back each batch that it has processed.
-pub(crate) async fn serve_returning(
+///
+/// The future is boxed so that the main loop is compiled here. An `async fn` is compiled in every crate that polls it.
+pub(crate) fn serve_returning<'a>(
     link: Link,
     seams: Seams,
-    make: Make<'_>,
-    give_back: &dyn Fn(Vec<u8>),
-) -> anyhow::Result<()> {
-    match run(Server::new(seams, make), link, give_back).await {
-        Ok(None) => Ok(()),
-        Ok(Some(failure)) => Err(failure.into()),
-        Err(e) if e.kind() == io::ErrorKind::BrokenPipe => Ok(()),
-        Err(e) => Err(anyhow::Error::new(e).context("writing messages")),
-    }
+    make: Make<'a>,
+    give_back: &'a dyn Fn(Vec<u8>),
+) -> Pin<Box<dyn Future<Output = anyhow::Result<()>> + 'a>> {
+    Box::pin(async move {
+        match run(Server::new(seams, make), link, give_back).await {
+            Ok(None) => Ok(()),
+            Ok(Some(failure)) => Err(failure.into()),
+            Err(e) if e.kind() == io::ErrorKind::BrokenPipe => Ok(()),
+            Err(e) => Err(anyhow::Error::new(e).context("writing messages")),
+        }
+    })
 }
 
 /// Runs the main loop. Returns the node's fatal error, if it had one.

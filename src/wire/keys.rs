@@ -9,12 +9,12 @@ use serde::de::value::{MapDeserializer, SeqDeserializer};
 use serde::de::{DeserializeOwned, IntoDeserializer, Visitor};
 use serde::{Deserializer, forward_to_deserialize_any};
 use serde_json::value::RawValue;
-use serde_json::{Error, Value};
+use serde_json::{Error, Map, Value};
 
 /// Parses an object whose integer keys are integers, without its fields `hidden`. `None` if it does not
 /// match the type this way either.
 pub(super) fn parse<T: DeserializeOwned>(body: &RawValue, hidden: &[&str]) -> Option<T> {
-    let mut fields: serde_json::Map<String, Value> = serde_json::from_str(body.get()).ok()?;
+    let mut fields: Map<String, Value> = serde_json::from_str(body.get()).ok()?;
     fields.retain(|name, _| !hidden.contains(&&**name));
     T::deserialize(IntegerKeys(Value::Object(fields))).ok()
 }
@@ -26,16 +26,14 @@ impl<'de> Deserializer<'de> for IntegerKeys {
     type Error = Error;
 
     fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
+        // `Value`'s own deserializer is avoided, because it would compile every message type once more.
         match self.0 {
-            Value::Object(fields) => {
-                let fields = fields.into_iter();
-                let fields = fields.map(|(key, value)| (Key(key), IntegerKeys(value)));
-                MapDeserializer::new(fields).deserialize_any(visitor)
-            }
-            Value::Array(items) => {
-                SeqDeserializer::new(items.into_iter().map(IntegerKeys)).deserialize_any(visitor)
-            }
-            scalar => scalar.deserialize_any(visitor),
+            Value::Null => visitor.visit_unit(),
+            Value::Bool(value) => visitor.visit_bool(value),
+            Value::Number(number) => number.deserialize_any(visitor),
+            Value::String(text) => visitor.visit_string(text),
+            Value::Array(items) => elements(items).deserialize_any(visitor),
+            Value::Object(fields) => entries(fields).deserialize_any(visitor),
         }
     }
 
@@ -51,6 +49,17 @@ impl<'de> IntoDeserializer<'de, Error> for IntegerKeys {
     fn into_deserializer(self) -> Self {
         self
     }
+}
+
+/// Returns a deserializer of an array. It has one type for all visitors, unlike a closure in a generic function.
+fn elements<'de>(items: Vec<Value>) -> impl Deserializer<'de, Error = Error> {
+    SeqDeserializer::new(items.into_iter().map(IntegerKeys))
+}
+
+/// Returns a deserializer of an object, with one type for all visitors.
+fn entries<'de>(fields: Map<String, Value>) -> impl Deserializer<'de, Error = Error> {
+    let fields = fields.into_iter();
+    MapDeserializer::new(fields.map(|(key, value)| (Key(key), IntegerKeys(value))))
 }
 
 /// The key of a field.
@@ -80,5 +89,19 @@ impl<'de> IntoDeserializer<'de, Error> for Key {
 
     fn into_deserializer(self) -> Self {
         self
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn values_of_every_kind_are_unchanged() {
+        let body = json!({"all": [null, true, 1, -1, 0.5, "text", [], {"name": 2}]});
+        let raw = serde_json::value::to_raw_value(&body).unwrap();
+        assert_eq!(parse::<Value>(&raw, &[]), Some(body));
     }
 }
