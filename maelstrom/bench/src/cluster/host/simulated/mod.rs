@@ -211,7 +211,8 @@ impl SimulatedHost {
     }
 
     fn tokio_now(&self) -> Duration {
-        self.runtime.block_on(async { Instant::now() }) - self.origin
+        let _inside = self.runtime.enter();
+        Instant::now() - self.origin
     }
 
     /// Runs the nodes until something happens, at most until `until`.

@@ -15,7 +15,10 @@ mod writes;
 #[cfg(test)]
 mod tests;
 
+use std::sync::LazyLock;
 use std::time::Duration;
+
+use memchr::memmem::Finder;
 
 use super::warnings::Warnings;
 use super::{Warning, WarningKind};
@@ -124,7 +127,7 @@ impl Audit {
         match route {
             Route::Peers { from, to } if from != to => {
                 self.has_peer_traffic = true;
-                if let Some(id) = Id::find(body, IN_REPLY_TO) {
+                if let Some(id) = Id::find(body, &IN_REPLY_TO) {
                     self.retries.answered([to, from], id.value);
                     self.waits.answered([to, from], id.value);
                 }
@@ -132,7 +135,7 @@ impl Audit {
             Route::Peers { .. } => {}
             Route::Request { client, node } => {
                 self.retries
-                    .requested(at, Id::find(body, MSG_ID).as_ref(), body);
+                    .requested(at, Id::find(body, &MSG_ID).as_ref(), body);
                 self.offsets.requested(at, client, node, body);
             }
             Route::Reply { node, client } => {
@@ -146,9 +149,9 @@ impl Audit {
     pub fn delivered(&mut self, at: Duration, route: Route, body: &Body) {
         if let Route::Peers { from, to } = route
             && from != to
-            && !body.contains(IN_REPLY_TO)
+            && !has_field(body, &IN_REPLY_TO)
         {
-            let id = Id::find(body, MSG_ID);
+            let id = Id::find(body, &MSG_ID);
             if self.retries.delivered(at, [from, to], id.as_ref(), body) == 1 {
                 self.waits.made_progress(at, from);
             }
@@ -203,8 +206,13 @@ impl Audit {
 /// The sender and the receiver of a request, by node number.
 type Link = [usize; 2];
 
-const MSG_ID: &str = "\"msg_id\"";
-const IN_REPLY_TO: &str = "\"in_reply_to\"";
+static MSG_ID: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new("\"msg_id\""));
+static IN_REPLY_TO: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new("\"in_reply_to\""));
+
+/// Returns whether a body has a field, at any depth.
+fn has_field(body: &str, name: &Finder<'_>) -> bool {
+    name.find(body.as_bytes()).is_some()
+}
 
 /// The number in a field such as `msg_id`, and the text of the body around it.
 struct Id<'a> {
@@ -215,15 +223,13 @@ struct Id<'a> {
 impl<'a> Id<'a> {
     /// Finds a field by its quoted name. Parsing every body would slow simulations down severalfold, so this searches
     /// the text, and gives up on a body that has the name twice because it wraps another message.
-    fn find(body: &'a str, name: &str) -> Option<Id<'a>> {
-        if !body.contains(name) {
-            return None;
-        }
-        let (before, rest) = body.split_once(name)?;
+    fn find(body: &'a str, name: &Finder<'_>) -> Option<Id<'a>> {
+        let start = name.find(body.as_bytes())?;
+        let (before, rest) = (&body[..start], &body[start + name.needle().len()..]);
         let rest = rest.trim_start().strip_prefix(':')?.trim_start();
         let (digits, after) = rest.split_at(rest.find(|c: char| !c.is_ascii_digit())?);
         let value = digits.parse().ok()?;
-        (!after.contains(name)).then_some(Id {
+        (!has_field(after, name)).then_some(Id {
             value,
             around: [before, after],
         })

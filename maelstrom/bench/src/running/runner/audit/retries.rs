@@ -11,7 +11,7 @@ use std::time::Duration;
 use foldhash::fast::FixedState;
 use serde_json::Value as Json;
 
-use super::{Ended, Finding, Id, Link, MSG_ID, WarningKind, quoted, seconds};
+use super::{Ended, Finding, Id, Link, MSG_ID, WarningKind, has_field, quoted, seconds};
 use crate::net::Body;
 use crate::trace::scalars;
 
@@ -110,7 +110,7 @@ impl Retries {
     }
 
     pub fn replied_to_client(&mut self, node: usize, body: &Body) {
-        if body.contains(MSG_ID) {
+        if has_field(body, &MSG_ID) {
             self.numbering_everything.insert(node);
         }
     }
