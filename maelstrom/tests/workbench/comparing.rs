@@ -7,8 +7,10 @@ use std::process::Command;
 use serde_json::Value as Json;
 use tempfile::TempDir;
 
+use crate::simulated::python;
+
 /// A broadcast node that sends each value to all other nodes once, so that a partition loses it.
-const WITHOUT_RETRIES: &str = r#"#!/usr/bin/env python3
+const WITHOUT_RETRIES: &str = r#"
 import json, sys
 values = []
 for line in sys.stdin:
@@ -53,7 +55,7 @@ for count, line in enumerate(sys.stdin):
 "#;
 
 /// A node that sends 2,000 messages to n0 for each request.
-const WASTEFUL: &str = r#"#!/usr/bin/env python3
+const WASTEFUL: &str = r#"
 import json, sys
 for line in sys.stdin:
     if "msg_id" not in line:
@@ -83,11 +85,13 @@ ln -s broadcast/run$$ store/latest
 
 pub(crate) fn workplace() -> TempDir {
     let directory = tempfile::tempdir().unwrap();
+    // Broadcast runs start 25 nodes, so these skip wrapper scripts and site packages.
+    let quick = |script| format!("#!{} -S{script}", python().unwrap_or("python3"));
     for (name, text) in [
-        ("maelstrom-broadcast", WITHOUT_RETRIES),
+        ("maelstrom-broadcast", &*quick(WITHOUT_RETRIES)),
         ("maelstrom-echo", ECHO),
         ("ids", IDS_FROM_START_TIME),
-        ("wasteful/maelstrom-broadcast", WASTEFUL),
+        ("wasteful/maelstrom-broadcast", &quick(WASTEFUL)),
         ("maelstrom-kafka", UNSUPPORTED),
         ("maelstrom", STAND_IN),
     ] {
@@ -113,8 +117,8 @@ pub(crate) fn eddy(place: &TempDir, arguments: &str, code: i32) -> String {
 }
 
 pub(crate) fn can_simulate() -> bool {
-    let has_python = Command::new("python3").arg("--version").output().is_ok();
-    let is_possible = has_python && eddy_bench::host::SupervisedHost::check_available().is_ok();
+    let is_possible =
+        python().is_some() && eddy_bench::host::SupervisedHost::check_available().is_ok();
     if !is_possible {
         eddy_bench::skip::skipped("python3, or ptrace on Linux");
     }

@@ -13,7 +13,7 @@ use super::live::Cluster;
 use super::processes::Eddy;
 
 /// Returns the path of the Python interpreter. The `python3` on the `PATH` may be a slow wrapper script.
-fn python() -> Option<&'static str> {
+pub(crate) fn python() -> Option<&'static str> {
     static PATH: OnceLock<Option<String>> = OnceLock::new();
     let find = || {
         let script = "import sys; print(sys.executable, end='')";

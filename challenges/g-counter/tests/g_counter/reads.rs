@@ -22,13 +22,16 @@ fn number(op: &Operation) -> i64 {
 /// Asserts that every read includes at least the adds acknowledged `lag` before its invocation, and
 /// at most the adds invoked before its completion.
 pub fn assert_reads_are_fresh(run: &Run, lag: Duration) {
+    let acknowledged: Vec<_> = succeeded(run, "add").collect();
+    let pairs = run.history().pairs();
+    let invoked: Vec<_> = pairs.map(|(op, _)| op).filter(|op| op.f == "add").collect();
     for (read, answer) in succeeded(run, "read") {
-        let acknowledged = succeeded(run, "add")
+        let certain = acknowledged
+            .iter()
             .filter(|(_, ack)| ack.index < read.index && ack.time + lag <= read.time);
-        let least: i64 = acknowledged.map(|(add, _)| number(add)).sum();
-        let adds = run.history().iter().filter(|op| op.f == "add");
-        let possible = adds.filter(|op| op.kind == Kind::Invoke && op.index < answer.index);
-        let most: i64 = possible.map(number).sum();
+        let least: i64 = certain.map(|(add, _)| number(add)).sum();
+        let possible = invoked.iter().take_while(|add| add.index < answer.index);
+        let most: i64 = possible.map(|add| number(add)).sum();
         let value = number(answer);
         assert!(
             (least..=most).contains(&value),
@@ -39,8 +42,11 @@ pub fn assert_reads_are_fresh(run: &Run, lag: Duration) {
 
 /// Asserts that no read shows less than one that completed before its invocation.
 pub fn assert_reads_grow(run: &Run) {
-    for (read, answer) in succeeded(run, "read") {
-        let before = succeeded(run, "read").filter(|(_, earlier)| earlier.index < read.index);
+    let reads: Vec<_> = succeeded(run, "read").collect();
+    for (read, answer) in &reads {
+        let before = reads
+            .iter()
+            .filter(|(_, earlier)| earlier.index < read.index);
         let seen = before.map(|(_, earlier)| number(earlier)).max();
         assert!(
             Some(number(answer)) >= seen,

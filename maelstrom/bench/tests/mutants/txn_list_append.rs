@@ -139,9 +139,9 @@ impl Node for Database {
 
 impl Database {
     async fn execute(&self, mut txn: Vec<MicroOp>, cx: &Context) -> Result<Reply> {
-        let before = self.lists.borrow().clone();
         match self.bug {
             Bug::WriteSkew | Bug::LostUpdate => {
+                let before = self.lists.borrow().clone();
                 let mut snapshot = before.clone();
                 txn.iter_mut().for_each(|op| perform(op, &mut snapshot));
                 sleep(ms(20)).await;

@@ -2,6 +2,7 @@
 
 use eddy_judge::notation::operation;
 use proptest::prelude::*;
+use proptest::string::string_regex;
 use proptest::test_runner::RngSeed;
 
 use super::{CheckerError, Verdict, check};
@@ -26,7 +27,7 @@ fn values() -> impl Strategy<Value = Value> {
         any::<i64>().prop_map(Value::from),
         (-3..4i64).prop_map(Value::from),
         any::<f64>().prop_map(Value::from),
-        "[a-c]{0,2}".prop_map(Value::from),
+        string_regex("[a-c]{0,2}").unwrap().prop_map(Value::from),
     ];
     leaf.prop_recursive(3, 12, 4, |inner| {
         let pairs = prop::collection::btree_map(inner.clone(), inner.clone(), 0..3);
