@@ -25,7 +25,7 @@ help: ## Lists the targets
 	@sed -nE 's/^name = "(.*)"/\1/p' maelstrom/suites.toml | paste -sd ' ' - | fold -sw 76 | sed 's/^/  /'
 	@echo 'NAME of sim-NAME and check-NAME is a package in challenges/; check-NAME also takes eddy and glomers.'
 	@echo
-	@echo 'For test:      SEEDS_PERCENT=100 runs all seeds of the simulated scenarios instead of a third'
+	@echo 'For test:      SEEDS_PERCENT=33 runs only a third of the seeds of the simulated scenarios'
 	@echo 'For test-NAME:  BENCH=simulated|eddy|maelstrom|both  REPEAT=10  ARGS="--seed 7 --nemesis partition"'
 	@echo 'For sim:       SEEDS=1000, or SEED=7 for a single seed'
 	@echo '               SHARD=3/16 RESULTS=FILE for one of sixteen machines, see scripts/shards/'
@@ -38,7 +38,6 @@ CI_TESTS := browser lints module_gives_the_same_run build_fails_for_an_unknown_s
 SKIPS := $(abspath target/skipped-tests.txt)
 LIST_SKIPS = scripts/list-skips $(SKIPS) $(if $(NO_SKIPS),--deny)
 
-test: export SEEDS_PERCENT ?= 33
 test ci: export GLOMERS_SKIPS_FILE := $(SKIPS)
 # Eddy's tests start this node.
 test ci check-eddy: export TARGETS := --example misbehave

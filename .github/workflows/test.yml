@@ -17,7 +17,7 @@ jobs:
       - run: rustup target add wasm32-wasip1
       - run: scripts/book --module-only
       # One test needs a PID namespace, which Ubuntu allows only to root. On macOS the Linux-only tests are skipped.
-      - run: make test SEEDS_PERCENT=100
+      - run: make test
       - run: make ci
         env: { BOOK_MODULE: "${{ github.workspace }}/target/wasm32-wasip1/book/glomers-book.wasm" }
       - run: make examples
