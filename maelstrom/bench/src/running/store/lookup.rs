@@ -36,9 +36,10 @@ pub fn failed_checkers(results: &Value) -> Option<String> {
         let lost = lost.filter(|count| *count > 0);
         let lost = lost.map(|count| format!("{count} values lost"));
         let anomalies: Vec<String> = anomalies(section).chain(lost).collect();
-        Some(match anomalies.is_empty() {
-            true => key.to_owned(),
-            false => format!("{key}: {}", anomalies.join(", ")),
+        Some(if anomalies.is_empty() {
+            key.to_owned()
+        } else {
+            format!("{key}: {}", anomalies.join(", "))
         })
     });
     let named: Vec<String> = named.collect();
