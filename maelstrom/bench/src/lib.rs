@@ -29,7 +29,9 @@ mod search;
 pub use support::seed;
 use support::{clock, decisions, panics};
 #[doc(hidden)]
-pub use support::{limits, local_time, names, skip, stderr, svg, terminal, text, time_limit};
+pub use support::{
+    limits, local_time, names, progress, skip, stderr, svg, terminal, text, time_limit,
+};
 
 pub use cluster::{generator, nemesis, net, service, steering};
 #[doc(hidden)]

@@ -8,12 +8,12 @@ use std::time::Duration;
 
 use anyhow::Result;
 use eddy_bench::host::{Interrupted, Interrupts, raise_file_limit};
-use indicatif::ProgressBar;
+use eddy_bench::progress::{Measure, Progress};
+use eddy_judge::sort::Sort;
 
 use super::Harness;
 use super::Storage;
 use super::job::Job;
-use super::seeds::progress_bar;
 use crate::results::{Bench, Ending, Load, RunResult, SuiteResult};
 use crate::run;
 use crate::seed::Seed;
@@ -45,8 +45,8 @@ struct Ended {
     result: thread::Result<Option<RunResult>>,
 }
 
-/// The progress of one job.
-struct Progress {
+/// The runs of one job so far.
+struct JobRuns {
     /// The finished runs, by their number.
     runs: BTreeMap<u64, RunResult>,
     /// The number of runs that are wanted, which shrinks if one aborts.
@@ -69,12 +69,12 @@ impl Harness {
             }
         }
         // Maelstrom runs alone, so its runs would separate those that can run side by side.
-        distinct.sort_by_key(|job| job.bench == Bench::Maelstrom);
+        distinct.order_by_key(|job| job.bench == Bench::Maelstrom);
         let mut progress = self.perform_all(&distinct, &interrupts);
         let mut results = Vec::new();
         for job in &self.jobs {
             let source = distinct.iter().position(|other| other.has_same_runs(job));
-            let Progress { runs, wanted } = &mut progress[source.expect("every job has a source")];
+            let JobRuns { runs, wanted } = &mut progress[source.expect("every job has a source")];
             let mut result = SuiteResult {
                 skipped: job.skipped.clone(),
                 is_interrupted: (runs.len() as u64) < *wanted,
@@ -97,19 +97,19 @@ impl Harness {
         Ok(results)
     }
 
-    fn perform_all(&self, jobs: &[&Job], interrupts: &Interrupts) -> Vec<Progress> {
+    fn perform_all(&self, jobs: &[&Job], interrupts: &Interrupts) -> Vec<JobRuns> {
         let cores = thread::available_parallelism().map_or(1, usize::from);
         raise_file_limit((cores * NODES_PER_CORE).min(NODES_MAX));
         let total = jobs
             .iter()
             .fold(0, |sum, job| job.run_count.saturating_add(sum));
-        let bar = progress_bar(total, self.request.is_quiet);
+        let bar = Progress::start(Measure::Bar(total, "runs"), self.request.is_quiet);
         let (sender, receiver) = mpsc::channel();
         let mut running = Running {
             jobs,
             progress: jobs
                 .iter()
-                .map(|job| Progress {
+                .map(|job| JobRuns {
                     runs: BTreeMap::new(),
                     wanted: job.run_count,
                 })
@@ -162,7 +162,6 @@ impl Harness {
                 running.wait_for_one();
             }
         });
-        bar.finish_and_clear();
         running.progress
     }
 
@@ -204,11 +203,11 @@ impl Harness {
 /// The runs that have begun.
 struct Running<'a> {
     jobs: &'a [&'a Job],
-    progress: Vec<Progress>,
+    progress: Vec<JobRuns>,
     /// The job of each run that has not ended.
     active: Vec<usize>,
     receiver: mpsc::Receiver<Ended>,
-    bar: &'a ProgressBar,
+    bar: &'a Progress,
 }
 
 impl Running<'_> {
@@ -227,11 +226,11 @@ impl Running<'_> {
         let position = self.active.iter().position(|index| *index == job);
         self.active
             .swap_remove(position.expect("the run was active"));
-        self.bar.inc(1);
+        self.bar.advance();
         let Some(result) = result.unwrap_or_else(|panic| resume_unwind(panic)) else {
             return;
         };
-        let Progress { runs, wanted } = &mut self.progress[job];
+        let JobRuns { runs, wanted } = &mut self.progress[job];
         // Programs that abort often take the longest, so such a run is the last unless the user wants them all.
         if self.jobs[job].storage != Storage::Everything && result.metrics().is_none() {
             *wanted = (*wanted).min(round + 1);

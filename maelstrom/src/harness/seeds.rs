@@ -3,20 +3,17 @@
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 use std::sync::Mutex;
-use std::time::Duration;
 
 use anyhow::{Context, Result};
 use eddy_bench::host::Interrupted;
-use indicatif::{ProgressBar, ProgressStyle};
+use eddy_bench::progress::{Measure, Progress};
+use eddy_judge::sort::Sort;
 
 use crate::results::RunResult;
 use crate::run;
 use crate::seed::Seed;
 use crate::simulation::on_all_cores;
 use crate::spec::TestSpec;
-
-/// The interval at which a progress bar shows the time.
-pub(super) const TICK_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Simulates these seeds, of which there are about `count`. Returns their results in the order of the seeds. After an
 /// interrupt, the seeds that had not finished are missing.
@@ -30,7 +27,7 @@ pub fn run_seeds(
     count: u64,
 ) -> Result<Vec<RunResult>> {
     const UNPOISONED: &str = "the lock is not held while a seed runs";
-    let bar = progress_bar(count, spec.options.quiet);
+    let bar = Progress::start(Measure::Bar(count, "runs"), spec.options.quiet);
     let finished = Mutex::new((Vec::new(), 0));
     on_all_cores(seeds, |seed| {
         let result = run::in_memory_with_replay(spec, Seed(seed));
@@ -49,13 +46,12 @@ pub fn run_seeds(
             Err(_) => ControlFlow::Break(()),
         };
         bar.set_message(format!("{failed} failed"));
-        bar.inc(1);
+        bar.advance();
         results.push((seed, result));
         flow
     });
-    bar.finish_and_clear();
     let (mut results, _) = finished.into_inner().expect(UNPOISONED);
-    results.sort_by_key(|(seed, _)| *seed);
+    results.order_by_key(|(seed, _)| *seed);
     results
         .into_iter()
         .map(|(seed, result)| result.with_context(|| format!("seed {seed}")))
@@ -82,16 +78,4 @@ pub fn store_failures(spec: &TestSpec, results: &mut [RunResult]) -> Vec<Seed> {
         seeds.push(seed);
     }
     seeds
-}
-
-/// Returns a bar that counts runs. It is drawn only on a terminal.
-pub(super) fn progress_bar(count: u64, is_hidden: bool) -> ProgressBar {
-    if is_hidden {
-        return ProgressBar::hidden();
-    }
-    let style = ProgressStyle::with_template("{bar:32} {pos}/{len} runs  {elapsed}  {msg}")
-        .expect("the template is well-formed");
-    let bar = ProgressBar::new(count).with_style(style);
-    bar.enable_steady_tick(TICK_INTERVAL);
-    bar
 }

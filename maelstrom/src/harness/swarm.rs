@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
 use eddy_bench::host::{Interrupted, Interrupts};
-use indicatif::{ProgressBar, ProgressStyle};
+use eddy_bench::progress::{Measure, Progress};
 
 use super::Task;
 use crate::Workbench;
@@ -98,14 +98,14 @@ impl Swarm {
         const UNPOISONED: &str = "the lock is not held while a seed runs";
         let interrupts = Interrupts::watch()?;
         let (began, is_timed) = (Instant::now(), seeds.is_none());
-        let spinner = spinner(is_quiet);
+        let spinner = Progress::start(Measure::Count("runs"), is_quiet);
         let finished = Mutex::new(BTreeMap::new());
         on_all_cores(seeds.unwrap_or(1..=u64::MAX), |seed| {
             let run = self.perform(Seed(seed));
             if run.as_ref().is_err_and(|error| error.is::<Interrupted>()) {
                 return ControlFlow::Break(());
             }
-            spinner.inc(1);
+            spinner.advance();
             let finished = &mut *finished.lock().expect(UNPOISONED);
             let has_failed = !run.as_ref().is_ok_and(|run| !run.has_failed());
             finished.insert(seed, run);
@@ -118,7 +118,7 @@ impl Swarm {
                 ControlFlow::Continue(())
             }
         });
-        spinner.finish_and_clear();
+        drop(spinner);
         let wall_time = began.elapsed();
 
         // Later seeds may have started before the failure was known. Without them the result is the same on any machine.
@@ -180,15 +180,4 @@ fn counted_runs(runs: &[SwarmRun]) -> Vec<RunResult> {
         .filter(|run| are_all_inconclusive || !run.is_inconclusive())
         .map(|run| run.result.clone())
         .collect()
-}
-
-fn spinner(is_hidden: bool) -> ProgressBar {
-    if is_hidden {
-        return ProgressBar::hidden();
-    }
-    let style = ProgressStyle::with_template("{spinner} {pos} runs  {elapsed}")
-        .expect("the template is well-formed");
-    let spinner = ProgressBar::new_spinner().with_style(style);
-    spinner.enable_steady_tick(super::seeds::TICK_INTERVAL);
-    spinner
 }

@@ -5,8 +5,6 @@ use std::io::{self, IsTerminal};
 use std::path::Path;
 use std::time::Duration;
 
-use indicatif::{ProgressBar, ProgressStyle};
-
 use super::as_maelstrom;
 use super::summary::verdict_line;
 use crate::check::Results;
@@ -15,16 +13,13 @@ use crate::report::LineStream;
 use crate::spec::Verbosity;
 use eddy_bench::limits::RUN_LOG_BYTES;
 use eddy_bench::local_time::LocalTime;
+use eddy_bench::progress::{Measure, Progress};
 use eddy_bench::runner::Observer;
 use eddy_bench::stderr::say;
 use eddy_bench::store::is_copied_link;
-use eddy_bench::terminal::escaped;
 pub(crate) use eddy_bench::terminal::print;
 use eddy_bench::text::counted;
 use eddy_bench::trace::Faults;
-
-/// The interval at which the spinner of the last phases moves.
-const TICK_INTERVAL: Duration = Duration::from_millis(120);
 
 /// The number of entries from which on a history takes seconds to judge and to write.
 const LARGE_HISTORY: usize = 200_000;
@@ -57,7 +52,9 @@ pub struct Console {
     log: Option<LineStream<String>>,
     /// The size of the notes that were meant for the log.
     noted_bytes: Cell<usize>,
-    bar: Option<ProgressBar>,
+    bar: Option<Progress>,
+    /// The second of the run that the bar shows.
+    shown_second: Option<u64>,
     shows_progress: bool,
     verbosity: Verbosity,
     operations: usize,
@@ -72,6 +69,7 @@ impl Console {
             log,
             noted_bytes: Cell::new(0),
             bar: None,
+            shown_second: None,
             // Maelstrom's log of every operation takes the place of a progress bar.
             shows_progress: verbosity != Verbosity::Quiet
                 && !as_maelstrom::is_enabled()
@@ -108,19 +106,14 @@ impl Console {
 
     /// Shows a phase of unknown length.
     fn spin(&mut self, text: String) {
-        let bar = self.bar.get_or_insert_with(ProgressBar::new_spinner);
-        let style = ProgressStyle::with_template("{spinner} {msg} {elapsed}");
-        bar.set_style(style.expect("the template is well-formed"));
-        bar.set_message(escaped(&text).into_owned());
-        bar.reset_elapsed();
-        bar.enable_steady_tick(TICK_INTERVAL);
+        self.clear();
+        let spinner = self.bar.insert(Progress::start(Measure::Spinner, false));
+        spinner.set_message(text);
     }
 
     /// Removes the progress bar, so that the verdict can be printed.
     pub fn clear(&mut self) {
-        if let Some(bar) = self.bar.take() {
-            bar.finish_and_clear();
-        }
+        self.bar = None;
     }
 
     /// Removes the progress bar and closes the log. Returns why the log could not be written, if it
@@ -208,21 +201,19 @@ impl Observer for Console {
     }
 
     fn progress(&mut self, elapsed: Duration, total: Duration) {
-        if !self.shows_progress {
+        // This is called for every event of a run, but the bar changes once per second.
+        let second = Some(elapsed.as_secs());
+        if !self.shows_progress || self.shown_second == second {
             return;
         }
-        let bar = self.bar.get_or_insert_with(|| {
-            let style = ProgressStyle::with_template("{bar:32} {pos}/{len} s  {msg}");
-            let style = style.expect("the template is well-formed");
-            ProgressBar::new(total.as_secs()).with_style(style)
-        });
-        if bar.position() != elapsed.as_secs() || elapsed.is_zero() {
-            bar.set_position(elapsed.as_secs());
-            let message = self.message(elapsed, total);
-            if let Some(bar) = &self.bar {
-                bar.set_message(message);
-            }
-        }
+        self.shown_second = second;
+        let message = self.message(elapsed, total);
+        let measure = Measure::Bar(total.as_secs(), "s");
+        let bar = self
+            .bar
+            .get_or_insert_with(|| Progress::start(measure, false));
+        bar.set_count(elapsed.as_secs());
+        bar.set_message(message);
     }
 }
 

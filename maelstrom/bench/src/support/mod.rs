@@ -6,6 +6,7 @@ pub mod limits;
 pub mod local_time;
 pub mod names;
 pub(crate) mod panics;
+pub mod progress;
 pub mod seed;
 pub mod skip;
 pub mod stderr;

@@ -50,7 +50,8 @@ impl Source {
             Source::Clone(root) if path.is_empty() => ("path", root.display().to_string()),
             Source::Clone(root) => ("path", root.join(path).display().to_string()),
         };
-        format!("{key} = {}", toml::Value::String(place))
+        // TOML reads a JSON string.
+        format!("{key} = {}", serde_json::Value::String(place))
     }
 
     /// Returns how to open the documentation of the crate that tests use, which Cargo does not document from a crate

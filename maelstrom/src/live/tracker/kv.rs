@@ -6,6 +6,7 @@ use std::time::Duration;
 use super::{Row, Table, Tracker, ago};
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
+use eddy_judge::sort::Sort;
 
 /// The number of registers that are shown: those used last.
 const SHOWN_MAX: usize = 8;
@@ -37,9 +38,9 @@ impl Tracker for Registers {
 
     fn table(&mut self, now: Duration) -> Option<Table> {
         let mut latest: Vec<(&Value, &Answer)> = self.0.iter().collect();
-        latest.sort_by_key(|(_, answer)| std::cmp::Reverse(answer.at));
+        latest.order_by_key(|(_, answer)| std::cmp::Reverse(answer.at));
         latest.truncate(SHOWN_MAX);
-        latest.sort_by_key(|(key, _)| *key);
+        latest.order_by_key(|(key, _)| *key);
         let row = |(key, answer): (&Value, &Answer)| {
             Row::new([key.words(), answer.text.clone(), ago(now, answer.at)])
         };

@@ -4,7 +4,7 @@ use std::cell::Cell;
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
-use indicatif::{ProgressBar, ProgressStyle};
+use eddy_bench::progress::{Measure, Progress};
 
 use super::say;
 use crate::exit::usage;
@@ -36,7 +36,10 @@ pub fn exactly(spec: &TestSpec, seed: Seed) -> Result<bool> {
     let limit = spec.options.shrink_for.map(Duration::from_secs);
     let is_late = Cell::new(false);
     let whole = Cell::new(None);
-    let spinner = spinner(spec, seed);
+    if !spec.options.quiet {
+        say(&format!("replaying seed {seed} with parts left out"));
+    }
+    let spinner = Progress::start(Measure::Count("runs"), spec.options.quiet);
     let start = start(spec);
     let shrunk = shrink_replays(budget, start.clone(), &|reduction| {
         if whole.get().is_some() && limit.is_some_and(|limit| began.elapsed() > limit) {
@@ -46,11 +49,11 @@ pub fn exactly(spec: &TestSpec, seed: Seed) -> Result<bool> {
         let run = spec.reduced(reduction).simulate(seed)?;
         let size = Size::of(&run);
         whole.set(whole.get().or(Some(size)));
-        spinner.set_message(size.to_string());
-        spinner.inc(1);
+        spinner.set_message(format!("the last with {size}"));
+        spinner.advance();
         Ok(run)
     });
-    spinner.finish_and_clear();
+    drop(spinner);
 
     let (Some(Shrunk { reduction, trials }), Some(whole)) = (shrunk, whole.get()) else {
         print(&format!("\nNOT SHRUNK: {}", why_not(&interrupts)));
@@ -104,17 +107,6 @@ fn why_not(interrupts: &Interrupts) -> &'static str {
         "the replay shows no anomaly, crash or violation of total availability. Other failures, such as a low \
          share of successful operations, depend on the whole run."
     }
-}
-
-fn spinner(spec: &TestSpec, seed: Seed) -> ProgressBar {
-    if spec.options.quiet {
-        return ProgressBar::hidden();
-    }
-    say(&format!("replaying seed {seed} with parts left out"));
-    let style =
-        ProgressStyle::with_template("{spinner} {pos} runs, the last with {msg}  {elapsed}")
-            .expect("the template is well-formed");
-    ProgressBar::new_spinner().with_style(style)
 }
 
 /// How much happens in a run.

@@ -259,7 +259,7 @@ impl MessageTable {
 
     /// Returns the data of a message: the fields of its body but for those that the protocol defines.
     pub fn data(&self, row: &MessageRow) -> Map<String, Json> {
-        let mut body: Map<String, Json> = serde_json::from_str(self.body(row)).unwrap_or_default();
+        let mut body: Map<String, Json> = self.body(row).parse().unwrap_or_default();
         body.retain(|name, _| !HEAD_FIELDS.contains(&name.as_str()));
         body
     }

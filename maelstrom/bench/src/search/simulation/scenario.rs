@@ -9,7 +9,6 @@ use std::path::Path;
 use std::sync::Once;
 use std::time::Instant;
 
-use indicatif::{ProgressBar, ProgressStyle};
 use serde_json::{Value as Json, json};
 
 use super::explore::{self, Explored};
@@ -17,6 +16,7 @@ use super::seeds::message;
 use super::shard::{Shard, ShardResult};
 use super::shrink::Smallest;
 use super::tally::{Last, Totals};
+use crate::progress::{Measure, Progress};
 use crate::seed::Seed;
 
 /// What to look for if a run differs when it is repeated.
@@ -113,16 +113,13 @@ impl Scenario {
     }
 
     /// Returns a bar that counts seeds. Without a terminal nothing is drawn.
-    pub(super) fn progress_bar(&self, seeds: u64) -> ProgressBar {
-        if !self.reports {
-            return ProgressBar::hidden();
+    pub(super) fn progress_bar(&self, seeds: u64) -> Progress {
+        if self.reports {
+            self.begin();
         }
-        self.begin();
-        let style = ProgressStyle::with_template("          {bar:30} {pos}/{len} seeds  {msg}")
-            .expect("the template is well-formed");
-        ProgressBar::new(seeds)
-            .with_style(style)
-            .with_message(self.name.clone())
+        let bar = Progress::start(Measure::Bar(seeds, "seeds"), !self.reports);
+        bar.set_message(self.name.clone());
+        bar
     }
 
     /// Writes the heading above the program's first scenario.

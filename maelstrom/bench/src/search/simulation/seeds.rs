@@ -131,7 +131,7 @@ fn run_all(
         watchdog.begin(seed);
         let outcome = catch_unwind(AssertUnwindSafe(|| scenario(Seed(seed))));
         watchdog.end(seed);
-        bar.inc(1);
+        bar.advance();
         let (tally, last_run) = tally::take();
         let (total, failure) = &mut *ended.lock().expect(UNPOISONED);
         total.add(&tally);
@@ -160,7 +160,6 @@ fn run_all(
         on_all_cores(seeds.iter().copied(), work);
         drop(is_over);
     });
-    bar.finish_and_clear();
     ended.into_inner().expect(UNPOISONED)
 }
 
