@@ -1,4 +1,4 @@
-//! A line on standard error that shows how far a long task is. It is drawn only on a terminal.
+//! A progress bar or spinner for long tasks. It is drawn on standard error, and only if that is a terminal.
 
 use std::io::{self, IsTerminal, Write};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -18,7 +18,7 @@ const SPINNER: [char; 8] = ['⠋', '⠙', '⠸', '⢰', '⣠', '⣄', '⡆', '�
 /// Returns the cursor to the first column and erases the line.
 const ERASE: &str = "\r\u{1b}[2K";
 
-/// Makes the terminal cut a long line off. [`ERASE`] would not reach the earlier rows of a wrapped line.
+/// Makes the terminal truncate a long line. [`ERASE`] would not reach the earlier rows of a wrapped line.
 const WRAP_OFF: &str = "\u{1b}[?7l";
 const WRAP_ON: &str = "\u{1b}[?7h";
 
