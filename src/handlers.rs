@@ -1,13 +1,14 @@
 //! Runs the handlers of a node, whatever its type.
 //!
-//! The main loop knows a node as a `dyn RawNode`. So only what depends on the node's type is compiled for
-//! each type: parsing its requests, running its handlers, and serializing its replies.
+//! The main loop knows a node as a `dyn RawNode`, which parses its requests, runs its handlers and serializes
+//! its replies.
 //!
 //! A handler is polled once in place. Most handlers finish there, so they need no task, and their
 //! replies keep the order of the requests. A handler that is not ready moves to a task of its own and
 //! does not delay others. With a task for every handler, an echo over an in-memory link takes 3.6 µs
 //! instead of 1.2 µs (medians of four runs of a million requests).
 
+use std::any::Any;
 use std::future::Future;
 use std::pin::Pin;
 use std::rc::Rc;
@@ -172,7 +173,10 @@ pub struct AnyNode(Rc<dyn RawNode>);
 impl AnyNode {
     /// Hides the type of a node.
     pub fn new(node: impl Node) -> Self {
-        Self(Rc::new(node))
+        match (&node as &dyn Any).downcast_ref::<Self>() {
+            Some(Self(inner)) => Self(Rc::clone(inner)),
+            None => Self(Rc::new(node)),
+        }
     }
 
     pub(crate) fn into_raw(self) -> Rc<dyn RawNode> {
@@ -188,40 +192,13 @@ impl Node for AnyNode {
     async fn handle(&self, _: IgnoredAny, _: &Context) -> Result<()> {
         unreachable!("the runtime takes the node out of its wrapper")
     }
-
-    fn into_any(self) -> AnyNode {
-        self
-    }
 }
 
-/// Refers to all code that depends on the type of a node, for [`compile_once!`](crate::compile_once).
-#[doc(hidden)]
-pub fn erase<N: Node>(node: N) -> AnyNode {
-    AnyNode::new(node)
-}
-
-/// Compiles a node in the crate that defines it, for all programs and tests that run it. Without it each
-/// of them compiles the node again, because async functions are compiled where they are polled.
-///
-/// Only in the dev profile; with full optimisation the compiler does not share such code between crates.
-///
-/// ```
-/// # use glomers::prelude::*;
-/// # struct Counter;
-/// # impl Node for Counter {
-/// #     type Request = Value;
-/// #     type Reply = ();
-/// #     async fn handle(&self, _: Value, _: &Context) -> Result<()> { Ok(()) }
-/// # }
-/// glomers::compile_once!(Counter);
-/// ```
+/// Has no effect, and can be removed.
+#[deprecated = "this macro has no effect; remove the call"]
 #[macro_export]
 macro_rules! compile_once {
     ($node:ty) => {
-        #[cfg(all(debug_assertions, not(test)))]
-        const _: () = {
-            #[allow(dead_code, reason = "the compiler compiles what a static refers to")]
-            static ERASE: fn($node) -> $crate::AnyNode = $crate::erase::<$node>;
-        };
+        const _: fn($node) -> $crate::AnyNode = $crate::AnyNode::new;
     };
 }

@@ -220,7 +220,7 @@ pub use call::Call;
 pub use context::{Context, NodeId, Random};
 pub use error::{Error, ErrorCode, Result};
 #[doc(hidden)]
-pub use handlers::{AnyNode, erase};
+pub use handlers::AnyNode;
 pub use hash::{stable_hash, stable_hash_with};
 pub use link::{Link, Seams};
 pub use node::{IntoNode, Node};

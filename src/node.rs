@@ -3,7 +3,7 @@
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::{AnyNode, Context, Error, Result};
+use crate::{Context, Error, Result};
 
 /// A node of the cluster.
 ///
@@ -51,15 +51,6 @@ pub trait Node: 'static {
     /// cancelled when the node stops. Report an unrecoverable error with [`Context::fail`]. A panic
     /// stops the node in the same way.
     async fn background(&self, _cx: &Context) {}
-
-    /// Hides the type of this node.
-    #[doc(hidden)]
-    fn into_any(self) -> AnyNode
-    where
-        Self: Sized,
-    {
-        AnyNode::new(self)
-    }
 }
 
 /// The result types of the function passed to [`run`](crate::run): a node, or a `Result` with one.

@@ -3,7 +3,6 @@
 
 use std::future::{pending, poll_fn};
 use std::io;
-use std::pin::Pin;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -13,7 +12,7 @@ use tokio::time::{Instant, sleep_until};
 use crate::link::{Link, Seams};
 use crate::outbox::BATCH_BYTES;
 use crate::server::{Make, Server};
-use crate::{Context, Error, IntoNode, Node};
+use crate::{AnyNode, Context, Error, IntoNode};
 
 /// The time that handlers get to finish after the end of input: as long as Maelstrom's clients wait
 /// for a reply.
@@ -40,26 +39,22 @@ pub async fn serve<M: IntoNode>(
 
 /// Hides the type of the node that `make` returns.
 pub(crate) fn of_any_type<'m, M: IntoNode>(make: impl FnOnce(&Context) -> M + 'm) -> Make<'m> {
-    Box::new(|cx| Ok(make(cx).into_node()?.into_any().into_raw()))
+    Box::new(|cx| Ok(AnyNode::new(make(cx).into_node()?).into_raw()))
 }
 
 /// Runs a node like [`serve`], and gives back each batch that it has processed.
-///
-/// The future is boxed so that the main loop is compiled here. An `async fn` is compiled in every crate that polls it.
-pub(crate) fn serve_returning<'a>(
+pub(crate) async fn serve_returning(
     link: Link,
     seams: Seams,
-    make: Make<'a>,
-    give_back: &'a dyn Fn(Vec<u8>),
-) -> Pin<Box<dyn Future<Output = anyhow::Result<()>> + 'a>> {
-    Box::pin(async move {
-        match run(Server::new(seams, make), link, give_back).await {
-            Ok(None) => Ok(()),
-            Ok(Some(failure)) => Err(failure.into()),
-            Err(e) if e.kind() == io::ErrorKind::BrokenPipe => Ok(()),
-            Err(e) => Err(anyhow::Error::new(e).context("writing messages")),
-        }
-    })
+    make: Make<'_>,
+    give_back: &dyn Fn(Vec<u8>),
+) -> anyhow::Result<()> {
+    match run(Server::new(seams, make), link, give_back).await {
+        Ok(None) => Ok(()),
+        Ok(Some(failure)) => Err(failure.into()),
+        Err(e) if e.kind() == io::ErrorKind::BrokenPipe => Ok(()),
+        Err(e) => Err(anyhow::Error::new(e).context("writing messages")),
+    }
 }
 
 /// Runs the main loop. Returns the node's fatal error, if it had one.

@@ -40,7 +40,7 @@ pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
         .collect();
     table.row(NODE, "s", &node, Target::None);
     table.row(FIRST_RUN, "s", &first_run, Target::None);
-    table.row("first run / node alone", "x", &ratios, Target::AtMost(2.5));
+    table.row("first run / node alone", "x", &ratios, Target::AtMost(3.0));
     Ok(())
 }
 

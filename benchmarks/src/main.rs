@@ -18,6 +18,7 @@ mod first_run;
 mod histories;
 mod memory;
 mod nodes;
+mod parity;
 mod processes;
 mod saturate;
 mod simulate;
@@ -91,6 +92,8 @@ enum Part {
     Processes,
     /// Eddy in virtual time
     Simulated,
+    /// msgs/op in real time, beside msgs/op in simulation
+    Parity,
     /// Memory
     Memory,
     /// Checkers on histories of up to a million operations
@@ -157,6 +160,7 @@ fn measure(options: &Options) -> Result<bool> {
             Part::Calls => calls::measure(&mut table, options.rounds)?,
             Part::Processes => processes::measure(&mut table, options.rounds)?,
             Part::Simulated => simulated::measure(&mut table, options.rounds)?,
+            Part::Parity => parity::measure(&mut table, options.rounds)?,
             Part::Simulate => simulate::measure(&mut table, options.rounds)?,
             Part::Swarm => swarm::measure(&mut table, &options.programs, options.seeds)?,
             Part::FirstRun => first_run::measure(&mut table, options.rounds)?,

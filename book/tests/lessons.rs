@@ -2,6 +2,7 @@
 //!
 //! `make pictures` brings them up to date, and `make pictures LESSON=broadcast` those of one lesson.
 
+use std::collections::BTreeMap;
 use std::fs::{self, read_to_string};
 use std::path::{Path, PathBuf};
 
@@ -159,15 +160,18 @@ fn replay_prints_responses_metrics_and_the_verdict() {
     assert!(unknown.contains("it has copies, "), "{unknown}");
 }
 
-/// Returns the text of the lin-kv lesson's run with the adversary.
-fn figure_8() -> &'static str {
-    let mut runs = include_str!("../../challenges/lin-kv/lesson.toml").split("[[run]]");
-    runs.find(|run| run.contains("[run.overwrite]")).unwrap()
+/// Returns the lin-kv lesson's run with the adversary, as `lesson.toml` has it.
+fn figure_8() -> toml::Table {
+    let script = include_str!("../../challenges/lin-kv/lesson.toml");
+    let script: toml::Table = script.parse().unwrap();
+    let mut runs = script["run"].as_array().unwrap().iter();
+    let run = runs.find(|run| run.get("overwrite").is_some()).unwrap();
+    run.as_table().unwrap().clone()
 }
 
 #[test]
 fn page_replays_the_shrunk_attack_against_any_step() {
-    let run: toml::Table = figure_8().parse().unwrap();
+    let run = figure_8();
     let ask = |step: &str, shrunk: &str| -> Json {
         let request = json!({
             "challenge": "lin-kv", "step": step, "network": "maelstrom", "commands": "",
@@ -195,10 +199,9 @@ fn spoiled_attack_fails_with_a_replacement_that_works() {
     fs::create_dir_all(&folder).unwrap();
     fs::write(folder.join("README.md"), "").unwrap();
     let generate = |attack: &str| {
-        let changed: toml::Table = attack.parse().unwrap();
-        let is_kept = |line: &&str| !changed.contains_key(line.split(' ').next().unwrap());
-        let kept: Vec<&str> = figure_8().lines().filter(is_kept).collect();
-        let script = format!("[[run]]\n{attack}\n{}", kept.join("\n"));
+        let mut run = figure_8();
+        run.extend(attack.parse::<toml::Table>().unwrap());
+        let script = toml::to_string(&BTreeMap::from([("run", [run])])).unwrap();
         fs::write(folder.join("lesson.toml"), script).unwrap();
         Lesson::of(&folder).map(|lesson| lesson.unwrap().pictures.len())
     };

@@ -69,6 +69,7 @@ fn difference(native: &Json, of_module: &Json, place: &str) -> Option<String> {
 }
 
 #[test]
+#[ignore = "needs WebAssembly; `make ci` runs it"]
 fn module_gives_the_same_run_as_the_native_program_message_for_message() {
     let Some(answers) = module::module().and_then(|module| in_node(&module)) else {
         return;

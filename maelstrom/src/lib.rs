@@ -96,6 +96,7 @@ pub use eddy_bench::{
     workload,
 };
 pub use live::play;
+pub use report::write_report;
 pub use workbench::Workbench;
 
 /// The version of Eddy, with the commit it was built from if that is known.

@@ -26,14 +26,17 @@ impl<'de> Deserializer<'de> for IntegerKeys {
     type Error = Error;
 
     fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
-        // `Value`'s own deserializer is avoided, because it would compile every message type once more.
         match self.0 {
-            Value::Null => visitor.visit_unit(),
-            Value::Bool(value) => visitor.visit_bool(value),
-            Value::Number(number) => number.deserialize_any(visitor),
-            Value::String(text) => visitor.visit_string(text),
-            Value::Array(items) => elements(items).deserialize_any(visitor),
-            Value::Object(fields) => entries(fields).deserialize_any(visitor),
+            Value::Object(fields) => {
+                let fields = fields
+                    .into_iter()
+                    .map(|(key, value)| (Key(key), IntegerKeys(value)));
+                MapDeserializer::new(fields).deserialize_any(visitor)
+            }
+            Value::Array(items) => {
+                SeqDeserializer::new(items.into_iter().map(IntegerKeys)).deserialize_any(visitor)
+            }
+            scalar => scalar.deserialize_any(visitor),
         }
     }
 
@@ -49,17 +52,6 @@ impl<'de> IntoDeserializer<'de, Error> for IntegerKeys {
     fn into_deserializer(self) -> Self {
         self
     }
-}
-
-/// Returns a deserializer of an array. It has one type for all visitors, unlike a closure in a generic function.
-fn elements<'de>(items: Vec<Value>) -> impl Deserializer<'de, Error = Error> {
-    SeqDeserializer::new(items.into_iter().map(IntegerKeys))
-}
-
-/// Returns a deserializer of an object, with one type for all visitors.
-fn entries<'de>(fields: Map<String, Value>) -> impl Deserializer<'de, Error = Error> {
-    let fields = fields.into_iter();
-    MapDeserializer::new(fields.map(|(key, value)| (Key(key), IntegerKeys(value))))
 }
 
 /// The key of a field.

@@ -4,10 +4,10 @@
 
 use std::sync::Mutex;
 
-use eddy::check::Verdict;
-use eddy::history::Kind;
-use eddy::seed::Seed;
-use eddy::simulation::{Configuration, FaultKind, Run, Swarm};
+use eddy_bench::check::Verdict;
+use eddy_bench::history::Kind;
+use eddy_bench::seed::Seed;
+use eddy_bench::simulation::{Configuration, FaultKind, Run, Swarm};
 
 /// The number of seeds unless `EDDY_SEEDS` is set. There are about fifty such tests, so it is small.
 const SEEDS: u64 = 2;

@@ -48,6 +48,7 @@ fn book_site(repository: &Path, module: &Path, out: &Path) -> Command {
 }
 
 #[test]
+#[ignore = "needs npm packages; `make ci` runs it"]
 fn scripts_are_formatted_typed_and_free_of_lints() {
     if has_packages() {
         assert_succeeds(Command::new("npm").args(["run", "check"]));
@@ -55,6 +56,7 @@ fn scripts_are_formatted_typed_and_free_of_lints() {
 }
 
 #[test]
+#[ignore = "needs browsers; `make ci` runs it"]
 fn pages_work_in_browsers() {
     if std::env::var_os("EDDY_BROWSER").is_none() && !BROWSERS.into_iter().any(is_on_path) {
         return skipped("pages need chromium on the PATH, or its path in EDDY_BROWSER");
@@ -83,6 +85,7 @@ fn pages_work_in_browsers() {
 }
 
 #[test]
+#[ignore = "needs WebAssembly; `make ci` runs it"]
 fn build_fails_for_an_unknown_step_or_a_wrong_verdict() {
     if !has_packages() {
         return;

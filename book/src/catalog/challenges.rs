@@ -7,7 +7,7 @@ use std::time::Duration;
 use clap::ValueEnum;
 use eddy_bench::simulation::ms;
 use eddy_bench::workload::{self, Source, Workload};
-use glomers::{AnyNode, Context, IntoNode, Node, Result};
+use glomers::{AnyNode, Context, IntoNode, Result};
 use raft::{Disks, MemoryDisk, Options};
 
 use super::{Challenge, MakeNode, Setting, Step, steps};
@@ -124,7 +124,7 @@ impl Challenge {
 }
 
 fn any(node: impl IntoNode) -> Result<AnyNode> {
-    node.into_node().map(Node::into_any)
+    node.into_node().map(AnyNode::new)
 }
 
 /// A step whose nodes have disks, which survive them.

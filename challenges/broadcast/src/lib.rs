@@ -20,5 +20,3 @@ pub use compat::Strategy;
 pub use compat::{batches, flood};
 pub use steps::rounds::{Broadcast, Reply, Request, Windows};
 pub use variant::Variant;
-
-glomers::compile_once!(Broadcast);

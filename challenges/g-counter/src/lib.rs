@@ -19,5 +19,3 @@ pub use compat::Strategy;
 pub use node::{Reply, Request};
 pub use steps::versions::{Ack, GCounter};
 pub use variant::Variant;
-
-glomers::compile_once!(GCounter);

@@ -16,5 +16,3 @@ mod strategy;
 pub use node::{Reply, Request};
 pub use steps::rounds::{GSet, ROUND};
 pub use strategy::Strategy;
-
-glomers::compile_once!(GSet);

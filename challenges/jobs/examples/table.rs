@@ -69,7 +69,7 @@ fn measure(policy: Kind, scenario: Scenario, share: f64, seeds: u64) -> Worst {
             .ratio_to_central
             .max(ratio(analysis.central_slowdown()));
         worst.unanswered = worst.unanswered.max(analysis.unanswered() as f64);
-        worst.invalid += usize::from(run.verdict() != eddy::check::Verdict::Valid);
+        worst.invalid += usize::from(run.verdict() != eddy_bench::check::Verdict::Valid);
     }
     worst
 }

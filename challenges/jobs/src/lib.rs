@@ -95,8 +95,6 @@ impl Jobs {
     }
 }
 
-glomers::compile_once!(Jobs);
-
 impl Node for Jobs {
     type Request = Request;
     type Reply = Option<Reply>;

@@ -3,10 +3,10 @@
 
 use std::time::Duration;
 
-use eddy::check::log::LogAnalysis;
-use eddy::seed::Seed;
-use eddy::simulation::{Load, Run, Simulation, ms, secs};
-use eddy::workload;
+use eddy_bench::check::log::LogAnalysis;
+use eddy_bench::seed::Seed;
+use eddy_bench::simulation::{Load, Run, Simulation, ms, secs};
+use eddy_bench::workload;
 use glomers::Context;
 use kafka::Settings;
 

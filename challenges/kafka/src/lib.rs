@@ -45,5 +45,3 @@ pub use compat::Strategy;
 pub use settings::Settings;
 pub use steps::in_sync::{Kafka, Reply, Request};
 pub use variant::Variant;
-
-glomers::compile_once!(Kafka);

@@ -6,8 +6,8 @@ mod cluster;
 use std::io::{self, Write, stdout};
 use std::time::Duration;
 
-use eddy::nemesis::Fault;
-use eddy::simulation::{Run, secs};
+use eddy_bench::nemesis::Fault;
+use eddy_bench::simulation::{Run, secs};
 
 use cluster::{LeaderFault, OfLeader, Strategy, analysis, cluster, load, messages_per_node_second};
 

@@ -17,5 +17,3 @@ mod strategy;
 pub use registers::{Change, Refusal, Registers};
 pub use steps::replicated::{LinKv, REQUEST_TIMEOUT, Reply, Request};
 pub use strategy::Strategy;
-
-glomers::compile_once!(LinKv);

@@ -1,7 +1,7 @@
 //! The steps of the lesson by name.
 
 use clap::ValueEnum;
-use glomers::{AnyNode, Context, Node, Result};
+use glomers::{AnyNode, Context, Result};
 use raft::{Disk, Options};
 
 use crate::LinKv;
@@ -42,7 +42,7 @@ impl Strategy {
             Self::Successor => AnyNode::new(StepNode(Successor::alone())),
             Self::Majority => AnyNode::new(StepNode(Successor::with_majority(cx))),
             Self::SmallRaft => AnyNode::new(StepNode(SmallRaft::new(cx))),
-            Self::Raft => LinKv::new(cx, disk()?, options)?.into_any(),
+            Self::Raft => AnyNode::new(LinKv::new(cx, disk()?, options)?),
         })
     }
 }

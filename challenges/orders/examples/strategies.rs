@@ -8,10 +8,10 @@ use std::collections::BTreeMap;
 use std::io::{self, Write, stdout};
 use std::time::Duration;
 
-use eddy::check::Analysis;
-use eddy::nemesis::{Fault, Kill, Partition, Schedule, Target};
-use eddy::simulation::{Run, ms, secs};
-use eddy::workload::OrdersAnalysis;
+use eddy_bench::check::Analysis;
+use eddy_bench::nemesis::{Fault, Kill, Partition, Schedule, Target};
+use eddy_bench::simulation::{Run, ms, secs};
+use eddy_bench::workload::OrdersAnalysis;
 use orders::Options;
 
 use cluster::{Strategy, cluster_of, load};
@@ -104,7 +104,7 @@ impl Figures {
         self.ok_fraction += run.ok_fraction() / SEEDS as f64;
         for (invocation, completion) in run.history().pairs() {
             if invocation.f == "order"
-                && let Some(done) = completion.filter(|it| it.kind == eddy::history::Kind::Ok)
+                && let Some(done) = completion.filter(|it| it.kind == eddy_bench::history::Kind::Ok)
             {
                 self.orders += 1;
                 self.latencies.push(done.time - invocation.time);

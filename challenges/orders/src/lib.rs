@@ -275,8 +275,6 @@ fn with_groups(
     Ok((node, registration))
 }
 
-glomers::compile_once!(Orders);
-
 impl Node for Orders {
     type Request = Request;
     type Reply = Option<Reply>;

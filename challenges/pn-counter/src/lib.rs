@@ -16,5 +16,3 @@ mod strategy;
 pub use node::{Reply, Request};
 pub use steps::rounds::{PnCounter, ROUND, Total};
 pub use strategy::Strategy;
-
-glomers::compile_once!(PnCounter);

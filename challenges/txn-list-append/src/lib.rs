@@ -19,6 +19,3 @@ pub use node::Reply;
 pub use steps::replicated::{OnLog, REQUEST_TIMEOUT, Request};
 pub use steps::root::OnRoot;
 pub use strategy::Strategy;
-
-glomers::compile_once!(OnLog);
-glomers::compile_once!(OnRoot);

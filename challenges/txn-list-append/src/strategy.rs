@@ -1,7 +1,7 @@
 //! The steps of the lesson by name.
 
 use clap::ValueEnum;
-use glomers::{AnyNode, Context, Node, Result};
+use glomers::{AnyNode, Context, Result};
 use raft::{Disk, Options};
 
 use crate::node::StepNode;
@@ -33,8 +33,8 @@ impl Strategy {
         Ok(match self {
             Self::Keys => AnyNode::new(StepNode(Keys)),
             Self::Whole => AnyNode::new(StepNode(Whole)),
-            Self::Root => OnRoot::default().into_any(),
-            Self::Raft => OnLog::new(cx, disk()?, options)?.into_any(),
+            Self::Root => AnyNode::new(OnRoot::default()),
+            Self::Raft => AnyNode::new(OnLog::new(cx, disk()?, options)?),
         })
     }
 }

@@ -1,13 +1,13 @@
 //! Prints the metrics of DESIGN.md: messages between nodes, and anomalies that clients see.
 #![allow(clippy::print_stdout, reason = "an example prints its results")]
 
-use eddy::check::txn::rw_register;
-use eddy::check::{Analysis as _, Verdict};
-use eddy::nemesis::{Fault, Partition};
-use eddy::net::Latency;
-use eddy::seed::Seed;
-use eddy::simulation::{Load, Run, Simulation, ms, secs};
-use eddy::workload;
+use eddy_bench::check::txn::rw_register;
+use eddy_bench::check::{Analysis as _, Verdict};
+use eddy_bench::nemesis::{Fault, Partition};
+use eddy_bench::net::Latency;
+use eddy_bench::seed::Seed;
+use eddy_bench::simulation::{Load, Run, Simulation, ms, secs};
+use eddy_bench::workload;
 use glomers::Context;
 use txn_rw_register::Registers;
 

@@ -31,5 +31,3 @@ pub type Key = Integer;
 
 /// A register and its new value.
 pub type Write = (Key, Integer);
-
-glomers::compile_once!(Registers);

@@ -15,5 +15,3 @@ mod strategy;
 pub use node::{Reply, Request};
 pub use steps::incarnation::UniqueIds;
 pub use strategy::Strategy;
-
-glomers::compile_once!(UniqueIds);

@@ -1,7 +1,7 @@
 //! The steps of the lesson by name.
 
 use clap::ValueEnum;
-use glomers::{AnyNode, Context, Node, Result};
+use glomers::{AnyNode, Context, Result};
 
 use crate::UniqueIds;
 use crate::node::StepNode;
@@ -37,7 +37,7 @@ impl Strategy {
             Self::NodeCount => AnyNode::new(StepNode(NodeCount::default())),
             Self::Clock => AnyNode::new(StepNode(Clock)),
             Self::Timestamp => AnyNode::new(StepNode(Timestamp::default())),
-            Self::Incarnation => UniqueIds::new(cx)?.into_any(),
+            Self::Incarnation => AnyNode::new(UniqueIds::new(cx)?),
         })
     }
 }

@@ -29,9 +29,7 @@ mod search;
 pub use support::seed;
 use support::{clock, decisions, panics};
 #[doc(hidden)]
-pub use support::{
-    limits, local_time, names, progress, skip, stderr, svg, terminal, text, time_limit,
-};
+pub use support::{limits, names, progress, skip, stderr, svg, terminal, text, time_limit};
 
 pub use cluster::{generator, nemesis, net, service, steering};
 #[doc(hidden)]
@@ -49,5 +47,4 @@ pub use search::simulation;
 #[cfg(unix)]
 pub use search::test::Test;
 
-use eddy_judge::sort;
 pub use eddy_judge::{chart, edn, history};

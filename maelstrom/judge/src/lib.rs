@@ -50,5 +50,3 @@ mod external;
 pub mod history;
 #[doc(hidden)]
 pub mod notation;
-#[doc(hidden)]
-pub mod sort;

@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, bail};
 use clap::{Args, ValueEnum};
 use eddy_bench::host::Command;
-use eddy_bench::local_time::LocalTime;
 use eddy_bench::stderr::say;
+use jiff::ZonedDateTime;
 
 use super::console::print;
 use super::harness_options::HarnessOptions;
@@ -162,7 +162,7 @@ pub(super) fn run(options: &SuiteOptions, workbench: &Workbench) -> Result<u8> {
         say(format_args!("warning: {problem}"));
     }
     print(&format!("{}\n", harness.announcement));
-    let began = LocalTime::now();
+    let began = ZonedDateTime::now();
     let results = harness.run()?;
     print(&suites::to_text(&results));
     let json = json::write(options.json.as_deref(), &results)?;

@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use anyhow::Result;
 use eddy_bench::host::{Interrupted, Interrupts, raise_file_limit};
-use eddy_bench::progress::{Measure, Progress};
-use eddy_judge::sort::Sort;
+use eddy_bench::progress;
+use indicatif::ProgressBar;
 
 use super::Harness;
 use super::Storage;
@@ -69,7 +69,7 @@ impl Harness {
             }
         }
         // Maelstrom runs alone, so its runs would separate those that can run side by side.
-        distinct.order_by_key(|job| job.bench == Bench::Maelstrom);
+        distinct.sort_by_key(|job| job.bench == Bench::Maelstrom);
         let mut progress = self.perform_all(&distinct, &interrupts);
         let mut results = Vec::new();
         for job in &self.jobs {
@@ -103,7 +103,7 @@ impl Harness {
         let total = jobs
             .iter()
             .fold(0, |sum, job| job.run_count.saturating_add(sum));
-        let bar = Progress::start(Measure::Bar(total, "runs"), self.request.is_quiet);
+        let bar = progress::bar(total, "runs", self.request.is_quiet);
         let (sender, receiver) = mpsc::channel();
         let mut running = Running {
             jobs,
@@ -207,7 +207,7 @@ struct Running<'a> {
     /// The job of each run that has not ended.
     active: Vec<usize>,
     receiver: mpsc::Receiver<Ended>,
-    bar: &'a Progress,
+    bar: &'a ProgressBar,
 }
 
 impl Running<'_> {
@@ -226,7 +226,7 @@ impl Running<'_> {
         let position = self.active.iter().position(|index| *index == job);
         self.active
             .swap_remove(position.expect("the run was active"));
-        self.bar.advance();
+        self.bar.inc(1);
         let Some(result) = result.unwrap_or_else(|panic| resume_unwind(panic)) else {
             return;
         };

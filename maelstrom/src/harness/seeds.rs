@@ -6,8 +6,7 @@ use std::sync::Mutex;
 
 use anyhow::{Context, Result};
 use eddy_bench::host::Interrupted;
-use eddy_bench::progress::{Measure, Progress};
-use eddy_judge::sort::Sort;
+use eddy_bench::progress;
 
 use crate::results::RunResult;
 use crate::run;
@@ -27,7 +26,7 @@ pub fn run_seeds(
     count: u64,
 ) -> Result<Vec<RunResult>> {
     const UNPOISONED: &str = "the lock is not held while a seed runs";
-    let bar = Progress::start(Measure::Bar(count, "runs"), spec.options.quiet);
+    let bar = progress::bar(count, "runs", spec.options.quiet);
     let finished = Mutex::new((Vec::new(), 0));
     on_all_cores(seeds, |seed| {
         let result = run::in_memory_with_replay(spec, Seed(seed));
@@ -46,12 +45,12 @@ pub fn run_seeds(
             Err(_) => ControlFlow::Break(()),
         };
         bar.set_message(format!("{failed} failed"));
-        bar.advance();
+        bar.inc(1);
         results.push((seed, result));
         flow
     });
     let (mut results, _) = finished.into_inner().expect(UNPOISONED);
-    results.order_by_key(|(seed, _)| *seed);
+    results.sort_by_key(|(seed, _)| *seed);
     results
         .into_iter()
         .map(|(seed, result)| result.with_context(|| format!("seed {seed}")))

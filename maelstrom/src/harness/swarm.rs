@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
 use eddy_bench::host::{Interrupted, Interrupts};
-use eddy_bench::progress::{Measure, Progress};
+use eddy_bench::progress;
 
 use super::Task;
 use crate::Workbench;
@@ -98,14 +98,14 @@ impl Swarm {
         const UNPOISONED: &str = "the lock is not held while a seed runs";
         let interrupts = Interrupts::watch()?;
         let (began, is_timed) = (Instant::now(), seeds.is_none());
-        let spinner = Progress::start(Measure::Count("runs"), is_quiet);
+        let spinner = progress::counter("runs", is_quiet);
         let finished = Mutex::new(BTreeMap::new());
         on_all_cores(seeds.unwrap_or(1..=u64::MAX), |seed| {
             let run = self.perform(Seed(seed));
             if run.as_ref().is_err_and(|error| error.is::<Interrupted>()) {
                 return ControlFlow::Break(());
             }
-            spinner.advance();
+            spinner.inc(1);
             let finished = &mut *finished.lock().expect(UNPOISONED);
             let has_failed = !run.as_ref().is_ok_and(|run| !run.has_failed());
             finished.insert(seed, run);

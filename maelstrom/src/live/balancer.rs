@@ -2,8 +2,6 @@
 
 use std::time::{Duration, Instant};
 
-use eddy_judge::sort::Sort;
-
 /// A node that did not answer is asked again after this time.
 const PASSED_OVER_FOR: Duration = Duration::from_secs(5);
 
@@ -27,7 +25,7 @@ impl Balancer {
         let count = self.silent_until.len();
         let order = (0..count).map(|offset| (self.next + offset) % count);
         let mut turn: Vec<usize> = order.filter(|&node| is_alive(node)).collect();
-        turn.order_by_key(|&node| self.silent_until[node].is_some_and(|until| now < until));
+        turn.sort_by_key(|&node| self.silent_until[node].is_some_and(|until| now < until));
         if let Some(first) = turn.first() {
             self.next = (first + 1) % count;
         }

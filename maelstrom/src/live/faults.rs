@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use eddy_bench::trace::Faults;
-use eddy_judge::sort::Sort;
 use serde_json::{Value as Json, json};
 
 /// The number of faults that are shown; older ones are forgotten.
@@ -12,7 +11,7 @@ const SHOWN_MAX: usize = 100;
 /// Returns the faults so far. Times are in microseconds of the history; the end is `null` while a fault is in force.
 pub(super) fn to_json(faults: &Faults) -> Json {
     let mut all = faults.clone().intervals(Duration::MAX);
-    all.order_by_key(|fault| fault.index);
+    all.sort_by_key(|fault| fault.index);
     let shown = all.iter().skip(all.len().saturating_sub(SHOWN_MAX));
     let shown = shown.map(|fault| {
         let is_cut = !fault.blocked.is_empty();

@@ -176,7 +176,7 @@ pub fn play(test: impl Fn() -> Test) -> Result<()> {
         test.time_limit(secs(variant.seconds)).watched()
     });
     let (_, last) = played?;
-    let page = last.write_report(Path::new("store"))?;
+    let page = crate::write_report(&last, Path::new("store"))?;
     print(&format!("{}: {}", last.verdict().name(), page.display()));
     Ok(())
 }

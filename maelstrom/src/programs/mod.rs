@@ -18,7 +18,6 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 use eddy_bench::host::Command;
-use eddy_judge::sort::Sort;
 
 use crate::suite::Suite;
 use list::FILE;
@@ -155,8 +154,7 @@ impl Programs {
             .iter()
             .filter(|candidate| candidate.kind == kind && self.fit(candidate, suite).is_some())
             .collect();
-        fitting
-            .order_by_key(|candidate| (self.rank(candidate, suite), Reverse(candidate.modified)));
+        fitting.sort_by_key(|candidate| (self.rank(candidate, suite), Reverse(candidate.modified)));
         fitting
     }
 
@@ -317,8 +315,7 @@ impl Programs {
                     .unwrap_or_default()
                     .into_owned()
             };
-            // TOML reads a JSON string.
-            let _ = write!(text, "  {key} = {}", serde_json::Value::from(command));
+            let _ = write!(text, "  {key} = {}", toml::Value::from(command));
             for rival in self.rivals(suite) {
                 let _ = write!(text, "  # or {}", rival.name);
             }

@@ -9,9 +9,10 @@ use std::time::{Duration, Instant};
 use std::{fs, thread};
 
 use anyhow::{Context, Result};
-use eddy_bench::host::Scratch;
+use eddy_bench::host::scratch_directory;
 use rustix::process::{Pid, Signal, kill_process_group};
 use serde_json::{Value, json};
+use tempfile::TempDir;
 
 /// How long a program may take to start and answer `init`, unless the user says otherwise. It is the limit of a test.
 const INIT_TIMEOUT: Duration = Duration::from_secs(10);
@@ -132,13 +133,13 @@ fn answers(mut node: Node, question: Question, timeout: Duration) -> bool {
 struct Node {
     process: Child,
     messages: mpsc::Receiver<Value>,
-    _directory: Scratch,
+    _directory: TempDir,
 }
 
 impl Node {
     /// Starts a one-node cluster, and waits until it has answered `init`.
     fn start(program: &Path, init_timeout: Duration) -> Result<Node> {
-        let directory = Scratch::create()?;
+        let directory = scratch_directory()?;
         let mut process = Command::new(std::path::absolute(program)?)
             .current_dir(directory.path())
             .env("EDDY_DATA_DIR", directory.path())

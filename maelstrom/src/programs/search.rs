@@ -7,7 +7,6 @@ use std::time::SystemTime;
 
 use super::names::{Purpose, purpose, words};
 use crate::suite::is_executable;
-use eddy_judge::sort::Sort;
 
 /// How many directories deep the search goes. Gradle's `3a/app/build/install/app/bin/` is the deepest known layout.
 const DEPTH_MAX: usize = 6;
@@ -63,7 +62,7 @@ pub(super) enum Kind {
 pub(super) fn candidates(root: &Path, go_bin: Option<&Path>) -> Vec<Candidate> {
     let mut files = Vec::new();
     collect_files(root, DEPTH_MAX, &mut files);
-    files.order();
+    files.sort();
     let relative = |file: &Path| file.strip_prefix(root).unwrap_or(file).to_owned();
     let mut found: Vec<Candidate> = files
         .iter()
@@ -73,7 +72,7 @@ pub(super) fn candidates(root: &Path, go_bin: Option<&Path>) -> Vec<Candidate> {
         return found;
     };
     let mut installed: Vec<String> = files.iter().filter_map(|file| go_program(file)).collect();
-    installed.order();
+    installed.sort();
     installed.dedup();
     for name in installed {
         let path = go_bin.join(&name);

@@ -10,7 +10,6 @@ use crate::check::txn::TxnAnalysis;
 use crate::check::{Results, Verdict};
 use crate::edn::Value;
 use crate::history::{History, Operation};
-use eddy_judge::sort::Sort;
 
 /// The maximum number of keys with their own files. Keys that are not valid come first.
 const MAX_KEYS: usize = 500;
@@ -28,7 +27,7 @@ pub(super) fn write(directory: &Path, history: &History, results: &Results) -> R
         return Ok(());
     };
     let mut results: Vec<(&Value, &Value)> = results.iter().collect();
-    results.order_by_key(|(_, results)| Verdict::of_results(results) == Verdict::Valid);
+    results.sort_by_key(|(_, results)| Verdict::of_results(results) == Verdict::Valid);
     results.truncate(MAX_KEYS);
     let operations = by_key(history);
     for (key, results) in results {
@@ -74,7 +73,7 @@ fn history_of(key: &Value, operations: &ByKey<'_>) -> Vec<Operation> {
         _ => op.clone(),
     });
     let mut history: Vec<Operation> = without_key.collect();
-    history.order_by_key(|op| op.index);
+    history.sort_by_key(|op| op.index);
     history
 }
 

@@ -33,7 +33,7 @@ pub(super) fn draw(title: &str, unit: &str, groups: &[Group]) -> Option<String> 
         20.0 * groups.len() as f64 + 8.0,
     );
     for (number, Group { name, samples }) in groups.iter_mut().enumerate() {
-        eddy_bench::trace::sort(samples);
+        samples.sort_unstable_by(f64::total_cmp);
         let colour = COLOURS[number % COLOURS.len()];
         let series = |points| Series {
             name: format!("{name} ({})", samples.len()),

@@ -8,7 +8,6 @@ use eddy_bench::explanation::Explanation;
 use eddy_bench::store::{LOGS_FILE, value_at};
 use eddy_bench::text::rounded;
 use eddy_bench::trace::latencies;
-use eddy_judge::sort::Sort;
 use maud::{Markup, PreEscaped, html};
 
 use super::links::Links;
@@ -202,7 +201,7 @@ fn metrics(results: &Results, history: &History) -> Markup {
     let stable = at("workload stable-latencies").and_then(Value::as_map);
     let mut stable: Vec<_> = stable.into_iter().flatten().collect();
     let number_of = |value: &Value| value.as_number().unwrap_or(f64::NAN);
-    stable.order_by(|(a, _), (b, _)| number_of(a).total_cmp(&number_of(b)));
+    stable.sort_by(|(a, _), (b, _)| number_of(a).total_cmp(&number_of(b)));
     let facts = [
         ("fraction that succeeded", "availability ok-fraction"),
         ("messages between servers", "net servers msg-count"),

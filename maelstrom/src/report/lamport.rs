@@ -8,7 +8,6 @@ use std::collections::BTreeSet;
 use eddy_bench::svg::{Svg, px};
 use eddy_bench::text::shortened;
 use eddy_bench::trace::{EndpointRole, role};
-use eddy_judge::sort::Sort;
 
 use super::{MessageRow, MessageTable};
 use crate::net::Fate;
@@ -99,7 +98,7 @@ impl Layout {
         let used: BTreeSet<usize> = messages.iter().flat_map(|it| [it.src, it.dest]).collect();
         let mut endpoints = table.order();
         endpoints.retain(|endpoint| used.contains(endpoint));
-        endpoints.order_by_key(|&endpoint| !is_client(table, endpoint));
+        endpoints.sort_by_key(|&endpoint| !is_client(table, endpoint));
         // At equal times, the order of sending decides, so that a reply follows the receipt of its request.
         let mut events = BTreeSet::new();
         for (place, message) in messages.iter().enumerate() {

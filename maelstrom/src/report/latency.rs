@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use eddy_bench::trace::{FaultInterval, Timing, sort, timings};
+use eddy_bench::trace::{FaultInterval, Timing, timings};
 
 use super::plot::{Plot, Scale, Series};
 use crate::history::{History, Kind, quantile};
@@ -118,7 +118,7 @@ fn windows(ended: &[Timing], window: f64) -> Vec<(f64, Vec<f64>)> {
     let number = |ended: &Timing| (ended.begun / window) as u64;
     let windows = ended.chunk_by(|a, b| number(a) == number(b)).map(|all| {
         let mut latencies: Vec<f64> = all.iter().map(|ended| ended.latency_ms).collect();
-        sort(&mut latencies);
+        latencies.sort_unstable_by(f64::total_cmp);
         ((number(&all[0]) as f64 + 0.5) * window, latencies)
     });
     windows.collect()

@@ -49,7 +49,7 @@ pub(crate) use browse::decoded;
 pub use compare::Comparison;
 use eddy_bench::explanation::{Explanation, paths};
 use eddy_bench::recording;
-use eddy_bench::store::{DrawPages, STATES_FILE};
+use eddy_bench::store::STATES_FILE;
 pub use eddy_bench::store::{
     LineStream, MESSAGES_FILE, RunDirectory, RunRecord, RunResults, RunState, RunSummary,
 };
@@ -72,7 +72,15 @@ struct Sources<'a> {
     anomalies: Vec<usize>,
 }
 
-inventory::submit!(DrawPages(write));
+/// Writes a run with its pages to a new directory in the store `root`, as `eddy test` does. Returns the path of its
+/// `index.html`.
+///
+/// # Errors
+///
+/// The directory cannot be created, or a file in it cannot be written.
+pub fn write_report(run: &crate::simulation::Run, root: &Path) -> Result<std::path::PathBuf> {
+    run.write_report_with(root, write)
+}
 
 /// Writes all reports of a run into a directory, and records them in the results. Returns a warning
 /// for each report that could not be written.

@@ -4,7 +4,6 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use eddy_bench::store::is_copied_link;
-use eddy_judge::sort::Sort;
 
 use super::RunDirectory;
 
@@ -20,7 +19,7 @@ pub fn find_runs(store: &Path) -> Vec<PathBuf> {
         .filter(|run| is_run(run))
         .collect();
     // Sort by name, which is the time of the run.
-    runs.order_by(|a, b| b.file_name().cmp(&a.file_name()));
+    runs.sort_by(|a, b| b.file_name().cmp(&a.file_name()));
     // In a copied store, `latest` is a second copy of some run, and its name would sort as the newest.
     if !runs.iter().all(|run| is_copied_link(run)) {
         runs.retain(|run| !is_copied_link(run));

@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 use std::slice;
 
 use eddy_bench::runner::Warning;
-use eddy_judge::sort::Sort;
 
 use super::assessment::is_slow_only_under_load;
 use super::targets::{missed, worst};
@@ -125,7 +124,7 @@ impl SuiteResult {
             .flat_map(|run| &run.warnings)
             .filter(|warning| kinds.insert(warning.kind))
             .collect();
-        warnings.order_by_key(|warning| !warning.kind.proves_bug());
+        warnings.sort_by_key(|warning| !warning.kind.proves_bug());
         warnings
     }
 

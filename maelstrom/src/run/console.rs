@@ -12,14 +12,16 @@ use crate::history::{Kind, Operation};
 use crate::report::LineStream;
 use crate::spec::Verbosity;
 use eddy_bench::limits::RUN_LOG_BYTES;
-use eddy_bench::local_time::LocalTime;
-use eddy_bench::progress::{Measure, Progress};
+use eddy_bench::progress;
 use eddy_bench::runner::Observer;
 use eddy_bench::stderr::say;
 use eddy_bench::store::is_copied_link;
+use eddy_bench::terminal::escaped;
 pub(crate) use eddy_bench::terminal::print;
 use eddy_bench::text::counted;
 use eddy_bench::trace::Faults;
+use indicatif::ProgressBar;
+use jiff::ZonedDateTime;
 
 /// The number of entries from which on a history takes seconds to judge and to write.
 const LARGE_HISTORY: usize = 200_000;
@@ -52,7 +54,7 @@ pub struct Console {
     log: Option<LineStream<String>>,
     /// The size of the notes that were meant for the log.
     noted_bytes: Cell<usize>,
-    bar: Option<Progress>,
+    bar: Option<ProgressBar>,
     /// The second of the run that the bar shows.
     shown_second: Option<u64>,
     shows_progress: bool,
@@ -107,7 +109,7 @@ impl Console {
     /// Shows a phase of unknown length.
     fn spin(&mut self, text: String) {
         self.clear();
-        let spinner = self.bar.insert(Progress::start(Measure::Spinner, false));
+        let spinner = self.bar.insert(progress::spinner());
         spinner.set_message(text);
     }
 
@@ -165,12 +167,14 @@ impl Console {
         if elapsed + Duration::from_secs(1) >= total {
             return format!("{counts}, waiting for the last ones");
         }
-        format!("{counts}, {}", in_force(&self.faults))
+        format!("{counts}, {}", escaped(&in_force(&self.faults)))
     }
 }
 
 pub fn timestamp() -> String {
-    LocalTime::now().to_log_prefix()
+    ZonedDateTime::now()
+        .strftime("%Y-%m-%d %H:%M:%S,%3f")
+        .to_string()
 }
 
 impl Observer for Console {
@@ -208,11 +212,10 @@ impl Observer for Console {
         }
         self.shown_second = second;
         let message = self.message(elapsed, total);
-        let measure = Measure::Bar(total.as_secs(), "s");
         let bar = self
             .bar
-            .get_or_insert_with(|| Progress::start(measure, false));
-        bar.set_count(elapsed.as_secs());
+            .get_or_insert_with(|| progress::bar(total.as_secs(), "s", false));
+        bar.set_position(elapsed.as_secs());
         bar.set_message(message);
     }
 }

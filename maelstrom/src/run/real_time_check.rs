@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use anyhow::{Error, Result};
-use eddy_bench::host::{Command, ProcessHost, Scratch, TooManyMessages};
+use eddy_bench::host::{Command, ProcessHost, TooManyMessages, scratch_directory};
 
 use crate::check::Verdict;
 use crate::results::{Ending, RunResult};
@@ -91,7 +91,7 @@ fn crashes_or_stalls(run: &Run) -> bool {
 fn in_real_time(spec: &TestSpec, seed: Seed) -> Result<Run> {
     let run = RunPlan::new(spec, seed).map_err(Error::msg)?;
     let command = Command::new(spec.options.program(), spec.options.node_args.clone())?;
-    let scratch = Scratch::create()?;
+    let scratch = scratch_directory()?;
     let host = ProcessHost::new(
         command,
         &spec.settings.nodes,

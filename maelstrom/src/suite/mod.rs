@@ -22,7 +22,6 @@ use serde::de::Error as _;
 use serde::{Deserialize, Deserializer};
 
 use eddy_bench::metrics::Metric;
-use eddy_judge::sort::Sort;
 pub use programs::{directory_of_eddy, is_executable};
 pub use swarm::{Demands, Strategy};
 
@@ -165,7 +164,7 @@ impl Suite {
                 || suite.challenge_group() == Some(name)
         };
         let mut suites: Vec<Suite> = suites.into_iter().filter(is_wanted).collect();
-        suites.order_by_key(|suite| suite.challenge.is_none());
+        suites.sort_by_key(|suite| suite.challenge.is_none());
         if suites.is_empty() {
             let problem = match name {
                 "" => "name a suite".to_owned(),

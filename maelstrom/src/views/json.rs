@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
-use eddy_bench::local_time::LocalTime;
 use eddy_bench::runner::Warning;
+use jiff::ZonedDateTime;
 use serde_json::{Value as Json, json};
 
 use crate::results::{Metric, RunResult, SuiteResult};
@@ -16,7 +16,9 @@ use crate::results::{Metric, RunResult, SuiteResult};
 ///
 /// The file cannot be written; the error names it.
 pub fn write(path: Option<&Path>, results: &[SuiteResult]) -> Result<PathBuf> {
-    let name = LocalTime::now().to_file_name() + ".json";
+    let name = ZonedDateTime::now()
+        .strftime("%Y%m%dT%H%M%S.%3f%z.json")
+        .to_string();
     let path = path.map_or_else(|| Path::new("store/suites").join(name), Path::to_owned);
     let json: Json = results.iter().map(of_suite).collect();
     write_file(&path, &format!("{json:#}\n"))?;

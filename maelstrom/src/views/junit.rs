@@ -4,7 +4,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use eddy_bench::local_time::LocalTime;
+use jiff::ZonedDateTime;
 use maud::html;
 
 use crate::results::{Assessment, RunResult, SuiteResult};
@@ -116,7 +116,12 @@ pub fn cases(results: &[SuiteResult]) -> Vec<Case> {
 /// # Errors
 ///
 /// The file cannot be written; the error names it.
-pub fn write(path: Option<&Path>, suite: &str, began: &LocalTime, cases: &[Case]) -> Result<()> {
+pub fn write(
+    path: Option<&Path>,
+    suite: &str,
+    began: &ZonedDateTime,
+    cases: &[Case],
+) -> Result<()> {
     let Some(path) = path else {
         return Ok(());
     };
@@ -124,7 +129,7 @@ pub fn write(path: Option<&Path>, suite: &str, began: &LocalTime, cases: &[Case]
     std::fs::write(path, text).with_context(|| format!("--junit {}", path.display()))
 }
 
-fn xml(suite: &str, began: &LocalTime, cases: &[Case]) -> String {
+fn xml(suite: &str, began: &ZonedDateTime, cases: &[Case]) -> String {
     let count = |matches: fn(&CaseOutcome) -> bool| {
         cases.iter().filter(|case| matches(&case.outcome)).count()
     };
@@ -136,7 +141,7 @@ fn xml(suite: &str, began: &LocalTime, cases: &[Case]) -> String {
             errors=(count(|outcome| matches!(outcome, CaseOutcome::Error(_))))
             skipped=(count(|outcome| matches!(outcome, CaseOutcome::Skipped(_))))
             time=(seconds(cases.iter().map(|case| case.time).sum()))
-            timestamp=(began.to_iso_8601()) hostname=(printable(&host_name())) {
+            timestamp=(began.strftime("%Y-%m-%dT%H:%M:%S")) hostname=(printable(&host_name())) {
             properties {}
             @for case in cases {
                 testcase classname=(printable(&class)) name=(printable(&case.name)) time=(seconds(case.time)) {
@@ -210,7 +215,7 @@ mod tests {
                 CaseOutcome::Skipped("no kill".to_owned()),
             ),
         ];
-        let began = LocalTime::new(Duration::from_secs(1_795_631_400), 0);
+        let began: ZonedDateTime = "2026-11-25T18:30:00+00:00[UTC]".parse().unwrap();
         let text = xml("echo & co", &began, &cases);
         let document = roxmltree::Document::parse(&text).unwrap();
         let suite = document.root_element();

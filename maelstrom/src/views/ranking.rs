@@ -2,7 +2,6 @@
 
 use eddy_bench::drawing::frontier::{Frontier, Kind, Limit, Point, Span};
 use eddy_bench::text::{counted, shortened};
-use eddy_judge::sort::Sort;
 use serde_json::{Value as Json, json};
 
 use crate::results::{Assessment, Bench, Metric, Spread, SuiteResult, bound, number};
@@ -114,7 +113,7 @@ impl Ranking {
             let span = entry.span(&Metric::MsgsPerOp);
             span.map_or(f64::INFINITY, |span| span.median)
         };
-        entries.order_by(|a, b| cost(b).total_cmp(&cost(a)));
+        entries.sort_by(|a, b| cost(b).total_cmp(&cost(a)));
         for entry in entries {
             let marker = if entry.kind == Kind::Own { '→' } else { ' ' };
             let mut cells = vec![format!(

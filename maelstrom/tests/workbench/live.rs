@@ -135,6 +135,7 @@ fn cluster_goes_on_without_traffic_and_names_what_it_does_not_count() {
 
 /// A browser keeps six connections to a server.
 #[test]
+#[ignore = "needs a browser; `make ci` runs it"]
 fn ninth_tab_of_a_browser_shows_the_cluster_and_its_buttons_work() {
     let eddy = Eddy::new();
     let Some(mut page) = Browser::open() else {
@@ -251,6 +252,7 @@ fn leader(state: &Json) -> Option<String> {
 
 /// What a student does: finds a vote, the moment at which an entry is safe, and the successor of a killed leader.
 #[test]
+#[ignore = "needs a browser; `make ci` runs it"]
 fn browser_shows_votes_committed_entries_and_the_next_leader_of_simulated_raft() {
     if challenge("glomers-book").is_none() {
         return;
@@ -339,6 +341,7 @@ fn browser_shows_votes_committed_entries_and_the_next_leader_of_simulated_raft()
 }
 
 #[test]
+#[ignore = "needs a browser; `make ci` runs it"]
 fn leader_that_is_killed_in_the_browser_has_a_successor() {
     let eddy = Eddy::new();
     let Some((cluster, mut page)) = played(&eddy, "leader-election", "--node-count 3 --rate 30")
@@ -366,6 +369,7 @@ fn leader_that_is_killed_in_the_browser_has_a_successor() {
 }
 
 #[test]
+#[ignore = "needs a browser; `make ci` runs it"]
 fn last_piece_is_sold_twice_across_a_partition_and_the_browser_shows_oversold() {
     let eddy = Eddy::new();
     let options = "--node-count 4 --rate 0 -- --strategy bully";

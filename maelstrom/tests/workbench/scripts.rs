@@ -31,6 +31,7 @@ fn tests_of_scripts_pass() {
 }
 
 #[test]
+#[ignore = "needs npm packages; `make ci` runs it"]
 fn scripts_have_consistent_types_and_no_lints() {
     let tools = assets().join("node_modules/.bin");
     if find(&["node"]).is_none() || !tools.join("tsc").exists() {

@@ -75,6 +75,7 @@ fn server_without_free_files_answers_again_as_soon_as_it_has_some() {
 }
 
 #[test]
+#[ignore = "needs a browser; `make ci` runs it"]
 fn browser_finds_a_run_by_its_verdict_and_lists_its_messages() {
     let Some(mut page) = Browser::open() else {
         return;

@@ -1,10 +1,10 @@
 //! What each step of @NAME@ achieves, and how it fails: simulated scenarios in virtual time, over many seeds.
 
 use @CRATE@::Strategy;
-use eddy::nemesis::{Fault, Partition};
-use eddy::net::Latency;
-use eddy::simulation::{Load, Simulation, for_each_seed, ms, secs};
-use eddy::workload;
+use eddy_bench::nemesis::{Fault, Partition};
+use eddy_bench::net::Latency;
+use eddy_bench::simulation::{Load, Simulation, for_each_seed, ms, secs};
+use eddy_bench::workload;
 use glomers::Context;
 
 #[test]

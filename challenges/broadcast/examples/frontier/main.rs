@@ -6,14 +6,14 @@ use std::io::{self, Write, stdout};
 use std::path::Path;
 
 use broadcast::{Broadcast, Variant, Windows};
-use eddy::check::Verdict;
-use eddy::check::set_full::SetAnalysis;
-use eddy::drawing::frontier::{Frontier, Kind, Limit, Point, Span};
-use eddy::nemesis::{Fault, Partition};
-use eddy::net::Latency;
-use eddy::seed::Seed;
-use eddy::simulation::{Load, Run, Simulation, ms, secs};
-use eddy::workload;
+use eddy_bench::check::Verdict;
+use eddy_bench::check::set_full::SetAnalysis;
+use eddy_bench::drawing::frontier::{Frontier, Kind, Limit, Point, Span};
+use eddy_bench::nemesis::{Fault, Partition};
+use eddy_bench::net::Latency;
+use eddy_bench::seed::Seed;
+use eddy_bench::simulation::{Load, Run, Simulation, ms, secs};
+use eddy_bench::workload;
 use glomers::{Context, IntoNode};
 
 /// The number of seeds of each measurement. The tables show the worst metric of all seeds.

@@ -19,11 +19,11 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use broadcast::{Broadcast, Windows};
-use eddy::nemesis::{Fault, Kill, Target};
-use eddy::net::{EventKind, Latency};
-use eddy::seed::Seed;
-use eddy::simulation::{Load, Run, Simulation, ms, secs};
-use eddy::workload;
+use eddy_bench::nemesis::{Fault, Kill, Target};
+use eddy_bench::net::{EventKind, Latency};
+use eddy_bench::seed::Seed;
+use eddy_bench::simulation::{Load, Run, Simulation, ms, secs};
+use eddy_bench::workload;
 use glomers::Context;
 use tokio::time::sleep;
 

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use broadcast::Windows;
-use eddy::net::{EventKind, Latency};
-use eddy::simulation::{Run, for_each_seed, for_seeds, ms, secs};
+use eddy_bench::net::{EventKind, Latency};
+use eddy_bench::simulation::{Run, for_each_seed, for_seeds, ms, secs};
 
 use crate::delivery::DeliveryTimes;
 use crate::rig::{acknowledged, cluster, load};

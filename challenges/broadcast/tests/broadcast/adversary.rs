@@ -1,7 +1,7 @@
 //! The solutions and the steps of the lesson against the adversary.
 
 use broadcast::Variant;
-use eddy::simulation::{Configuration, Run, Swarm, secs};
+use eddy_bench::simulation::{Configuration, Run, Swarm, secs};
 use glomers::Context;
 
 use crate::attack::{Traffic, assert_survives};

@@ -6,10 +6,10 @@
 use std::time::Duration;
 
 use broadcast::Windows;
-use eddy::nemesis::{Delays, Fault, Partition};
-use eddy::net::Latency;
-use eddy::simulation::{Load, Run, for_each_seed, for_seeds, ms, secs};
-use eddy::workload;
+use eddy_bench::nemesis::{Delays, Fault, Partition};
+use eddy_bench::net::Latency;
+use eddy_bench::simulation::{Load, Run, for_each_seed, for_seeds, ms, secs};
+use eddy_bench::workload;
 
 use crate::delivery::DeliveryTimes;
 use crate::rig::{cluster, load};

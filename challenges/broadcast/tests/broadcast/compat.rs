@@ -3,8 +3,8 @@
 use broadcast::Strategy;
 use broadcast::batches::Batches;
 use broadcast::flood::{Flood, Graph};
-use eddy::net::Latency;
-use eddy::simulation::{Run, Simulation, ms, secs};
+use eddy_bench::net::Latency;
+use eddy_bench::simulation::{Run, Simulation, ms, secs};
 use glomers::{AnyNode, Context};
 
 use crate::rig::load;

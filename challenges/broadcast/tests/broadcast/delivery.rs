@@ -8,8 +8,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use eddy::net::{EndpointId, Event, EventKind};
-use eddy::simulation::Run;
+use eddy_bench::net::{EndpointId, Event, EventKind};
+use eddy_bench::simulation::Run;
 use serde::Deserialize;
 
 /// The delivery time of every acknowledged value of a run.

@@ -1,11 +1,11 @@
 //! Every order of a few events: all schedules of a small cluster.
 
 use broadcast::{Broadcast, Windows};
-use eddy::edn::Value;
-use eddy::generator::Invocation;
-use eddy::simulation::Load;
-use eddy::simulation::explore::{Scope, explore};
-use eddy::workload;
+use eddy_bench::edn::Value;
+use eddy_bench::generator::Invocation;
+use eddy_bench::simulation::Load;
+use eddy_bench::simulation::explore::{Scope, explore};
+use eddy_bench::workload;
 use glomers::Context;
 
 /// After each schedule the nodes run on, and then every node must return both values.

@@ -2,10 +2,10 @@
 //! every verdict: no read may miss a value that it has to show.
 
 use broadcast::Windows;
-use eddy::nemesis::{
+use eddy_bench::nemesis::{
     Delays, Duplication, Fault, Kill, Loss, Partition, PartitionKind, Pause, Target,
 };
-use eddy::simulation::{for_each_seed, for_seeds, ms, secs};
+use eddy_bench::simulation::{for_each_seed, for_seeds, ms, secs};
 use tokio::time::sleep;
 
 use crate::delivery::DeliveryTimes;

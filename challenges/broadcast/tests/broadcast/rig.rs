@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use broadcast::{Broadcast, Windows};
-use eddy::edn::Value;
-use eddy::history::{Kind, Operation, Process};
-use eddy::net::Latency;
-use eddy::seed::Seed;
-use eddy::simulation::{Load, Run, Simulation, ms, secs};
-use eddy::workload;
+use eddy_bench::edn::Value;
+use eddy_bench::history::{Kind, Operation, Process};
+use eddy_bench::net::Latency;
+use eddy_bench::seed::Seed;
+use eddy_bench::simulation::{Load, Run, Simulation, ms, secs};
+use eddy_bench::workload;
 use glomers::Context;
 
 /// Creates a cluster of the solution, with 100 ms of latency between nodes.

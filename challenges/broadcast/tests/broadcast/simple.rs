@@ -1,11 +1,11 @@
 //! The one-file solution. `EDDY_SEEDS=200` runs these tests on more seeds.
 
 use broadcast::Variant;
-use eddy::nemesis::{Fault, Partition};
-use eddy::net::Latency;
-use eddy::seed::Seed;
-use eddy::simulation::{FaultKind, Simulation, Swarm, for_seeds, ms, secs};
-use eddy::workload;
+use eddy_bench::nemesis::{Fault, Partition};
+use eddy_bench::net::Latency;
+use eddy_bench::seed::Seed;
+use eddy_bench::simulation::{FaultKind, Simulation, Swarm, for_seeds, ms, secs};
+use eddy_bench::workload;
 use glomers::{AnyNode, Context};
 
 use crate::rig::{assert_whole_after, load};

@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use broadcast::Variant;
-use eddy::check::set_full::SetAnalysis;
-use eddy::nemesis::{Fault, Partition, Pause, Target};
-use eddy::net::Latency;
-use eddy::seed::Seed;
-use eddy::simulation::{Load, Run, Simulation, for_seeds, ms, secs};
-use eddy::workload;
+use eddy_bench::check::set_full::SetAnalysis;
+use eddy_bench::nemesis::{Fault, Partition, Pause, Target};
+use eddy_bench::net::Latency;
+use eddy_bench::seed::Seed;
+use eddy_bench::simulation::{Load, Run, Simulation, for_seeds, ms, secs};
+use eddy_bench::workload;
 use glomers::Context;
 
 use crate::rig::{acknowledged, load, reads};

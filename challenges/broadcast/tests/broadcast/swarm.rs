@@ -1,8 +1,8 @@
 //! Clusters, networks and faults generated from a seed.
 
 use broadcast::{Broadcast, Windows};
-use eddy::simulation::{Configuration, FaultKind, Run, Swarm, ms, secs};
-use eddy::workload;
+use eddy_bench::simulation::{Configuration, FaultKind, Run, Swarm, ms, secs};
+use eddy_bench::workload;
 use glomers::prelude::*;
 
 /// Generates all faults but crashes, which lose the values that only the crashed node held.

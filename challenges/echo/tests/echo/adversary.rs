@@ -1,6 +1,6 @@
 //! The solution against the adversary.
 
-use eddy::simulation::secs;
+use eddy_bench::simulation::secs;
 
 use crate::attack::{Traffic, assert_survives};
 

@@ -8,14 +8,14 @@ mod process;
 mod transcript;
 
 use echo::Echo;
-use eddy::nemesis::{Fault, Kill, Partition, Pause, Target};
-use eddy::net::Latency;
-use eddy::seed::Seed;
-use eddy::simulation::explore::{Scope, explore};
-use eddy::simulation::{
+use eddy_bench::nemesis::{Fault, Kill, Partition, Pause, Target};
+use eddy_bench::net::Latency;
+use eddy_bench::seed::Seed;
+use eddy_bench::simulation::explore::{Scope, explore};
+use eddy_bench::simulation::{
     Configuration, FaultKind, Load, Run, Simulation, Swarm, for_each_seed, ms, secs,
 };
-use eddy::workload;
+use eddy_bench::workload;
 use glomers::Context;
 
 fn nodes(seed: Seed, count: usize) -> Simulation {
@@ -78,7 +78,7 @@ fn killed_node_answers_after_restart() {
         for (request, reply) in run.history().pairs().filter(|(op, _)| op.is_client()) {
             if request.time < secs(3) - ms(1) || request.time > secs(4) {
                 let reply = reply.expect("every operation ends");
-                assert_eq!(reply.kind, eddy::history::Kind::Ok, "{reply:?}");
+                assert_eq!(reply.kind, eddy_bench::history::Kind::Ok, "{reply:?}");
                 late += usize::from(request.time > secs(4));
             }
         }

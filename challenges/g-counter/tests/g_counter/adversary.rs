@@ -1,6 +1,6 @@
 //! The solutions and the steps of the lesson against the adversary.
 
-use eddy::simulation::{Configuration, FaultKind, Run, Swarm, secs};
+use eddy_bench::simulation::{Configuration, FaultKind, Run, Swarm, secs};
 use g_counter::Variant;
 use glomers::Context;
 

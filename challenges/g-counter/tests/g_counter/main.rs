@@ -13,12 +13,12 @@ mod swarm;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use eddy::check::Verdict;
-use eddy::nemesis::{Fault, Kill, Partition, Pause};
-use eddy::net::{EventKind, Latency};
-use eddy::seed::Seed;
-use eddy::simulation::{Load, Run, Simulation, for_each_seed, for_seeds, ms, secs};
-use eddy::workload;
+use eddy_bench::check::Verdict;
+use eddy_bench::nemesis::{Fault, Kill, Partition, Pause};
+use eddy_bench::net::{EventKind, Latency};
+use eddy_bench::seed::Seed;
+use eddy_bench::simulation::{Load, Run, Simulation, for_each_seed, for_seeds, ms, secs};
+use eddy_bench::workload;
 use g_counter::{Ack, GCounter};
 use glomers::Context;
 use reads::{assert_reads_are_fresh, assert_reads_grow};

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use eddy::history::{Kind, Operation};
-use eddy::simulation::Run;
+use eddy_bench::history::{Kind, Operation};
+use eddy_bench::simulation::Run;
 
 /// Returns the operations of one kind that have a completion, with it.
 fn completed<'a>(run: &'a Run, f: &'a str) -> impl Iterator<Item = (&'a Operation, &'a Operation)> {

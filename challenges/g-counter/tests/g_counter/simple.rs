@@ -1,8 +1,8 @@
 //! The one-file solution. `EDDY_SEEDS=200` runs these tests on more seeds.
 
-use eddy::nemesis::{Fault, Kill, Partition};
-use eddy::net::Latency;
-use eddy::simulation::{Simulation, for_seeds, ms, secs};
+use eddy_bench::nemesis::{Fault, Kill, Partition};
+use eddy_bench::net::Latency;
+use eddy_bench::simulation::{Simulation, for_seeds, ms, secs};
 use g_counter::Variant;
 use glomers::{AnyNode, Context};
 

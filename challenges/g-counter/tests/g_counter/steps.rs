@@ -1,12 +1,12 @@
 //! The steps of the lesson: what each achieves, and how it fails.
 
-use eddy::check::Verdict;
-use eddy::check::counter::CounterAnalysis;
-use eddy::net::Latency;
-use eddy::seed::Seed;
-use eddy::simulation::{Load, Run, Simulation, for_seeds, ms, secs};
-use eddy::steering::Schedule;
-use eddy::workload;
+use eddy_bench::check::Verdict;
+use eddy_bench::check::counter::CounterAnalysis;
+use eddy_bench::net::Latency;
+use eddy_bench::seed::Seed;
+use eddy_bench::simulation::{Load, Run, Simulation, for_seeds, ms, secs};
+use eddy_bench::steering::Schedule;
+use eddy_bench::workload;
 use g_counter::Variant;
 use glomers::Context;
 

@@ -1,7 +1,7 @@
 //! The grow-only counter with clusters, loads and faults generated from a seed.
 
-use eddy::simulation::{Configuration, FaultKind, Run, Swarm};
-use eddy::workload;
+use eddy_bench::simulation::{Configuration, FaultKind, Run, Swarm};
+use eddy_bench::workload;
 use g_counter::{Ack, GCounter};
 use glomers::Context;
 

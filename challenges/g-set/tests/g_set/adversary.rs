@@ -1,6 +1,6 @@
 //! The solution and the steps of the lesson against the adversary.
 
-use eddy::simulation::{Configuration, Run, Swarm, secs};
+use eddy_bench::simulation::{Configuration, Run, Swarm, secs};
 use g_set::Strategy;
 use glomers::Context;
 

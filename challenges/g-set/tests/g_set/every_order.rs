@@ -1,9 +1,9 @@
 //! Every order of a few events: all schedules of a small cluster.
 
 use dissemination::Windows;
-use eddy::simulation::Load;
-use eddy::simulation::explore::{Scope, explore};
-use eddy::workload;
+use eddy_bench::simulation::Load;
+use eddy_bench::simulation::explore::{Scope, explore};
+use eddy_bench::workload;
 use g_set::{GSet, ROUND};
 use glomers::Context;
 

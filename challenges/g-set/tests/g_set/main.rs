@@ -13,13 +13,15 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use dissemination::Windows;
-use eddy::edn::Value;
-use eddy::history::{Kind, Operation};
-use eddy::nemesis::{Delays, Duplication, Fault, Kill, Loss, Partition, PartitionKind, Pause};
-use eddy::net::Latency;
-use eddy::seed::Seed;
-use eddy::simulation::{Load, Run, Simulation, for_each_seed, ms, secs};
-use eddy::workload;
+use eddy_bench::edn::Value;
+use eddy_bench::history::{Kind, Operation};
+use eddy_bench::nemesis::{
+    Delays, Duplication, Fault, Kill, Loss, Partition, PartitionKind, Pause,
+};
+use eddy_bench::net::Latency;
+use eddy_bench::seed::Seed;
+use eddy_bench::simulation::{Load, Run, Simulation, for_each_seed, ms, secs};
+use eddy_bench::workload;
 use g_set::{GSet, ROUND};
 use glomers::Context;
 use limit::{HOP, NODES, elements, median_latencies, node_of};

@@ -1,10 +1,10 @@
 //! The steps of the lesson: what each achieves, and how it fails.
 
-use eddy::check::Verdict;
-use eddy::nemesis::{Fault, Partition};
-use eddy::net::Latency;
-use eddy::seed::Seed;
-use eddy::simulation::{Run, Simulation, for_seeds, secs};
+use eddy_bench::check::Verdict;
+use eddy_bench::nemesis::{Fault, Partition};
+use eddy_bench::net::Latency;
+use eddy_bench::seed::Seed;
+use eddy_bench::simulation::{Run, Simulation, for_seeds, secs};
 use g_set::Strategy;
 use glomers::Context;
 

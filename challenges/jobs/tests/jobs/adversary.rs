@@ -1,6 +1,6 @@
 //! Every policy against the adversary.
 
-use eddy::simulation::{FaultKind, secs};
+use eddy_bench::simulation::{FaultKind, secs};
 use jobs::policy::Kind;
 
 use crate::attack::{Traffic, assert_survives};

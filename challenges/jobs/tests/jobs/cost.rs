@@ -1,7 +1,7 @@
 //! What balancing costs in messages.
 
-use eddy::simulation::{Load, for_seeds, secs};
-use eddy::workload;
+use eddy_bench::simulation::{Load, for_seeds, secs};
+use eddy_bench::workload;
 use jobs::policy::Kind;
 
 use crate::cluster::{NODES, Scenario, cluster, load};

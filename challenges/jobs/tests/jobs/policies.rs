@@ -1,6 +1,6 @@
 //! Every policy under each fault: each job runs once, and its worker is named.
 
-use eddy::simulation::{Run, for_seeds, secs};
+use eddy_bench::simulation::{Run, for_seeds, secs};
 use jobs::policy::Kind;
 
 use crate::cluster::{Scenario, analysis, cluster, load};

@@ -1,7 +1,7 @@
 //! The steps of the lesson: what each achieves, and how it fails. All have tests under faults in `policies`.
 
-use eddy::simulation::secs;
-use eddy::workload::JobsAnalysis;
+use eddy_bench::simulation::secs;
+use eddy_bench::workload::JobsAnalysis;
 use jobs::policy::Kind;
 
 use crate::cluster::{Scenario, analysis, cluster, load};

@@ -1,8 +1,8 @@
 //! The policy `best` under faults that a seed draws.
 
-use eddy::check::Verdict;
-use eddy::simulation::{Configuration, Run, Swarm, ms, secs};
-use eddy::workload;
+use eddy_bench::check::Verdict;
+use eddy_bench::simulation::{Configuration, Run, Swarm, ms, secs};
+use eddy_bench::workload;
 use glomers::prelude::*;
 use jobs::Jobs;
 use jobs::policy::Kind;

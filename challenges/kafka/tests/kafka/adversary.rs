@@ -1,8 +1,8 @@
 //! The solutions and the steps of the lesson against the adversary.
 
-use eddy::check::log::ErrorType;
-use eddy::simulation::{Configuration, FaultKind, Run, Swarm, secs};
-use eddy::workload;
+use eddy_bench::check::log::ErrorType;
+use eddy_bench::simulation::{Configuration, FaultKind, Run, Swarm, secs};
+use eddy_bench::workload;
 use glomers::Context;
 use kafka::Variant;
 

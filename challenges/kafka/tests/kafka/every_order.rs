@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use eddy::check::log::ErrorType;
-use eddy::simulation::Load;
-use eddy::simulation::explore::{Scope, explore};
-use eddy::workload;
+use eddy_bench::check::log::ErrorType;
+use eddy_bench::simulation::Load;
+use eddy_bench::simulation::explore::{Scope, explore};
+use eddy_bench::workload;
 use glomers::Context;
 use kafka::{Kafka, Settings};
 

@@ -3,14 +3,14 @@
 
 use std::time::Duration;
 
-use eddy::check::log::ErrorType;
-use eddy::history::{Kind, Operation};
-use eddy::nemesis::{
+use eddy_bench::check::log::ErrorType;
+use eddy_bench::history::{Kind, Operation};
+use eddy_bench::nemesis::{
     Delays, Duplication, Fault, Kill, Loss, Partition, PartitionKind, Pause, Schedule, Target,
 };
-use eddy::net::Latency;
-use eddy::seed::Seed;
-use eddy::simulation::{Run, Simulation, for_each_seed, for_seeds, ms, secs};
+use eddy_bench::net::Latency;
+use eddy_bench::seed::Seed;
+use eddy_bench::simulation::{Run, Simulation, for_each_seed, for_seeds, ms, secs};
 use rand::RngExt;
 use tokio::time::sleep;
 

@@ -14,11 +14,11 @@ mod swarm;
 
 use std::time::Duration;
 
-use eddy::check::log::LogAnalysis;
-use eddy::history::{Kind, Operation, Process};
-use eddy::seed::Seed;
-use eddy::simulation::{Load, Run, Simulation, secs};
-use eddy::workload;
+use eddy_bench::check::log::LogAnalysis;
+use eddy_bench::history::{Kind, Operation, Process};
+use eddy_bench::seed::Seed;
+use eddy_bench::simulation::{Load, Run, Simulation, secs};
+use eddy_bench::workload;
 use glomers::Context;
 use kafka::{Kafka, Settings};
 

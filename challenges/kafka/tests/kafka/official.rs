@@ -1,13 +1,13 @@
 //! The challenges with their options and the targets of this project.
 
-use eddy::simulation::{Simulation, for_each_seed, for_seeds, ms, secs};
+use eddy_bench::simulation::{Simulation, for_each_seed, for_seeds, ms, secs};
 use glomers::Context;
 use kafka::{Kafka, Settings};
 
 use super::{analysis, cluster, cluster_with, load, one_replica, requests};
-use eddy::history::Kind;
-use eddy::net::Latency;
-use eddy::simulation::{Load, Run};
+use eddy_bench::history::Kind;
+use eddy_bench::net::Latency;
+use eddy_bench::simulation::{Load, Run};
 
 /// Returns the rate of the challenges for as long as it takes to measure the costs.
 fn full_load(nodes: usize) -> Load {

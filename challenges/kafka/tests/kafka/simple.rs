@@ -1,11 +1,11 @@
 //! The one-file solution. `EDDY_SEEDS=200` runs these tests on more seeds.
 
-use eddy::history::Kind;
-use eddy::net::{EventKind, Latency};
-use eddy::seed::Seed;
-use eddy::simulation::{FaultKind, Simulation, Swarm, for_seeds, ms, secs};
-use eddy::steering::Schedule;
-use eddy::workload;
+use eddy_bench::history::Kind;
+use eddy_bench::net::{EventKind, Latency};
+use eddy_bench::seed::Seed;
+use eddy_bench::simulation::{FaultKind, Simulation, Swarm, for_seeds, ms, secs};
+use eddy_bench::steering::Schedule;
+use eddy_bench::workload;
 use glomers::{AnyNode, Context};
 use kafka::Variant;
 use serde_json::{Value, json};

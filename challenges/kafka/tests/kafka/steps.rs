@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use eddy::check::log::ErrorType;
-use eddy::history::Kind;
-use eddy::nemesis::{Fault, Kill, Target};
-use eddy::net::{EventKind, Latency};
-use eddy::seed::Seed;
-use eddy::simulation::{Run, Simulation, for_seeds, ms, secs};
-use eddy::steering::Schedule;
+use eddy_bench::check::log::ErrorType;
+use eddy_bench::history::Kind;
+use eddy_bench::nemesis::{Fault, Kill, Target};
+use eddy_bench::net::{EventKind, Latency};
+use eddy_bench::seed::Seed;
+use eddy_bench::simulation::{Run, Simulation, for_seeds, ms, secs};
+use eddy_bench::steering::Schedule;
 use glomers::Context;
 use kafka::Variant;
 use serde_json::{Value, json};

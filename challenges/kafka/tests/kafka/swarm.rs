@@ -1,8 +1,8 @@
 //! Clusters, loads and faults generated from a seed.
 
-use eddy::nemesis::{Fault, Kill};
-use eddy::simulation::{Configuration, FaultKind, Run, Swarm, ms, secs};
-use eddy::workload;
+use eddy_bench::nemesis::{Fault, Kill};
+use eddy_bench::simulation::{Configuration, FaultKind, Run, Swarm, ms, secs};
+use eddy_bench::workload;
 use glomers::prelude::*;
 use kafka::{Kafka, Settings};
 

@@ -1,6 +1,6 @@
 //! The solution and the steps of the lesson against the adversary.
 
-use eddy::simulation::{FaultKind, ms};
+use eddy_bench::simulation::{FaultKind, ms};
 
 use crate::attack::{Traffic, assert_finds, assert_survives, has_anomaly};
 use crate::cluster::{Strategy, analysis};

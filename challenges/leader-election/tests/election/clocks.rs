@@ -1,10 +1,10 @@
 //! Tests with monotonic clocks at different rates: up to 1 % apart there is one leader; far beyond,
 //! there are two.
 
-use eddy::nemesis::Fault;
-use eddy::net::Latency;
-use eddy::seed::Seed;
-use eddy::simulation::{Run, Simulation, for_seeds, ms, secs};
+use eddy_bench::nemesis::Fault;
+use eddy_bench::net::Latency;
+use eddy_bench::seed::Seed;
+use eddy_bench::simulation::{Run, Simulation, for_seeds, ms, secs};
 use leader_election::Timing;
 
 use crate::cluster::{

@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use eddy::nemesis::Fault;
-use eddy::net::{EndpointId, EventKind};
-use eddy::simulation::{Run, for_seeds, ms, secs};
+use eddy_bench::nemesis::Fault;
+use eddy_bench::net::{EndpointId, EventKind};
+use eddy_bench::simulation::{Run, for_seeds, ms, secs};
 
 use glomers::prelude::Value;
 

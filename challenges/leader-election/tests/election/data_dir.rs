@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use glomers::{AnyNode, Context, Node, Result};
+use glomers::{AnyNode, Context, Result};
 use leader_election::{Clock, LeaderElection, Timing};
 use raft::FileDisk;
 use serde_json::json;
@@ -11,7 +11,12 @@ use crate::support::data_dir::{DataDir, assert_second_process_exits};
 
 fn node(cx: &Context, disk: FileDisk) -> Result<AnyNode> {
     let timing = Timing::of_lease(Duration::from_secs(1));
-    Ok(LeaderElection::lease(cx, disk, timing, Clock::at_rate(1.0))?.into_any())
+    Ok(AnyNode::new(LeaderElection::lease(
+        cx,
+        disk,
+        timing,
+        Clock::at_rate(1.0),
+    )?))
 }
 
 /// The stored log has the vote of term 1. Every start begins another term.

@@ -1,8 +1,8 @@
 //! Every order of a few events: all schedules of a small cluster.
 
-use eddy::simulation::explore::{Scope, explore};
-use eddy::simulation::{Load, secs};
-use eddy::workload;
+use eddy_bench::simulation::explore::{Scope, explore};
+use eddy_bench::simulation::{Load, secs};
+use eddy_bench::workload;
 use raft::Disks;
 
 use crate::cluster::{LatestClaim, LeaseOptions, Strategy, nodes};

@@ -1,10 +1,10 @@
 //! Tests of the lease strategy under each fault: never two leaders, and one in the end.
 
-use eddy::nemesis::{
+use eddy_bench::nemesis::{
     ClockSkew, Delays, Duplication, Fault, Kill, Loss, Partition, PartitionKind, Pause, Schedule,
     Target,
 };
-use eddy::simulation::{Run, for_seeds, ms, secs};
+use eddy_bench::simulation::{Run, for_seeds, ms, secs};
 
 use crate::cluster::{LatestClaim, LeaderFault, OfLeader, Strategy, analysis, cluster, load};
 

@@ -1,9 +1,9 @@
 //! The steps of the lesson: what each achieves, and how it fails. The last one has tests of its own.
 
-use eddy::check::Verdict;
-use eddy::nemesis::Fault;
-use eddy::simulation::{ms, secs};
-use eddy::steering::Schedule;
+use eddy_bench::check::Verdict;
+use eddy_bench::nemesis::Fault;
+use eddy_bench::simulation::{ms, secs};
+use eddy_bench::steering::Schedule;
 
 use crate::cluster::{LeaderFault, OfLeader, Strategy, analysis, cluster, load};
 

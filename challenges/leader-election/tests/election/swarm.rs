@@ -1,7 +1,7 @@
 //! The lease strategy under faults drawn from a seed.
 
-use eddy::simulation::{Configuration, Run, Swarm, ms, secs};
-use eddy::workload;
+use eddy_bench::simulation::{Configuration, Run, Swarm, ms, secs};
+use eddy_bench::workload;
 use glomers::prelude::*;
 use leader_election::Timing;
 use raft::Disks;

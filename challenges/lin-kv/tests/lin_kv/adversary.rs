@@ -1,6 +1,6 @@
 //! The solution and the steps of the lesson against the adversary.
 
-use eddy::simulation::FaultKind;
+use eddy_bench::simulation::FaultKind;
 use lin_kv::Strategy;
 
 use crate::attack::{Traffic, assert_finds, assert_survives, has_anomaly};

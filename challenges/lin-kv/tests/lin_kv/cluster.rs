@@ -6,12 +6,12 @@
 
 use std::time::Duration;
 
-use eddy::history::{Kind, Operation, Process};
-use eddy::nemesis::Schedule;
-use eddy::net::Latency;
-use eddy::seed::Seed;
-use eddy::simulation::{Load, Run, Simulation, ms, secs};
-use eddy::workload;
+use eddy_bench::history::{Kind, Operation, Process};
+use eddy_bench::nemesis::Schedule;
+use eddy_bench::net::Latency;
+use eddy_bench::seed::Seed;
+use eddy_bench::simulation::{Load, Run, Simulation, ms, secs};
+use eddy_bench::workload;
 use glomers::{Context, Result};
 use lin_kv::{LinKv, REQUEST_TIMEOUT};
 use raft::{Disks, Options};
@@ -101,7 +101,7 @@ pub fn operations(run: &Run) -> impl Iterator<Item = (&Operation, &Operation)> {
 
 /// Returns whether the register answered, with a value or a refusal.
 pub fn is_answered(completion: &Operation) -> bool {
-    let refusal = |error: &eddy::edn::Value| {
+    let refusal = |error: &eddy_bench::edn::Value| {
         let error = error.to_string();
         error.contains(":key-does-not-exist") || error.contains(":precondition-failed")
     };

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use eddy::net::Latency;
-use eddy::seed::Seed;
-use eddy::simulation::{Run, Simulation, for_each_seed, ms, secs};
+use eddy_bench::net::Latency;
+use eddy_bench::seed::Seed;
+use eddy_bench::simulation::{Run, Simulation, for_each_seed, ms, secs};
 use raft::Disks;
 
 use crate::cluster::{answered, latencies, load, node_of, nodes, options};

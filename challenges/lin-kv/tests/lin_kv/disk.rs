@@ -2,10 +2,10 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use eddy::check::Verdict;
-use eddy::nemesis::{Fault, Kill, Target};
-use eddy::net::{Event, Latency};
-use eddy::simulation::{Simulation, for_each_seed, ms, secs};
+use eddy_bench::check::Verdict;
+use eddy_bench::nemesis::{Fault, Kill, Target};
+use eddy_bench::net::{Event, Latency};
+use eddy_bench::simulation::{Simulation, for_each_seed, ms, secs};
 use glomers::Context;
 use lin_kv::LinKv;
 use raft::Disks;

@@ -3,10 +3,12 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use eddy::history::Kind;
-use eddy::nemesis::{ClockSkew, Delays, Duplication, Fault, Kill, Loss, Partition, Pause, Target};
-use eddy::net::Latency;
-use eddy::simulation::{Simulation, for_each_seed, ms, secs};
+use eddy_bench::history::Kind;
+use eddy_bench::nemesis::{
+    ClockSkew, Delays, Duplication, Fault, Kill, Loss, Partition, Pause, Target,
+};
+use eddy_bench::net::Latency;
+use eddy_bench::simulation::{Simulation, for_each_seed, ms, secs};
 use lin_kv::REQUEST_TIMEOUT;
 use raft::Disks;
 use rand::seq::SliceRandom;

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use eddy::nemesis::{Fault, Partition, PartitionKind, Schedule};
-use eddy::simulation::{for_each_seed, ms, secs};
+use eddy_bench::nemesis::{Fault, Partition, PartitionKind, Schedule};
+use eddy_bench::simulation::{for_each_seed, ms, secs};
 use raft::Disks;
 
 use crate::cluster::{

@@ -4,7 +4,7 @@ use std::io::{BufRead, BufReader, Write};
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use eddy::time_limit::TimeLimit;
+use eddy_bench::time_limit::TimeLimit;
 
 /// Runs the binary as a single node in an environment without a data directory but with `data_dir`
 /// as EDDY_DATA_DIR, if given. Returns the replies to `init` and to each request.

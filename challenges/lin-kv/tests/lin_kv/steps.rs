@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use eddy::check::Verdict;
-use eddy::net::Latency;
-use eddy::seed::Seed;
-use eddy::simulation::{Run, Simulation, for_seeds, ms, secs};
-use eddy::steering::Schedule;
+use eddy_bench::check::Verdict;
+use eddy_bench::net::Latency;
+use eddy_bench::seed::Seed;
+use eddy_bench::simulation::{Run, Simulation, for_seeds, ms, secs};
+use eddy_bench::steering::Schedule;
 use glomers::Context;
 use lin_kv::Strategy;
 use raft::Disks;

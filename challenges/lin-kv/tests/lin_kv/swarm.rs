@@ -1,10 +1,10 @@
 //! Lin-kv under randomly drawn configurations.
 
-use eddy::check::Verdict;
-use eddy::nemesis::{Fault, Kill, Partition};
-use eddy::net::Latency;
-use eddy::simulation::{Configuration, Load, Run, Simulation, Swarm, ms, secs};
-use eddy::workload;
+use eddy_bench::check::Verdict;
+use eddy_bench::nemesis::{Fault, Kill, Partition};
+use eddy_bench::net::Latency;
+use eddy_bench::simulation::{Configuration, Load, Run, Simulation, Swarm, ms, secs};
+use eddy_bench::workload;
 use glomers::prelude::*;
 use lin_kv::{LinKv, REQUEST_TIMEOUT, Strategy};
 use raft::{Disks, Options};

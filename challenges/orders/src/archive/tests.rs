@@ -1,6 +1,6 @@
 //! Archives against a map in memory, under crashes and damage.
 
-use eddy::seed::Seed;
+use eddy_bench::seed::Seed;
 use rand::RngExt;
 
 use super::*;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use eddy::seed::Seed;
+use eddy_bench::seed::Seed;
 use rand::RngExt;
 
 use super::*;

@@ -1,6 +1,6 @@
 //! The solution and the steps of the lesson against the adversary.
 
-use eddy::simulation::{FaultKind, Swarm};
+use eddy_bench::simulation::{FaultKind, Swarm};
 
 use crate::attack::{Traffic, assert_finds, assert_survives_unless_vacuous, has_anomaly};
 use crate::cluster::Strategy;

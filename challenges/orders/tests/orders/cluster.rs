@@ -4,9 +4,9 @@
 
 use std::time::Duration;
 
-use eddy::net::Latency;
-use eddy::simulation::{Load, Simulation, ms, secs};
-use eddy::workload;
+use eddy_bench::net::Latency;
+use eddy_bench::simulation::{Load, Simulation, ms, secs};
+use eddy_bench::workload;
 use glomers::{Context, Result};
 pub use orders::Strategy;
 use orders::archive::MemoryFiles;
@@ -43,7 +43,7 @@ pub fn nodes_with_files(
 
 /// Five nodes, [`LATENCY`] apart.
 pub fn cluster(
-    seed: impl Into<eddy::seed::Seed>,
+    seed: impl Into<eddy_bench::seed::Seed>,
     strategy: Strategy,
     options: Options,
 ) -> Simulation {
@@ -53,7 +53,7 @@ pub fn cluster(
 /// Nodes that are [`LATENCY`] apart.
 pub fn cluster_of(
     count: usize,
-    seed: impl Into<eddy::seed::Seed>,
+    seed: impl Into<eddy_bench::seed::Seed>,
     strategy: Strategy,
     options: Options,
 ) -> Simulation {

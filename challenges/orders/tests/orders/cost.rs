@@ -3,11 +3,11 @@
 use std::fmt;
 use std::time::Duration;
 
-use eddy::history::{Kind, Operation};
-use eddy::net::{EventKind, Latency};
-use eddy::seed::Seed;
-use eddy::simulation::{Load, Run, Simulation, for_seeds, ms, secs};
-use eddy::workload;
+use eddy_bench::history::{Kind, Operation};
+use eddy_bench::net::{EventKind, Latency};
+use eddy_bench::seed::Seed;
+use eddy_bench::simulation::{Load, Run, Simulation, for_seeds, ms, secs};
+use eddy_bench::workload;
 use orders::{Options, Ring};
 use raft::Disks;
 

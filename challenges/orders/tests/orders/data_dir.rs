@@ -3,7 +3,7 @@
 //! The stored directory has a log that consists of a snapshot, and an archive. It has seen a restock of 10 pieces of `p`, and
 //! the order `o1` for one piece, which is in the archive.
 
-use glomers::{AnyNode, Context, Node, Result};
+use glomers::{AnyNode, Context, Result};
 use orders::archive::Directory;
 use orders::{Options, Orders};
 use raft::FileDisk;
@@ -17,7 +17,7 @@ fn node(cx: &Context, disk: FileDisk) -> Result<AnyNode> {
         ..Options::default()
     };
     let files = Directory::new(disk.dir());
-    Ok(Orders::sharded(cx, disk, files, &options)?.into_any())
+    Ok(AnyNode::new(Orders::sharded(cx, disk, files, &options)?))
 }
 
 fn reads() -> [Value; 2] {
@@ -71,7 +71,12 @@ fn second_process_on_one_directory_exits() {
 
 fn with_eight_shards(cx: &Context, disk: FileDisk) -> Result<AnyNode> {
     let files = Directory::new(disk.dir());
-    Ok(Orders::sharded(cx, disk, files, &Options::default())?.into_any())
+    Ok(AnyNode::new(Orders::sharded(
+        cx,
+        disk,
+        files,
+        &Options::default(),
+    )?))
 }
 
 fn restock(id: &str, quantity: u64) -> Value {

@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use eddy::edn::Value;
-use eddy::history::Kind;
-use eddy::nemesis::{Fault, Kill, Partition, Target};
-use eddy::net::EventKind;
-use eddy::simulation::{Run, for_seeds, ms, secs};
+use eddy_bench::edn::Value;
+use eddy_bench::history::Kind;
+use eddy_bench::nemesis::{Fault, Kill, Partition, Target};
+use eddy_bench::net::EventKind;
+use eddy_bench::simulation::{Run, for_seeds, ms, secs};
 use orders::Options;
 
 use crate::cluster::{Strategy, cluster, cluster_of, load};
@@ -22,7 +22,7 @@ const END: Duration = secs(24);
 /// eight shards at least has both.
 const DEAD: [(usize, Duration); 2] = [(0, secs(3)), (1, secs(12))];
 
-fn run(seed: eddy::seed::Seed, replace_after: Option<Duration>) -> Run {
+fn run(seed: eddy_bench::seed::Seed, replace_after: Option<Duration>) -> Run {
     let options = Options {
         spares: 2,
         replace_after,
@@ -92,7 +92,7 @@ fn nodes_that_die_one_after_the_other_are_replaced() {
 /// The twin of the test above: it is the replacement that keeps the shards available.
 #[test]
 fn shards_without_replacement_are_lost_with_their_second_node() {
-    let run = run(eddy::seed::Seed(1), None);
+    let run = run(eddy_bench::seed::Seed(1), None);
     run.assert_safe();
     let operations = Operations::at_live_nodes(&run, &DEAD, DEAD[1].1 + secs(3));
     eprintln!("{operations:?}");

@@ -1,8 +1,8 @@
 //! Orders that leave memory, and what is asked of them afterwards.
 
-use eddy::nemesis::{Fault, Kill};
-use eddy::net::Latency;
-use eddy::simulation::{Run, Simulation, for_seeds, ms, secs};
+use eddy_bench::nemesis::{Fault, Kill};
+use eddy_bench::net::Latency;
+use eddy_bench::simulation::{Run, Simulation, for_seeds, ms, secs};
 use orders::Options;
 use orders::archive::MemoryFiles;
 use raft::Disks;
@@ -24,7 +24,7 @@ impl Storage {
         }
     }
 
-    fn simulation(&self, seed: impl Into<eddy::seed::Seed>, nodes: usize) -> Simulation {
+    fn simulation(&self, seed: impl Into<eddy_bench::seed::Seed>, nodes: usize) -> Simulation {
         let options = Options {
             idle: ms(500),
             log_bytes_min: 20_000,

@@ -1,6 +1,6 @@
 //! A reply that arrives after its receiver has changed its role.
 
-use eddy::simulation::ms;
+use eddy_bench::simulation::ms;
 use orders::shop::Shard;
 use orders::{Options, Orders};
 use serde_json::{Value, json};

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use eddy::seed::Seed;
+use eddy_bench::seed::Seed;
 use orders::shop::{Command, Shard, ShardId};
 use raft::{Disks, Record, Wal};
 use serde::Deserialize;

@@ -1,6 +1,6 @@
 //! What a node replays when it restarts.
 
-use eddy::simulation::Simulation;
+use eddy_bench::simulation::Simulation;
 use orders::Options;
 use raft::Disks;
 

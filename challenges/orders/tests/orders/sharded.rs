@@ -1,15 +1,15 @@
 //! Shards on Raft groups under one kind of fault at a time: nothing is oversold, lost or decided
 //! twice.
 
-use eddy::edn::Value;
-use eddy::history::Kind;
-use eddy::nemesis::{Duplication, Fault, Kill, Loss, Partition, Pause, Target};
-use eddy::simulation::{Run, for_seeds, ms, secs};
+use eddy_bench::edn::Value;
+use eddy_bench::history::Kind;
+use eddy_bench::nemesis::{Duplication, Fault, Kill, Loss, Partition, Pause, Target};
+use eddy_bench::simulation::{Run, for_seeds, ms, secs};
 use orders::Options;
 
 use crate::cluster::{Strategy, cluster, load};
 
-fn run(seed: eddy::seed::Seed, faults: impl Fault + 'static) -> Run {
+fn run(seed: eddy_bench::seed::Seed, faults: impl Fault + 'static) -> Run {
     let run = cluster(seed, Strategy::Sharded, Options::default())
         .nemesis(faults.every(secs(2)))
         .run(load());

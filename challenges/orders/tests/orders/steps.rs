@@ -2,12 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use eddy::check::Analysis;
-use eddy::history::{Kind, Operation};
-use eddy::nemesis::{Fault, Kill, Partition, Schedule, Target};
-use eddy::simulation::{Run, secs};
-use eddy::steering;
-use eddy::workload::OrdersAnalysis;
+use eddy_bench::check::Analysis;
+use eddy_bench::history::{Kind, Operation};
+use eddy_bench::nemesis::{Fault, Kill, Partition, Schedule, Target};
+use eddy_bench::simulation::{Run, secs};
+use eddy_bench::steering;
+use eddy_bench::workload::OrdersAnalysis;
 use orders::Options;
 
 use crate::cluster::{Strategy, cluster, load};

@@ -1,8 +1,8 @@
 //! Shards on Raft groups under faults that a seed draws.
 
-use eddy::check::{Analysis, Verdict};
-use eddy::simulation::{Configuration, Run, Swarm, ms, secs};
-use eddy::workload::{self, OrdersAnalysis};
+use eddy_bench::check::{Analysis, Verdict};
+use eddy_bench::simulation::{Configuration, Run, Swarm, ms, secs};
+use eddy_bench::workload::{self, OrdersAnalysis};
 use orders::Options;
 use raft::Disks;
 use rand::RngExt;

@@ -15,11 +15,11 @@ mod swarm;
 use std::time::Duration;
 
 use dissemination::Windows;
-use eddy::nemesis::{Delays, Duplication, Fault, Kill, Loss, Partition, Pause};
-use eddy::net::Latency;
-use eddy::seed::Seed;
-use eddy::simulation::{Load, Simulation, for_each_seed, ms, secs};
-use eddy::workload;
+use eddy_bench::nemesis::{Delays, Duplication, Fault, Kill, Loss, Partition, Pause};
+use eddy_bench::net::Latency;
+use eddy_bench::seed::Seed;
+use eddy_bench::simulation::{Load, Simulation, for_each_seed, ms, secs};
+use eddy_bench::workload;
 use glomers::Context;
 use pn_counter::{PnCounter, ROUND};
 use sums::{NODES, assert_killed_node_counts_once, assert_reads_are_recent};

@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use eddy::time_limit;
+use eddy_bench::time_limit;
 
 #[test]
 fn option_names_of_other_challenges_are_accepted() {

@@ -1,7 +1,7 @@
 //! Sums that do not fit in 64 bits.
 
 use dissemination::Windows;
-use eddy::simulation::ms;
+use eddy_bench::simulation::ms;
 use pn_counter::node::StepNode;
 use pn_counter::steps::changes::Changes;
 use pn_counter::{PnCounter, ROUND};

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 use std::time::Duration;
 
-use eddy::edn::Value;
-use eddy::history::{Kind, Operation, Process};
-use eddy::simulation::Run;
+use eddy_bench::edn::Value;
+use eddy_bench::history::{Kind, Operation, Process};
+use eddy_bench::simulation::Run;
 
 /// The number of nodes of every run.
 pub const NODES: usize = 5;

@@ -1,8 +1,8 @@
 //! The counter in clusters, networks and faults drawn from a seed.
 
 use dissemination::Windows;
-use eddy::simulation::{Configuration, FaultKind, Run, Swarm, ms, secs};
-use eddy::workload;
+use eddy_bench::simulation::{Configuration, FaultKind, Run, Swarm, ms, secs};
+use eddy_bench::workload;
 use glomers::prelude::*;
 use pn_counter::PnCounter;
 

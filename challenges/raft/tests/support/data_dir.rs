@@ -7,7 +7,7 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
-use eddy::time_limit::TimeLimit;
+use eddy_bench::time_limit::TimeLimit;
 use glomers::{AnyNode, Context, Result};
 use raft::FileDisk;
 use serde_json::{Value, json};

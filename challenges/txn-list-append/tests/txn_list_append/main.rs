@@ -14,15 +14,15 @@ mod wire;
 
 use std::time::Duration;
 
-use eddy::history::{Kind, Operation};
-use eddy::nemesis::{
+use eddy_bench::history::{Kind, Operation};
+use eddy_bench::nemesis::{
     ClockSkew, Delays, Duplication, Fault, Kill, Loss, Partition, PartitionKind, Pause, Schedule,
     Target,
 };
-use eddy::net::Latency;
-use eddy::seed::Seed;
-use eddy::simulation::{Load, Run, Simulation, for_each_seed, for_seeds, ms, secs};
-use eddy::workload;
+use eddy_bench::net::Latency;
+use eddy_bench::seed::Seed;
+use eddy_bench::simulation::{Load, Run, Simulation, for_each_seed, for_seeds, ms, secs};
+use eddy_bench::workload;
 use glomers::Context;
 use raft::{Disks, Options};
 use txn_list_append::{OnLog, OnRoot, REQUEST_TIMEOUT};

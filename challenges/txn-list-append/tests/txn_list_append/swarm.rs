@@ -1,7 +1,7 @@
 //! Txn-list-append under randomly drawn configurations.
 
-use eddy::simulation::{Configuration, Run, Swarm, ms, secs};
-use eddy::workload;
+use eddy_bench::simulation::{Configuration, Run, Swarm, ms, secs};
+use eddy_bench::workload;
 use glomers::prelude::*;
 use raft::{Disks, Options};
 use txn_list_append::{REQUEST_TIMEOUT, Strategy};

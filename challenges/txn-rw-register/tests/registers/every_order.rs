@@ -1,8 +1,8 @@
 //! Every order of a few events: all schedules of a small cluster.
 
-use eddy::simulation::explore::{Scope, explore};
-use eddy::simulation::{Load, ms};
-use eddy::workload;
+use eddy_bench::simulation::explore::{Scope, explore};
+use eddy_bench::simulation::{Load, ms};
+use eddy_bench::workload;
 use glomers::Context;
 use txn_rw_register::Registers;
 

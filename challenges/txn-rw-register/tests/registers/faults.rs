@@ -4,12 +4,12 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use eddy::nemesis::{
+use eddy_bench::nemesis::{
     ClockSkew, Delays, Duplication, Fault, Kill, Loss, Partition, Pause, Schedule,
 };
-use eddy::net::Latency;
-use eddy::seed::Seed;
-use eddy::simulation::{Load, Run, Simulation, for_each_seed, ms, secs};
+use eddy_bench::net::Latency;
+use eddy_bench::seed::Seed;
+use eddy_bench::simulation::{Load, Run, Simulation, for_each_seed, ms, secs};
 use rand::seq::SliceRandom;
 use tokio::time::sleep;
 

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use eddy::check::txn::{TxnAnalysis, rw_register};
-use eddy::check::{Analysis as _, Verdict};
-use eddy::generator::Invocation;
-use eddy::simulation::{Load, Run};
-use eddy::workload;
+use eddy_bench::check::txn::{TxnAnalysis, rw_register};
+use eddy_bench::check::{Analysis as _, Verdict};
+use eddy_bench::generator::Invocation;
+use eddy_bench::simulation::{Load, Run};
+use eddy_bench::workload;
 use glomers::Context;
 use txn_rw_register::{ROUND_INTERVAL, Registers};
 

@@ -1,8 +1,8 @@
 //! Challenges 6a to 6c with their official options and the targets of this project.
 
-use eddy::nemesis::{Fault, Partition};
-use eddy::seed::Seed;
-use eddy::simulation::{Run, Simulation, for_seeds, secs};
+use eddy_bench::nemesis::{Fault, Partition};
+use eddy_bench::seed::Seed;
+use eddy_bench::simulation::{Run, Simulation, for_seeds, secs};
 
 use crate::checks::overtaken;
 use crate::load::{TOLERANCE, analysis, assert_model, assert_read_atomic, node, transactions};

@@ -1,8 +1,8 @@
 //! The one-file solution. `EDDY_SEEDS=200` runs these tests on more seeds.
 
-use eddy::nemesis::{Fault, Partition};
-use eddy::simulation::{FaultKind, Simulation, Swarm, for_seeds, ms, secs};
-use eddy::workload;
+use eddy_bench::nemesis::{Fault, Partition};
+use eddy_bench::simulation::{FaultKind, Simulation, Swarm, for_seeds, ms, secs};
+use eddy_bench::workload;
 use glomers::{AnyNode, Context};
 use txn_rw_register::Variant;
 

@@ -1,8 +1,8 @@
 //! The steps of the lesson: what each achieves, and how it fails.
 
-use eddy::net::Latency;
-use eddy::seed::Seed;
-use eddy::simulation::{Run, Simulation, for_seeds, ms, secs};
+use eddy_bench::net::Latency;
+use eddy_bench::seed::Seed;
+use eddy_bench::simulation::{Run, Simulation, for_seeds, ms, secs};
 use glomers::Context;
 use txn_rw_register::Variant;
 

@@ -1,7 +1,7 @@
 //! Clusters, loads and faults generated from a seed.
 
-use eddy::simulation::{Configuration, Run, Swarm, ms};
-use eddy::workload;
+use eddy_bench::simulation::{Configuration, Run, Swarm, ms};
+use eddy_bench::workload;
 use glomers::prelude::*;
 use txn_rw_register::Registers;
 

@@ -1,9 +1,9 @@
 //! The additional checks find broken nodes that the workload's checker accepts at the requested
 //! level. The steps of the lesson are further ones.
 
-use eddy::net::Latency;
-use eddy::simulation::{Load, Simulation, for_each_seed, ms, secs};
-use eddy::workload;
+use eddy_bench::net::Latency;
+use eddy_bench::simulation::{Load, Simulation, for_each_seed, ms, secs};
+use eddy_bench::workload;
 use glomers::Context;
 use txn_rw_register::Variant;
 

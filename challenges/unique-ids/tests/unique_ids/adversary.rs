@@ -1,6 +1,6 @@
 //! The solution and the steps of the lesson against the adversary.
 
-use eddy::simulation::{FaultKind, secs};
+use eddy_bench::simulation::{FaultKind, secs};
 use glomers::Context;
 use unique_ids::Strategy;
 

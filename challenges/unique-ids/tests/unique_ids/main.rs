@@ -9,16 +9,16 @@ mod steps;
 
 use std::time::Duration;
 
-use eddy::edn::Value;
-use eddy::history::Kind;
-use eddy::nemesis::{ClockSkew, Fault, Kill, Partition, Pause, Target};
-use eddy::net::Latency;
-use eddy::seed::Seed;
-use eddy::simulation::explore::{Scope, explore};
-use eddy::simulation::{
+use eddy_bench::edn::Value;
+use eddy_bench::history::Kind;
+use eddy_bench::nemesis::{ClockSkew, Fault, Kill, Partition, Pause, Target};
+use eddy_bench::net::Latency;
+use eddy_bench::seed::Seed;
+use eddy_bench::simulation::explore::{Scope, explore};
+use eddy_bench::simulation::{
     Configuration, FaultKind, Load, Run, Simulation, Swarm, for_each_seed, for_seeds, ms, secs,
 };
-use eddy::workload;
+use eddy_bench::workload;
 use unique_ids::UniqueIds;
 
 fn nodes(seed: Seed) -> Simulation {

@@ -1,10 +1,10 @@
 //! The steps of the lesson: what each achieves, and how it fails.
 
-use eddy::check::Verdict;
-use eddy::nemesis::{ClockSkew, Fault};
-use eddy::seed::Seed;
-use eddy::simulation::{Run, Simulation, for_seeds, ms};
-use eddy::steering::Schedule;
+use eddy_bench::check::Verdict;
+use eddy_bench::nemesis::{ClockSkew, Fault};
+use eddy_bench::seed::Seed;
+use eddy_bench::simulation::{Run, Simulation, for_seeds, ms};
+use eddy_bench::steering::Schedule;
 use glomers::Context;
 use unique_ids::Strategy;
 

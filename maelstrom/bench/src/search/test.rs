@@ -8,7 +8,7 @@ use std::time::Duration;
 use anyhow::{Result, bail};
 use glomers::{Context, IntoNode};
 
-use crate::host::{Command, ProcessHost, Scratch};
+use crate::host::{Command, ProcessHost, scratch_directory};
 use crate::nemesis::Schedule;
 use crate::net::Latency;
 use crate::seed::Seed;
@@ -188,7 +188,7 @@ impl Test {
             Some(Nodes::Simulated) => Ok(self.simulation.run(self.load)),
             Some(Nodes::Processes { program, arguments }) => {
                 let command = Command::new(&program, arguments)?;
-                let scratch = Scratch::create()?;
+                let scratch = scratch_directory()?;
                 let logs = scratch.path().join("node-logs");
                 let mut host = ProcessHost::new(command, &self.simulation.names(), &logs)?;
                 Ok(self.simulation.run_on(&mut host, self.load))

@@ -3,7 +3,6 @@
 pub(crate) mod clock;
 pub(crate) mod decisions;
 pub mod limits;
-pub mod local_time;
 pub mod names;
 pub(crate) mod panics;
 pub mod progress;

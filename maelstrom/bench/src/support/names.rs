@@ -2,8 +2,6 @@
 
 use std::cmp::Reverse;
 
-use crate::sort::Sort;
-
 /// The least similarity of names that may have been meant, from 0 to 1.
 const SIMILAR: f64 = 0.85;
 
@@ -20,7 +18,7 @@ pub fn similar<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> Vec<
     let mut names: Vec<_> = known
         .filter(|(Reverse(closeness), _)| f64::from(*closeness) > SIMILAR * 1000.0)
         .collect();
-    names.order();
+    names.sort();
     names.dedup();
     names.truncate(SUGGESTED);
     names.into_iter().map(|(_, name)| name).collect()

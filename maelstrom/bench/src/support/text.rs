@@ -43,9 +43,6 @@ pub(crate) fn first_chars(text: &str, chars_max: usize) -> &str {
     if text.len() <= chars_max {
         return text;
     }
-    if text.as_bytes()[..chars_max].is_ascii() {
-        return &text[..chars_max];
-    }
     let end = text.char_indices().nth(chars_max);
     end.map_or(text, |(end, _)| &text[..end])
 }

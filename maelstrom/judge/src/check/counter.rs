@@ -8,7 +8,6 @@ use super::findings::indented;
 use super::{Analysis, Contradiction, Finding, Flaw, Verdict, cite};
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
-use crate::sort::Sort;
 
 /// With more separate ranges than this the check gives up as undecided. Each uncertain add can
 /// double their number, and only deltas that are far apart keep them from growing together.
@@ -73,7 +72,7 @@ pub fn check(history: &History) -> CounterAnalysis {
 fn subset_sums(base: i128, deltas: &[i128]) -> Option<Vec<(i128, i128)>> {
     let mut deltas: Vec<i128> = deltas.iter().copied().filter(|delta| *delta != 0).collect();
     // Small deltas first: they fill gaps, which keeps the ranges few.
-    deltas.order_by_key(|delta| (delta.unsigned_abs(), *delta));
+    deltas.sort_by_key(|delta| (delta.unsigned_abs(), *delta));
     let mut ranges = vec![(base, base)];
     for equal in deltas.chunk_by(|a, b| a == b) {
         let (mut left, mut group) = (equal.len(), 1);

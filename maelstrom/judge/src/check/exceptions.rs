@@ -6,7 +6,6 @@
 use super::{Analysis, Verdict};
 use crate::edn::Value;
 use crate::history::{History, Operation};
-use crate::sort::Sort;
 
 /// Operations that ended in the same class of exception.
 #[derive(Clone, Debug)]
@@ -44,7 +43,7 @@ pub fn check(history: &History) -> ExceptionsAnalysis {
             }),
         }
     }
-    groups.order_by_key(|group| std::cmp::Reverse(group.count));
+    groups.sort_by_key(|group| std::cmp::Reverse(group.count));
     ExceptionsAnalysis { groups }
 }
 

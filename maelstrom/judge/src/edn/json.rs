@@ -24,8 +24,7 @@ const SAFE_LENGTH: usize = 19;
 ///
 /// The text is not JSON.
 pub fn parse_json(text: &str) -> Result<Json, serde_json::Error> {
-    // Unlike `serde_json::from_str`, this is not generic, so it is optimized even if this crate is not.
-    let json: Json = text.parse()?;
+    let json = serde_json::from_str(text)?;
     if !has_long_number(text) {
         return Ok(json);
     }
@@ -36,17 +35,9 @@ pub fn parse_json(text: &str) -> Result<Json, serde_json::Error> {
 
 /// Returns whether a text has a run of digits that may not fit into 64 bits.
 fn has_long_number(text: &str) -> bool {
-    let mut length = 0;
-    for byte in text.as_bytes() {
-        length = match byte {
-            b'0'..=b'9' | b'-' => length + 1,
-            _ => 0,
-        };
-        if length > SAFE_LENGTH {
-            return true;
-        }
-    }
-    false
+    text.as_bytes()
+        .split(|byte| !matches!(byte, b'0'..=b'9' | b'-'))
+        .any(|number| number.len() > SAFE_LENGTH)
 }
 
 /// Returns the JSON text of a value from [`parse_json`] or [`Value::to_json`](super::Value::to_json).

@@ -65,8 +65,7 @@ impl Map {
         Arc::make_mut(&mut self.0)
     }
 
-    /// Creates a map. The last one of equal keys counts. (Not part of `from_iter`, which is compiled anew
-    /// for each type of iterator.)
+    /// Creates a map. The last one of equal keys counts.
     fn of_entries(mut entries: Vec<(Value, Value)>) -> Map {
         entries.sort_by(|(a, _), (b, _)| a.cmp(b));
         entries.dedup_by(|later, earlier| {

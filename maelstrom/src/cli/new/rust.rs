@@ -50,8 +50,7 @@ impl Source {
             Source::Clone(root) if path.is_empty() => ("path", root.display().to_string()),
             Source::Clone(root) => ("path", root.join(path).display().to_string()),
         };
-        // TOML reads a JSON string.
-        format!("{key} = {}", serde_json::Value::String(place))
+        format!("{key} = {}", toml::Value::String(place))
     }
 
     /// Returns how to open the documentation of the crate that tests use, which Cargo does not document from a crate

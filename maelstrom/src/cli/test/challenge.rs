@@ -4,8 +4,8 @@ use std::path::Path;
 
 use anyhow::{Result, bail, ensure};
 use eddy_bench::host::Command;
-use eddy_bench::local_time::LocalTime;
 use eddy_bench::stderr::say;
+use jiff::ZonedDateTime;
 
 use super::TestCommand;
 use crate::Workbench;
@@ -137,7 +137,7 @@ impl Challenge {
         if !options.quiet {
             say(&harness.announcement);
         }
-        let began = LocalTime::now();
+        let began = ZonedDateTime::now();
         let results = harness.run()?;
         // Of several challenges, the first that is not solved matters most.
         let focus = results

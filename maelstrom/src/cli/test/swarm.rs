@@ -2,8 +2,8 @@
 
 use anyhow::{Context, Result, bail, ensure};
 use eddy_bench::host::{Command, SupervisedHost};
-use eddy_bench::local_time::LocalTime;
 use eddy_bench::stderr::say;
+use jiff::ZonedDateTime;
 
 use super::TestCommand;
 use super::challenge::{Challenge, added_options, option_name, with_shrink_options};
@@ -70,7 +70,7 @@ pub(super) fn run(
             ),
         });
     }
-    let began = LocalTime::now();
+    let began = ZonedDateTime::now();
     let result = swarm.run(seeds, options.quiet)?;
     let screen = SwarmScreen {
         name: &challenge.name,

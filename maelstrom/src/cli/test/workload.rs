@@ -10,8 +10,8 @@ use std::time::Instant;
 
 use anyhow::Result;
 use eddy_bench::host::{Command, Interrupts, SupervisedHost};
-use eddy_bench::local_time::LocalTime;
 use eddy_bench::stderr::say;
+use jiff::ZonedDateTime;
 
 use crate::Workbench;
 use crate::check::Verdict;
@@ -55,7 +55,7 @@ pub(super) fn run(options: TestOptions, bench: &Workbench) -> Result<u8> {
 
 /// Performs `--test-count` runs, up to the first that fails.
 fn one_after_the_other(spec: &TestSpec, interrupts: &Interrupts, bench: &Workbench) -> Result<u8> {
-    let (options, began) = (&spec.options, LocalTime::now());
+    let (options, began) = (&spec.options, ZonedDateTime::now());
     let mut cases = Vec::new();
     let report = |cases: &[Case]| {
         junit::write(
@@ -173,7 +173,7 @@ fn conclude(
 fn many_seeds(spec: &TestSpec, range: RangeInclusive<u64>, interrupts: &Interrupts) -> Result<u8> {
     let options = &spec.options;
     let shard = Shard::try_from_env().map_err(usage)?;
-    let (began, clock) = (LocalTime::now(), Instant::now());
+    let (began, clock) = (ZonedDateTime::now(), Instant::now());
     let write_junit = |cases: &[Case]| {
         junit::write(
             options.junit.as_deref(),

@@ -6,7 +6,6 @@ use std::time::Duration;
 use super::{Row, Table, Tracker, ago};
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
-use eddy_judge::sort::Sort;
 
 /// The number of registers that are shown: those used last.
 const SHOWN_MAX: usize = 8;
@@ -38,9 +37,9 @@ impl Tracker for Registers {
 
     fn table(&mut self, now: Duration) -> Option<Table> {
         let mut latest: Vec<(&Value, &Answer)> = self.0.iter().collect();
-        latest.order_by_key(|(_, answer)| std::cmp::Reverse(answer.at));
+        latest.sort_by_key(|(_, answer)| std::cmp::Reverse(answer.at));
         latest.truncate(SHOWN_MAX);
-        latest.order_by_key(|(key, _)| *key);
+        latest.sort_by_key(|(key, _)| *key);
         let row = |(key, answer): (&Value, &Answer)| {
             Row::new([key.words(), answer.text.clone(), ago(now, answer.at)])
         };

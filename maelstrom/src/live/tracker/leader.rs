@@ -6,7 +6,6 @@ use std::time::Duration;
 use super::{Knowledge, Row, Table, Tracker, ago};
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
-use eddy_judge::sort::Sort;
 
 /// An answer that is older does not say who leads now.
 const CURRENT: Duration = Duration::from_secs(3);
@@ -61,7 +60,7 @@ impl Tracker for Leader {
             (leader == node).then_some((node, term))
         });
         let mut claims: Vec<(&String, &i64)> = claims.collect();
-        claims.order_by_key(|(_, term)| **term);
+        claims.sort_by_key(|(_, term)| **term);
         let title = match &claims[..] {
             [] => "No node leads".to_owned(),
             [(leader, term)] => format!("{leader} leads in term {term}"),

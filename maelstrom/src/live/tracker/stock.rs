@@ -6,7 +6,6 @@ use std::time::Duration;
 use super::{Row, Table, Tracker};
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
-use eddy_judge::sort::Sort;
 
 /// The number of products that are shown.
 const SHOWN_MAX: usize = 12;
@@ -61,7 +60,7 @@ impl Tracker for Stock {
 
     fn table(&mut self, _: Duration) -> Option<Table> {
         let mut products: Vec<(&String, &Product)> = self.products.iter().collect();
-        products.order_by_key(|(name, _)| (name.len(), *name));
+        products.sort_by_key(|(name, _)| (name.len(), *name));
         let rows = products.into_iter().take(SHOWN_MAX).map(|(name, product)| {
             let left = product.restocked - product.sold;
             let read = product.read.as_ref();

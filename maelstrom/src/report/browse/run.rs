@@ -6,6 +6,8 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 use std::time::SystemTime;
 
+use jiff::civil::DateTime;
+
 use crate::report::RunDirectory;
 use crate::report::runs::{find_runs, is_run};
 use crate::results::StoredRun;
@@ -51,14 +53,11 @@ impl ListedRun {
 
     /// Returns the start time in the form `2026-11-25 12:55:24`.
     pub fn readable_time(&self) -> String {
-        let name = self.time();
-        let shape = name.replace(|c: char| c.is_ascii_digit(), "0");
-        if !shape.starts_with("00000000T000000") {
-            return name.to_owned();
+        let digits = self.time().get(..15).unwrap_or_default();
+        match DateTime::strptime("%Y%m%dT%H%M%S", digits) {
+            Ok(time) => time.strftime("%Y-%m-%d %H:%M:%S").to_string(),
+            Err(_) => self.time().to_owned(),
         }
-        let (year, month, day) = (&name[..4], &name[4..6], &name[6..8]);
-        let (hour, minute, second) = (&name[9..11], &name[11..13], &name[13..15]);
-        format!("{year}-{month}-{day} {hour}:{minute}:{second}")
     }
 }
 

@@ -7,7 +7,6 @@
 use std::collections::BTreeMap;
 
 use eddy_bench::text::shortened;
-use eddy_judge::sort::Sort;
 use maud::{Markup, html};
 
 use crate::edn::Value;
@@ -44,7 +43,7 @@ fn groups(history: &History) -> Vec<(What, Group<'_>)> {
     }
     let mut groups: Vec<_> = groups.into_iter().collect();
     // Sort the rarest first, since it is the least expected.
-    groups.order_by_key(|(_, group)| group.members.len());
+    groups.sort_by_key(|(_, group)| group.members.len());
     groups
 }
 

@@ -4,7 +4,7 @@ use std::cell::Cell;
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
-use eddy_bench::progress::{Measure, Progress};
+use eddy_bench::progress;
 
 use super::say;
 use crate::exit::usage;
@@ -39,7 +39,7 @@ pub fn exactly(spec: &TestSpec, seed: Seed) -> Result<bool> {
     if !spec.options.quiet {
         say(&format!("replaying seed {seed} with parts left out"));
     }
-    let spinner = Progress::start(Measure::Count("runs"), spec.options.quiet);
+    let spinner = progress::counter("runs", spec.options.quiet);
     let start = start(spec);
     let shrunk = shrink_replays(budget, start.clone(), &|reduction| {
         if whole.get().is_some() && limit.is_some_and(|limit| began.elapsed() > limit) {
@@ -50,7 +50,7 @@ pub fn exactly(spec: &TestSpec, seed: Seed) -> Result<bool> {
         let size = Size::of(&run);
         whole.set(whole.get().or(Some(size)));
         spinner.set_message(format!("the last with {size}"));
-        spinner.advance();
+        spinner.inc(1);
         Ok(run)
     });
     drop(spinner);

@@ -2,10 +2,10 @@
 //!
 //! The documentation of such tests: @DOCUMENTATION@
 
-use eddy::Test;
-use eddy::nemesis::{Fault, Partition};
-use eddy::simulation::{for_each_seed, secs};
-use eddy::workload::Echo;
+use eddy_bench::Test;
+use eddy_bench::nemesis::{Fault, Partition};
+use eddy_bench::simulation::{for_each_seed, secs};
+use eddy_bench::workload::Echo;
 use node::MyNode;
 
 #[test]

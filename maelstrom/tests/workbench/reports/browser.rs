@@ -67,6 +67,7 @@ fn address(directory: &Path, page: &str) -> String {
 }
 
 #[test]
+#[ignore = "needs a browser; `make ci` runs it"]
 fn pages_show_the_text_of_nodes_without_errors() {
     let Some(browser) = browser() else { return };
     let run = gossip(20.0);
@@ -90,6 +91,7 @@ fn pages_show_the_text_of_nodes_without_errors() {
 }
 
 #[test]
+#[ignore = "needs a browser; `make ci` runs it"]
 fn run_of_an_earlier_version_opens_at_its_anomaly() {
     let Some(browser) = browser() else { return };
     let directory = tempfile::tempdir().unwrap();

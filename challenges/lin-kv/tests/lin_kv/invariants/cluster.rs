@@ -1,6 +1,6 @@
 //! Five nodes in which nothing happens unless a turn says so. Each node has its own clock, so a late reply need not time out.
 
-use eddy::simulation::ms;
+use eddy_bench::simulation::ms;
 use lin_kv::Strategy;
 use raft::{Config, Disks, Options};
 use serde::Deserialize;

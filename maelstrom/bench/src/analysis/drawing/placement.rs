@@ -9,7 +9,6 @@ use crate::explanation::{Mark, Shape, Timeline};
 
 use super::Layout;
 use super::pen::{Point, width, wrap};
-use crate::sort::Sort;
 
 /// Moments closer than this share a column.
 const SAME_MOMENT: Duration = Duration::from_micros(500);
@@ -82,7 +81,7 @@ impl<'a> Plan<'a> {
             moments.push((mark.from, mark.event, false, number));
             moments.extend(mark.to.map(|to| (to, mark.event, true, number)));
         }
-        moments.order();
+        moments.sort();
         // The lanes that have an operation in the last column.
         let mut taken: Vec<usize> = Vec::new();
         for (at, _, is_end, number) in moments {

@@ -6,7 +6,6 @@ use serde_json::Value as Json;
 
 use super::records::{Records, time};
 use crate::history::Operation;
-use crate::sort::Sort;
 use crate::trace::{EndpointRole, MessageTable, role};
 
 /// The code of the error with which services answer a read of a key that does not exist.
@@ -63,7 +62,7 @@ pub(super) fn all(table: &MessageTable) -> Vec<Vec<Access>> {
     }
     let mut accesses: Vec<Vec<Access>> = by_key.into_values().collect();
     for accesses in &mut accesses {
-        accesses.order_by_key(|access| table.rows[access.request].received_us);
+        accesses.sort_by_key(|access| table.rows[access.request].received_us);
     }
     accesses
 }

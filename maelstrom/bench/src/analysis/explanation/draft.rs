@@ -6,7 +6,6 @@ use super::phrases::{self, Subject};
 use super::records::{Records, time};
 use super::{EVENTS_MAX, Event, Explanation, Mark, Picture, Record, Shape, Timeline, Tone};
 use crate::history::Operation;
-use crate::sort::Sort;
 use crate::trace::{FaultInterval, MessageRow};
 
 /// An explanation of nodes over time. Events may be added in any order.
@@ -258,7 +257,7 @@ impl<'a> Draft<'a> {
         let mut picture = self.picture.unwrap_or(Picture::Timeline(self.timeline));
         let mut order: Vec<usize> = (0..self.events.len()).collect();
         if !matches!(picture, Picture::Cycle(_)) {
-            order.order_by_key(|&event| {
+            order.sort_by_key(|&event| {
                 let Event { at, record, .. } = self.events[event];
                 (at.as_micros(), records.rank(record))
             });

@@ -7,7 +7,6 @@ use crate::check::references::{Part, parts};
 use crate::check::stats::NEVER_OK;
 use crate::check::{Results, Verdict};
 use crate::history::{History, Kind, Operation, Process};
-use crate::sort::Sort;
 use crate::text::cut_off;
 use crate::trace::{Log, LogLine};
 
@@ -39,7 +38,7 @@ impl Results {
             });
             positions.extend(own.take(LINES_PER_NODE));
         }
-        positions.order();
+        positions.sort();
         self.log_excerpt = positions
             .into_iter()
             .map(|at| log.lines[at].clone())

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use super::phrases::list;
-use crate::sort::Sort;
 use crate::trace::{EndpointRole, MessageTable, role};
 use crate::values::ValueFields;
 
@@ -95,7 +94,7 @@ impl<'a> Spread<'a> {
         };
         let missed: Vec<usize> = table.order().into_iter().filter(is_missed).collect();
         let mut receipts: Vec<_> = self.received.iter().collect();
-        receipts.order_by_key(|(_, receipt)| (receipt.at_us, receipt.row));
+        receipts.sort_by_key(|(_, receipt)| (receipt.at_us, receipt.row));
         let steps = receipts.iter().take(STEPS_MAX).map(|(node, receipt)| {
             let (to, at) = (&table.endpoints[**node], receipt.at_us as f64 / 1e6);
             let from = receipt.row;

@@ -6,7 +6,6 @@ use std::time::Duration;
 use serde_json::Value as Json;
 
 use super::{Explanation, Picture, Shape, Timeline};
-use crate::sort::Sort;
 use crate::trace::{LEADING, NodeState};
 
 impl Explanation {
@@ -51,7 +50,7 @@ fn add_roles(timeline: &mut Timeline, states: &[NodeState]) {
         Some(((at, number), leads, role(&said)?))
     });
     let mut roles: Vec<_> = roles.collect();
-    roles.order();
+    roles.sort();
     let leaders = roles.iter().filter(|(_, leads, _)| *leads).count();
     if leaders == 1 && roles.last().is_some_and(|(_, leads, _)| *leads) {
         return;

@@ -12,7 +12,6 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 use serde_json::{Map, Value as Json};
 
-use crate::sort::Sort;
 use crate::trace::{EndpointRole, MessageRow, MessageTable, role};
 use crate::values::is_reply;
 
@@ -181,7 +180,7 @@ fn by_type(table: &MessageTable, messages: &[Message<'_>]) -> Vec<TypeCount> {
             }
         })
         .collect();
-    types.order_by_key(|kind| std::cmp::Reverse(kind.messages));
+    types.sort_by_key(|kind| std::cmp::Reverse(kind.messages));
     types
 }
 

@@ -6,7 +6,6 @@ use std::collections::hash_map::Entry;
 
 use super::values::Values;
 use super::{Message, is_dropped, nodes};
-use crate::sort::Sort;
 use crate::trace::{MessageRow, MessageTable};
 
 /// Why values cannot be followed through the messages.
@@ -177,7 +176,7 @@ impl ValueStats {
             .enumerate()
             .filter_map(|(index, message)| Some((message.row.received_us?, index)))
             .collect();
-        arrivals.order();
+        arrivals.sort();
         let mut spread = ValueStats::default();
         let mut delivered = HashSet::default();
         let mut by_link: HashMap<(usize, usize), usize> = HashMap::default();
@@ -218,7 +217,7 @@ impl ValueStats {
             }
         }
         let mut loads: Vec<usize> = by_link.into_values().collect();
-        loads.order();
+        loads.sort();
         spread.links = loads.len();
         spread.tree_links = tree_links;
         spread.costs.spare_links = loads.iter().rev().skip(tree_links).sum::<usize>() as f64;

@@ -24,7 +24,7 @@ pub use file_name::file_names;
 #[cfg(unix)]
 pub use process::{Command, Interrupts, ProcessHost, Waker, on_path, raise_file_limit};
 #[cfg(unix)]
-pub use scratch::Scratch;
+pub use scratch::scratch_directory;
 pub use simulated::{NodeFactory, SimulatedHost};
 #[cfg(unix)]
 pub use supervised::{CannotSimulate, SupervisedHost, TooManyMessages};

@@ -9,7 +9,6 @@ use super::{Fault, FaultContext, FaultRecord};
 use crate::edn::Value;
 use crate::net::{EndpointId, FaultId};
 use crate::seed::ChaCha8Rng;
-use crate::sort::Sort;
 
 /// For each node, the nodes from which it receives nothing.
 pub(super) type Blocked = BTreeMap<usize, BTreeSet<usize>>;
@@ -297,7 +296,7 @@ pub(super) fn healed() -> FaultRecord {
 pub(super) fn some_of(count: usize, size_max: usize, rng: &mut ChaCha8Rng) -> Vec<usize> {
     let size = rng.random_range(1..=size_max.max(1)).min(count);
     let mut nodes: Vec<usize> = (0..count).sample(rng, size);
-    nodes.order();
+    nodes.sort();
     nodes
 }
 

@@ -7,7 +7,6 @@ use serde_json::Value as Json;
 
 use super::{Command, Given, Steering};
 use crate::limits::SECONDS_OR_RUNS;
-use crate::sort::Sort;
 
 /// A command and the time at which it is given, counted from the beginning of the history.
 #[derive(Clone, Debug, PartialEq)]
@@ -73,7 +72,7 @@ impl Schedule {
     /// exactly.
     pub fn exact(commands: impl IntoIterator<Item = ScheduledCommand>) -> Schedule {
         let mut commands: Vec<ScheduledCommand> = commands.into_iter().collect();
-        commands.order_by_key(|command| command.at);
+        commands.sort_by_key(|command| command.at);
         Schedule {
             commands: commands.into(),
             is_on_maelstrom_network: false,

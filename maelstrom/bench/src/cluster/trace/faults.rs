@@ -8,7 +8,6 @@ use std::time::Duration;
 
 use crate::edn::Value;
 use crate::history::{History, Operation, Process};
-use crate::sort::Sort;
 use crate::text::shortened;
 
 /// The maximum length of the place of a fault, in characters.
@@ -215,7 +214,7 @@ impl Faults {
         for fault in &mut self.past {
             fault.to = fault.to.min(end.max(fault.from));
         }
-        self.past.order_by_key(|fault| {
+        self.past.sort_by_key(|fault| {
             let place = COLOURS.iter().position(|(name, _)| *name == fault.name);
             (place.unwrap_or(COLOURS.len()), fault.index, fault.to)
         });
@@ -263,7 +262,7 @@ fn name(value: &Value) -> Option<String> {
 /// Returns names in an order in which `n10` comes after `n9`.
 fn in_order<'a>(names: impl IntoIterator<Item = &'a String>) -> Vec<String> {
     let mut names: Vec<String> = names.into_iter().cloned().collect();
-    names.order_by_key(|name| (name.len(), name.clone()));
+    names.sort_by_key(|name| (name.len(), name.clone()));
     names
 }
 

@@ -1,5 +1,4 @@
-//! Latencies of operations, as plots need them. What takes time in a large run is here, since the program that draws the plots
-//! is compiled without optimisation.
+//! Latencies of operations, as plots need them.
 
 use std::collections::BTreeMap;
 
@@ -32,12 +31,6 @@ pub fn timings(history: &History) -> BTreeMap<&str, Vec<Timing>> {
         });
     }
     by_f
-}
-
-/// Sorts samples in ascending order.
-#[inline(never)]
-pub fn sort(samples: &mut [f64]) {
-    samples.sort_unstable_by(f64::total_cmp);
 }
 
 /// Returns a chart of the latencies of the operations that ended ok, separately for those during faults; of one function

@@ -20,7 +20,6 @@ use crate::history::{History, Process};
 use crate::limits::{Quota, read_record_line};
 use crate::net::{EventKind, Fate, Journal};
 use crate::service;
-use crate::sort::Sort;
 use crate::text::floor_char_boundary;
 
 /// The maximum number of bytes of a body that a table keeps.
@@ -307,7 +306,7 @@ impl MessageTable {
     /// by number.
     pub fn order(&self) -> Vec<usize> {
         let mut order: Vec<usize> = (0..self.endpoints.len()).collect();
-        order.order_by_key(|&endpoint| {
+        order.sort_by_key(|&endpoint| {
             let name = self.endpoints[endpoint].as_str();
             (role(name), sort_key(name))
         });

@@ -13,7 +13,7 @@ mod versioned;
 
 pub use events::MessageEvent;
 pub use faults::{COLOURS, FaultInterval, Faults, fault_intervals};
-pub use latencies::{Timing, latencies, sort, timings};
+pub use latencies::{Timing, latencies, timings};
 pub use log::{Log, LogLine};
 pub(crate) use messages::scalars;
 pub use messages::{EndpointRole, MessageRow, MessageTable, role};

@@ -11,6 +11,7 @@ use std::io::BufRead;
 
 use anyhow::Result;
 use serde::Deserialize;
+use serde::de::IgnoredAny;
 use serde_json::value::RawValue;
 
 use super::versioned;
@@ -40,8 +41,7 @@ impl NodeState {
     /// Returns the state that a line of a node's log says; `None` for any other line.
     pub fn in_log_line(line: &str) -> Option<&str> {
         let state = line.strip_prefix("state ")?.trim();
-        // Nodes write megabytes of states. This function is not generic, so it is optimized even if this crate is not.
-        let is_object = state.starts_with('{') && RawValue::from_string(state.to_owned()).is_ok();
+        let is_object = state.starts_with('{') && serde_json::from_str::<IgnoredAny>(state).is_ok();
         is_object.then_some(state)
     }
 

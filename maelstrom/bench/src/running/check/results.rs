@@ -18,7 +18,6 @@ use super::stats::{self, StatsAnalysis};
 use super::{Analysis, Contradiction, Finding, Verdict};
 use crate::edn::{InOrder, Value};
 use crate::history::History;
-use crate::sort::Sort;
 use crate::store::anomalies;
 use crate::trace::{LogLine, adversary_moves};
 use crate::workload::{Settings, Workload};
@@ -248,7 +247,7 @@ impl Results {
         let mut entries: Vec<_> = checked.into_iter().chain(attached).collect();
         let place = |key: &str| ORDER.split(' ').position(|known| known == key);
         let others = ORDER.len();
-        entries.order_by_key(|(key, _)| (*key == "workload", place(key).unwrap_or(others)));
+        entries.sort_by_key(|(key, _)| (*key == "workload", place(key).unwrap_or(others)));
         if self.is_interrupted() {
             entries.push(("interrupted", true.into()));
         }

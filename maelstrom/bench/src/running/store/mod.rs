@@ -27,16 +27,15 @@ use std::thread;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
+use jiff::ZonedDateTime;
 
 use crate::check::Results;
 use crate::history::{History, Operation};
-use crate::local_time::LocalTime;
 use crate::trace::{LogLine, NodeState};
 
 pub use links::is_copied_link;
 pub(crate) use lookup::anomalies;
 pub use lookup::{failed_checkers, stable_latency, value_at};
-pub(crate) use pages::draw;
 pub use pages::{DrawPages, LOGS_FILE, MESSAGES_FILE, RunSummary, STATES_FILE};
 pub use record::RunRecord;
 pub use results::RunResults;
@@ -103,7 +102,9 @@ impl RunDirectory {
         let of_workload = root.join(workload);
         fs::create_dir_all(&of_workload).with_context(|| format!("{}", of_workload.display()))?;
         let mut run = loop {
-            let time = LocalTime::now().to_file_name();
+            let time = ZonedDateTime::now()
+                .strftime("%Y%m%dT%H%M%S.%3f%z")
+                .to_string();
             let path = of_workload.join(time);
             match fs::create_dir(&path) {
                 Ok(()) => break RunDirectory::open(&path),

@@ -1,7 +1,6 @@
-//! Who draws the pages of a run.
+//! The interface to the code that draws the pages of a run.
 //!
-//! The bench stores what a run did, and knows no pages. The crate `eddy` does, and registers its function
-//! with [`inventory`]: a program that links it gets pages, and a test of a node compiles without them.
+//! This crate stores runs, and the crate `eddy` draws their pages. A test of a node compiles without that code.
 
 use std::path::Path;
 
@@ -56,18 +55,4 @@ impl<'a> RunSummary<'a> {
 
 /// Draws the pages of a run into its directory, and records them in the results. Returns a warning for each
 /// page that is missing.
-pub struct DrawPages(pub fn(&Path, &RunSummary<'_>, Option<&mut Results>) -> Vec<String>);
-
-inventory::collect!(DrawPages);
-
-/// Draws the pages of a run, if the program can. Returns warnings, and whether there are pages.
-pub(crate) fn draw(
-    directory: &Path,
-    run: &RunSummary<'_>,
-    results: &mut Results,
-) -> (Vec<String>, bool) {
-    match inventory::iter::<DrawPages>.into_iter().next() {
-        Some(DrawPages(draw)) => (draw(directory, run, Some(results)), true),
-        None => (Vec::new(), false),
-    }
-}
+pub type DrawPages = fn(&Path, &RunSummary<'_>, Option<&mut Results>) -> Vec<String>;

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use jiff::ZonedDateTime;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
 use crate::check::Availability;
-use crate::local_time::LocalTime;
 use crate::seed::Seed;
 use crate::workload::{Settings, Workload};
 
@@ -71,7 +71,9 @@ impl RunRecord {
         let options = settings.options.iter();
         RunRecord {
             workload: workload.to_owned(),
-            started: LocalTime::now().to_rfc_3339(),
+            started: ZonedDateTime::now()
+                .strftime("%Y-%m-%dT%H:%M:%S%:z")
+                .to_string(),
             eddy: env!("CARGO_PKG_VERSION").to_owned(),
             seed: seed.0,
             nodes: settings.nodes.clone(),

@@ -148,21 +148,16 @@ fn capture(reduction: Reduction, is_reported: bool, scenario: &dyn Fn()) -> Opti
     ACTIVE.take()?.finished
 }
 
-/// Writes a run to the store that `EDDY_REPORT_DIR` names. Returns the path of its page, or how to get one: only
-/// programs with the crate `eddy` draw pages.
+/// Writes a run to the store that `EDDY_REPORT_DIR` names. Returns the command that draws its page.
 pub(super) fn write_page(run: &Run, command: &str) -> String {
     let root = std::env::var_os("EDDY_REPORT_DIR").unwrap_or_else(|| "store".into());
-    let page = run.write_report_of(Path::new(&root), Some(command));
-    page.map_or_else(
-        |error| format!("not written: {error:#}"),
-        |page| match page.parent().filter(|_| page.ends_with("results.json")) {
-            None => page.display().to_string(),
-            Some(run) => {
-                let run = run.display();
-                format!("`eddy analyze {run} --report {run}` draws it")
-            }
-        },
-    )
+    match run.store(Path::new(&root), Some(command), None) {
+        Ok(results) => {
+            let run = results.parent().unwrap_or(&results).display();
+            format!("`eddy analyze {run} --report {run}` draws it")
+        }
+        Err(error) => format!("not written: {error:#}"),
+    }
 }
 
 impl Observed {

@@ -288,22 +288,37 @@ impl Run {
         self.outcome.decisions
     }
 
-    /// Writes the record, the history, the results and the pages of the run into a directory of the
-    /// store `root`, as `eddy test` does, and returns the path of its page. All messages are there if the run
-    /// [recorded](super::Simulation::record_all_messages) them.
+    /// Writes the run's record, history and results to a new directory in the store `root`, and returns the path of
+    /// its `results.json`. The messages are included if the run [recorded](super::Simulation::record_all_messages) them.
+    /// `eddy::write_report` also draws the run's pages, and `eddy analyze --report` draws them later.
     ///
     /// # Errors
     ///
-    /// The directory cannot be created, or something in it cannot be written.
+    /// The directory cannot be created, or a file in it cannot be written.
     pub fn write_report(&self, root: &Path) -> anyhow::Result<std::path::PathBuf> {
-        self.write_report_of(root, None)
+        self.store(root, None, None)
     }
 
-    /// Writes the same with the command that repeats the run.
-    pub(super) fn write_report_of(
+    /// Writes the run like [`write_report`](Self::write_report), with the pages that `draw` makes. Returns the path of
+    /// the first page.
+    ///
+    /// # Errors
+    ///
+    /// The directory cannot be created, or a file in it cannot be written.
+    pub fn write_report_with(
+        &self,
+        root: &Path,
+        draw: store::DrawPages,
+    ) -> anyhow::Result<std::path::PathBuf> {
+        self.store(root, None, Some(draw))
+    }
+
+    /// Writes the run to a store. `command` replays it.
+    pub(super) fn store(
         &self,
         root: &Path,
         command: Option<&str>,
+        draw: Option<store::DrawPages>,
     ) -> anyhow::Result<std::path::PathBuf> {
         let name = self.workload.name();
         let mut directory = RunDirectory::create(root, name)?;
@@ -333,23 +348,21 @@ impl Run {
             warnings: self.warnings(),
             ..RunSummary::of(&record, history)
         };
-        let (warnings, has_pages) = store::draw(directory.path(), &summary, &mut results);
-        problems.extend(warnings);
-        if !has_pages {
+        let page = if let Some(draw) = draw {
+            problems.extend(draw(directory.path(), &summary, Some(&mut results)));
+            directory.file("index.html")
+        } else {
             results.explain(history, Some(&self.message_table()));
             results.show_states(self.states());
             results.quote_log(history, &self.outcome.log);
-        }
-        let page = match has_pages {
-            true => directory.file("index.html"),
-            false => directory.file("results.json"),
+            directory.file("results.json")
         };
         let json = RunResults {
             results: &results,
             history,
             record: Some(&record),
             warnings: self.warnings(),
-            page: has_pages.then_some(&*page),
+            page: draw.map(|_| &*page),
         };
         problems.extend(directory.write_results(&results, &json.to_json()));
         match problems.first() {

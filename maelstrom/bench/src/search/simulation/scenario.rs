@@ -9,6 +9,7 @@ use std::path::Path;
 use std::sync::Once;
 use std::time::Instant;
 
+use indicatif::ProgressBar;
 use serde_json::{Value as Json, json};
 
 use super::explore::{self, Explored};
@@ -16,7 +17,7 @@ use super::seeds::message;
 use super::shard::{Shard, ShardResult};
 use super::shrink::Smallest;
 use super::tally::{Last, Totals};
-use crate::progress::{Measure, Progress};
+use crate::progress;
 use crate::seed::Seed;
 
 /// What to look for if a run differs when it is repeated.
@@ -113,11 +114,11 @@ impl Scenario {
     }
 
     /// Returns a bar that counts seeds. Without a terminal nothing is drawn.
-    pub(super) fn progress_bar(&self, seeds: u64) -> Progress {
+    pub(super) fn progress_bar(&self, seeds: u64) -> ProgressBar {
         if self.reports {
             self.begin();
         }
-        let bar = Progress::start(Measure::Bar(seeds, "seeds"), !self.reports);
+        let bar = progress::bar(seeds, "seeds", !self.reports);
         bar.set_message(self.name.clone());
         bar
     }

@@ -131,7 +131,7 @@ fn run_all(
         watchdog.begin(seed);
         let outcome = catch_unwind(AssertUnwindSafe(|| scenario(Seed(seed))));
         watchdog.end(seed);
-        bar.advance();
+        bar.inc(1);
         let (tally, last_run) = tally::take();
         let (total, failure) = &mut *ended.lock().expect(UNPOISONED);
         total.add(&tally);

@@ -5,14 +5,13 @@ use std::time::Duration;
 
 use super::register::KeyHistory;
 use super::window::Window;
-use crate::sort::Sort;
 
 /// The operations as bars over their order in time, which is what matters; the times beside them.
 pub(super) fn drawing(key: &KeyHistory<'_>, window: &Window, stuck: usize) -> String {
     let calls = || window.calls.iter().map(|&call| &key.calls[call]);
     let ends = calls().flat_map(|call| [Some(call.invoked), call.returned]);
     let mut moments: Vec<usize> = ends.flatten().collect();
-    moments.order();
+    moments.sort();
     let column = |moment: usize| 2 * moments.partition_point(|&m| m < moment);
     let width = 2 * moments.len();
     let names: Vec<String> = calls().map(|call| key.describe(call.op)).collect();

@@ -12,7 +12,6 @@ use super::overwritten::Overwritten;
 use super::register::KeyHistory;
 use super::window::{self, Window};
 use crate::edn::Value;
-use crate::sort::Sort;
 
 /// How many operations that may have taken effect are listed one by one.
 const LISTED: usize = 8;
@@ -341,7 +340,7 @@ fn context(key: &KeyHistory<'_>, stuck: usize) -> Window {
     let skipped = before.len().saturating_sub(CONTEXT);
     let mut calls: Vec<usize> = before[skipped..].iter().map(|&(_, call)| call).collect();
     calls.push(stuck);
-    calls.order_by_key(|&call| key.calls[call].invoked);
+    calls.sort_by_key(|&call| key.calls[call].invoked);
     Window {
         perhaps,
         calls,

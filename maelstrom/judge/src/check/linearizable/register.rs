@@ -7,7 +7,6 @@ use super::problem::Call;
 use crate::check::numbers::Numbers;
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
-use crate::sort::Sort;
 
 /// The register before anything was written to it.
 pub(crate) const NIL: Symbol = 0;
@@ -44,7 +43,7 @@ pub(super) fn by_key<'a>(history: &'a History, options: &'a Options<'_>) -> Vec<
             keys[number].add(invocation, completion);
         }
     }
-    keys.order_by_key(|key| key.key);
+    keys.sort_by_key(|key| key.key);
     keys
 }
 

@@ -11,7 +11,6 @@ use super::model::Symbol;
 use super::problem::{Call, Problem};
 use super::register::NIL;
 use super::search::{Outcome, search};
-use crate::sort::Sort;
 
 /// A value that no operation mentions.
 const OTHER: Symbol = Symbol::MAX;
@@ -47,7 +46,7 @@ pub(super) fn shortest(calls: &[Call], stuck: usize) -> Option<Window> {
         .collect();
     let returns = before.iter().filter_map(|&call| calls[call].returned);
     let mut returns: Vec<usize> = returns.filter(|&at| at <= end).collect();
-    returns.order();
+    returns.sort();
     let mut window = (1..=returns.len().min(LONGEST)).find_map(|length| {
         // Right after the return of the operation before the stretch.
         let start = returns
@@ -70,7 +69,7 @@ pub(super) fn shortest(calls: &[Call], stuck: usize) -> Option<Window> {
     let ids = [window.calls.as_slice(), &window.perhaps].concat();
     let members = problem.optional.iter().flat_map(|class| &class.members);
     window.perhaps = members.map(|&(_, call)| ids[call]).collect();
-    window.perhaps.order_by_key(|&call| calls[call].invoked);
+    window.perhaps.sort_by_key(|&call| calls[call].invoked);
     Some(window)
 }
 

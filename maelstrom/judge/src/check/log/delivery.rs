@@ -7,7 +7,6 @@ use super::parsed::{Key, KeyFacts, Message, ParsedHistory, Step};
 use super::{Rules, Undecided};
 use crate::edn::Value;
 use crate::history::Kind;
-use crate::sort::Sort;
 
 /// A message that a poll returned and nobody sent.
 pub(super) struct Phantom<'h> {
@@ -154,7 +153,7 @@ pub(super) fn find_unseen(parsed: &ParsedHistory, findings: &mut Findings) {
             facts.acknowledged.is_some() && facts.read.is_none()
         };
         let mut unseen: Vec<Message> = (0..facts.messages.len()).filter(unseen).collect();
-        unseen.order_by_key(|&message| facts.numbers.values[message]);
+        unseen.sort_by_key(|&message| facts.numbers.values[message]);
         (!unseen.is_empty()).then_some((key, unseen))
     };
     let keys = parsed.keys.iter().enumerate();

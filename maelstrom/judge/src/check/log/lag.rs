@@ -11,7 +11,6 @@ use super::iteration::{ARRAY_MAP_MAX, rank};
 use super::parsed::{Key, Logs, ParsedHistory, Record};
 use crate::edn::Value;
 use crate::history::{Kind, Process};
-use crate::sort::Sort;
 
 /// How far a process was behind the end of a key's log in one of its polls.
 #[derive(Clone, Debug, PartialEq)]
@@ -64,7 +63,7 @@ pub(super) fn measure(parsed: &ParsedHistory) -> Lags {
             by_poll.push((time, greatest_of_poll));
         }
     }
-    by_poll.order();
+    by_poll.sort();
     let worst = worst.map(|(lag, time, process, key)| RealtimeLag {
         time,
         process,

@@ -40,7 +40,6 @@ use super::{Analysis, Contradiction, Finding, Verdict};
 use crate::chart::Chart;
 use crate::edn::Value;
 use crate::history::{History, Kind};
-use crate::sort::Sort;
 
 pub use anomaly::ErrorType;
 pub use lag::RealtimeLag;
@@ -263,7 +262,7 @@ fn judge(history: &History, rules: Rules) -> Result<LogAnalysis, Undecided> {
 fn names(errors: &BTreeMap<ErrorType, usize>, which: impl Fn(ErrorType) -> bool) -> Value {
     let errors = errors.keys().filter(|error| which(**error));
     let mut names: Vec<&str> = errors.map(|error| error.name()).collect();
-    names.order();
+    names.sort();
     Value::list(names.into_iter().map(Value::keyword))
 }
 

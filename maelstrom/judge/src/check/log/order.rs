@@ -8,7 +8,6 @@ use super::Undecided;
 use super::anomaly::{ErrorType, Findings, What};
 use super::iteration::rank;
 use super::parsed::{Message, ParsedHistory};
-use crate::sort::Sort;
 
 /// The log of one key.
 #[derive(Default)]
@@ -49,7 +48,7 @@ impl VersionOrder {
     }
 
     fn new(mut seen_at: Vec<(i64, Message)>, ranks: &[u64]) -> VersionOrder {
-        seen_at.order();
+        seen_at.sort();
         seen_at.dedup();
         let mut order = VersionOrder {
             index_of: vec![None; ranks.len()],
@@ -139,7 +138,7 @@ pub(super) fn find_conflicts(
             places.extend(duplicated.map(|message| (message, *offset)));
         }
         // By message; within one the offsets are and stay ascending.
-        places.order_by_key(|(message, _)| *message);
+        places.sort_by_key(|(message, _)| *message);
         for places in places.chunk_by(|a, b| a.0 == b.0) {
             let message = places[0].0;
             let reader = parsed.keys[key].messages[message].read;

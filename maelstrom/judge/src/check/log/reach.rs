@@ -10,7 +10,6 @@ use super::anomaly::{ErrorType, Findings, What};
 use super::order::VersionOrder;
 use super::parsed::{Key, Message, ParsedHistory, StepId};
 use crate::history::{Kind, Process};
-use crate::sort::Sort;
 
 /// The number of empty polls in a row by which a reader has come to the end of what its node has.
 const EMPTY_POLLS: usize = 3;
@@ -85,7 +84,7 @@ impl Reader {
             };
             let mut messages: Vec<Message> = (0..facts.len()).filter(is_missing).collect();
             // In the order of the log.
-            messages.order_by_key(|&message| order.first[message]);
+            messages.sort_by_key(|&message| order.first[message]);
             if let Some(&first) = messages.first() {
                 let steps = vec![writer(first), self.last_poll];
                 findings.add_fault(ErrorType::Unreached, key, messages, steps, What::Unreached);

@@ -10,7 +10,6 @@ use super::parsed::{Key, Message, ParsedHistory, StepId};
 use crate::check::{Contradiction, Finding};
 use crate::edn::Value;
 use crate::history::Kind;
-use crate::sort::Sort;
 
 /// How many examples of a type are shown: of those that are a line each, and of those that hold
 /// whole operations.
@@ -116,7 +115,7 @@ impl Report<'_, '_> {
     pub(super) fn explain(&self, findings: &Findings) -> Vec<Explained> {
         let mut counts: Vec<(ErrorType, usize)> = findings.counts().into_iter().collect();
         counts.retain(|(error, _)| error.invalidates());
-        counts.order_by_key(|(error, _)| (error.is_consequence(), *error == ErrorType::Unreached));
+        counts.sort_by_key(|(error, _)| (error.is_consequence(), *error == ErrorType::Unreached));
         let explained = counts.into_iter().filter_map(|(error, count)| {
             let anomalies = &findings.0[&error];
             // The first one to show.
@@ -473,7 +472,7 @@ impl Report<'_, '_> {
 /// simplest conflicts.
 fn most_telling(anomalies: &[Anomaly]) -> Vec<&Anomaly> {
     let mut shown: Vec<&Anomaly> = anomalies.iter().collect();
-    shown.order_by_key(|anomaly| match anomaly {
+    shown.sort_by_key(|anomaly| match anomaly {
         Anomaly::Fault(fault) => match &fault.what {
             What::Conflict { .. } => fault.messages.len() as i64,
             What::Duplicate { offsets } => offsets.len() as i64,

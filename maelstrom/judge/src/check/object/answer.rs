@@ -3,7 +3,6 @@
 use super::layout::Equal;
 use super::search::{Found, search};
 use super::{Call, Model};
-use crate::sort::Sort;
 
 /// The longest contradiction, in calls, that is made smaller.
 const MINIMISED: usize = 300;
@@ -114,7 +113,7 @@ fn smallest<M: Model>(
         )
     };
     // Most contradictions are between calls shortly before.
-    needed.order_by_key(|&call| calls[call].returned);
+    needed.sort_by_key(|&call| calls[call].returned);
     let windows = (0..)
         .map(|power| 1 << power)
         .take_while(|&length| length <= MINIMISED);
@@ -128,7 +127,7 @@ fn smallest<M: Model>(
             break;
         }
     }
-    needed.order_by_key(|&call| calls[call].invoked);
+    needed.sort_by_key(|&call| calls[call].invoked);
     if needed.len() > MINIMISED {
         return needed;
     }

@@ -5,7 +5,6 @@
 //! effect at any time after their invocation, or never.
 
 use super::{Call, Model};
-use crate::sort::Sort;
 
 /// Says whether two operations do the same in every state.
 pub(super) type Equal<'a, Op> = &'a dyn Fn(&Op, &Op) -> bool;
@@ -43,7 +42,7 @@ impl Layout {
         let mut answered: Vec<usize> = (0..calls.len())
             .filter(|&call| calls[call].returned.is_some())
             .collect();
-        answered.order_by_key(|&call| calls[call].returned);
+        answered.sort_by_key(|&call| calls[call].returned);
         let (unanswered, groups) = grouped(&explaining(model, calls, &answered), calls, equal);
         let available = answered.iter().map(|&call| {
             let is_invoked =
@@ -52,7 +51,7 @@ impl Layout {
         });
         let mut arriving: Vec<u32> = (0..answered.len() as u32).collect();
         let invoked = |call: u32| calls[answered[call as usize]].invoked;
-        arriving.order_by_key(|&call| invoked(call));
+        arriving.sort_by_key(|&call| invoked(call));
         let mut arriving = arriving.into_iter().peekable();
         let mut open: Vec<u32> = Vec::new();
         let pending = answered.iter().zip(0..).map(|(&call, layer)| {
@@ -111,7 +110,7 @@ fn explaining<M: Model>(model: &M, calls: &[Call<&M::Op>], answered: &[usize]) -
         (explained, left) = (new, rest);
         kept.extend(&explained);
     }
-    kept.order_by_key(|&call| (calls[call].invoked, call));
+    kept.sort_by_key(|&call| (calls[call].invoked, call));
     kept
 }
 

@@ -8,7 +8,6 @@ use super::answer::{Answer, judge};
 use super::judgement::Judgement;
 use super::{Call, Model};
 use crate::check::Verdict;
-use crate::sort::Sort;
 
 /// The number of situations that a check looks at before it gives up, for each key. That takes some seconds,
 /// and a few hundred megabytes if states are small.
@@ -234,7 +233,7 @@ where
                 }
             }
         }
-        points.order_by_key(|(at, _)| *at);
+        points.sort_by_key(|(at, _)| *at);
         if judgement.verdict == Verdict::Valid {
             judgement.order = points.into_iter().map(|(_, number)| number).collect();
         }

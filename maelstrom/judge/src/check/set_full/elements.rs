@@ -4,7 +4,6 @@ use std::cmp::Reverse;
 
 use crate::check::numbers::Numbers;
 use crate::edn::Value;
-use crate::sort::Sort;
 
 /// One element. Reads are named by the index of their invocation.
 #[derive(Clone, Debug)]
@@ -83,7 +82,7 @@ impl<'h> Elements<'h> {
     /// is due to a read that lists it. Therefore the time is proportional to the length of all reads,
     /// also where many reads list few elements.
     pub fn follow(&mut self, mut reads: Vec<Read<'h>>) {
-        reads.order_by_key(|read| Reverse(read.invocation));
+        reads.sort_by_key(|read| Reverse(read.invocation));
         let mut never_missed = Remaining::all(self.elements.len());
         for read in &reads {
             self.list(read);
@@ -134,7 +133,7 @@ impl<'h> Elements<'h> {
                 element.is_missed_at_end = was_known && element.last_absent >= Some(begin);
             }
         }
-        elements.order_by_key(|element| element.value);
+        elements.sort_by_key(|element| element.value);
         elements
     }
 }

@@ -6,7 +6,6 @@ use super::NodeOf;
 use super::elements::Element;
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
-use crate::sort::Sort;
 
 /// At most this many values of a group are listed.
 const LISTED: usize = 10;
@@ -46,11 +45,11 @@ pub(super) fn describe(
             .filter(|(_, shown)| !shown.contains(element.value));
         let mut lacking: Vec<&str> = lacking.map(|(name, _)| name.as_str()).collect();
         // n9 before n10.
-        lacking.order_by_key(|name| (name.len(), *name));
+        lacking.sort_by_key(|name| (name.len(), *name));
         groups.entry(lacking).or_default().push(element.value);
     }
     let mut groups: Vec<_> = groups.into_iter().collect();
-    groups.order_by_key(|(_, values)| std::cmp::Reverse(values.len()));
+    groups.sort_by_key(|(_, values)| std::cmp::Reverse(values.len()));
     let others = groups.split_off(groups.len().min(GROUPS_MAX));
     let groups = groups.into_iter().map(|(names, values)| {
         let count = values.len();

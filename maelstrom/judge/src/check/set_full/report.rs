@@ -10,7 +10,6 @@ use crate::check::findings::indented;
 use crate::check::{Analysis, Contradiction, Figure, Finding, Flaw, Verdict, cite};
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation, quantile};
-use crate::sort::Sort;
 
 /// How many lost elements an explanation spells out.
 const EXPLAINED: usize = 3;
@@ -34,7 +33,7 @@ pub(super) fn analyse(
         .collect();
     let stale = stable.iter().filter(|(latency, _)| !latency.is_zero());
     let mut worst: Vec<_> = stale.clone().collect();
-    worst.order_by_key(|(latency, element)| Reverse((*latency, element.value)));
+    worst.sort_by_key(|(latency, element)| Reverse((*latency, element.value)));
     let worst = worst.into_iter().take(WORST);
 
     let lost: Vec<_> = with_outcome(Outcome::Lost).collect();
@@ -94,7 +93,7 @@ fn lost_elements(history: &History, lost: &[&Element]) -> Vec<LostElement> {
         })
     });
     let mut elements: Vec<LostElement> = elements.collect();
-    elements.order_by_key(|element| element.known);
+    elements.sort_by_key(|element| element.known);
     elements
 }
 

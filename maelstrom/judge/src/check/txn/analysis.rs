@@ -11,7 +11,6 @@ use super::search;
 use super::transaction::Transactions;
 use crate::check::{self, Analysis, CheckerError, Contradiction, Verdict};
 use crate::edn::Value;
-use crate::sort::Sort;
 
 /// How many examples of one anomaly are kept, each with whole transactions.
 const EXAMPLES_MAX: usize = 1_000;
@@ -274,7 +273,7 @@ impl TxnAnalysis {
         if self.failure.is_some() || shown.len() > 1 {
             shown.retain(|anomaly| *anomaly != Anomaly::EmptyTransactionGraph);
         }
-        shown.order_by_key(|anomaly| self.is_doubtful(anomaly));
+        shown.sort_by_key(|anomaly| self.is_doubtful(anomaly));
         shown
     }
 
@@ -318,7 +317,7 @@ fn names<'a>(anomalies: impl IntoIterator<Item = &'a Anomaly>) -> Vec<&'static s
         .into_iter()
         .map(|anomaly| anomaly.name())
         .collect();
-    names.order();
+    names.sort();
     names
 }
 
@@ -387,7 +386,7 @@ impl Analysis for TxnAnalysis {
             let mut examples: Vec<&Finding> = examples
                 .filter(|example| self.is_certain(example))
                 .collect();
-            examples.order_by_key(|example| example.words.len());
+            examples.sort_by_key(|example| example.words.len());
             let examples = examples.into_iter().take(CONTRADICTIONS_MAX);
             examples.map(move |example| {
                 let text = example.short.as_ref().unwrap_or(&example.words);

@@ -9,7 +9,6 @@ use super::collection::Access;
 use super::judged::Judged;
 use super::operations::Attempt;
 use crate::edn::Value;
-use crate::sort::Sort;
 
 /// What an operation did to one element.
 pub(super) type Step<'a> = (Access, &'a Attempt);
@@ -105,7 +104,7 @@ impl<'a> Elements<'a> {
             }
         }
         missing.sort_unstable();
-        self.unknown.order_by_key(|unknown| unknown.invoked);
+        self.unknown.sort_by_key(|unknown| unknown.invoked);
         let mut kept = true;
         for (i, (deadline, place)) in missing.into_iter().enumerate() {
             self.all[place].taken = self.unknown.get(i).copied();
@@ -146,7 +145,7 @@ impl<'a> Elements<'a> {
 /// Splits elements where the collection can have been empty, and returns each part with the moment until which something
 /// was in it.
 pub(super) fn apart<'a>(mut elements: Vec<Element<'a>>) -> Vec<(usize, Vec<Element<'a>>)> {
-    elements.order_by_key(Element::there_from);
+    elements.sort_by_key(Element::there_from);
     let mut parts: Vec<(usize, Vec<Element<'a>>)> = Vec::new();
     for element in elements {
         match parts.last_mut() {
@@ -192,7 +191,7 @@ pub(super) fn invalid<'a>(
         .into_iter()
         .flat_map(|element| [Some(element.put), element.taken]);
     let mut attempts: Vec<&Attempt> = of_elements.flatten().chain(operation).collect();
-    attempts.order_by_key(|attempt| attempt.invoked);
+    attempts.sort_by_key(|attempt| attempt.invoked);
     attempts.dedup_by_key(|attempt| attempt.invoked);
     let proof = attempts.iter().map(|attempt| (*attempt, attempt.invoked));
     Judged::shown(anomaly, &what, &proof.collect::<Vec<_>>())

@@ -9,7 +9,6 @@ use super::objects::Objects;
 use super::{JudgeObject, Settings};
 use crate::check::{Analysis, Finding, OnKey, Verdict};
 use crate::edn::Value;
-use crate::sort::Sort;
 
 /// The number of entries from which on the objects are judged by several threads.
 const SHARED_FROM: usize = 20_000;
@@ -93,7 +92,7 @@ struct Keyed {
 
 impl Keyed {
     fn new(mut keys: Vec<(Value, Judged)>, unchecked: Option<String>) -> Keyed {
-        keys.order_by(|(a, _), (b, _)| a.cmp(b));
+        keys.sort_by(|(a, _), (b, _)| a.cmp(b));
         Keyed { keys, unchecked }
     }
 }
@@ -176,7 +175,7 @@ impl Analysis for Keyed {
             .iter()
             .flat_map(|(_, analysis)| analysis.remarks())
             .collect();
-        remarks.order();
+        remarks.sort();
         remarks.dedup();
         remarks
     }

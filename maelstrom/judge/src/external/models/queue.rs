@@ -3,7 +3,6 @@
 
 use super::elements::{Element, invalid};
 use super::judged::Judged;
-use crate::sort::Sort;
 
 /// Tells when the first of all elements that were put after an element was taken out.
 pub(super) fn first_out(elements: &[Element<'_>]) -> impl Fn(&Element<'_>) -> usize + use<> {
@@ -11,7 +10,7 @@ pub(super) fn first_out(elements: &[Element<'_>]) -> impl Fn(&Element<'_>) -> us
         .iter()
         .map(|element| (element.put.invoked, element.gone_from()));
     let mut moments: Vec<(usize, usize)> = moments.collect();
-    moments.order();
+    moments.sort();
     for i in (1..moments.len()).rev() {
         moments[i - 1].1 = moments[i - 1].1.min(moments[i].1);
     }
@@ -24,8 +23,8 @@ pub(super) fn first_out(elements: &[Element<'_>]) -> impl Fn(&Element<'_>) -> us
 /// Finds two elements of which the later one was taken out before the earlier one.
 pub(super) fn overtaken(elements: &[Element<'_>]) -> Option<Judged> {
     let (mut ended, mut begun): (Vec<_>, Vec<_>) = (elements.to_vec(), elements.to_vec());
-    ended.order_by_key(Element::there_from);
-    begun.order_by_key(|element| element.put.invoked);
+    ended.sort_by_key(Element::there_from);
+    begun.sort_by_key(|element| element.put.invoked);
     let mut ended = ended.into_iter().peekable();
     let mut slowest: Option<Element<'_>> = None;
     for later in begun {

@@ -15,7 +15,6 @@ use super::object::Sequential;
 use super::objects::Objects;
 use super::operations::{Attempt, shortened};
 use crate::check::Verdict;
-use crate::sort::Sort;
 
 /// The work after which a search gives up, in elements of states that it has copied. That takes a few seconds, and
 /// a few hundred megabytes.
@@ -73,7 +72,7 @@ pub(super) fn judge<M: Sequential>(model: &M, objects: &Objects<'_>, order: Orde
     if order == Order::Any || objects.len() == 1 {
         return undecided.unwrap_or_default();
     }
-    steps.order_by_key(|step| step.attempt.invoked);
+    steps.sort_by_key(|step| step.attempt.invoked);
     left = budget;
     Search::new(model, &steps, order).run(objects, &mut left)
 }
@@ -140,9 +139,6 @@ impl<'a, M: Sequential> Search<'a, M> {
                 latest.insert(session, step);
             }
         }
-        // `BTreeMap::from` would compile a sort for each model.
-        let mut numbers = BTreeMap::new();
-        numbers.insert(model.initial(), 0);
         Search {
             model,
             steps,
@@ -154,7 +150,7 @@ impl<'a, M: Sequential> Search<'a, M> {
                 .count(),
             path: Vec::new(),
             states: vec![model.initial()],
-            numbers,
+            numbers: BTreeMap::from([(model.initial(), 0)]),
             current: BTreeMap::new(),
             fingerprint: 0,
             visited: HashSet::default(),

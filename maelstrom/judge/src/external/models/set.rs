@@ -13,7 +13,6 @@ use super::objects::Object;
 use super::operations::Attempt;
 use crate::check::{Analysis, set_full};
 use crate::edn::Value;
-use crate::sort::Sort;
 
 /// Judges a history of `add` and `read`. The consistency `eventual` asks only that nothing is lost in the end.
 pub(super) fn judge(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysis + Send> {
@@ -105,7 +104,7 @@ pub(super) fn linearizable(attempts: &[Attempt]) -> Judged {
     if reads.is_empty() {
         return Judged::unknown("no read shows the set, so nothing was tested");
     }
-    reads.order_by_key(|read| read.shown.len());
+    reads.sort_by_key(|read| read.shown.len());
     match layers(&reads, &adds) {
         Ok(layers) => in_order(layers),
         Err(judged) => judged,
@@ -169,7 +168,7 @@ fn layers<'h>(reads: &[Read<'h>], adds: &[Vec<&'h Attempt>]) -> Result<Vec<Place
                 }),
         );
     }
-    placed.order_by_key(|placed| placed.layer);
+    placed.sort_by_key(|placed| placed.layer);
     Ok(placed)
 }
 

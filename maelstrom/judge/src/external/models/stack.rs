@@ -9,7 +9,6 @@
 use super::elements::{Element, apart, invalid};
 use super::judged::Judged;
 use crate::check::object::without_needless;
-use crate::sort::Sort;
 
 /// The longest part of a history, in elements, of which the smallest contradiction is looked for.
 const MINIMISED: usize = 500;
@@ -30,7 +29,7 @@ pub(super) fn crossed(elements: &[Element<'_>]) -> Option<Judged> {
         // Without one element, the others contradict each other no more than with it.
         smallest = without_needless(smallest, |_| false, tangled);
     }
-    smallest.order_by_key(Element::there_from);
+    smallest.sort_by_key(Element::there_from);
     let what = match &smallest[..] {
         [below, above] => format!("{} was removed from below {}", below.value, above.value),
         more => format!(
@@ -61,7 +60,7 @@ fn without_outermost<'a>(elements: Vec<Element<'a>>) -> Vec<Element<'a>> {
     let mut is_left = vec![true; elements.len()];
     let order_by = |key: &dyn Fn(&Element<'_>) -> usize| {
         let mut order: Vec<usize> = (0..elements.len()).collect();
-        order.order_by_key(|&place| key(&elements[place]));
+        order.sort_by_key(|&place| key(&elements[place]));
         order
     };
     let by_push = order_by(&|element| element.put.invoked);

@@ -13,7 +13,6 @@ use super::operations::Role;
 use super::{Keys, Options};
 use crate::edn::{Cell, Cells, Value};
 use crate::external::reader::{Choice, Field, Transcript, option};
-use crate::sort::Sort;
 
 /// The fields that a map of arguments may have.
 const ARGUMENT_FIELDS: [Field; 5] = [
@@ -139,7 +138,7 @@ fn find(
         return None;
     }
     let mut different: Vec<Cell> = arguments().collect();
-    different.order_by_key(|cell| cell.bits());
+    different.sort_by_key(|cell| cell.bits());
     different.dedup();
     let maps = || different.iter().filter_map(|cell| map_in(*cell, cells));
     let has_keys = maps().all(|map| field(map, Field::Key, transcript).is_some());

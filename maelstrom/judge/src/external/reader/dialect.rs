@@ -9,7 +9,6 @@ use super::choice::{Choice, option, spelling};
 use super::field::{Field, Rank};
 use crate::edn::Value;
 use crate::history::Kind;
-use crate::sort::Sort;
 
 /// The meanings that a field can be given.
 pub(super) const FIELDS: [(&str, Field); 22] = [
@@ -303,7 +302,7 @@ impl Dialect {
 
     pub(crate) fn choices(&self) -> Vec<Choice> {
         let mut choices = self.choices.clone();
-        choices.order_by_key(|choice| std::cmp::Reverse(choice.rank));
+        choices.sort_by_key(|choice| std::cmp::Reverse(choice.rank));
         choices
     }
 

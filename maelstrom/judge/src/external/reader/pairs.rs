@@ -5,7 +5,6 @@ use foldhash::HashMap;
 use super::{Entry, NO_INDEX, Transcript};
 use crate::edn::Cell;
 use crate::history::Kind;
-use crate::sort::Sort;
 
 /// For each completion the place of its invocation, and the other way round; for other entries their own place. Also
 /// returns whether each client does one operation at a time, and begins it before it ends.
@@ -64,7 +63,7 @@ impl Transcript {
         }
         if !is_sequential {
             let is_completion = |entry: &Entry| entry.kind != Some(Kind::Invoke);
-            transcript.entries.order_by_key(is_completion);
+            transcript.entries.sort_by_key(is_completion);
         }
         transcript.number();
         transcript
@@ -82,7 +81,7 @@ impl Transcript {
             }
         }
         let tied = transcript.entries.chunk_by_mut(|a, b| a.moment == b.moment);
-        tied.for_each(|tied| tied.order_by_key(|entry| entry.kind != Some(Kind::Invoke)));
+        tied.for_each(|tied| tied.sort_by_key(|entry| entry.kind != Some(Kind::Invoke)));
         transcript.number();
         transcript
     }

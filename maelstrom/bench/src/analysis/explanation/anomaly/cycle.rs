@@ -10,7 +10,6 @@ use crate::explanation::phrases::list;
 use crate::explanation::records::Records;
 use crate::explanation::{Part, Picture, Record, Transaction};
 use crate::history::{Kind, Operation};
-use crate::sort::Sort;
 use crate::text::shortened;
 
 /// The greatest number of transactions in an explanation.
@@ -30,7 +29,7 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
     let analysis = records.results.workload_as::<TxnAnalysis>();
     let mut cycles = analysis.map_or_else(Vec::new, TxnAnalysis::cycles);
     cycles.retain(|(_, links)| (2..=TRANSACTIONS_MAX).contains(&links.len()));
-    cycles.order_by_key(|(_, links)| (links.len(), half_seen(links).is_none()));
+    cycles.sort_by_key(|(_, links)| (links.len(), half_seen(links).is_none()));
     let told = cycles.into_iter().filter_map(|(anomaly, links)| {
         let operations = links.iter().map(|link| records.history.get(link.first));
         let operations = operations.collect::<Option<_>>()?;
@@ -209,9 +208,9 @@ impl<'a> Cycle<'a> {
         let steps = self.operations[transaction].value.as_seq();
         let steps = steps.unwrap_or_default();
         let mut shown: Vec<usize> = (0..steps.len()).collect();
-        shown.order_by_key(|step| ![own, other].contains(&Some(*step)));
+        shown.sort_by_key(|step| ![own, other].contains(&Some(*step)));
         shown.truncate(PARTS_MAX);
-        shown.order();
+        shown.sort();
         let parts = shown.into_iter().map(|step| {
             let misses = link.relation == "rw" && own == Some(step);
             let events = [(own, transaction), (other, before)].into_iter();

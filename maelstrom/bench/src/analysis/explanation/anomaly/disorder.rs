@@ -11,7 +11,6 @@ use crate::explanation::draft::Draft;
 use crate::explanation::phrases::{Use, excerpt};
 use crate::explanation::records::Records;
 use crate::history::{Kind, Operation};
-use crate::sort::Sort;
 
 /// The number of keys and of lists of a key among which the clearest example is looked for.
 const KEYS_MAX: usize = 8;
@@ -55,13 +54,13 @@ fn tell_dispute<'a>(records: &'a Records<'a>, found: &'a Contradiction) -> Optio
     });
     let all: Vec<Read<'_>> = reads.collect();
     let mut reads = all.clone();
-    reads.order_by_key(|(_, list)| (elements(list).len(), *list));
+    reads.sort_by_key(|(_, list)| (elements(list).len(), *list));
     reads.dedup_by(|(a, list), (b, other)| list == other && records.node(a) == records.node(b));
     reads.truncate(LISTS_MAX);
     let pairs = reads.iter().enumerate();
     let pairs = pairs.flat_map(|(at, a)| reads[at + 1..].iter().map(move |b| [*a, *b]));
     let disputes = pairs.filter_map(|mut pair| {
-        pair.order_by_key(|(read, _)| read.index);
+        pair.sort_by_key(|(read, _)| read.index);
         let [a, b] = pair.map(|(_, list)| elements(list));
         // The elements at which the lists part. Lists that both have them show most, and short ones.
         let at = a.iter().zip(b).position(|(a, b)| a != b)?;

@@ -14,7 +14,6 @@ use crate::explanation::phrases::{list, told};
 use crate::explanation::records::Records;
 use crate::explanation::{Cell, Event, Grid, GridRow, Picture, Record, Tone};
 use crate::history::{Kind, Operation};
-use crate::sort::Sort;
 
 /// The greatest number of offsets that are shown.
 const OFFSETS_MAX: usize = 9;
@@ -111,10 +110,10 @@ fn tell_one<'a>(records: &'a Records<'a>, found: &'a Contradiction) -> Option<An
     let seen = chosen.iter().flat_map(|view| &view.messages);
     let mut columns: Vec<i64> = seen.map(|(offset, _)| *offset).collect();
     let offsets = &subject.offsets;
-    columns.order_by_key(|at| (offsets.iter().map(|own| own.abs_diff(*at)).min(), *at));
+    columns.sort_by_key(|at| (offsets.iter().map(|own| own.abs_diff(*at)).min(), *at));
     columns.dedup();
     columns.truncate(OFFSETS_MAX);
-    columns.order();
+    columns.sort();
     let refused = subject.refused_send(key);
     let rows = chosen.iter().zip(refused.iter().len()..);
     let rows = rows.map(|(view, event)| GridRow {
@@ -204,7 +203,7 @@ impl<'a> Subject<'a> {
                 chosen.push(view);
             }
         }
-        chosen.order_by_key(|view| view.operation.index);
+        chosen.sort_by_key(|view| view.operation.index);
         chosen
     }
 

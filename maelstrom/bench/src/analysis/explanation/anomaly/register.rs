@@ -8,7 +8,6 @@ use crate::explanation::phrases::{Use, excerpt};
 use crate::explanation::records::{Records, interval};
 use crate::explanation::{Shape, Tone};
 use crate::history::{Kind, Operation};
-use crate::sort::Sort;
 
 /// The greatest number of operations of an explanation without a simpler explanation.
 const OPERATIONS_MAX: usize = 6;
@@ -22,7 +21,7 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
     let registers = stale.take(KEYS_MAX);
     let registers = registers.filter_map(|found| Register::new(records, found));
     let mut examples: Vec<Anomaly<'a>> = registers.map(|register| register.tell()).collect();
-    examples.order_by_key(|example| example.draft.events.len());
+    examples.sort_by_key(|example| example.draft.events.len());
     examples
 }
 

@@ -11,7 +11,6 @@ use super::counts::{Counts, Format, sum};
 use crate::explanation::cause::{Merge, Rule};
 use crate::explanation::records::Records;
 use crate::history::{Kind, Operation};
-use crate::sort::Sort;
 use crate::trace::{EndpointRole, MessageTable, role};
 
 /// The number of messages in which fields with sums are looked for, and the greatest number of formats that are tried.
@@ -125,7 +124,7 @@ impl<'a> CounterTrace<'a> {
                 _ => {}
             }
         }
-        adds.order_by_key(|&(at, request, ..)| (at, request));
+        adds.sort_by_key(|&(at, request, ..)| (at, request));
         for (at, request, add, delta) in adds {
             run.steps.push((at, request, Step::Added(delta)));
             let node = table.rows[request].dest;
@@ -139,7 +138,7 @@ impl<'a> CounterTrace<'a> {
                 run.steps.extend(received);
             }
         }
-        run.steps.order_by_key(|(at, row, _)| (*at, *row));
+        run.steps.sort_by_key(|(at, row, _)| (*at, *row));
         run
     }
 

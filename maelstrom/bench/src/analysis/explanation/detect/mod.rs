@@ -14,7 +14,6 @@ use super::anomaly::{Anomaly, Symptom};
 use super::cause::Cause;
 use super::records::Records;
 use crate::net::Fate;
-use crate::sort::Sort;
 use crate::values::{Facts, ValueFields, element};
 
 /// With up to this many dropped messages or faults, as in a shrunk run, each is a suspect that a replay can test.
@@ -48,7 +47,7 @@ pub(super) fn causes(records: &Records<'_>, examples: &[Anomaly<'_>]) -> Vec<(Ca
         }
     }
     causes.extend(suspects(records, &examples[0]).map(|cause| (cause, 0)));
-    causes.order();
+    causes.sort();
     causes
 }
 

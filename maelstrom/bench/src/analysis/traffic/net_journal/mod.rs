@@ -13,7 +13,6 @@ use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
 use crate::net::Fate;
-use crate::sort::Sort;
 use crate::trace::MessageTable;
 use fressian::{Reader, Truncated};
 
@@ -83,7 +82,7 @@ fn read_events(bytes: &[u8]) -> Result<Vec<Event>> {
 
 /// Translates events into the lines of Eddy's message log, in which messages are numbered in the order of sending.
 fn table_of(mut events: Vec<Event>, has_partitions: bool) -> Result<MessageTable> {
-    events.order_by_key(|event| event.id);
+    events.sort_by_key(|event| event.id);
     let mut table = MessageTable::default();
     let mut numbers = foldhash::HashMap::default();
     let mut end_us = 0;

@@ -8,10 +8,11 @@ use std::path::Path;
 
 use anyhow::{Context, Result};
 use eddy_supervisor::Supervisor;
+use tempfile::TempDir;
 
 use super::CannotSimulate;
 use crate::host::process::node_command;
-use crate::host::{Command, Scratch};
+use crate::host::{Command, scratch_directory};
 
 /// The paths by which nodes reach the run's data directories and its temporary directory. Programs hash paths.
 const DATA: &str = "/eddy-data";
@@ -34,13 +35,13 @@ const ENVIRONMENT_STEP: usize = 16 * 1024;
 /// A supervisor with the directories of one run.
 pub(super) struct Machine {
     pub(super) supervisor: Supervisor,
-    _scratch: Scratch,
+    _scratch: TempDir,
 }
 
 impl Machine {
     /// Creates a data directory for each of `file_names` in `data_dir`. Without `data_dir`, they are temporary.
     pub(super) fn new(data_dir: Option<&Path>, file_names: &[String]) -> Result<Machine> {
-        let scratch = Scratch::create()?;
+        let scratch = scratch_directory()?;
         let temporary = scratch.path().join("tmp");
         let data = data_dir.map_or_else(|| scratch.path().join("data"), Path::to_owned);
         let directories = file_names.iter().map(|name| data.join(name));

@@ -7,7 +7,6 @@ use std::cmp::Reverse;
 use std::fmt::{self, Formatter, Write};
 
 use crate::edn::{Map, Value};
-use crate::sort::Sort;
 
 /// A collection stays on one line if it ends at or before this column.
 const WIDTH: usize = 70;
@@ -149,7 +148,7 @@ fn in_order(map: &Map) -> Vec<(&Value, &Value)> {
     let number = |key: &Value| key.as_number().unwrap_or(f64::INFINITY);
     let mut entries: Vec<_> = map.iter().collect();
     entries
-        .order_by(|(a, _), (b, _)| (place(a).cmp(&place(b))).then(number(a).total_cmp(&number(b))));
+        .sort_by(|(a, _), (b, _)| (place(a).cmp(&place(b))).then(number(a).total_cmp(&number(b))));
     entries
 }
 

@@ -2,18 +2,12 @@
 //! changes.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::LazyLock;
 use std::time::Duration;
 
-use memchr::memmem::Finder;
 use serde_json::Value as Json;
 
 use super::{Finding, WarningKind, quoted, seconds};
 use crate::trace::LEADING;
-
-/// The fields that make a state worth parsing.
-static FIELDS: LazyLock<[Finder<'static>; 2]> =
-    LazyLock::new(|| ["\"term\"", "\"committed\""].map(Finder::new));
 
 /// A log entry that a node reported as committed.
 #[derive(Clone)]
@@ -46,10 +40,7 @@ pub(super) struct Consensus {
 
 impl Consensus {
     pub fn reported(&mut self, at: Duration, node: usize, state: &str) {
-        if FIELDS
-            .iter()
-            .all(|field| field.find(state.as_bytes()).is_none())
-        {
+        if !state.contains("\"term\"") && !state.contains("\"committed\"") {
             return;
         }
         let state: Json = state.parse().unwrap_or_default();

@@ -9,7 +9,6 @@ use super::txn::{returned, steps};
 use super::{Ended, Finding, WarningKind, seconds};
 use crate::edn::Value;
 use crate::history::{Kind, Process};
-use crate::sort::Sort;
 use crate::trace::FaultInterval;
 
 /// The fewest reads by which a node counts as never showing writes. With fewer, concurrent writes may have hidden them.
@@ -175,7 +174,7 @@ fn calm_intervals(run: &Ended<'_>) -> Vec<Range<Duration>> {
             fault.name != "partition" || fault.blocked.values().any(|senders| !senders.is_empty())
         })
         .collect();
-    obstacles.order_by_key(|fault| fault.from);
+    obstacles.sort_by_key(|fault| fault.from);
     let (mut intervals, mut start) = (Vec::new(), Duration::ZERO);
     for fault in obstacles {
         if start < fault.from {

@@ -10,7 +10,6 @@ use crate::check::findings::indented;
 use crate::check::{Analysis, Contradiction, Finding, Flaw, Verdict, cite};
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
-use crate::sort::Sort;
 
 /// How many duplicated ids the results list.
 const LISTED: usize = 48;
@@ -44,10 +43,10 @@ pub fn check(history: &History) -> UniqueIdsAnalysis {
     let ok = history.clients().filter(|op| op.kind == Kind::Ok);
     let mut answers: Vec<&Operation> = ok.collect();
     // The sort is stable: operations with equal ids stay in their order.
-    answers.order_by_key(|op| &op.value);
+    answers.sort_by_key(|op| &op.value);
     let by_id = || answers.chunk_by(|a, b| a.value == b.value);
     let mut repeated: Vec<&[&Operation]> = by_id().filter(|ops| ops.len() > 1).collect();
-    repeated.order_by_key(|ops| Reverse((ops.len(), &ops[0].value)));
+    repeated.sort_by_key(|ops| Reverse((ops.len(), &ops[0].value)));
 
     let range = range(by_id().map(|ops| &ops[0].value));
     let duplicated = repeated.iter().map(|ops| (ops[0].value.clone(), ops.len()));

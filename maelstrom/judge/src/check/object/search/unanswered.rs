@@ -23,13 +23,10 @@ impl<S: Clone + Ord> UnansweredPaths<S> {
     pub(super) fn from(at: &Situation<S>) -> UnansweredPaths<S> {
         let mut here = at.clone();
         here.steps.clear();
-        // `BTreeMap::from` would compile a sort for each model.
-        let mut known = BTreeMap::new();
-        known.insert(at.state.clone(), vec![at.used.clone()]);
         UnansweredPaths {
             length: 0,
             latest: vec![here],
-            known,
+            known: BTreeMap::from([(at.state.clone(), vec![at.used.clone()])]),
         }
     }
 }

@@ -3,7 +3,6 @@
 use std::collections::VecDeque;
 
 use crate::check::txn::components::Components;
-use crate::sort::Sort;
 
 /// How many links are followed per class in search of an example shorter than the first.
 const EFFORT: usize = 1_000_000;
@@ -27,13 +26,13 @@ pub fn closed_by_a_path(
         .map(|&(first, second)| (places[first], places[second]))
         .filter(|(first, second)| first != second)
         .collect();
-    onwards.order();
+    onwards.sort();
     onwards.dedup();
 
     let mut open: Vec<usize> = (0..pivots.len())
         .filter(|&pivot| places[pivots[pivot].1] <= places[pivots[pivot].0])
         .collect();
-    open.order_by_key(|&pivot| places[pivots[pivot].1]);
+    open.sort_by_key(|&pivot| places[pivots[pivot].1]);
     let mut closed = vec![false; pivots.len()];
     let mut reached = vec![0_u128; size];
     for batch in open.chunks(u128::BITS as usize) {

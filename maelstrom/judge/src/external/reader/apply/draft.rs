@@ -8,7 +8,6 @@ use crate::external::reader::field::{FIELDS, Field, Named, Rank, is_swap};
 use crate::external::reader::parse::format::path_to_entries;
 use crate::external::reader::{Dialect, Entry, Moment, NO_INDEX, Transcript};
 use crate::history::Kind;
-use crate::sort::Sort;
 
 /// The fields of an entry, while it is read. Those that are taken say what the entry means; the others are only kept.
 #[derive(Debug)]
@@ -263,7 +262,7 @@ impl Draft {
         for (named, value) in self.fields.iter_mut().filter(|(named, _)| is_part(named)) {
             parts.push((named.number, std::mem::replace(value, Cell::ABSENT)));
         }
-        parts.order_by_key(|(number, _)| *number);
+        parts.sort_by_key(|(number, _)| *number);
         let parts: Vec<Cell> = parts.into_iter().map(|(_, value)| value).collect();
         self.set(self.named(Field::Key), cells.sequence(&parts, true));
     }

@@ -8,7 +8,6 @@ use crate::external::reader::dialect::Order;
 use crate::external::reader::pairs::own_client;
 use crate::external::reader::{Entry, Moment, NO_INDEX, Transcript};
 use crate::history::Kind;
-use crate::sort::Sort;
 
 impl Transcript {
     pub(in crate::external) fn has_indices(&self) -> bool {
@@ -91,7 +90,7 @@ impl Transcript {
 pub(in crate::external) fn sort_by_index(entries: &mut [Entry]) {
     let indices = entries.iter().map(|entry| entry.index);
     if !indices.filter(|index| *index != NO_INDEX).is_sorted() {
-        entries.order_by_key(|entry| entry.index);
+        entries.sort_by_key(|entry| entry.index);
     }
 }
 
@@ -136,7 +135,7 @@ fn untie(entries: &mut [Entry]) -> Option<u32> {
                 rounds[place].0 = usize::MAX;
             }
         }
-        rounds.order_by_key(|(round, client, _)| (*round, *client));
+        rounds.sort_by_key(|(round, client, _)| (*round, *client));
         let mut together = rounds.chunk_by(|a, b| a.0 == b.0 && a.0 % 2 == 1 && a.0 < usize::MAX);
         let guessed = together.find(|entries| entries.len() > 1);
         guess = guess.or(guessed.map(|entries| entries[0].2.line));

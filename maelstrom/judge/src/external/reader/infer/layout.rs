@@ -4,14 +4,13 @@ use super::{known_type, meanings, values_of};
 use crate::external::reader::dialect::Dialect;
 use crate::external::reader::field::{Field, Rank};
 use crate::external::reader::parse::Table;
-use crate::sort::Sort;
 
 /// Returns the names with an inferred meaning, the most certain one first.
 fn inferred(table: &Table, dialect: &Dialect, field: Field) -> Vec<u32> {
     let meaning = |name: &u32| dialect.meaning(table.cells.named(*name));
     let mut names = table.names();
     names.retain(|name| meaning(name).is_some_and(|it| it.field == field && it.rank < Rank::Given));
-    names.order_by_key(|name| std::cmp::Reverse(meaning(name).map(|it| it.rank)));
+    names.sort_by_key(|name| std::cmp::Reverse(meaning(name).map(|it| it.rank)));
     names
 }
 

@@ -12,7 +12,6 @@ use crate::external::reader::choice::option;
 use crate::external::reader::time::Stamp;
 use crate::external::reader::{Entry, Field, Transcript};
 use crate::history::Kind;
-use crate::sort::Sort;
 
 impl Transcript {
     /// The names of the fields that are not known, in the order in which they first come.
@@ -127,7 +126,7 @@ impl Transcript {
             return None;
         }
         let mut by_client = entries.clone();
-        by_client.order_by_key(|entry| entry.client());
+        by_client.sort_by_key(|entry| entry.client());
         let clients: Vec<&[&Entry]> = by_client.chunk_by(same).collect();
         let is_time = |name: &u32| {
             let time = |entry: &&Entry| self.time_in(entry, *name);

@@ -8,7 +8,6 @@ use std::collections::BTreeMap;
 
 use super::super::arrivals::Capacity;
 use super::evidence::{Faults, Record};
-use crate::sort::Sort;
 
 /// A job that arrives.
 #[derive(Clone, Copy, Debug)]
@@ -61,7 +60,7 @@ impl Pool {
             })
         });
         let mut changes: Vec<Change> = changes.collect();
-        changes.order_by(|a, b| b.at.total_cmp(&a.at));
+        changes.sort_by(|a, b| b.at.total_cmp(&a.at));
         Pool {
             slots: slots.collect(),
             changes,
@@ -119,7 +118,7 @@ pub(super) fn arrivals(record: &Record<'_>, capacities: &BTreeMap<String, Capaci
         })
     });
     let mut jobs: Vec<Job> = jobs.collect();
-    jobs.order_by(|a, b| {
+    jobs.sort_by(|a, b| {
         (a.arrival, a.work)
             .partial_cmp(&(b.arrival, b.work))
             .expect("finite")

@@ -7,7 +7,6 @@ use super::super::arrivals::Capacity;
 use super::MEANINGS;
 use super::evidence::Job;
 use crate::check::findings::{Example, Findings, place};
-use crate::sort::Sort;
 
 /// Clocks are read a little before or after the moment that counts.
 const TOLERANCE: Duration = Duration::from_millis(2);
@@ -90,7 +89,7 @@ fn crowded(worker: &str, runs: &[&Execution<'_>], slots: u64) -> Option<Example>
             changes.push((ended, false, i));
         }
     }
-    changes.order();
+    changes.sort();
     let mut running: Vec<usize> = Vec::new();
     for (at, begins, i) in changes {
         if !begins {

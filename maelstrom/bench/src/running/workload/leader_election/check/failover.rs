@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use super::Reply;
 use crate::history::History;
-use crate::sort::Sort;
 use crate::trace::{FaultInterval, fault_intervals};
 use crate::workload::Settings;
 
@@ -22,9 +21,9 @@ pub(super) fn times(
     let mut claims: Vec<&Reply<'_>> = claims
         .filter(|claim| !claim.invocation.is_final())
         .collect();
-    claims.order_by_key(|claim| claim.completion.index);
+    claims.sort_by_key(|claim| claim.completion.index);
     let mut faults = fault_intervals(history);
-    faults.order_by_key(|fault| fault.index);
+    faults.sort_by_key(|fault| fault.index);
     let mut failovers: BTreeMap<usize, Duration> = BTreeMap::new();
     for fault in &faults {
         let hit = nodes_hit(fault, settings.nodes.len());
@@ -49,7 +48,7 @@ pub(super) fn times(
         }
     }
     let mut times: Vec<Duration> = failovers.into_values().collect();
-    times.order();
+    times.sort();
     times
 }
 

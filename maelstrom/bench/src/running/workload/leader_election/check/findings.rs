@@ -6,7 +6,6 @@ use super::{MEANINGS, Reply, Tenure, ms, tenures};
 use crate::check::findings::{Example, Findings, place};
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
-use crate::sort::Sort;
 use crate::workload::findings::example_at;
 
 pub(super) fn two_leaders_in_a_term(findings: &mut Findings, replies: &[Reply<'_>]) {
@@ -67,7 +66,7 @@ pub(super) fn terms_that_went_back(findings: &mut Findings, replies: &[Reply<'_>
     let mut examples = Vec::new();
     for (node, mut completed) in by_node {
         let begun = completed.clone();
-        completed.order_by_key(|reply| reply.completion.index);
+        completed.sort_by_key(|reply| reply.completion.index);
         let mut completed = completed.into_iter().peekable();
         let mut highest: Option<&Reply<'_>> = None;
         // Invocations are in order, so every reply that ended before is seen first.

@@ -6,7 +6,6 @@ use std::time::Duration;
 use super::Reply;
 use crate::edn::Value;
 use crate::history::{History, Kind};
-use crate::sort::Sort;
 
 /// One node's leadership in one term.
 #[derive(Clone, Debug, PartialEq)]
@@ -49,7 +48,7 @@ pub(super) fn of(replies: &[Reply<'_>]) -> Vec<Tenure> {
         }
     }
     let mut tenures: Vec<Tenure> = tenures.into_values().collect();
-    tenures.order_by_key(|tenure| tenure.first_claim);
+    tenures.sort_by_key(|tenure| tenure.first_claim);
     tenures
 }
 
@@ -87,7 +86,7 @@ pub(super) fn time_without_leader(tenures: &[Tenure], history: &History) -> Dura
 
 /// The total length of intervals, which may overlap.
 fn length(mut intervals: Vec<(Duration, Duration)>) -> Duration {
-    intervals.order();
+    intervals.sort();
     let (mut total, mut covered) = (Duration::ZERO, Duration::ZERO);
     for (from, to) in intervals {
         total += to.saturating_sub(from.max(covered));

@@ -9,7 +9,6 @@ use proptest::test_runner::{Config, RngSeed, TestRunner};
 
 use super::*;
 use crate::check::{Analysis, Verdict};
-use crate::sort::Sort;
 use crate::workload::Orders;
 use eddy_judge::notation::history;
 
@@ -116,7 +115,7 @@ fn calls() -> impl Strategy<Value = Vec<Call>> {
             ]);
         }
         // Events of one call at the same moment keep their order.
-        events.order();
+        events.sort();
         let mut shop = Shop::default();
         let unset = |(request, _): &(Request, _)| Call {
             request: *request,

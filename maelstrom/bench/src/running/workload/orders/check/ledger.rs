@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
-use crate::sort::Sort;
 use crate::workload::findings::{number, text};
 
 /// A moment, as an index in the history.
@@ -182,7 +181,7 @@ impl<'a> Ledger<'a> {
             });
         }
         for order in ledger.orders.values_mut() {
-            order.evidence.order_by_key(|found| found.completion.index);
+            order.evidence.sort_by_key(|found| found.completion.index);
         }
         ledger
     }

@@ -29,7 +29,6 @@ use crate::chart::{Chart, Mark, Series};
 use crate::check::Figure;
 use crate::check::findings::Findings;
 use crate::history::{History, Kind};
-use crate::sort::Sort;
 use crate::trace::{fault_intervals, latencies};
 use crate::workload::Settings;
 use crate::workload::findings::{Meanings, Report, analysis_by_report, optional};
@@ -127,7 +126,7 @@ fn charts(history: &History, ledger: &Ledger<'_>) -> Vec<Chart> {
                 changes.extend(at.map(|at| (answered(at), -line.quantity)));
             }
         }
-        changes.order();
+        changes.sort();
         let mut stock = 0;
         let points = changes.into_iter().map(|(at, change)| {
             stock += change;

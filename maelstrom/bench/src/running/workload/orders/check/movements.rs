@@ -7,7 +7,6 @@
 use std::collections::BTreeMap;
 
 use super::ledger::{Decision, Ledger, Line, Moment, Reading};
-use crate::sort::Sort;
 
 /// A running total over moments.
 #[derive(Clone, Debug, Default)]
@@ -15,7 +14,7 @@ pub(super) struct Total(Vec<(Moment, i64)>);
 
 impl Total {
     fn of(mut changes: Vec<(Moment, i64)>) -> Total {
-        changes.order();
+        changes.sort();
         let mut sum = 0;
         for (_, change) in &mut changes {
             sum += *change;

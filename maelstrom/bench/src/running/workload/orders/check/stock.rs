@@ -6,7 +6,6 @@ use super::MEANINGS;
 use super::ledger::{Decision, Ledger, Line, Moment, Order};
 use super::movements::{Flow, Movements};
 use crate::check::findings::{Example, Findings, place};
-use crate::sort::Sort;
 use crate::workload::findings::text;
 
 /// A product of which more was sold than there ever was, with everything that moved its stock until then.
@@ -56,7 +55,7 @@ impl Oversold {
         let mut movements: Vec<Movement> = moves
             .filter(|movement| movement.operation <= end && movement.change != 0)
             .collect();
-        movements.order_by_key(|movement| movement.operation);
+        movements.sort_by_key(|movement| movement.operation);
         Oversold {
             product: product.to_owned(),
             movements,
@@ -77,7 +76,7 @@ pub(super) fn oversold(
             acceptances.extend(products.map(|product| (product, *id, order, at)));
         }
     }
-    acceptances.order_by_key(|(product, _, _, at)| (*product, *at));
+    acceptances.sort_by_key(|(product, _, _, at)| (*product, *at));
     let mut examples: BTreeMap<&str, Example> = BTreeMap::new();
     let mut previous: Option<(&str, &str, &Order<'_>)> = None;
     let mut first: Option<Oversold> = None;

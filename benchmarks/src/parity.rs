@@ -1,0 +1,49 @@
+//! Compares the msgs/op of broadcast on real processes and in simulation.
+
+use anyhow::{Result, ensure};
+use broadcast::Variant;
+use eddy::Test;
+use eddy::check::Verdict;
+use eddy::net::Latency;
+use eddy::simulation::{ms, secs};
+use eddy::workload::Broadcast;
+use glomers::Context;
+
+use crate::figures::{Table, Target};
+use crate::program;
+
+/// Measures a strategy whose cost does not depend on timing and one whose cost does, and adds their rows to the table.
+///
+/// # Errors
+///
+/// The program is missing, or a run is not valid.
+pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
+    for (name, variant) in [("tree", Variant::Tree), ("rounds", Variant::Rounds)] {
+        let mut differences = Vec::new();
+        for seed in 0..u64::from(rounds) {
+            let real = test(seed).command(program("broadcast")?, ["--strategy", name]);
+            let simulated = test(seed).simulated(move |cx: &Context| variant.node(cx));
+            let ratio = messages_per_op(real)? / messages_per_op(simulated)?;
+            differences.push(100.0 * (ratio - 1.0).abs());
+        }
+        let title = format!("broadcast {name}: msgs/op, real time against simulation");
+        table.row(&title, "% off", &differences, Target::AtMost(10.0));
+    }
+    Ok(())
+}
+
+/// Returns a test whose links are so slow that a late process makes little difference.
+fn test(seed: u64) -> Test {
+    Test::new(Broadcast)
+        .seed(seed)
+        .node_count(5)
+        .latency(Latency::constant(ms(100)))
+        .rate(40.0)
+        .time_limit(secs(5))
+}
+
+fn messages_per_op(test: Test) -> Result<f64> {
+    let run = test.run()?;
+    ensure!(run.verdict() == Verdict::Valid, "a run is not valid");
+    Ok(run.messages_per_op())
+}
