@@ -2,9 +2,9 @@
 FROM docker.io/library/rust:1-slim-trixie AS build
 WORKDIR /glomers
 COPY . .
-RUN cargo build --release --locked -p eddy
+RUN cargo build --profile dist --locked -p eddy
 
 FROM docker.io/library/python:3-slim-trixie
-COPY --from=build /glomers/target/release/eddy /usr/local/bin/
+COPY --from=build /glomers/target/dist/eddy /usr/local/bin/
 WORKDIR /work
 ENTRYPOINT ["eddy"]

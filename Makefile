@@ -5,13 +5,16 @@ CARGO ?= cargo
 BENCH ?=
 REPEAT ?=
 SEEDS ?= 200
+SEEDS_PERCENT ?= 33
 ARGS ?=
 SHARD ?= $(EDDY_SHARD)
 RESULTS ?=
 
 EDDY := target/release/eddy
-SHARDED = EDDY_SHARD=$(SHARD) $(if $(RESULTS),EDDY_RESULTS=$(RESULTS) scripts/shards/run)
+SHARDED = EDDY_SHARD=$(SHARD) $(if $(RESULTS),EDDY_RESULTS="$(RESULTS)" scripts/shards/run)
 HARNESS = $(BENCH:%=--bench %)
+# BIN is one path, which may contain spaces, or else a list of paths.
+BIN_OPTIONS = $(if $(shell test -f "$(BIN)" && echo yes),--bin "$(BIN)",$(BIN:%=--bin %))
 
 .DEFAULT_GOAL := help
 
@@ -25,39 +28,37 @@ help: ## Lists the targets
 	@sed -nE 's/^name = "(.*)"/\1/p' maelstrom/suites.toml | paste -sd ' ' - | fold -sw 76 | sed 's/^/  /'
 	@echo 'NAME of sim-NAME and check-NAME is a package in challenges/; check-NAME also takes eddy and glomers.'
 	@echo
-	@echo 'For test:      SEEDS_PERCENT=33 runs only a third of the seeds of the simulated scenarios'
+	@echo 'For test:      SEEDS_PERCENT=100 runs all seeds of the simulated scenarios instead of a third'
 	@echo 'For test-NAME:  BENCH=simulated|eddy|maelstrom|both  REPEAT=10  ARGS="--seed 7 --nemesis partition"'
 	@echo 'For sim:       SEEDS=1000, or SEED=7 for a single seed'
 	@echo '               SHARD=3/16 RESULTS=FILE for one of sixteen machines, see scripts/shards/'
 
 TESTS := $(CARGO) test --locked --workspace --test
-RUN_TESTS := CARGO="$(CARGO)" scripts/run-tests
-# Parts of the names of the tests that need a browser, WebAssembly or a JavaScript linter. `make test` skips exactly
-# the tests that `make ci` runs.
+# Parts of the names of the ignored tests that need a browser, WebAssembly or a JavaScript linter.
 CI_TESTS := browser lints module_gives_the_same_run build_fails_for_an_unknown_step
-SKIPS := $(abspath target/skipped-tests.txt)
+SKIPS := target/skipped-tests.txt
 LIST_SKIPS = scripts/list-skips $(SKIPS) $(if $(NO_SKIPS),--deny)
 
-test ci: export GLOMERS_SKIPS_FILE := $(SKIPS)
-# Eddy's tests start this node.
-test ci check-eddy: export TARGETS := --example misbehave
+# Tests run in the directories of their packages, so they need an absolute path.
+test ci: export GLOMERS_SKIPS_FILE := $(CURDIR)/$(SKIPS)
+test: export EDDY_SEEDS_PERCENT := $(SEEDS_PERCENT)
 
 .PHONY: test
 test: ## Runs the tests; with NO_SKIPS=1 a missing tool is a failure
-	@mkdir -p $(dir $(SKIPS)) && : > $(SKIPS)
-	@$(RUN_TESTS) --workspace -- $(CI_TESTS:%=--skip %)
+	@mkdir -p target && : > $(SKIPS)
+	$(CARGO) test --workspace --no-fail-fast --locked
 	@$(LIST_SKIPS)
 
 .PHONY: ci
 ci: lint ## Checks format and lints, and runs the tests that need a browser or WebAssembly
-	@mkdir -p $(dir $(SKIPS)) && : > $(SKIPS)
-	@$(RUN_TESTS) --workspace -- $(CI_TESTS)
+	@mkdir -p target && : > $(SKIPS)
+	$(CARGO) test --workspace --no-fail-fast --locked --tests -- --ignored $(CI_TESTS)
 	@$(LIST_SKIPS)
 
 check-%: ## Checks one package after an edit: format, lints and tests, such as check-broadcast
 	$(CARGO) fmt -p $* --check
 	$(CARGO) clippy -p $* --all-targets --locked -- -D warnings
-	@$(RUN_TESTS) -p $*
+	$(CARGO) test -p $* --no-fail-fast --locked
 
 .PHONY: examples
 examples: ## Runs the tests of examples/, which are projects of their own
@@ -92,7 +93,7 @@ test-%: ## Runs one challenge, such as test-broadcast or test-broadcast-3d; test
 # With ARGS=--measure, our steps run too.
 compare-%: ## Ranks the steps of a lesson with a chart, such as compare-broadcast; BIN=./mine adds yours
 	@CARGO="$(CARGO)" scripts/build-suite $*
-	$(EDDY) rank $* $(HARNESS) $(BIN:%=--bin %) $(ARGS)
+	$(EDDY) rank $* $(HARNESS) $(BIN_OPTIONS) $(ARGS)
 
 # The chart is drawn by an eddy that has the new results compiled in, so it takes a second build.
 .PHONY: reference
@@ -166,5 +167,5 @@ new-challenge: ## Creates the package challenges/NAME with a working node
 	@scripts/new-challenge "$(NAME)"
 
 .PHONY: maelstrom
-maelstrom: ## Installs Maelstrom, for BENCH=maelstrom
+maelstrom: ## Installs Maelstrom, which test-NAME then uses
 	maelstrom/install-upstream

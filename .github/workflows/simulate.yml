@@ -35,12 +35,15 @@ jobs:
       - uses: actions/download-artifact@v7
       - run: scripts/merge-seeds ${{ matrix.campaign }}-*/seeds.jsonl
   outside:
+    # scripts/test-outside fails on a warning, and every new compiler has new ones.
+    env: { RUSTUP_TOOLCHAIN: "1.95.0" }
     runs-on: ubuntu-latest
     timeout-minutes: 60
     steps:
       # A shallow clone cannot be cloned again.
       - uses: actions/checkout@v5
         with: { fetch-depth: 0 }
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
       - run: scripts/test-outside
       - name: Every seed of every step gives its shipped reference result
         run: |

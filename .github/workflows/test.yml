@@ -2,6 +2,8 @@ name: test
 on: [push, pull_request]
 jobs:
   test:
+    # `make ci` and `make doc` deny warnings, and every new compiler has new ones.
+    env: { RUSTUP_TOOLCHAIN: "1.95.0" }
     strategy:
       fail-fast: false
       matrix:
@@ -10,6 +12,7 @@ jobs:
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v5
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt
       - uses: Swatinem/rust-cache@v2
       # Without these tools, the checks of scripts and of the book are skipped.
       - run: npm ci --prefix maelstrom/src/report/assets
@@ -17,7 +20,7 @@ jobs:
       - run: rustup target add wasm32-wasip1
       - run: scripts/book --module-only
       # One test needs a PID namespace, which Ubuntu allows only to root. On macOS the Linux-only tests are skipped.
-      - run: make test
+      - run: make test SEEDS_PERCENT=100
       - run: make ci
         env: { BOOK_MODULE: "${{ github.workspace }}/target/wasm32-wasip1/book/glomers-book.wasm" }
       - run: make examples
