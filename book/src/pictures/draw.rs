@@ -1,10 +1,8 @@
 //! Draws how a value travels.
 
-use super::canvas::{Canvas, END, LEFT, Point};
+use super::canvas::{BAR, Canvas, END, LANES, LEFT};
 use super::scene::{Lane, Message, Role, Scene};
 
-/// Half the height of the bar of a node that has the value.
-const BAR: f64 = 14.0;
 /// The approximate width of a letter.
 const LETTER: f64 = 8.6;
 /// The approximate width of a bold letter.
@@ -44,25 +42,24 @@ impl Drawing<'_> {
     fn lane(&mut self, place: usize, lane: &Lane) {
         let canvas = &mut self.canvas;
         canvas.lane(place, &lane.name, &lane.note);
-        let y = Canvas::y(place);
         let Some(got) = lane.got else {
             let from = canvas.x(0);
-            canvas.rect("never", (from, y - BAR), (END, y + BAR), 4.0);
+            LANES.bar(&mut canvas.svg, "never", place, from..END, 2.0 * BAR);
             return;
         };
         let from = canvas.x(got);
         if from < END {
-            canvas.rect("has", (from, y - BAR), (END, y + BAR), 4.0);
+            LANES.bar(&mut canvas.svg, "has", place, from..END, 2.0 * BAR);
         }
         if let Some(until) = wait(lane) {
             let to = canvas.x(until).min(END);
-            canvas.rect("waits", (from, y - BAR), (to, y + BAR), 4.0);
+            LANES.bar(&mut canvas.svg, "waits", place, from..to, 2.0 * BAR);
         }
     }
 
     /// Writes what happens on a lane, above the messages.
     fn labels(&mut self, place: usize, lane: &Lane) {
-        let (canvas, y) = (&mut self.canvas, Canvas::y(place));
+        let (canvas, y) = (&mut self.canvas, LANES.across(place));
         let value = &self.scene.value;
         let Some(got) = lane.got else {
             let at = ((canvas.x(0) + END) / 2.0, y + 6.0);
@@ -80,7 +77,8 @@ impl Drawing<'_> {
             canvas.svg.text("waits-text middle halo", at, &text);
         }
         if lane.is_first {
-            canvas.circle("request", (from, y), 7.0);
+            let request = canvas.on(place, got);
+            LANES.dot(&mut canvas.svg, "request", request);
             let text = format!("a client sends {value}");
             let at = (from - 6.0, y - BAR - 10.0);
             canvas.svg.text("halo", at, &text);
@@ -89,24 +87,15 @@ impl Drawing<'_> {
 
     fn message(&mut self, message: &Message) {
         let class = class(message.role);
-        let sent = (message.sent, message.from);
-        match message.received {
-            Some(received) => self.canvas.message(class, sent, (received, message.to)),
-            None => self.lost(
-                message,
-                (self.canvas.x(message.sent), Canvas::y(message.from)),
-            ),
-        }
-    }
-
-    /// Draws the beginning of a message that did not arrive.
-    fn lost(&mut self, message: &Message, from: Point) {
-        let to = Canvas::y(message.to);
-        if message.role == Role::Carries {
-            self.canvas.lost(from, to);
+        let canvas = &mut self.canvas;
+        let sent = canvas.on(message.from, message.sent);
+        if let Some(received) = message.received {
+            let ends = [sent, canvas.on(message.to, received)];
+            LANES.message(&mut canvas.svg, class, ends, LEFT..END);
+        } else if message.role == Role::Carries {
+            canvas.lost("lost", sent, message.to, true);
         } else {
-            let end = Canvas::end_of_lost(from, to);
-            self.canvas.svg.line(class(message.role), from, end);
+            canvas.lost(class, sent, message.to, false);
         }
     }
 
@@ -116,7 +105,9 @@ impl Drawing<'_> {
         let y = canvas.bottom + 42.0;
         let value = &self.scene.value;
         let has = format!("has {value}");
-        canvas.rect("has", (LEFT, y - 12.0), (LEFT + 26.0, y + 2.0), 4.0);
+        canvas
+            .svg
+            .rounded_rect("has", (LEFT, y - 12.0), (LEFT + 26.0, y + 2.0), 4.0);
         canvas.svg.text("small", (LEFT + 34.0, y), &has);
         let mut x = LEFT + 34.0 + has.len() as f64 * LETTER + 18.0;
         let entries = [
@@ -129,7 +120,9 @@ impl Drawing<'_> {
             if shown.filter(|message| message.role == role).count() == 0 {
                 continue;
             }
-            canvas.arrow(class(role), (x, y - 5.0), (x + 38.0, y - 5.0));
+            canvas
+                .svg
+                .arrow(class(role), (x, y - 5.0), (x + 38.0, y - 5.0));
             canvas.svg.text("small", (x + 46.0, y), &text);
             x += 46.0 + text.len() as f64 * LETTER + 18.0;
         }

@@ -8,11 +8,8 @@ use eddy_bench::trace::{EndpointRole, MessageRow, MessageTable, fault_intervals,
 use serde::Deserialize;
 use serde_json::Value as Json;
 
-use super::canvas::{Canvas, END, LEFT};
+use super::canvas::{BAR, Canvas, END, LANES, LEFT};
 use super::fault::Fault;
-
-/// Half the height of the bar of a state.
-const BAR: f64 = 14.0;
 
 /// What to show, as a lesson says it.
 #[derive(Deserialize)]
@@ -141,34 +138,34 @@ impl Drawing<'_> {
         match (from, to) {
             ((_, EndpointRole::Client), (Some(lane), _)) => {
                 let at = received.filter(is_shown)?;
-                let at = (self.canvas.x(at), Canvas::y(lane));
-                self.canvas.circle("request", at, 7.0);
-                Some(("halo", self.beside(lane, at.0), text?))
+                let at = self.canvas.on(lane, at);
+                LANES.dot(&mut self.canvas.svg, "request", at);
+                Some(("halo", self.beside(lane, at.along), text?))
             }
             ((Some(lane), _), (_, EndpointRole::Client)) => {
                 let at = Some(sent).filter(is_shown)?;
-                let at = (self.canvas.x(at), Canvas::y(lane));
-                self.canvas.circle("reply", at, 7.0);
-                Some(("waits-text halo", self.beside(lane, at.0), text?))
+                let at = self.canvas.on(lane, at);
+                LANES.dot(&mut self.canvas.svg, "reply", at);
+                Some(("waits-text halo", self.beside(lane, at.along), text?))
             }
             ((Some(from), _), (Some(to), _)) => {
                 let Some(received) = received else {
                     let text = text.filter(|_| is_shown(&sent))?;
-                    let from = (self.canvas.x(sent), Canvas::y(from));
-                    let (x, y) = self.canvas.lost(from, Canvas::y(to));
+                    let (x, y) = self
+                        .canvas
+                        .lost("lost", self.canvas.on(from, sent), to, true);
                     return Some(("never-text halo", (x + 14.0, y + 5.0), text));
                 };
                 if !is_shown(&sent) && !is_shown(&received) {
                     return None;
                 }
                 let class = if text.is_some() { "carries" } else { "other" };
-                self.canvas.message(class, (sent, from), (received, to));
+                let ends = [self.canvas.on(from, sent), self.canvas.on(to, received)];
+                LANES.message(&mut self.canvas.svg, class, ends, LEFT..END);
                 // The middle of an arrow over two lanes lies on a lane, and between the only two lanes arrows cross there.
                 let is_crossed = from.abs_diff(to) % 2 == 0 || self.places.len() == 2;
                 let part = if is_crossed { 0.3 } else { 0.5 };
-                let between = |a: f64, b: f64| a + (b - a) * part;
-                let x = between(self.canvas.x(sent), self.canvas.x(received));
-                let y = between(Canvas::y(from), Canvas::y(to));
+                let (x, y) = LANES.between(ends[0], ends[1], part);
                 Some(("middle halo", (x.clamp(LEFT, END), y + 5.0), text?))
             }
             _ => None,
@@ -179,7 +176,7 @@ impl Drawing<'_> {
     fn beside(&self, lane: usize, x: f64) -> (f64, f64) {
         let is_last = lane + 1 == self.places.len();
         let distance = if is_last { BAR + 12.0 } else { -BAR - 8.0 };
-        (x - 6.0, Canvas::y(lane) + distance)
+        (x - 6.0, LANES.across(lane) + distance)
     }
 
     /// Draws a bar where a node is down.
@@ -254,8 +251,8 @@ impl Drawing<'_> {
         if from >= to {
             return;
         }
-        let (from, to, y) = (self.canvas.x(from), self.canvas.x(to), Canvas::y(lane));
-        self.canvas.rect(class, (from, y - BAR), (to, y + BAR), 4.0);
+        let (from, to, y) = (self.canvas.x(from), self.canvas.x(to), LANES.across(lane));
+        LANES.bar(&mut self.canvas.svg, class, lane, from..to, 2.0 * BAR);
         let class = format!("{text_class} middle");
         let at = ((from + to) / 2.0, y + 6.0);
         self.canvas.svg.text(&class, at, text);

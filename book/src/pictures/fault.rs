@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 use eddy_bench::simulation::Run;
 use eddy_bench::trace::fault_intervals;
 
-use super::canvas::{Canvas, END, LEFT, PITCH};
+use super::canvas::{Canvas, END, LANES, LEFT};
 
 /// An injected fault. Its times are microseconds since the picture's origin.
 pub(super) struct Fault {
@@ -53,11 +53,10 @@ impl Fault {
     pub fn draw(&self, canvas: &mut Canvas) {
         let from = canvas.x(self.from).max(LEFT);
         let to = canvas.x(self.to).min(END);
-        canvas.rect("fault", (from, 12.0), (to, canvas.bottom), 4.0);
+        LANES.band(&mut canvas.svg, "fault", from..to, 12.0..canvas.bottom);
         for &(lane, name) in &self.walls {
-            let y = Canvas::y(lane) + PITCH / 2.0;
-            canvas.svg.line("wall", (from + 6.0, y), (to - 6.0, y));
-            let at = (to - 10.0, y - 8.0);
+            LANES.wall(&mut canvas.svg, lane, from..to);
+            let at = (to - 10.0, LANES.across(lane) + LANES.pitch / 2.0 - 8.0);
             canvas.svg.text("fault-text end halo", at, name);
         }
     }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use eddy_bench::simulation::Run;
 use serde::Deserialize;
 
-use super::canvas::{Canvas, END, LEFT};
+use super::canvas::{Canvas, END, LANES, LEFT};
 
 /// The room for the slots of a node, in pixels.
 const SLOTS: f64 = 34.0;
@@ -57,7 +57,7 @@ impl Slots {
             let capacity =
                 capacity.ok_or_else(|| format!("the lesson gives {node} no capacity"))?;
             let jobs = self.jobs(run, node, *capacity);
-            let y = Canvas::y(lane) - 30.0;
+            let y = LANES.across(lane) - 30.0;
             canvas.svg.text("name", (16.0, y + 24.0), node);
             draw_slots(&mut canvas, y, capacity.slots, &jobs);
             draw_waiting(&mut canvas, y + SLOTS + 5.0, &jobs);
@@ -105,7 +105,7 @@ fn draw_slots(canvas: &mut Canvas, y: f64, slots: usize, jobs: &[Job]) {
     let top = |slot: usize| y + pitch * slot as f64;
     for slot in 0..slots {
         let to = (END, top(slot) + pitch - 2.0);
-        canvas.rect("card", (LEFT, top(slot)), to, 2.0);
+        canvas.svg.rounded_rect("card", (LEFT, top(slot)), to, 2.0);
     }
     let mut free_at = vec![i64::MIN; slots];
     for job in jobs {
@@ -114,7 +114,9 @@ fn draw_slots(canvas: &mut Canvas, y: f64, slots: usize, jobs: &[Job]) {
         free_at[slot] = job.ended;
         if let Some((from, to)) = visible(canvas, job.began, job.ended) {
             let to = (to - 1.5, top(slot) + pitch - 2.0);
-            canvas.rect("request", (from, top(slot)), to, 2.0);
+            canvas
+                .svg
+                .rounded_rect("request", (from, top(slot)), to, 2.0);
         }
     }
 }
@@ -151,7 +153,9 @@ fn visible(canvas: &Canvas, from: i64, to: i64) -> Option<(f64, f64)> {
 
 fn legend(canvas: &mut Canvas) {
     let y = canvas.bottom + 42.0;
-    canvas.rect("request", (LEFT, y - 12.0), (LEFT + 26.0, y + 2.0), 2.0);
+    canvas
+        .svg
+        .rounded_rect("request", (LEFT, y - 12.0), (LEFT + 26.0, y + 2.0), 2.0);
     canvas.svg.text("small", (LEFT + 34.0, y), "a job runs");
     let x = LEFT + 140.0;
     canvas.svg.line("lost", (x, y - 5.0), (x + 26.0, y - 5.0));

@@ -5,7 +5,8 @@
 
 use std::collections::BTreeSet;
 
-use eddy_bench::svg::{Svg, px};
+use eddy_bench::drawing::space_time::{Lanes, OnLane, TimeAxis, cross};
+use eddy_bench::svg::Svg;
 use eddy_bench::text::shortened;
 use eddy_bench::trace::{EndpointRole, role};
 
@@ -40,7 +41,7 @@ const STYLE: &str = "\
     .page{fill:#fff}.lane{stroke:#ccc}.time{fill:#777}\
     .name{font-weight:bold;font-size:14px;text-anchor:middle}.link{fill:#0b57d0;text-decoration:underline}\
     .name,.right,.left{paint-order:stroke;stroke:#fff;stroke-width:3px}.left{text-anchor:end}\
-    .arrow{stroke:currentColor}.head{fill:currentColor}\
+    .arrow,.cross{stroke:currentColor}.arrow-tip{fill:currentColor}\
     .server{color:#111}.client{color:#1a6fc4}.error{color:#d6006e}.lost{color:#888}\
     .lost .arrow{stroke-dasharray:4 3}";
 
@@ -68,18 +69,20 @@ pub(super) fn diagram(table: &MessageTable) -> String {
                 "Open the player, which has every message and can filter them",
             );
         });
-    for &endpoint in &layout.endpoints {
-        let x = layout.x_of(endpoint);
-        svg.line("lane", (x, TOP), (x, height));
+    let lanes = layout.lanes();
+    for (lane, &endpoint) in layout.endpoints.iter().enumerate() {
+        lanes.lane(&mut svg, lane, TOP..height);
         for first_row in (0..layout.rows).step_by(ROWS_PER_BLOCK) {
-            let at = (x, y_of(first_row) - ROW_HEIGHT);
+            let at = (lanes.across(lane), y_of(first_row) - ROW_HEIGHT);
             svg.text("name", at, &table.endpoints[endpoint]);
         }
     }
     for (message, rows) in messages.iter().zip(&layout.rows_of_messages) {
-        let from = (layout.x_of(message.src), y_of(rows[0]));
-        let to = (layout.x_of(message.dest), y_of(rows[1]));
-        draw_message(&mut svg, table, message, from, to);
+        let ends = [
+            layout.on(message.src, rows[0]),
+            layout.on(message.dest, rows[1]),
+        ];
+        draw_message(&mut svg, &lanes, table, message, ends);
     }
     svg.finish()
 }
@@ -128,10 +131,20 @@ impl Layout {
         WIDTH.max(2.0 * MARGIN + self.gaps() * COLUMN_WIDTH_MIN)
     }
 
-    fn x_of(&self, endpoint: usize) -> f64 {
-        let column = self.endpoints.iter().position(|&it| it == endpoint);
-        let column = column.expect("every endpoint of a message has a column");
-        MARGIN + column as f64 * (self.width() - 2.0 * MARGIN) / self.gaps()
+    fn lanes(&self) -> Lanes {
+        Lanes {
+            time: TimeAxis::Down,
+            first: MARGIN,
+            pitch: (self.width() - 2.0 * MARGIN) / self.gaps(),
+        }
+    }
+
+    fn on(&self, endpoint: usize, row: usize) -> OnLane {
+        let lane = self.endpoints.iter().position(|&it| it == endpoint);
+        OnLane {
+            lane: lane.expect("every endpoint of a message has a lane"),
+            along: y_of(row),
+        }
     }
 }
 
@@ -146,11 +159,12 @@ fn is_client(table: &MessageTable, endpoint: usize) -> bool {
 
 fn draw_message(
     svg: &mut Svg,
+    lanes: &Lanes,
     table: &MessageTable,
     message: &MessageRow,
-    from: (f64, f64),
-    to: (f64, f64),
+    ends: [OnLane; 2],
 ) {
+    let [from, to] = ends.map(|end| lanes.locate(end));
     let kind = &table.kinds[message.kind];
     let is_received = message.fate == Some(Fate::Received);
     let class = if !is_received {
@@ -178,15 +192,11 @@ fn draw_message(
     svg.text("time", (12.0, from.1 + 4.0), &format!("{seconds:.4} s"));
     svg.element("g").with("class", class).holding(|svg| {
         svg.hover(&hover);
-        svg.line("arrow", from, to);
         if is_received {
-            let angle = px((to.1 - from.1).atan2(to.0 - from.0).to_degrees());
-            let place = format!("translate({} {}) rotate({angle})", px(to.0), px(to.1));
-            svg.element("path")
-                .with("class", "head")
-                .with("d", "M0 0L-9 -3.5V3.5Z")
-                .with("transform", place)
-                .empty();
+            lanes.message(svg, "arrow", ends, 0.0..f64::INFINITY);
+        } else {
+            let lost_at = lanes.lost_message(svg, "arrow", ends, 1.0);
+            cross(svg, lost_at);
         }
         let (side, offset) = if to.0 < from.0 {
             ("left", -6.0)
@@ -223,8 +233,13 @@ mod tests {
         };
         assert_eq!(attributes("g", "class"), ["client", "lost", "error"]);
         assert_eq!(attributes("a", "href"), ["messages.html"]);
-        // Three lanes come first. The arrows end in the rows 1, 2 and 4.
-        assert_eq!(attributes("line", "y2")[3..], ["124", "144", "184"]);
+        // The arrows end in rows 1 and 4. The lost message has a cross instead of a tip.
+        let tips = attributes("path", "d");
+        assert!(
+            tips.len() == 2 && tips[0].contains(" 124L") && tips[1].contains(" 184L"),
+            "{tips:?}"
+        );
+        assert!(attributes("line", "class").contains(&"cross"));
     }
 
     #[test]

@@ -57,6 +57,38 @@ impl Svg {
             .with("height", px((to.1 - from.1).abs()))
     }
 
+    /// Adds a rectangle with rounded corners.
+    pub fn rounded_rect(&mut self, class: &str, from: (f64, f64), to: (f64, f64), radius: f64) {
+        self.rect(class, from, to).with("rx", px(radius)).empty();
+    }
+
+    /// Adds a circle.
+    pub fn circle(&mut self, class: &str, center: (f64, f64), radius: f64) {
+        self.element("circle")
+            .with("class", class)
+            .with("cx", px(center.0))
+            .with("cy", px(center.1))
+            .with("r", px(radius))
+            .empty();
+    }
+
+    /// Adds an arrow. The class of its tip is `class` with the suffix `-tip`.
+    pub fn arrow(&mut self, class: &str, from: (f64, f64), to: (f64, f64)) {
+        let length = (to.0 - from.0).hypot(to.1 - from.1).max(1.0);
+        let (ux, uy) = ((to.0 - from.0) / length, (to.1 - from.1) / length);
+        let behind = |back: f64, side: f64| {
+            let (x, y) = (to.0 - ux * back - uy * side, to.1 - uy * back + ux * side);
+            (px(x), px(y))
+        };
+        self.line(class, from, behind(10.0, 0.0));
+        let [(ax, ay), (bx, by)] = [behind(13.0, 5.5), behind(13.0, -5.5)];
+        let tip = format!("M{} {}L{ax} {ay}L{bx} {by}z", px(to.0), px(to.1));
+        self.element("path")
+            .with("class", format_args!("{class}-tip"))
+            .with("d", tip)
+            .empty();
+    }
+
     /// Adds a text at a point. Its class determines which part of the text is at the point.
     pub fn text(&mut self, class: &str, at: (f64, f64), text: &str) {
         self.element("text")

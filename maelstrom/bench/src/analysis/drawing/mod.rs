@@ -8,6 +8,7 @@ pub mod frontier;
 mod grid;
 mod pen;
 mod placement;
+pub mod space_time;
 mod timeline;
 
 use crate::explanation::{Explanation, Picture};

@@ -1,9 +1,9 @@
-//! The shapes of which pictures of explanations consist.
+//! Text, labels and highlighting in the pictures of explanations.
 
 use crate::explanation::Tone;
 
 use super::Layout;
-use crate::svg::{Svg, px};
+use crate::svg::Svg;
 
 /// A point, in pixels.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
@@ -34,7 +34,7 @@ impl From<(f64, f64)> for Point {
 
 /// Draws into a picture.
 pub(super) struct Pen<'a> {
-    svg: &'a mut Svg,
+    pub svg: &'a mut Svg,
     /// The size of ordinary text.
     pub size: f64,
 }
@@ -115,8 +115,8 @@ impl Pen<'_> {
     /// Draws a rectangle between two corners.
     pub fn rect(&mut self, class: &str, from: impl Into<Point>, to: impl Into<Point>, radius: f64) {
         let (from, to) = (from.into(), to.into());
-        let rect = self.svg.rect(class, (from.x, from.y), (to.x, to.y));
-        rect.with("rx", px(radius)).empty();
+        self.svg
+            .rounded_rect(class, (from.x, from.y), (to.x, to.y), radius);
     }
 
     /// Draws lines of text in a box around a point.
@@ -146,35 +146,11 @@ impl Pen<'_> {
     /// Draws an arrow around corners.
     pub fn path(&mut self, points: &[(f64, f64)]) {
         for pair in points.windows(2) {
-            match pair[1] == points[points.len() - 1] {
-                true => self.arrow(pair[0], pair[1]),
-                false => self.line("arrow", pair[0], pair[1]),
+            if pair[1] == points[points.len() - 1] {
+                self.svg.arrow("arrow", pair[0], pair[1]);
+            } else {
+                self.svg.line("arrow", pair[0], pair[1]);
             }
-        }
-    }
-
-    /// Draws an arrow.
-    pub fn arrow(&mut self, from: impl Into<Point>, to: impl Into<Point>) {
-        let (from, to) = (from.into(), to.into());
-        let length = (to.x - from.x).hypot(to.y - from.y).max(1.0);
-        let (ux, uy) = ((to.x - from.x) / length, (to.y - from.y) / length);
-        let behind = |back: f64, side: f64| {
-            Point::new(to.x - ux * back - uy * side, to.y - uy * back + ux * side)
-        };
-        self.line("arrow", from, behind(10.0, 0.0));
-        let [a, b] = [behind(13.0, 6.0), behind(13.0, -6.0)];
-        let [x, y] = [to.x, to.y].map(px);
-        let [ax, ay, bx, by] = [a.x, a.y, b.x, b.y].map(px);
-        let tip = format!("M{x} {y}L{ax} {ay}L{bx} {by}z");
-        let path = self.svg.element("path").with("class", "tip");
-        path.with("d", tip).empty();
-    }
-
-    /// Crosses something out.
-    pub fn cross(&mut self, at: Point) {
-        for side in [-1.0, 1.0] {
-            let end = |sign: f64| Point::new(at.x + 8.0 * sign, at.y + 8.0 * sign * side);
-            self.line("cross", end(-1.0), end(1.0));
         }
     }
 

@@ -9,6 +9,7 @@ use crate::explanation::{Mark, Shape, Timeline};
 
 use super::Layout;
 use super::pen::{Point, width, wrap};
+use super::space_time::{Lanes, TimeAxis};
 
 /// Moments closer than this share a column.
 const SAME_MOMENT: Duration = Duration::from_micros(500);
@@ -32,9 +33,7 @@ pub(super) struct Plan<'a> {
     pub times: Vec<Duration>,
     /// The position of each column along the time axis.
     pub along: Vec<f64>,
-    /// The distance between lanes.
-    pub pitch: f64,
-    first_lane: f64,
+    pub lanes: Lanes,
     /// The end of the lanes along the time axis.
     pub end: f64,
 }
@@ -57,8 +56,11 @@ impl<'a> Plan<'a> {
                 .collect(),
             times: Vec::new(),
             along: Vec::new(),
-            pitch,
-            first_lane: layout.pick(78.0, 62.0 + pitch / 2.0),
+            lanes: Lanes {
+                time: layout.pick(TimeAxis::Right, TimeAxis::Down),
+                first: layout.pick(78.0, 62.0 + pitch / 2.0),
+                pitch,
+            },
             end: 0.0,
         };
         plan.find_columns();
@@ -68,7 +70,7 @@ impl<'a> Plan<'a> {
 
     /// Returns the width and the height.
     pub fn size(&self) -> (f64, f64) {
-        let across = self.first_lane + self.pitch * (self.timeline.lanes.len().max(1) as f64 - 0.5);
+        let across = self.lanes.across(self.timeline.lanes.len().max(1)) - self.lanes.pitch / 2.0;
         self.layout.pick(
             (self.end + 8.0, across + 34.0),
             (across + 6.0, self.end + 12.0),
@@ -164,15 +166,15 @@ impl<'a> Plan<'a> {
     pub fn lines(&self, label: &str) -> Vec<String> {
         match self.layout {
             Layout::Wide => vec![label.to_owned()],
-            Layout::Narrow => wrap(label, 14.0, self.pitch - 20.0),
+            Layout::Narrow => wrap(label, 14.0, self.lanes.pitch - 20.0),
         }
     }
 
     /// Returns the point at a position along the time axis, and at a distance from a lane.
     pub fn point(&self, along: f64, lane: usize, across: f64) -> Point {
-        let across = self.first_lane + self.pitch * lane as f64 + across;
-        self.layout
-            .pick(Point::new(along, across), Point::new(across, along))
+        self.lanes
+            .point(along, self.lanes.across(lane) + across)
+            .into()
     }
 
     /// Returns the position of a column along the time axis, or that of the end of the lanes.

@@ -1,10 +1,11 @@
-//! A space-time diagram: a lane for each node, and time along it.
+//! Lays out an explanation's timeline as a space-time diagram, and labels it.
 
 use crate::explanation::{Mark, Shape, Timeline, Tone};
 
 use super::Layout;
 use super::pen::{self, Pen, Point, width};
 use super::placement::{MESSAGE_LENGTH, Placed, Plan};
+use super::space_time::{OnLane, cross};
 
 /// Draws a timeline.
 pub(super) fn draw(timeline: &Timeline, title: &str, layout: Layout) -> String {
@@ -41,8 +42,9 @@ impl Plan<'_> {
         let (height, lanes) = (self.size().1, &self.timeline.lanes);
         let (mut labelled, mut last) = (f64::MIN, String::new());
         for (time, &along) in self.times.iter().zip(&self.along) {
-            let bottom = self.point(along, lanes.len() - 1, self.pitch * 0.42);
-            pen.line("tick", self.point(along, 0, -self.pitch * 0.36), bottom);
+            let start = self.lanes.across(0) - self.lanes.pitch * 0.36;
+            let end = self.lanes.across(lanes.len() - 1) + self.lanes.pitch * 0.42;
+            self.lanes.tick(pen.svg, along, start..end);
             let seconds = format!("{:.3}", time.as_secs_f64());
             if along - labelled >= self.layout.pick(74.0, 17.0) && seconds != last {
                 let unit = self.layout.pick(" s", "");
@@ -53,9 +55,9 @@ impl Plan<'_> {
             }
         }
         for (lane, name) in lanes.iter().enumerate() {
-            let begin = self.point(self.along[0] - 34.0, lane, 0.0);
-            pen.line("lane", begin, self.point(self.at(None), lane, 0.0));
-            let place = self.layout.pick((14.0, begin.y), (begin.x, 18.0));
+            self.lanes
+                .lane(pen.svg, lane, self.along[0] - 34.0..self.at(None));
+            let place = self.point(self.layout.pick(14.0, 18.0), lane, 0.0);
             pen.text(self.layout.pick("name start", "name"), place, name);
         }
     }
@@ -64,25 +66,31 @@ impl Plan<'_> {
         let (mark, [from, to]) = (placed.mark, placed.mark.lanes);
         let (begin, end) = (self.along[placed.from], self.at(placed.to));
         let at = |along: f64, across: f64| self.point(along, from, across);
+        let on = |lane: usize, along: f64| OnLane { lane, along };
         match mark.shape {
             Shape::Operation => self.operation(pen, mark, at(begin, 0.0)),
             Shape::Message if placed.to.is_some() => {
-                let ends = [at(begin, 0.0), self.point(end, to, 0.0)];
-                pen.arrow(ends[0], ends[1]);
-                pen.token(ends[0].towards(ends[1], 0.5), &mark.label);
+                let ends = [on(from, begin), on(to, end)];
+                self.lanes.message(pen.svg, "arrow", ends, 0.0..self.end);
+                pen.token(
+                    self.lanes.between(ends[0], ends[1], 0.5).into(),
+                    &mark.label,
+                );
             }
             Shape::Message => {
-                let aim = self.point(begin + MESSAGE_LENGTH, to, 0.0);
-                let (begin, end) = (at(begin, 0.0), at(begin, 0.0).towards(aim, 0.62));
-                pen.line("arrow", begin, end);
-                pen.token(begin.towards(end, 0.45), &mark.label);
+                let ends = [on(from, begin), on(to, begin + MESSAGE_LENGTH)];
+                let lost_at = self.lanes.lost_message(pen.svg, "arrow", ends, 0.62);
+                pen.token(
+                    self.lanes.between(ends[0], ends[1], 0.28).into(),
+                    &mark.label,
+                );
                 if mark.tone == Tone::Wrong {
-                    pen.cross(end);
+                    cross(pen.svg, lost_at);
                 }
             }
             Shape::Span => {
-                let half = self.layout.pick(13.0, 8.0);
-                pen.rect("span", at(begin, -half), at(end, half), 4.0);
+                let width = self.layout.pick(26.0, 16.0);
+                self.lanes.bar(pen.svg, "span", from, begin..end, width);
                 self.span_label(pen, mark, begin, end);
             }
             // What did not happen stands beside the lane.
@@ -142,19 +150,19 @@ impl Plan<'_> {
     }
 
     fn band(&self, pen: &mut Pen<'_>, mark: &Mark, [from, to]: [f64; 2]) {
-        let ([a, b], side) = (mark.lanes, self.pitch * 0.45);
+        let ([a, b], side) = (mark.lanes, self.lanes.pitch * 0.45);
         let [least, most] = match a == b && mark.shape == Shape::Cut {
             true => [a, a],
             false => [0, self.timeline.lanes.len() - 1],
         };
         let begin = self.point(from, least, -side);
-        let end = self.point(to.max(from + 3.0), most, side);
-        pen.rect("band", begin, end, 4.0);
+        let across = self.lanes.across(least) - side..self.lanes.across(most) + side;
+        self.lanes
+            .band(pen.svg, "band", from..to.max(from + 3.0), across);
         if a != b {
-            // Between the last lane on the way and the one that is cut off.
-            let wall = self.pitch * if a < b { -0.5 } else { 0.5 };
-            let ends = [from + 7.0, to - 7.0].map(|along| self.point(along, b, wall));
-            pen.line("wall", ends[0], ends[1]);
+            // The wall is beside the lane that is cut off, on the side of the other lane.
+            self.lanes
+                .wall(pen.svg, if a < b { b - 1 } else { b }, from..to);
         }
         let wide = (begin.x + 6.0, begin.y - 10.0);
         let place = self.layout.pick(wide, (4.0, begin.y + 14.0));
@@ -179,7 +187,7 @@ impl Plan<'_> {
         };
         pen.event(wrong, Tone::Wrong, |pen| {
             // On one lane the line runs beside it.
-            let beside = if a == b { self.pitch * 0.4 } else { 0.0 };
+            let beside = if a == b { self.lanes.pitch * 0.4 } else { 0.0 };
             let [begin, end] = [self.point(from, a, beside), self.point(to, b, beside)];
             if a == b {
                 pen.line("clash", self.point(from, a, 0.0), begin);

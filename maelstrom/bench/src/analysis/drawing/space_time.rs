@@ -1,0 +1,162 @@
+//! Draws space-time diagrams: a lane for each node, time along the lanes, and messages between them.
+//!
+//! Explanations, `messages.svg` and the lessons' pictures all use this module. Each has its own time scale and style
+//! sheet, so times arrive here as positions in pixels, and every shape gets a CSS class.
+
+use std::ops::Range;
+
+use crate::svg::Svg;
+
+/// The corner radius of bars and bands, in pixels.
+const RADIUS: f64 = 4.0;
+
+/// The radius of a dot, and half the width of a cross, in pixels.
+const MARKER_RADIUS: f64 = 7.0;
+
+/// The gap between the ends of a wall and those of its band, in pixels.
+const WALL_INSET: f64 = 6.0;
+
+/// The direction in which time runs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum TimeAxis {
+    /// From left to right, with horizontal lanes.
+    Right,
+    /// From top to bottom, with vertical lanes.
+    Down,
+}
+
+/// A point on a lane.
+#[derive(Clone, Copy, Debug)]
+pub struct OnLane {
+    /// The index of the lane.
+    pub lane: usize,
+    /// The position along the time axis, in pixels.
+    pub along: f64,
+}
+
+/// The lanes of a diagram, which are evenly spaced.
+#[derive(Clone, Copy, Debug)]
+pub struct Lanes {
+    /// The direction of the lanes.
+    pub time: TimeAxis,
+    /// The position of the first lane across the time axis, in pixels.
+    pub first: f64,
+    /// The distance between neighboring lanes, in pixels.
+    pub pitch: f64,
+}
+
+impl Lanes {
+    /// Returns the position of a lane across the time axis.
+    pub fn across(&self, lane: usize) -> f64 {
+        self.first + self.pitch * lane as f64
+    }
+
+    /// Returns the coordinates of a point that is given along and across the time axis.
+    pub fn point(&self, along: f64, across: f64) -> (f64, f64) {
+        match self.time {
+            TimeAxis::Right => (along, across),
+            TimeAxis::Down => (across, along),
+        }
+    }
+
+    /// Returns the coordinates of a point on a lane.
+    pub fn locate(&self, at: OnLane) -> (f64, f64) {
+        self.point(at.along, self.across(at.lane))
+    }
+
+    /// Draws the line of a lane.
+    pub fn lane(&self, svg: &mut Svg, lane: usize, along: Range<f64>) {
+        let [from, to] = [along.start, along.end].map(|along| self.locate(OnLane { lane, along }));
+        svg.line("lane", from, to);
+    }
+
+    /// Draws a grid line across the lanes.
+    pub fn tick(&self, svg: &mut Svg, along: f64, across: Range<f64>) {
+        let [from, to] = [across.start, across.end].map(|across| self.point(along, across));
+        svg.line("tick", from, to);
+    }
+
+    /// Draws a delivered message as an arrow. Only the part within `visible` along the time axis is drawn.
+    pub fn message(
+        &self,
+        svg: &mut Svg,
+        class: &str,
+        [sent, received]: [OnLane; 2],
+        visible: Range<f64>,
+    ) {
+        let passing = |along: f64| {
+            let share = (along - sent.along) / (received.along - sent.along);
+            self.between(sent, received, share)
+        };
+        let from = if sent.along < visible.start {
+            passing(visible.start)
+        } else {
+            self.locate(sent)
+        };
+        if received.along > visible.end {
+            svg.line(class, from, passing(visible.end));
+        } else {
+            svg.arrow(class, from, self.locate(received));
+        }
+    }
+
+    /// Draws a message that was lost after a `share` of the way to its destination. Returns the end of its line.
+    pub fn lost_message(
+        &self,
+        svg: &mut Svg,
+        class: &str,
+        [sent, destination]: [OnLane; 2],
+        share: f64,
+    ) -> (f64, f64) {
+        let end = self.between(sent, destination, share);
+        svg.line(class, self.locate(sent), end);
+        end
+    }
+
+    /// Draws a state of a node as a bar on its lane.
+    pub fn bar(&self, svg: &mut Svg, class: &str, lane: usize, along: Range<f64>, width: f64) {
+        let middle = self.across(lane);
+        self.band(
+            svg,
+            class,
+            along,
+            middle - width / 2.0..middle + width / 2.0,
+        );
+    }
+
+    /// Shades a period, such as a fault, across several lanes.
+    pub fn band(&self, svg: &mut Svg, class: &str, along: Range<f64>, across: Range<f64>) {
+        let from = self.point(along.start, across.start);
+        let to = self.point(along.end.max(along.start), across.end);
+        svg.rounded_rect(class, from, to, RADIUS);
+    }
+
+    /// Draws a partition between a lane and the next one.
+    pub fn wall(&self, svg: &mut Svg, lane: usize, along: Range<f64>) {
+        let across = self.across(lane) + self.pitch / 2.0;
+        let from = self.point(along.start + WALL_INSET, across);
+        svg.line("wall", from, self.point(along.end - WALL_INSET, across));
+    }
+
+    /// Draws a client's request or its reply as a dot.
+    pub fn dot(&self, svg: &mut Svg, class: &str, at: OnLane) {
+        svg.circle(class, self.locate(at), MARKER_RADIUS);
+    }
+
+    /// Returns the point at a `share` of the way between two points.
+    pub fn between(&self, from: OnLane, to: OnLane, share: f64) -> (f64, f64) {
+        let (from, to) = (self.locate(from), self.locate(to));
+        (
+            from.0 + (to.0 - from.0) * share,
+            from.1 + (to.1 - from.1) * share,
+        )
+    }
+}
+
+/// Marks the point at which a message was lost.
+pub fn cross(svg: &mut Svg, (x, y): (f64, f64)) {
+    for slope in [-1.0, 1.0] {
+        let end = |sign: f64| (x + MARKER_RADIUS * sign, y + MARKER_RADIUS * sign * slope);
+        svg.line("cross", end(-1.0), end(1.0));
+    }
+}
