@@ -1,22 +1,19 @@
 //! Challenges 3a to 3e: every value sent to one node must reach all nodes.
 //!
-//! To read one complete solution, open `simple.rs`. The README explains the code in this order:
-//!
-//! 1. [`node`], which stores the values and replies to clients;
-//! 2. [`steps`], which forward the values: `flood`, `retry`, `gossip`, `star` (and `tree`), `batches`;
-//! 3. `simple`, the one-file solution;
-//! 4. `steps::timed` and [`Broadcast`], the hardened solution, which builds on [`dissemination`].
+//! - `simple.rs` is a complete solution in one file. Read it first.
+//! - [`steps`] has the other steps of the lesson: `flood`, `retry`, `gossip`, `star`, `tree`, `batches` and `timed`.
+//! - [`hardened`] has [`Broadcast`], the default solution, which builds on [`dissemination`].
 
-pub mod node;
+pub mod hardened;
 pub mod steps;
 
 mod compat;
 mod simple;
-mod values;
-mod variant;
+mod strategy;
 
 pub use compat::Strategy;
 #[doc(hidden)]
 pub use compat::{batches, flood};
-pub use steps::rounds::{Broadcast, Reply, Request, Windows};
-pub use variant::Variant;
+pub use hardened::{Broadcast, Reply, Request, Windows};
+pub use steps::node;
+pub use strategy::Variant;

@@ -3,9 +3,11 @@
 //! The smallest node: an enum of requests, an enum of replies, and a handler. All of it is in this
 //! file; `main.rs` runs the node. [`by_hand`] is step 1, the same node without the runtime.
 
-pub mod by_hand;
+mod steps;
 
 use glomers::prelude::*;
+
+pub use steps::by_hand;
 
 /// A request from a client.
 #[derive(Deserialize)]

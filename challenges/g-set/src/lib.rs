@@ -8,11 +8,12 @@
 //!
 //! The last step is the solution, [`GSet`]. The crate [`dissemination`] delivers its elements.
 
-pub mod node;
+pub mod hardened;
 pub mod steps;
 
 mod strategy;
 
-pub use node::{Reply, Request};
-pub use steps::rounds::{GSet, ROUND};
+pub use hardened::{GSet, ROUND};
+pub use steps::node;
+pub use steps::node::{Reply, Request};
 pub use strategy::Strategy;

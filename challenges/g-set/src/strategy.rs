@@ -4,7 +4,7 @@ use clap::ValueEnum;
 use dissemination::Windows;
 use glomers::{AnyNode, Context};
 
-use crate::node::StepNode;
+use crate::steps::node::StepNode;
 use crate::steps::once::Once;
 use crate::steps::retry::Retry;
 use crate::steps::whole::Whole;

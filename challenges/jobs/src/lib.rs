@@ -7,24 +7,20 @@
 //! Whatever the policy, a job runs once: a node that gets no answer in time asks after the job, and
 //! gives it to another worker only if it certainly did not begin, or the worker cannot be asked.
 
-mod balancer;
-mod chase;
-mod delivery;
-mod entry;
-mod expiring;
-mod health;
-pub mod message;
-mod peer;
-pub mod policy;
-mod worker;
+mod hardened;
+pub mod steps;
 
 use std::rc::Rc;
 
 use glomers::prelude::*;
 
-use self::balancer::Balancer;
-use self::message::{Answer, Ask, Capacity, JobId, Outcome, Report, Run};
-use self::policy::Kind;
+use self::hardened::balancer::Balancer;
+use self::hardened::message::{Answer, Ask, Capacity, JobId, Outcome, Report, Run};
+use self::hardened::{chase, delivery};
+use self::steps::Kind;
+
+pub use hardened::message;
+pub use steps as policy;
 
 /// The requests of Eddy and of clients, and the messages between nodes.
 #[derive(Deserialize)]

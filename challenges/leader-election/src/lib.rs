@@ -10,10 +10,8 @@
 //!
 //! All of them serve the same request: [`Request::Leader`].
 
-pub mod bully;
-mod clock;
-mod first_live;
-mod lease;
+mod hardened;
+mod steps;
 mod strategy;
 
 use std::collections::BTreeMap;
@@ -21,10 +19,11 @@ use std::collections::BTreeMap;
 use glomers::prelude::*;
 use raft::Disk;
 
-pub use bully::Bully;
-pub use clock::Clock;
-pub use first_live::FirstLive;
-pub use lease::{CLOCK_RATE_ERROR, Elector, Lease, Output, Timing, message};
+pub use hardened::clock::Clock;
+pub use hardened::{CLOCK_RATE_ERROR, Elector, Lease, Output, Timing, message};
+pub use steps::bully;
+pub use steps::bully::Bully;
+pub use steps::first_live::FirstLive;
 pub use strategy::Strategy;
 
 /// The number of a period in which one node leads. Each time a node begins to lead, it takes a
@@ -40,7 +39,7 @@ pub enum Request {
     /// A message between nodes that follow [`Bully`].
     Bully(bully::Message),
     /// A message between nodes that follow [`FirstLive`].
-    FirstLive(first_live::Heartbeat),
+    FirstLive(steps::first_live::Heartbeat),
     /// A message between nodes that follow [`Lease`].
     Lease(message::Packet),
 }

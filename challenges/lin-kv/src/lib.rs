@@ -8,12 +8,13 @@
 //!    `majority`, `small_raft`;
 //! 3. [`LinKv`], the solution, whose hard part is the crate [`raft`].
 
-pub mod node;
-pub mod registers;
+pub mod hardened;
 pub mod steps;
 
 mod strategy;
 
-pub use registers::{Change, Refusal, Registers};
-pub use steps::replicated::{LinKv, REQUEST_TIMEOUT, Reply, Request};
+pub use hardened::registers;
+pub use hardened::registers::{Change, Refusal, Registers};
+pub use hardened::{LinKv, REQUEST_TIMEOUT, Reply, Request};
+pub use steps::node;
 pub use strategy::Strategy;

@@ -5,8 +5,8 @@ use glomers::{AnyNode, Context, Result};
 use raft::{Disk, Options};
 
 use crate::LinKv;
-use crate::node::StepNode;
 use crate::steps::copies::Copies;
+use crate::steps::node::StepNode;
 use crate::steps::primary::Primary;
 use crate::steps::small_raft::SmallRaft;
 use crate::steps::successor::Successor;

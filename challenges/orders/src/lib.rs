@@ -12,20 +12,7 @@
 //! The README leads up to this in steps, which share what they can with it. [`Strategy`] names them, and
 //! `steps` has them. `primary` replaces the Raft groups by primary copies without consensus.
 
-pub mod archive;
-mod asks;
-mod consensus;
-mod leaders;
-mod node;
-mod orders;
-mod placement;
-mod primary;
-mod registration;
-mod replicas;
-mod ring;
-mod sharding;
-pub mod shop;
-mod statistics;
+mod hardened;
 mod steps;
 mod strategy;
 
@@ -36,19 +23,22 @@ use glomers::prelude::*;
 use leader_election::bully;
 use raft::Disk;
 
-pub use ring::{POINTS, Ring};
+pub use hardened::archive;
+pub use hardened::ring::{POINTS, Ring};
+pub use hardened::shop;
 pub use strategy::Strategy;
 
-use crate::archive::Files;
-use crate::consensus::Groups;
-use crate::node::ShopNode;
-use crate::placement::Placement;
-use crate::primary::PrimaryBackup;
-use crate::registration::Registration;
-use crate::replicas::Replicas;
-use crate::shop::{PaymentStatus, ShardId};
+use crate::hardened::archive::Files;
+use crate::hardened::consensus::Groups;
+use crate::hardened::node::ShopNode;
+use crate::hardened::placement::Placement;
+use crate::hardened::registration::Registration;
+use crate::hardened::replicas::Replicas;
+use crate::hardened::shop::{PaymentStatus, ShardId};
+use crate::hardened::{asks, consensus, registration, statistics};
 use crate::steps::bully::HighestId;
 use crate::steps::one_node::OneNode;
+use crate::steps::primary::{self, PrimaryBackup};
 use crate::steps::ring::FirstLive;
 
 /// Default time after which a request fails. The clients of the workload wait for five seconds.

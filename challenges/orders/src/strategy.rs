@@ -4,7 +4,7 @@ use clap::ValueEnum;
 use glomers::{Context, Result};
 use raft::Disk;
 
-use crate::archive::Files;
+use crate::hardened::archive::Files;
 use crate::{Options, Orders};
 
 /// How the stock is replicated and orders commit: the steps of the lesson, in order.

@@ -8,11 +8,12 @@
 //!
 //! The last step is the solution, [`PnCounter`]. The crate [`dissemination`] delivers its totals.
 
-pub mod node;
+pub mod hardened;
 pub mod steps;
 
 mod strategy;
 
-pub use node::{Reply, Request};
-pub use steps::rounds::{PnCounter, ROUND, Total};
+pub use hardened::{PnCounter, ROUND, Total};
+pub use steps::node;
+pub use steps::node::{Reply, Request};
 pub use strategy::Strategy;

@@ -4,9 +4,9 @@ use clap::ValueEnum;
 use dissemination::Windows;
 use glomers::{AnyNode, Context};
 
-use crate::node::StepNode;
 use crate::steps::changes::Changes;
 use crate::steps::merge::Merge;
+use crate::steps::node::StepNode;
 use crate::steps::retry::Retry;
 use crate::steps::totals::Totals;
 use crate::{PnCounter, ROUND};

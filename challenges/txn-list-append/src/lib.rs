@@ -8,14 +8,15 @@
 //! 2. [`steps`], which decide where the lists are stored and how transactions commit: `keys`, `whole`, `root`;
 //! 3. [`OnLog`], the solution, whose hard part is the crate [`raft`].
 
-pub mod lists;
-pub mod node;
+pub mod hardened;
 pub mod steps;
 
 mod strategy;
 
-pub use lists::{Function, Lists, MicroOp, Transaction};
-pub use node::Reply;
-pub use steps::replicated::{OnLog, REQUEST_TIMEOUT, Request};
+pub use hardened::lists;
+pub use hardened::lists::{Function, Lists, MicroOp, Transaction};
+pub use hardened::{OnLog, REQUEST_TIMEOUT, Request};
+pub use steps::node;
+pub use steps::node::Reply;
 pub use steps::root::OnRoot;
 pub use strategy::Strategy;

@@ -4,8 +4,8 @@ use clap::ValueEnum;
 use glomers::{AnyNode, Context, Result};
 use raft::{Disk, Options};
 
-use crate::node::StepNode;
 use crate::steps::keys::Keys;
+use crate::steps::node::StepNode;
 use crate::steps::whole::Whole;
 use crate::{OnLog, OnRoot};
 

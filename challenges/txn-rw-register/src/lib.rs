@@ -1,30 +1,25 @@
 //! Challenges 6a to 6c: totally available transactions over registers.
 //!
-//! To read one complete solution, open `simple.rs`. The README explains the code in this order:
-//!
-//! 1. `integer` and [`micro_op`], the protocol; [`store`], the registers of a node;
-//! 2. [`node`], which executes transactions;
-//! 3. [`steps`], which replicate the writes: `local`, `writes`, `write_sets`, `counters`, `clocks`;
-//!    `timestamp`, which orders transactions in the last two;
-//! 4. `simple`, the one-file solution;
-//! 5. [`Registers`], the hardened solution, which builds on [`dissemination`].
+//! - `simple.rs` is a complete solution in one file. Read it first.
+//! - [`steps`] has the other steps of the lesson: `local`, `writes`, `write_sets`, `counters` and `clocks`.
+//! - [`hardened`] has [`Registers`], the default solution, which builds on [`dissemination`]. The steps share its store
+//!   and its timestamps.
 
-pub mod micro_op;
-pub mod node;
+pub mod hardened;
 pub mod steps;
-pub mod store;
 
 mod compat;
-mod integer;
 mod simple;
-mod timestamp;
-mod variant;
+mod strategy;
 
 pub use compat::Strategy;
-pub use integer::Integer;
-pub use micro_op::MicroOp;
-pub use steps::rounds::{ROUND_INTERVAL, Registers, Reply, Request, WriteSet};
-pub use variant::Variant;
+pub use hardened::integer::Integer;
+pub use hardened::micro_op;
+pub use hardened::micro_op::MicroOp;
+pub use hardened::store;
+pub use hardened::{ROUND_INTERVAL, Registers, Reply, Request, WriteSet};
+pub use steps::node;
+pub use strategy::Variant;
 
 /// The name of a register.
 pub type Key = Integer;

@@ -7,11 +7,12 @@
 //! 2. [`steps`], which build the IDs: `count`, `node_count`, `clock`, `timestamp`;
 //! 3. [`UniqueIds`], the solution.
 
-pub mod node;
+pub mod hardened;
 pub mod steps;
 
 mod strategy;
 
-pub use node::{Reply, Request};
-pub use steps::incarnation::UniqueIds;
+pub use hardened::UniqueIds;
+pub use steps::node;
+pub use steps::node::{Reply, Request};
 pub use strategy::Strategy;

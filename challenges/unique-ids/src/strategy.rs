@@ -4,9 +4,9 @@ use clap::ValueEnum;
 use glomers::{AnyNode, Context, Result};
 
 use crate::UniqueIds;
-use crate::node::StepNode;
 use crate::steps::clock::Clock;
 use crate::steps::count::Count;
+use crate::steps::node::StepNode;
 use crate::steps::node_count::NodeCount;
 use crate::steps::timestamp::Timestamp;
 

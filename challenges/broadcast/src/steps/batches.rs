@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use glomers::prelude::*;
 
-use crate::node::{Forward, Step};
+use crate::steps::node::{Forward, Step};
 use crate::steps::star::star;
 
 /// Sends the values of each window over the star in one message.

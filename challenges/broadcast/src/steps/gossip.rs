@@ -8,8 +8,8 @@ use std::collections::BTreeSet;
 
 use glomers::prelude::*;
 
-use crate::node::{Forward, Reply, Request};
-use crate::values::Values;
+use crate::hardened::values::Values;
+use crate::steps::node::{Forward, Reply, Request};
 
 /// The time between rounds. Together with [`FANOUT`], it meets the limits of challenge 3e. A shorter
 /// round or a greater fanout trades messages for latency.

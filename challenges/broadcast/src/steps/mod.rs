@@ -1,10 +1,13 @@
-//! The steps of the lesson, one file each. Most implement [`Step`](crate::node::Step).
+//! The steps of the lesson, one file each. Most implement [`Step`](node::Step).
 
 pub mod batches;
 pub mod flood;
 pub(crate) mod gossip;
+pub mod node;
 pub mod retry;
-pub mod rounds;
 pub mod star;
 pub mod timed;
 pub mod tree;
+
+#[doc(hidden)]
+pub use crate::hardened as rounds;

@@ -4,7 +4,7 @@
 
 use glomers::prelude::*;
 
-use crate::node::{Forward, Step};
+use crate::steps::node::{Forward, Step};
 
 /// Sends each value in its own message, at least once.
 pub struct Retry;

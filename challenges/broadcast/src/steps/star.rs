@@ -4,7 +4,7 @@
 
 use glomers::prelude::*;
 
-use crate::node::Step;
+use crate::steps::node::Step;
 use crate::steps::retry::Retry;
 
 /// Sends each value over the star, until it is acknowledged.

@@ -8,8 +8,8 @@ use std::cell::Cell;
 use glomers::prelude::*;
 use tokio::time::Instant;
 
-use crate::node::{Forward, Step};
 use crate::steps::batches::Waiting;
+use crate::steps::node::{Forward, Step};
 use crate::steps::star::{is_hub, star};
 
 /// The time between two rounds. With two hops of 100 ms, one wait of 385 ms takes a value to all nodes within the 600 ms

@@ -5,7 +5,7 @@
 
 use glomers::prelude::*;
 
-use crate::node::Step;
+use crate::steps::node::Step;
 use crate::steps::retry::Retry;
 
 /// The number of children of a node.

@@ -5,8 +5,8 @@
 
 use glomers::prelude::*;
 
-use crate::node::Step;
 use crate::steps::compare_and_set::CompareAndSet;
+use crate::steps::node::Step;
 
 /// Writes to a dummy key before it reads the sum.
 pub struct ChangeFirst;

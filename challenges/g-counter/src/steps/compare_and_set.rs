@@ -4,7 +4,7 @@
 
 use glomers::prelude::*;
 
-use crate::node::Step;
+use crate::steps::node::Step;
 use crate::steps::one_key::{OneKey, SUM};
 
 /// Changes the sum by compare-and-set.

@@ -4,7 +4,7 @@
 
 use glomers::prelude::*;
 
-use crate::node::Step;
+use crate::steps::node::Step;
 use crate::steps::own_key::{OwnKey, sum_of_others};
 
 /// The time between refreshes. A read misses what other nodes have stored since the last refresh.

@@ -4,7 +4,7 @@
 
 use glomers::prelude::*;
 
-use crate::node::Step;
+use crate::steps::node::Step;
 
 /// The key that holds the sum.
 pub(super) const SUM: &str = "sum";

@@ -5,8 +5,8 @@
 
 use glomers::prelude::*;
 
-use crate::node::Step;
 use crate::steps::change_first::catch_up;
+use crate::steps::node::Step;
 
 /// Stores the sum of this node's adds, and reads those of the others.
 #[derive(Default)]

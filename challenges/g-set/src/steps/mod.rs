@@ -1,6 +1,9 @@
-//! The steps of the lesson, one file each. They decide how a [`StepNode`](crate::node::StepNode) replicates elements.
+//! The steps of the lesson, one file each. They decide how a [`StepNode`](node::StepNode) replicates elements.
 
+pub mod node;
 pub mod once;
 pub mod retry;
-pub mod rounds;
 pub mod whole;
+
+#[doc(hidden)]
+pub use crate::hardened as rounds;

@@ -4,7 +4,7 @@
 
 use glomers::prelude::*;
 
-use crate::node::Step;
+use crate::steps::node::Step;
 
 /// The message that carries an element from node to node.
 #[derive(Deserialize, Serialize)]

@@ -5,7 +5,7 @@
 
 use glomers::prelude::*;
 
-use crate::node::Step;
+use crate::steps::node::Step;
 use crate::steps::once::Element;
 
 /// Sends each element in its own message, until it is acknowledged.

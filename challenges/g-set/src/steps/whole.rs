@@ -7,7 +7,7 @@ use std::rc::Rc;
 
 use glomers::prelude::*;
 
-use crate::node::{Set, Step};
+use crate::steps::node::{Set, Step};
 
 /// The time between two messages to the same node.
 const PERIOD: Duration = Duration::from_millis(400);

@@ -4,8 +4,8 @@
 
 use glomers::prelude::*;
 
-use crate::logs::{Found, Key, Logs, Offsets};
-use crate::node::Step;
+use crate::steps::logs::{Found, Key, Logs, Offsets};
+use crate::steps::node::Step;
 use crate::steps::read_write::ReadWrite;
 
 /// Appends to the logs in lin-kv with compare-and-set.

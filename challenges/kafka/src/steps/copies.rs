@@ -10,9 +10,9 @@ use std::collections::BTreeMap;
 use glomers::prelude::*;
 use tokio::sync::{Mutex, OnceCell};
 
-use crate::logs::{Found, Key, Logs, Offsets};
-use crate::node::{Request, Step};
 use crate::steps::leader::{Leader, leader};
+use crate::steps::logs::{Found, Key, Logs, Offsets};
+use crate::steps::node::{Request, Step};
 
 /// Forwards requests to the leader of each key, which replicates synchronously.
 #[derive(Default)]

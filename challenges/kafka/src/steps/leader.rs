@@ -6,9 +6,9 @@ use std::collections::BTreeMap;
 
 use glomers::prelude::*;
 
-use crate::logs::{Found, Key, Logs, Offsets};
-use crate::node::{Request, Step};
-use crate::placement::shard_of;
+use crate::hardened::placement::shard_of;
+use crate::steps::logs::{Found, Key, Logs, Offsets};
+use crate::steps::node::{Request, Step};
 
 /// Forwards sends and polls to the leader of each key.
 pub struct Leader;

@@ -4,8 +4,8 @@
 
 use glomers::prelude::*;
 
-use crate::logs::{Found, Key, Logs, Offsets};
-use crate::node::Step;
+use crate::steps::logs::{Found, Key, Logs, Offsets};
+use crate::steps::node::Step;
 
 /// Keeps the logs in the memory of this node.
 pub struct Memory;

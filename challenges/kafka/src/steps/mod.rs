@@ -1,8 +1,12 @@
-//! The steps of the lesson, one file each. All but `in_sync` implement [`Step`](crate::node::Step).
+//! The steps of the lesson, one file each. They implement [`Step`](node::Step).
 
 pub mod compare_and_set;
 pub mod copies;
-pub mod in_sync;
 pub mod leader;
+pub mod logs;
 pub mod memory;
+pub mod node;
 pub mod read_write;
+
+#[doc(hidden)]
+pub use crate::hardened as in_sync;

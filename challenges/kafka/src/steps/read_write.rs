@@ -5,8 +5,8 @@
 
 use glomers::prelude::*;
 
-use crate::logs::{Found, Key, Logs, Offsets, after};
-use crate::node::Step;
+use crate::steps::logs::{Found, Key, Logs, Offsets, after};
+use crate::steps::node::Step;
 
 /// Reads a log from lin-kv, and writes it back with one more message.
 pub struct ReadWrite;

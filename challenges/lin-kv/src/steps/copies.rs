@@ -7,8 +7,8 @@ use std::cell::RefCell;
 use glomers::prelude::*;
 use raft::ExactJson;
 
-use crate::node::{Operation, Step, deliver};
-use crate::registers::Registers;
+use crate::hardened::registers::Registers;
+use crate::steps::node::{Operation, Step, deliver};
 
 /// Applies each operation at the node that receives it.
 #[derive(Default)]

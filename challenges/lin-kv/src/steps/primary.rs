@@ -7,8 +7,8 @@ use std::cell::RefCell;
 use glomers::prelude::*;
 use raft::ExactJson;
 
-use crate::node::{Operation, Step, forward};
-use crate::registers::Registers;
+use crate::hardened::registers::Registers;
+use crate::steps::node::{Operation, Step, forward};
 
 /// Executes every operation at the first node.
 #[derive(Default)]

@@ -16,8 +16,8 @@ use raft::ExactJson;
 use serde_json::json;
 use tokio::time::Instant;
 
-use crate::node::{Operation, Step, ask, forward};
-use crate::registers::Registers;
+use crate::hardened::registers::Registers;
+use crate::steps::node::{Operation, Step, ask, forward};
 
 /// The interval between the primary's heartbeats.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(100);

@@ -8,7 +8,7 @@ use glomers::prelude::*;
 use leader_election::Bully;
 use leader_election::bully::Message;
 
-use crate::primary::{Executed, PrimaryBackup, Step};
+use crate::steps::primary::{Executed, PrimaryBackup, Step};
 
 /// Follows the coordinator of the Bully algorithm.
 pub(crate) struct HighestId(Rc<Bully>);

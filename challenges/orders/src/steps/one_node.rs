@@ -9,8 +9,8 @@ use std::rc::Rc;
 use glomers::prelude::*;
 use tokio::sync::oneshot;
 
-use crate::replicas::{Replicas, known};
-use crate::shop::{Command, OrderForm, Output, Shard, ShardId};
+use crate::hardened::replicas::{Replicas, known};
+use crate::hardened::shop::{Command, OrderForm, Output, Shard, ShardId};
 
 /// The only shard, which has all products and orders.
 const SHARD: ShardId = 0;

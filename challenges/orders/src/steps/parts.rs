@@ -6,9 +6,9 @@ use std::rc::Rc;
 
 use glomers::prelude::*;
 
-use crate::node::ShopNode;
-use crate::replicas::Replicas;
-use crate::shop::{Command, OrderForm, Output, Quantities, ShardId};
+use crate::hardened::node::ShopNode;
+use crate::hardened::replicas::Replicas;
+use crate::hardened::shop::{Command, OrderForm, Output, Quantities, ShardId};
 
 impl<R: Replicas> ShopNode<R> {
     /// Sells the parts of an order at their shards. Returns whether all of them were sold.

@@ -5,7 +5,7 @@
 
 use glomers::prelude::*;
 
-use crate::primary::{Executed, PrimaryBackup, Step};
+use crate::steps::primary::{Executed, PrimaryBackup, Step};
 
 /// Follows the first live node of each list.
 pub(crate) struct FirstLive;

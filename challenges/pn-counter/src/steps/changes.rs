@@ -4,7 +4,7 @@
 
 use glomers::prelude::*;
 
-use crate::node::{Step, sum};
+use crate::steps::node::{Step, sum};
 
 /// The message that carries a change from node to node.
 #[derive(Deserialize, Serialize)]

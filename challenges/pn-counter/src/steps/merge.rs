@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use glomers::prelude::*;
 
-use crate::node::{Step, sum};
+use crate::steps::node::{Step, sum};
 use crate::steps::totals::PERIOD;
 
 /// The message that carries all totals that its sender knows.

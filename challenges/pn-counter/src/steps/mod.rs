@@ -1,7 +1,10 @@
-//! The steps of the lesson, one file each. They decide what a [`StepNode`](crate::node::StepNode) sends its peers.
+//! The steps of the lesson, one file each. They decide what a [`StepNode`](node::StepNode) sends its peers.
 
 pub mod changes;
 pub mod merge;
+pub mod node;
 pub mod retry;
-pub mod rounds;
 pub mod totals;
+
+#[doc(hidden)]
+pub use crate::hardened as rounds;

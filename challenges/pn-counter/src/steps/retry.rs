@@ -4,8 +4,8 @@
 
 use glomers::prelude::*;
 
-use crate::node::Step;
 use crate::steps::changes::{Change, Changes};
+use crate::steps::node::Step;
 
 /// Sends each change in its own message, until it is acknowledged.
 #[derive(Default)]

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use glomers::prelude::*;
 
-use crate::node::{Step, sum};
+use crate::steps::node::{Step, sum};
 
 /// The time between two messages to the same node.
 pub(super) const PERIOD: Duration = Duration::from_millis(400);

@@ -5,8 +5,8 @@
 use glomers::prelude::*;
 use raft::ExactJson;
 
-use crate::lists::{Function, MicroOp, Transaction};
-use crate::node::Step;
+use crate::hardened::lists::{Function, MicroOp, Transaction};
+use crate::steps::node::Step;
 
 /// Executes each micro-operation separately in lin-kv.
 pub struct Keys;

@@ -23,8 +23,8 @@ use tokio::task::{JoinError, JoinSet};
 use tokio::time::{Instant, sleep};
 
 use crate::REQUEST_TIMEOUT;
-use crate::lists::{Lists, MicroOp, Transaction, is_read_only};
-use crate::node::{Reply, Request};
+use crate::hardened::lists::{Lists, MicroOp, Transaction, is_read_only};
+use crate::steps::node::{Reply, Request};
 
 /// Number of leaves. More leaves make each write smaller and the root larger.
 const LEAVES: usize = 64;

@@ -5,8 +5,8 @@
 use glomers::prelude::*;
 use raft::StateMachine;
 
-use crate::lists::{Lists, Transaction};
-use crate::node::Step;
+use crate::hardened::lists::{Lists, Transaction};
+use crate::steps::node::Step;
 
 /// Executes a transaction on a copy of the database, which then replaces the database.
 pub struct Whole;

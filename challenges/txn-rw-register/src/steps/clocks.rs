@@ -5,10 +5,10 @@
 use glomers::prelude::*;
 
 use crate::Write;
-use crate::node::{Install, Step};
+use crate::hardened::store::Store;
+use crate::hardened::timestamp::Clock;
 use crate::steps::counters::{apply_remote, commit_at};
-use crate::store::Store;
-use crate::timestamp::Clock;
+use crate::steps::node::{Install, Step};
 
 /// Replicates write sets with timestamps from a hybrid logical clock.
 #[derive(Default)]

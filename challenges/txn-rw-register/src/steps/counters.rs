@@ -6,11 +6,11 @@
 use glomers::prelude::*;
 
 use crate::Write;
-use crate::node::{Install, Step};
+use crate::hardened::store::Store;
+use crate::hardened::timestamp::{Clock, Timestamp};
+use crate::steps::node::{Install, Step};
 use crate::steps::write_sets::write_set;
 use crate::steps::writes::deliver_to_all;
-use crate::store::Store;
-use crate::timestamp::{Clock, Timestamp};
 
 /// Replicates write sets with Lamport timestamps.
 #[derive(Default)]

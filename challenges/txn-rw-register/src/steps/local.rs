@@ -5,8 +5,8 @@
 use glomers::prelude::*;
 
 use crate::Write;
-use crate::node::Step;
-use crate::store::Store;
+use crate::hardened::store::Store;
+use crate::steps::node::Step;
 
 /// Does not replicate.
 pub struct Local;

@@ -1,8 +1,11 @@
-//! The steps of the lesson, one file each. All but `rounds` implement [`Step`](crate::node::Step).
+//! The steps of the lesson, one file each. They implement [`Step`](node::Step).
 
 pub mod clocks;
 pub mod counters;
 pub mod local;
-pub mod rounds;
+pub mod node;
 pub mod write_sets;
 pub mod writes;
+
+#[doc(hidden)]
+pub use crate::hardened as rounds;

@@ -6,9 +6,9 @@ use std::collections::BTreeMap;
 
 use glomers::prelude::*;
 
-use crate::node::Step;
+use crate::hardened::store::Store;
+use crate::steps::node::Step;
 use crate::steps::writes::deliver_to_all;
-use crate::store::Store;
 use crate::{Integer, Key, Write};
 
 /// Replicates the write set of each transaction.
@@ -25,7 +25,7 @@ impl Step for WriteSets {
 }
 
 /// Returns the last write to each register. Replicating any other would allow intermediate reads.
-pub(super) fn write_set(writes: Vec<Write>) -> Vec<Write> {
+pub(crate) fn write_set(writes: Vec<Write>) -> Vec<Write> {
     let last: BTreeMap<Key, Integer> = writes.into_iter().collect();
     last.into_iter().collect()
 }

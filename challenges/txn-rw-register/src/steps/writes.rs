@@ -5,8 +5,8 @@
 use glomers::prelude::*;
 
 use crate::Write;
-use crate::node::{Install, Step};
-use crate::store::Store;
+use crate::hardened::store::Store;
+use crate::steps::node::{Install, Step};
 
 /// Replicates each write separately.
 pub struct Writes;

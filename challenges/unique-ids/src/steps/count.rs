@@ -4,7 +4,7 @@
 
 use glomers::prelude::*;
 
-use crate::node::Step;
+use crate::steps::node::Step;
 
 /// Issues 1, 2, 3 and so on.
 #[derive(Default)]

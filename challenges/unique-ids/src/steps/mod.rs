@@ -1,7 +1,10 @@
-//! The steps of the lesson, one file each. All but the last run in a [`StepNode`](crate::node::StepNode).
+//! The steps of the lesson, one file each. They run in a [`StepNode`](node::StepNode).
 
 pub mod clock;
 pub mod count;
-pub mod incarnation;
+pub mod node;
 pub mod node_count;
 pub mod timestamp;
+
+#[doc(hidden)]
+pub use crate::hardened as incarnation;

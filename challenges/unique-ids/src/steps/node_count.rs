@@ -4,8 +4,8 @@
 
 use glomers::prelude::*;
 
-use crate::node::Step;
 use crate::steps::count::Count;
+use crate::steps::node::Step;
 
 /// Issues n0-1, n0-2, n0-3 and so on.
 #[derive(Default)]

@@ -4,7 +4,7 @@
 
 use glomers::prelude::*;
 
-use crate::node::Step;
+use crate::steps::node::Step;
 
 /// Issues the node's name and a strictly increasing timestamp.
 #[derive(Default)]

@@ -6,7 +6,7 @@ use glomers::prelude::*;
 use tokio::time::Instant;
 
 use super::{Answer, End, Message, REPLY_TIMEOUT, Request, Role, Server};
-use crate::node::ask;
+use crate::steps::node::ask;
 
 /// The shortest election timeout. Each node waits a random time of up to twice as long, which makes split votes
 /// unlikely (§5.2).

@@ -19,8 +19,8 @@ use serde_json::json;
 use tokio::sync::{Notify, oneshot};
 use tokio::time::Instant;
 
-use crate::node::{Operation, Step, forward};
-use crate::registers::Registers;
+use crate::hardened::registers::Registers;
+use crate::steps::node::{Operation, Step, forward};
 
 /// The time after which a request between nodes is retried.
 const REPLY_TIMEOUT: Duration = Duration::from_millis(300);

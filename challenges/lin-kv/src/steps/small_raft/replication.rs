@@ -8,7 +8,7 @@ use tokio::sync::oneshot;
 use tokio::time::{Instant, timeout};
 
 use super::{Answer, Append, End, Entry, Message, REPLY_TIMEOUT, Request, Role, Server};
-use crate::node::{Operation, ask};
+use crate::steps::node::{Operation, ask};
 
 /// The interval between the heartbeats of a leader that has no new entries.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(100);

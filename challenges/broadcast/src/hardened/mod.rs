@@ -1,0 +1,88 @@
+//! The hardened solution: timed rounds, piggybacked acknowledgements, and failover of the hub.
+//!
+//! Other challenges need the same protocol, so it is in the crate [`dissemination`]. This module
+//! stores the values and replies to clients.
+
+pub(crate) mod values;
+
+use std::cell::RefCell;
+use std::rc::Rc;
+
+use dissemination::{Dissemination, Gossip};
+use glomers::prelude::*;
+use serde_json::value::RawValue;
+
+use crate::hardened::values::Values;
+
+pub use dissemination::Windows;
+
+/// The requests of clients and nodes.
+#[derive(Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[allow(missing_docs, reason = "the fields are those of the workload")]
+pub enum Request {
+    Topology,
+    Broadcast { message: i64 },
+    Read,
+    Gossip(Gossip<i64>),
+}
+
+/// The replies to clients.
+#[derive(Serialize)]
+#[serde(tag = "type", rename_all = "snake_case")]
+#[allow(missing_docs, reason = "the fields are those of the workload")]
+pub enum Reply {
+    TopologyOk,
+    BroadcastOk,
+    ReadOk { messages: Rc<RawValue> },
+}
+
+/// A node that delivers every value to all nodes.
+pub struct Broadcast {
+    values: RefCell<Values>,
+    dissemination: Dissemination<i64>,
+}
+
+impl Broadcast {
+    /// Creates a node that batches values for as long as `windows` allows.
+    pub fn new(cx: &Context, windows: Windows) -> Self {
+        Self {
+            values: RefCell::default(),
+            dissemination: Dissemination::new(cx, windows),
+        }
+    }
+}
+
+impl Node for Broadcast {
+    type Request = Request;
+    type Reply = Option<Reply>;
+
+    async fn handle(&self, request: Request, cx: &Context) -> Result<Option<Reply>> {
+        let reply = match request {
+            Request::Topology => Some(Reply::TopologyOk),
+            Request::Broadcast { message } => {
+                // A value that this node knows has been published before.
+                if self.values.borrow_mut().insert(message) {
+                    self.dissemination.publish(message);
+                }
+                Some(Reply::BroadcastOk)
+            }
+            Request::Read => Some(Reply::ReadOk {
+                messages: self.values.borrow_mut().as_json(),
+            }),
+            Request::Gossip(gossip) => {
+                let mut values = self.values.borrow_mut();
+                for (_, value) in self.dissemination.handle(cx.sender(), gossip) {
+                    values.insert(value);
+                }
+                None
+            }
+        };
+        self.values.borrow_mut().show(cx);
+        Ok(reply)
+    }
+
+    async fn background(&self, cx: &Context) {
+        self.dissemination.run(cx).await;
+    }
+}

@@ -1,0 +1,133 @@
+//! The node that most steps share. It stores the values and replies to clients.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+use glomers::prelude::*;
+use serde_json::value::RawValue;
+
+use crate::hardened::values::Values;
+
+/// The part of a node that differs between steps: where new values are forwarded, and how.
+#[allow(
+    async_fn_in_trait,
+    reason = "nodes are single-threaded, so no bound is missing"
+)]
+pub trait Step: 'static {
+    /// Returns the nodes to which this one forwards values. `grid` lists its neighbours in the grid that
+    /// Maelstrom suggests.
+    fn neighbours(&self, grid: &[NodeId], _cx: &Context) -> Vec<NodeId> {
+        grid.to_vec()
+    }
+
+    /// Forwards a value to a neighbour, now or later.
+    fn pass_on(&self, value: i64, neighbour: &NodeId, cx: &Context);
+
+    /// Is called when values arrive from another node.
+    fn received(&self, _cx: &Context) {}
+
+    /// Runs concurrently with the handlers.
+    async fn background(&self, _cx: &Context) {}
+}
+
+/// The message that carries values from node to node.
+#[derive(Deserialize, Serialize)]
+#[serde(tag = "type", rename = "forward")]
+pub struct Forward {
+    /// The values.
+    pub values: Vec<i64>,
+}
+
+/// The requests of clients and nodes.
+#[derive(Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[allow(missing_docs, reason = "the fields are those of the workload")]
+pub enum Request {
+    Topology {
+        topology: BTreeMap<String, Vec<NodeId>>,
+    },
+    Broadcast {
+        message: i64,
+    },
+    Read,
+    Forward {
+        values: Vec<i64>,
+    },
+}
+
+/// The replies to clients and nodes.
+#[derive(Serialize)]
+#[serde(tag = "type", rename_all = "snake_case")]
+#[allow(missing_docs, reason = "the fields are those of the workload")]
+pub enum Reply {
+    TopologyOk,
+    BroadcastOk,
+    ReadOk { messages: Rc<RawValue> },
+    ForwardOk,
+}
+
+/// A node that forwards values according to a [`Step`].
+pub struct StepNode<S> {
+    step: S,
+    grid: RefCell<Vec<NodeId>>,
+    values: RefCell<Values>,
+}
+
+impl<S: Step> StepNode<S> {
+    /// Creates a node without values.
+    pub fn new(step: S) -> Self {
+        Self {
+            step,
+            grid: RefCell::default(),
+            values: RefCell::default(),
+        }
+    }
+
+    /// Stores a value, and forwards it if it is new.
+    fn learn(&self, value: i64, cx: &Context) {
+        if !self.values.borrow_mut().insert(value) {
+            return;
+        }
+        for neighbour in self.step.neighbours(&self.grid.borrow(), cx) {
+            if *neighbour != *cx.sender() {
+                self.step.pass_on(value, &neighbour, cx);
+            }
+        }
+    }
+}
+
+impl<S: Step> Node for StepNode<S> {
+    type Request = Request;
+    type Reply = Reply;
+
+    async fn handle(&self, request: Request, cx: &Context) -> Result<Reply> {
+        let reply = match request {
+            Request::Topology { mut topology } => {
+                let grid = topology.remove(cx.id()).unwrap_or_default();
+                self.grid.replace(grid);
+                Reply::TopologyOk
+            }
+            Request::Broadcast { message } => {
+                self.learn(message, cx);
+                Reply::BroadcastOk
+            }
+            Request::Read => Reply::ReadOk {
+                messages: self.values.borrow_mut().as_json(),
+            },
+            Request::Forward { values } => {
+                self.step.received(cx);
+                for value in values {
+                    self.learn(value, cx);
+                }
+                Reply::ForwardOk
+            }
+        };
+        self.values.borrow_mut().show(cx);
+        Ok(reply)
+    }
+
+    async fn background(&self, cx: &Context) {
+        self.step.background(cx).await;
+    }
+}

@@ -1,0 +1,61 @@
+//! The values of `--strategy`, in the order of the lesson.
+
+use std::time::Duration;
+
+use clap::ValueEnum;
+use glomers::{AnyNode, Context};
+
+use crate::steps::batches::Batches;
+use crate::steps::flood::Flood;
+use crate::steps::gossip::Gossip;
+use crate::steps::node::StepNode;
+use crate::steps::retry::Retry;
+use crate::steps::star::Star;
+use crate::steps::timed::Timed;
+use crate::steps::tree::Tree;
+use crate::{Broadcast, Windows, simple};
+
+/// The time between two batches. With two hops of 100 ms, two waits of 200 ms take a value to all nodes within the 600 ms
+/// of challenge 3d.
+const BATCH_WINDOW: Duration = Duration::from_millis(200);
+
+/// A value of `--strategy`: a step of the lesson, or one of the two solutions.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+#[non_exhaustive]
+pub enum Variant {
+    /// Send each value to all neighbours once. Wrong: a lost message loses the value.
+    Flood,
+    /// Retry each message until it is acknowledged.
+    Retry,
+    /// Send all values to three random peers, every 150 ms.
+    Gossip,
+    /// Use a star topology instead of the grid.
+    Star,
+    /// Use a tree topology, a variant of the star.
+    Tree,
+    /// Collect values for 200 ms and send them as a batch.
+    Batches,
+    /// The one-file solution: a star, with batches and piggybacked acknowledgements.
+    Simple,
+    /// Time each batch to arrive just before the hub sends its own.
+    Timed,
+    /// The hardened solution: timed rounds over a star whose hub can be replaced.
+    Rounds,
+}
+
+impl Variant {
+    /// Creates a node of this variant.
+    pub fn node(self, cx: &Context) -> AnyNode {
+        match self {
+            Self::Flood => AnyNode::new(StepNode::new(Flood)),
+            Self::Retry => AnyNode::new(StepNode::new(Retry)),
+            Self::Gossip => AnyNode::new(Gossip::default()),
+            Self::Star => AnyNode::new(StepNode::new(Star)),
+            Self::Tree => AnyNode::new(StepNode::new(Tree)),
+            Self::Batches => AnyNode::new(StepNode::new(Batches::every(BATCH_WINDOW))),
+            Self::Timed => AnyNode::new(StepNode::new(Timed::default())),
+            Self::Simple => AnyNode::new(simple::Broadcast::default()),
+            Self::Rounds => AnyNode::new(Broadcast::new(cx, Windows::balanced())),
+        }
+    }
+}

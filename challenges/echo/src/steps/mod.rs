@@ -1,0 +1,3 @@
+//! The step that leads to the solution.
+
+pub mod by_hand;

@@ -1,0 +1,44 @@
+//! Step 4, the solution: a delta-state CRDT, which sends only the elements that the receiver lacks.
+//!
+//! Set union is commutative, associative and idempotent. A node can therefore insert its clients' elements immediately
+//! and replicate them later, and all replicas converge. The [`dissemination`] crate delivers the elements through a hub,
+//! in rounds.
+
+use dissemination::{Dissemination, Gossip, Windows};
+use glomers::prelude::*;
+
+use crate::steps::node::{Set, Step, StepNode};
+
+/// The time between two rounds. At 100 ms per hop, the median element reaches all nodes within a
+/// second, even on the longest path around a partition. DESIGN.md derives the value.
+pub const ROUND: Duration = Duration::from_millis(400);
+
+/// One incarnation of a node that holds a set.
+pub type GSet = StepNode<Rounds>;
+
+impl GSet {
+    /// Creates a node with an empty set.
+    pub fn new(cx: &Context, windows: Windows) -> Self {
+        Self::from(Rounds(Dissemination::new(cx, windows)))
+    }
+}
+
+/// Publishes the elements of this node's clients.
+pub struct Rounds(Dissemination<i64>);
+
+impl Step for Rounds {
+    type Message = Gossip<i64>;
+
+    fn tell(&self, element: i64, _: &Context) {
+        self.0.publish(element);
+    }
+
+    fn elements(&self, gossip: Gossip<i64>, cx: &Context) -> impl IntoIterator<Item = i64> {
+        let delta = self.0.handle(cx.sender(), gossip);
+        delta.into_iter().map(|(_, element)| element)
+    }
+
+    async fn background(&self, _: &Set, cx: &Context) {
+        self.0.run(cx).await;
+    }
+}

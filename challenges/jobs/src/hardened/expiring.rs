@@ -1,0 +1,67 @@
+//! Facts about finished jobs, which a node needs only while messages about those jobs may arrive.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use tokio::time::Instant;
+
+use crate::hardened::message::JobId;
+
+/// How long a node remembers a finished job or an ended attempt. A `run` message that is delayed
+/// for longer can make its job run twice, and a longer time costs memory.
+const RETENTION: Duration = Duration::from_secs(300);
+
+/// A value for each job, kept for at least [`RETENTION`] after it was inserted.
+#[derive(Default)]
+pub struct Expiring<V> {
+    values: BTreeMap<JobId, (V, Instant)>,
+    /// The same jobs, in the order in which they expire.
+    expiries: BTreeSet<(Instant, JobId)>,
+}
+
+impl<V: Copy> Expiring<V> {
+    pub fn get(&self, job: &JobId) -> Option<V> {
+        self.values.get(job).map(|(value, _)| *value)
+    }
+
+    /// Sets the value of a job, and removes the values that have expired.
+    pub fn insert(&mut self, job: &JobId, value: V, now: Instant) {
+        let expires_at = now + RETENTION;
+        if let Some((_, earlier)) = self.values.insert(job.clone(), (value, expires_at)) {
+            self.expiries.remove(&(earlier, job.clone()));
+        }
+        self.expiries.insert((expires_at, job.clone()));
+        while let Some((at, expired)) = self.expiries.first()
+            && *at < now
+        {
+            self.values.remove(expired);
+            self.expiries.pop_first();
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn steady_stream_of_jobs_takes_bounded_memory() {
+        let (mut jobs, start) = (Expiring::default(), Instant::now());
+        for number in 0..1000 {
+            let now = start + RETENTION / 10 * number;
+            jobs.insert(&format!("j{number}").into(), number, now);
+        }
+        assert_eq!((jobs.values.len(), jobs.expiries.len()), (11, 11));
+        assert_eq!(jobs.get(&"j988".into()), None);
+        assert_eq!(jobs.get(&"j989".into()), Some(989));
+    }
+
+    #[test]
+    fn second_insert_renews_the_retention() {
+        let (mut jobs, start) = (Expiring::default(), Instant::now());
+        jobs.insert(&"a".into(), 1, start);
+        jobs.insert(&"a".into(), 2, start + RETENTION);
+        jobs.insert(&"b".into(), 3, start + RETENTION * 2);
+        assert_eq!(jobs.get(&"a".into()), Some(2));
+    }
+}

@@ -1,0 +1,144 @@
+//! The node that the steps share. It replies to clients, and keeps their committed offsets.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+
+use glomers::prelude::*;
+
+use crate::steps::logs::{Found, Key, Logs, Offsets};
+
+/// The part of a node that differs between steps: where the logs are stored.
+#[allow(
+    async_fn_in_trait,
+    reason = "nodes are single-threaded, so no bound is missing"
+)]
+pub trait Step: 'static {
+    /// Appends a message to a log, and returns its offset. `logs` is this node's memory.
+    async fn send(&self, key: Key, msg: Value, logs: &Logs, cx: &Context) -> Result<u64>;
+
+    /// Returns the messages from these offsets on.
+    async fn poll(&self, offsets: Offsets, logs: &Logs, cx: &Context) -> Result<Found>;
+}
+
+/// The requests of clients. `Copy` and `Logs` come from other nodes.
+#[derive(Deserialize, Serialize)]
+#[serde(tag = "type", rename_all = "snake_case")]
+#[allow(missing_docs, reason = "the fields are those of the workload")]
+pub enum Request {
+    Send {
+        key: Key,
+        msg: Value,
+    },
+    Poll {
+        offsets: Offsets,
+    },
+    CommitOffsets {
+        offsets: Offsets,
+    },
+    ListCommittedOffsets {
+        keys: Vec<Key>,
+    },
+    /// Replicates consecutive messages of a log, starting at offset `from`.
+    Copy {
+        key: Key,
+        from: u64,
+        msgs: Vec<Value>,
+    },
+    /// Asks for all logs of a node.
+    Logs,
+}
+
+/// The replies to clients. `CopyOk` and `LogsOk` go to other nodes.
+#[derive(Deserialize, Serialize)]
+#[serde(tag = "type", rename_all = "snake_case")]
+#[allow(missing_docs, reason = "the fields are those of the workload")]
+pub enum Reply {
+    SendOk {
+        offset: u64,
+    },
+    PollOk {
+        msgs: Found,
+    },
+    CommitOffsetsOk,
+    ListCommittedOffsetsOk {
+        offsets: Offsets,
+    },
+    /// Reports the length of the replica.
+    CopyOk {
+        length: u64,
+    },
+    LogsOk {
+        logs: BTreeMap<Key, Vec<Value>>,
+    },
+}
+
+/// A node that stores logs according to a [`Step`].
+pub struct StepNode<S> {
+    step: S,
+    logs: Logs,
+    /// The offsets that were committed at this node. The steps do not replicate them, so a consumer
+    /// that moves to another node starts over.
+    committed: RefCell<Offsets>,
+}
+
+impl<S: Step> StepNode<S> {
+    /// Creates a node without messages.
+    pub fn new(step: S) -> Self {
+        Self {
+            step,
+            logs: Logs::default(),
+            committed: RefCell::default(),
+        }
+    }
+
+    fn commit(&self, offsets: Offsets) {
+        let mut committed = self.committed.borrow_mut();
+        for (key, offset) in offsets {
+            let known = committed.entry(key).or_default();
+            *known = offset.max(*known);
+        }
+    }
+
+    fn committed(&self, keys: Vec<Key>) -> Offsets {
+        let committed = self.committed.borrow();
+        keys.into_iter()
+            .filter_map(|key| committed.get(&key).map(|offset| (key, *offset)))
+            .collect()
+    }
+}
+
+impl<S: Step> Node for StepNode<S> {
+    type Request = Request;
+    type Reply = Reply;
+
+    async fn handle(&self, request: Request, cx: &Context) -> Result<Reply> {
+        let Self { step, logs, .. } = self;
+        let reply = match request {
+            Request::Send { key, msg } => Reply::SendOk {
+                offset: step.send(key, msg, logs, cx).await?,
+            },
+            Request::Poll { offsets } => {
+                let mut msgs = step.poll(offsets, logs, cx).await?;
+                // Maelstrom's checker crashes if a key appears only with empty lists.
+                msgs.retain(|_, found| !found.is_empty());
+                Reply::PollOk { msgs }
+            }
+            Request::CommitOffsets { offsets } => {
+                self.commit(offsets);
+                Reply::CommitOffsetsOk
+            }
+            Request::ListCommittedOffsets { keys } => Reply::ListCommittedOffsetsOk {
+                offsets: self.committed(keys),
+            },
+            Request::Copy { key, from, msgs } => {
+                logs.replicate(&key, from, msgs);
+                Reply::CopyOk {
+                    length: logs.length(&key),
+                }
+            }
+            Request::Logs => Reply::LogsOk { logs: logs.all() },
+        };
+        logs.show(cx);
+        Ok(reply)
+    }
+}

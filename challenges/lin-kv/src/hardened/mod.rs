@@ -1,0 +1,100 @@
+//! Step 6, the solution: the [`raft`] crate, which persists its log and serves reads without log entries.
+//!
+//! The crate applies the same commands in the same order on every node, exactly once. This file only chooses a path
+//! for each request: a change enters the log, and a read waits for a read index.
+
+pub mod registers;
+
+use std::time::Duration;
+
+use glomers::prelude::*;
+use raft::{Disk, ExactJson, Message, Options, Replica};
+
+use crate::hardened::registers::{Change, Registers};
+
+/// Default time after which a request fails. Maelstrom's clients wait for one second, or for ten
+/// times the network's latency if that is longer.
+pub const REQUEST_TIMEOUT: Duration = Duration::from_millis(900);
+
+/// A request of a client, or a message of another node.
+#[derive(Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[allow(missing_docs, reason = "the fields are those of the workload")]
+pub enum Request {
+    /// Reads the value of a key.
+    Read { key: ExactJson },
+    /// Sets the value of a key.
+    Write { key: ExactJson, value: ExactJson },
+    /// Sets the value of a key to `to` if it is `from`.
+    Cas {
+        key: ExactJson,
+        from: ExactJson,
+        to: ExactJson,
+    },
+    /// A message between replicas.
+    Raft(Message<Registers>),
+}
+
+/// The reply to a client.
+#[derive(Serialize)]
+#[serde(tag = "type", rename_all = "snake_case")]
+#[allow(missing_docs, reason = "the fields are those of the workload")]
+pub enum Reply {
+    /// The value of the key.
+    ReadOk { value: ExactJson },
+    /// The value is set.
+    WriteOk {},
+    /// The value is changed.
+    CasOk {},
+}
+
+/// A node of the store.
+pub struct LinKv(Replica<Registers>);
+
+impl LinKv {
+    /// Creates the node from the contents of its disk.
+    ///
+    /// # Errors
+    ///
+    /// The disk cannot be read or its contents are damaged.
+    pub fn new(cx: &Context, disk: impl Disk, options: Options) -> Result<Self> {
+        Ok(Self(Replica::new(cx, disk, options)?))
+    }
+
+    /// Makes a change, once. The node must not retry a change of unknown outcome, so the client
+    /// receives that error unchanged.
+    async fn change(&self, change: Change) -> Result<()> {
+        Ok(self.0.execute(change).await??)
+    }
+}
+
+impl Node for LinKv {
+    type Request = Request;
+    type Reply = Option<Reply>;
+
+    async fn handle(&self, request: Request, cx: &Context) -> Result<Option<Reply>> {
+        let reply = match request {
+            Request::Read { key } => {
+                let value = self.0.read(|registers| registers.read(&key)).await??;
+                Reply::ReadOk { value }
+            }
+            Request::Write { key, value } => {
+                self.change(Change::Write { key, value }).await?;
+                Reply::WriteOk {}
+            }
+            Request::Cas { key, from, to } => {
+                self.change(Change::Cas { key, from, to }).await?;
+                Reply::CasOk {}
+            }
+            Request::Raft(message) => {
+                self.0.receive(cx.sender(), message);
+                return Ok(None);
+            }
+        };
+        Ok(Some(reply))
+    }
+
+    async fn background(&self, cx: &Context) {
+        self.0.run(cx).await;
+    }
+}

@@ -1,0 +1,171 @@
+//! The node that the first five steps share. It parses requests, and passes operations and peer messages to its step.
+
+use glomers::Call;
+use glomers::prelude::*;
+use raft::{ExactJson, StateMachine};
+use serde::de::DeserializeOwned;
+
+use crate::hardened::registers::{Change, Registers};
+
+/// A replication protocol: which node executes an operation, and when it may reply.
+#[allow(
+    async_fn_in_trait,
+    reason = "nodes are single-threaded, so no bound is missing"
+)]
+pub trait Step: 'static {
+    /// A request between nodes.
+    type Message: Serialize + DeserializeOwned;
+    /// The reply to such a request.
+    type Answer: Serialize + DeserializeOwned;
+
+    /// Executes a client's operation. Returns the value of a read, and null for a change.
+    async fn perform(&self, operation: &Operation, cx: &Context) -> Result<ExactJson>;
+
+    /// Handles a request from another node.
+    fn receive(&self, message: Self::Message, cx: &Context) -> Self::Answer;
+
+    /// Runs concurrently with the handlers.
+    async fn background(&self, _cx: &Context) {}
+}
+
+/// An operation of a client.
+#[derive(Clone, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Operation {
+    /// Reads the value of a key.
+    Read(ExactJson),
+    /// Changes the value of a key.
+    Change(Change),
+}
+
+impl Operation {
+    /// Applies the operation to one replica of the registers.
+    pub fn on(&self, registers: &mut Registers) -> Result<ExactJson> {
+        match self {
+            Self::Read(key) => Ok(registers.read(key)?),
+            Self::Change(change) => {
+                registers.apply(change)?;
+                Ok(ExactJson::null())
+            }
+        }
+    }
+
+    /// Returns a short label for pictures, such as `x=1`.
+    pub fn word(&self) -> String {
+        match self {
+            Self::Read(key) => format!("{key}?"),
+            Self::Change(change) => Registers::describe(change),
+        }
+    }
+}
+
+/// The requests of clients and nodes.
+#[derive(Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[allow(missing_docs, reason = "the fields are those of the workload")]
+pub enum Request<M> {
+    Read {
+        key: ExactJson,
+    },
+    Write {
+        key: ExactJson,
+        value: ExactJson,
+    },
+    Cas {
+        key: ExactJson,
+        from: ExactJson,
+        to: ExactJson,
+    },
+    /// An operation that a client has sent to another node.
+    Forward(Operation),
+    /// A message of the step.
+    Peer(M),
+}
+
+/// The replies to clients and nodes.
+#[derive(Serialize)]
+#[serde(tag = "type", rename_all = "snake_case")]
+#[allow(missing_docs, reason = "the fields are those of the workload")]
+pub enum Reply<A> {
+    ReadOk { value: ExactJson },
+    WriteOk {},
+    CasOk {},
+    ForwardOk(Outcome),
+    PeerOk(A),
+}
+
+/// The result of a forwarded operation.
+#[derive(Serialize, Deserialize)]
+pub struct Outcome {
+    value: ExactJson,
+}
+
+/// The requests that nodes send.
+#[derive(Serialize)]
+#[serde(tag = "type", rename_all = "snake_case")]
+enum Sent<O, M> {
+    Forward(O),
+    Peer(M),
+}
+
+/// Forwards a client's operation to the primary or leader. An operation is forwarded only once, so it cannot loop.
+pub async fn forward(operation: &Operation, to: &str, cx: &Context) -> Result<ExactJson> {
+    if cx.peers().iter().any(|peer| **peer == *cx.sender()) {
+        let text = "the nodes do not agree on a leader yet";
+        return Err(Error::temporarily_unavailable(text));
+    }
+    let outcome: Outcome = cx.call(to, &Sent::<_, ()>::Forward(operation)).await?;
+    Ok(outcome.value)
+}
+
+/// Sends a request to another node, and waits at most `within` for its reply.
+pub fn ask<A: DeserializeOwned>(
+    node: &str,
+    message: &impl Serialize,
+    within: Duration,
+    cx: &Context,
+) -> Call<A> {
+    cx.call_within(within, node, &Sent::<(), _>::Peer(message))
+}
+
+/// Sends a request to another node, and retries until it is acknowledged.
+pub fn deliver(node: &str, message: impl Serialize + 'static, cx: &Context) {
+    cx.deliver(node, Sent::<(), _>::Peer(message));
+}
+
+/// A node that replicates its store with a step.
+pub struct StepNode<S>(pub S);
+
+impl<S: Step> Node for StepNode<S> {
+    type Request = Request<S::Message>;
+    type Reply = Reply<S::Answer>;
+
+    async fn handle(&self, request: Self::Request, cx: &Context) -> Result<Self::Reply> {
+        let Self(step) = self;
+        Ok(match request {
+            Request::Read { key } => {
+                let value = step.perform(&Operation::Read(key), cx).await?;
+                Reply::ReadOk { value }
+            }
+            Request::Write { key, value } => {
+                let write = Operation::Change(Change::Write { key, value });
+                step.perform(&write, cx).await?;
+                Reply::WriteOk {}
+            }
+            Request::Cas { key, from, to } => {
+                let cas = Operation::Change(Change::Cas { key, from, to });
+                step.perform(&cas, cx).await?;
+                Reply::CasOk {}
+            }
+            Request::Forward(operation) => {
+                let value = step.perform(&operation, cx).await?;
+                Reply::ForwardOk(Outcome { value })
+            }
+            Request::Peer(message) => Reply::PeerOk(step.receive(message, cx)),
+        })
+    }
+
+    async fn background(&self, cx: &Context) {
+        self.0.background(cx).await;
+    }
+}

@@ -1,0 +1,106 @@
+//! The settings that a node's data depends on, which must not change across restarts.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use glomers::NodeId;
+use raft::Persistent;
+use serde::{Deserialize, Serialize};
+
+use crate::hardened::placement::Placement;
+use crate::hardened::sharding::Sharding;
+use crate::hardened::shop::{Command, Shard, ShardId};
+
+/// The settings that decide which shard has a key, and which nodes are each shard's first voters.
+/// With other settings a node would look for products in the wrong shard, or start an empty group
+/// beside the real one.
+#[derive(Serialize, Deserialize)]
+pub(super) struct Layout {
+    shards: u32,
+    /// The nodes that are not spares.
+    first_nodes: BTreeSet<NodeId>,
+}
+
+impl Layout {
+    pub(super) fn of(placement: &Placement) -> Self {
+        Self {
+            shards: placement.shards(),
+            first_nodes: placement.first_nodes().iter().cloned().collect(),
+        }
+    }
+
+    /// Returns how the layout that is stored in a log differs from this one, if it does.
+    pub(super) fn difference_to(&self, stored: &Self) -> Option<String> {
+        if stored.shards != self.shards {
+            let (stored, now) = (stored.shards, self.shards);
+            return Some(format!("was written with --shards {stored}, not {now}"));
+        }
+        (stored.first_nodes != self.first_nodes).then(|| {
+            let (stored, now) = (&stored.first_nodes, &self.first_nodes);
+            format!("was written when the nodes other than --spares were {stored:?}, not {now:?}")
+        })
+    }
+
+    /// Returns evidence that groups were written with another number of shards, if there is any. This
+    /// is for logs of release 0.1.0, which have no layout.
+    pub(super) fn conflict_with(
+        &self,
+        groups: &BTreeMap<ShardId, Persistent<Command>>,
+    ) -> Option<String> {
+        let shards = self.shards;
+        let sharding = Sharding::new(0..shards);
+        let evidence = groups.iter().find_map(|(&shard, group)| {
+            if shard >= shards {
+                return Some(format!("it has shard {shard}"));
+            }
+            let mut products = products_of(group).into_iter();
+            let misplaced = products.find(|product| sharding.shard_of_product(product) != shard)?;
+            Some(format!("it has product {misplaced} in shard {shard}"))
+        })?;
+        Some(format!(
+            "was not written with --shards {shards} ({evidence})"
+        ))
+    }
+}
+
+/// Returns the products in a group's snapshot and in its later restocks.
+fn products_of(group: &Persistent<Command>) -> Vec<String> {
+    // A snapshot that cannot be parsed stops the node when the group applies it.
+    let snapshot = group.snapshot.as_ref();
+    let shard: Option<Shard> = snapshot.and_then(|it| serde_json::from_str(&it.data).ok());
+    let stocked = shard.iter().flat_map(Shard::products).map(|(name, _)| name);
+    let entries = group.log.entries().iter();
+    let restocked = entries.filter_map(|entry| match &entry.command {
+        Some(Command::Restock { product, .. }) => Some(product),
+        _ => None,
+    });
+    stocked.chain(restocked).cloned().collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn layout(shards: u32, nodes: &[&str], spares: usize) -> Layout {
+        let nodes: Vec<NodeId> = nodes.iter().map(|node| NodeId::from(*node)).collect();
+        Layout::of(&Placement::new(shards, &nodes, spares))
+    }
+
+    #[test]
+    fn spares_may_be_added_but_the_first_nodes_may_not_change() {
+        let stored = layout(8, &["n0", "n1", "n2"], 1);
+        let more_spares = layout(8, &["n0", "n1", "n2", "n3"], 2);
+        assert_eq!(more_spares.difference_to(&stored), None);
+        let no_spares = layout(8, &["n0", "n1", "n2"], 0);
+        let difference = no_spares.difference_to(&stored).expect("n2 was a spare");
+        assert!(difference.contains("--spares"), "{difference}");
+    }
+
+    #[test]
+    fn log_without_a_layout_conflicts_with_fewer_shards() {
+        let groups = BTreeMap::from([(3, Persistent::default())]);
+        assert_eq!(layout(4, &["n0"], 0).conflict_with(&groups), None);
+        let conflict = layout(3, &["n0"], 0).conflict_with(&groups);
+        let expected = "was not written with --shards 3 (it has shard 3)";
+        assert_eq!(conflict.as_deref(), Some(expected));
+    }
+}

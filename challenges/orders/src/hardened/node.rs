@@ -1,0 +1,217 @@
+//! A node of the shop: requests of clients, and requests for the leaders of shards.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::rc::Rc;
+use std::time::Duration;
+
+use glomers::prelude::*;
+use tokio::time::Instant;
+
+use crate::hardened::asks::Asks;
+use crate::hardened::leaders::{Answer, Ask};
+use crate::hardened::orders::Recovery;
+use crate::hardened::replicas::Replicas;
+use crate::hardened::sharding::Sharding;
+use crate::hardened::shop::{Command, OrderForm, Output, Product, Shard, ShardId};
+use crate::hardened::statistics::{Sales, Statistics};
+use crate::{Options, Reply, Request};
+
+/// A node of the shop, with its replicas.
+pub(crate) struct ShopNode<R>(Rc<Inner<R>>);
+
+impl<R> Clone for ShopNode<R> {
+    fn clone(&self) -> Self {
+        Self(Rc::clone(&self.0))
+    }
+}
+
+struct Inner<R> {
+    replicas: R,
+    sharding: Sharding,
+    contacts: BTreeMap<ShardId, Vec<NodeId>>,
+    /// The node that last answered for each shard.
+    leaders: RefCell<BTreeMap<ShardId, NodeId>>,
+    asks: Asks,
+    recovery: Recovery,
+    statistics: Statistics,
+    request_timeout: Duration,
+}
+
+impl<R: Replicas> ShopNode<R> {
+    /// Creates a node. `contacts` lists the nodes that may have a replica of each shard, those that have
+    /// one at first before the others.
+    pub(crate) fn new(
+        cx: &Context,
+        replicas: R,
+        contacts: BTreeMap<ShardId, Vec<NodeId>>,
+        options: &Options,
+    ) -> Self {
+        Self(Rc::new(Inner {
+            replicas,
+            sharding: Sharding::new(contacts.keys().copied()),
+            contacts,
+            leaders: RefCell::default(),
+            asks: Asks::new(cx),
+            recovery: Recovery::default(),
+            statistics: Statistics::default(),
+            request_timeout: options.request_timeout,
+        }))
+    }
+
+    pub(crate) fn replicas(&self) -> &R {
+        &self.0.replicas
+    }
+
+    pub(crate) fn asks(&self) -> &Asks {
+        &self.0.asks
+    }
+
+    pub(crate) fn recovery(&self) -> &Recovery {
+        &self.0.recovery
+    }
+
+    pub(crate) fn statistics(&self) -> &Statistics {
+        &self.0.statistics
+    }
+
+    /// Returns the nodes that may have a replica of each shard.
+    pub(crate) fn contacts(&self) -> &BTreeMap<ShardId, Vec<NodeId>> {
+        &self.0.contacts
+    }
+
+    /// Returns the node that last answered for a shard.
+    pub(crate) fn remembered_leader(&self, shard: ShardId) -> Option<NodeId> {
+        self.0.leaders.borrow().get(&shard).cloned()
+    }
+
+    pub(crate) fn remember_leader(&self, shard: ShardId, leader: Option<NodeId>) {
+        let mut leaders = self.0.leaders.borrow_mut();
+        match leader {
+            Some(leader) => leaders.insert(shard, leader),
+            None => leaders.remove(&shard),
+        };
+    }
+
+    /// Returns the time at which a request that arrives now fails.
+    pub(crate) fn deadline(&self) -> Instant {
+        Instant::now() + self.0.request_timeout
+    }
+
+    /// Serves a request of a client, or sales of another node.
+    pub(crate) async fn serve(&self, request: Request, cx: &Context) -> Result<Reply> {
+        let deadline = self.deadline();
+        Ok(match request {
+            Request::Restock {
+                restock,
+                product,
+                quantity,
+            } => {
+                let shard = self.0.sharding.shard_of_product(&product);
+                let command = Command::Restock {
+                    restock,
+                    product: product.clone(),
+                    quantity,
+                };
+                match self.execute(cx, shard, command, deadline).await? {
+                    Output::Done => Reply::RestockOk {},
+                    Output::Decided(false) => return Err(too_many("restocks", &product)),
+                    output => return Err(unexpected(output)),
+                }
+            }
+            Request::Order { order, lines } => {
+                let form = self.form(order, lines)?;
+                Reply::order(self.place(cx, &form, deadline).await?)
+            }
+            Request::Pay { order, payment } => {
+                let shard = self.0.sharding.shard_of_order(&order);
+                let command = Command::Pay { order, payment };
+                match self.execute(cx, shard, command, deadline).await? {
+                    Output::Payment(status) => Reply::PayOk { status },
+                    output => return Err(unexpected(output)),
+                }
+            }
+            Request::Status { order } => {
+                let shard = self.0.sharding.shard_of_order(&order);
+                match self.ask(cx, shard, Ask::Status(order), deadline).await? {
+                    Answer::Order(status, payment) => Reply::StatusOk { status, payment },
+                    answer => return Err(unexpected(answer)),
+                }
+            }
+            Request::Stock { product } => {
+                let product = self.product(cx, product, deadline).await?;
+                Reply::StockOk {
+                    stock: product.stock,
+                }
+            }
+            Request::Statistics { product } => {
+                let Sales { orders, sold } = self.sales(cx, product, deadline).await?;
+                Reply::StatisticsOk { orders, sold }
+            }
+            Request::Sales(message) => {
+                self.statistics().receive(message);
+                Reply::SalesOk {}
+            }
+            _ => {
+                let text = "a message between nodes of another strategy";
+                return Err(Error::malformed_request(text));
+            }
+        })
+    }
+
+    async fn product(&self, cx: &Context, product: String, deadline: Instant) -> Result<Product> {
+        let shard = self.0.sharding.shard_of_product(&product);
+        match self.ask(cx, shard, Ask::Product(product), deadline).await? {
+            Answer::Product(product) => Ok(product),
+            answer => Err(unexpected(answer)),
+        }
+    }
+
+    /// Returns what was sold of a product, as far as this node knows.
+    async fn sales(&self, cx: &Context, product: String, deadline: Instant) -> Result<Sales> {
+        let shard = self.0.sharding.shard_of_product(&product);
+        let replica = |shard: &Shard| Sales::from(&shard.product(&product));
+        let known = self.replicas().view(shard, replica);
+        if let Some(sales) = known.or_else(|| self.statistics().sales(&product)) {
+            return Ok(sales);
+        }
+        let sales = Sales::from(&self.product(cx, product.clone(), deadline).await?);
+        self.statistics().learn(&product, sales);
+        Ok(sales)
+    }
+
+    /// Groups the lines of an order by shard. Lines of the same product are added up.
+    ///
+    /// # Errors
+    ///
+    /// The lines of one product add up to more than `u64::MAX`.
+    pub(crate) fn form(&self, order: String, lines: Vec<(String, u64)>) -> Result<Rc<OrderForm>> {
+        let mut parts: BTreeMap<ShardId, BTreeMap<String, u64>> = BTreeMap::new();
+        for (product, quantity) in lines {
+            let part = parts
+                .entry(self.0.sharding.shard_of_product(&product))
+                .or_default();
+            let total = part.entry(product.clone()).or_default();
+            *total = total
+                .checked_add(quantity)
+                .ok_or_else(|| too_many("lines", &product))?;
+        }
+        let parts = parts.into_iter();
+        let parts = parts.map(|(shard, part)| (shard, part.into_iter().collect()));
+        let parts = parts.collect();
+        let home = self.0.sharding.shard_of_order(&order);
+        Ok(Rc::new(OrderForm { order, home, parts }))
+    }
+}
+
+/// Returns the error for a request that would overflow a count of items.
+fn too_many(what: &str, product: &str) -> Error {
+    let max = u64::MAX;
+    Error::abort(format!(
+        "the {what} of product {product} add up to more than {max} items"
+    ))
+}
+
+pub(crate) fn unexpected(answer: impl std::fmt::Debug) -> Error {
+    Error::crash(format!("a shard answers something else: {answer:?}"))
+}

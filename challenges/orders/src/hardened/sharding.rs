@@ -1,0 +1,22 @@
+//! The shard of each product and each order.
+
+use crate::hardened::ring::Ring;
+use crate::hardened::shop::ShardId;
+
+/// Assigns products and orders to shards with a consistent-hash ring.
+pub(crate) struct Sharding(Ring);
+
+impl Sharding {
+    /// Creates the assignment to these shards, which are numbered from 0.
+    pub(crate) fn new(shards: impl Iterator<Item = ShardId>) -> Self {
+        Self(Ring::new(shards.map(|shard| format!("shard{shard}"))))
+    }
+
+    pub(crate) fn shard_of_product(&self, product: &str) -> ShardId {
+        self.0.owner(&format!("product/{product}"))
+    }
+
+    pub(crate) fn shard_of_order(&self, order: &str) -> ShardId {
+        self.0.owner(&format!("order/{order}"))
+    }
+}

@@ -1,0 +1,342 @@
+//! Primary-backup replication without consensus. One replica of a shard, the primary, executes all commands, and the
+//! backups follow.
+//!
+//! A [`Step`] chooses the primary, and decides when the client gets its reply. Both steps assume that a silent node has
+//! crashed. A partition can therefore cause split brain, in which two primaries sell the same items. When it heals, one
+//! of them overwrites its state with the other's.
+
+mod replica;
+
+use std::cell::{Cell, RefCell};
+use std::collections::BTreeMap;
+use std::rc::Rc;
+use std::time::Duration;
+
+use glomers::prelude::*;
+use leader_election::bully;
+use rand::RngExt;
+use tokio::sync::oneshot;
+use tokio::time::Instant;
+
+use self::replica::Replica;
+pub use self::replica::Version;
+use crate::hardened::replicas::{Replicas, known};
+use crate::hardened::shop::{Command, OrderForm, Output, Shard, ShardId};
+
+/// Period of the heartbeats from every node to every other.
+const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(400);
+
+/// A node that is silent for this time is suspected. It has then missed two heartbeats.
+const SUSPECT_AFTER: Duration = Duration::from_secs(1);
+
+/// How long the primary waits for a backup to acknowledge a command before it suspects that backup.
+const REPLICATION_TIMEOUT: Duration = Duration::from_millis(250);
+
+/// Time for which a replica waits for the state of the primary.
+const COPY_TIMEOUT: Duration = Duration::from_millis(250);
+
+/// A message between the replicas of two nodes.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(tag = "primary", rename_all = "snake_case")]
+pub enum Message {
+    /// The sender is alive.
+    Alive,
+    /// A command that the primary has executed.
+    Execute {
+        /// The shard.
+        shard: ShardId,
+        /// The version of the state after the command.
+        version: Version,
+        /// The command.
+        command: Command,
+    },
+    /// Asks the primary for the state of a shard.
+    Copy {
+        /// The shard.
+        shard: ShardId,
+    },
+}
+
+/// The answer to a [`Message`].
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Answer {
+    /// The command is executed, or stored until those before it are.
+    Executed,
+    /// The state of a shard; none if the asked node is not its primary.
+    State(Option<(Version, Shard)>),
+}
+
+#[derive(Serialize)]
+#[serde(tag = "type", rename_all = "snake_case")]
+enum Outgoing {
+    Primary(Message),
+}
+
+/// An answer as it is received.
+#[derive(Deserialize)]
+struct PrimaryOk {
+    answer: Answer,
+}
+
+/// Chooses the primary, and decides when a client learns the outcome of a command.
+pub(crate) trait Step: 'static {
+    /// Returns the primary of a shard with these members, as far as this node knows.
+    fn primary(&self, replicas: &PrimaryBackup, members: &[NodeId], cx: &Context)
+    -> Option<NodeId>;
+
+    /// Passes a command on to the other replicas, and its output to the client.
+    fn finish(&self, replicas: &PrimaryBackup, executed: Executed, cx: &Context);
+
+    /// Begins to take part in a cluster that may have run for a while.
+    fn join(&self, replicas: &PrimaryBackup, cx: &Context);
+
+    /// Handles a message of the Bully algorithm.
+    fn receive_bully(&self, _cx: &Context, _message: bully::Message) {}
+}
+
+/// A command that the primary has executed, and the other replicas have not.
+pub(crate) struct Executed {
+    command: Message,
+    shard: ShardId,
+    pub output: Output,
+    /// Receives the output for the client.
+    pub client: oneshot::Sender<Output>,
+}
+
+/// The replicas of a node.
+#[derive(Clone)]
+pub(crate) struct PrimaryBackup(Rc<Inner>);
+
+struct Inner {
+    step: Box<dyn Step>,
+    members: BTreeMap<ShardId, Vec<NodeId>>,
+    replicas: RefCell<BTreeMap<ShardId, Replica>>,
+    /// The time at which each other node was last heard from.
+    heard: RefCell<BTreeMap<NodeId, Instant>>,
+    /// True once the node takes part.
+    is_ready: Cell<bool>,
+}
+
+impl PrimaryBackup {
+    /// Creates empty replicas of the shards whose members include this node.
+    pub(crate) fn new(
+        cx: &Context,
+        step: impl Step,
+        members: BTreeMap<ShardId, Vec<NodeId>>,
+    ) -> Self {
+        let ours = members
+            .iter()
+            .filter(|(_, it)| it.iter().any(|node| **node == *cx.id()));
+        let replicas = ours
+            .map(|(shard, _)| (*shard, Replica::new(*shard)))
+            .collect();
+        let heard = cx.peers().iter().map(|peer| (peer.clone(), Instant::now()));
+        Self(Rc::new(Inner {
+            step: Box::new(step),
+            replicas: RefCell::new(replicas),
+            heard: RefCell::new(heard.collect()),
+            is_ready: Cell::new(false),
+            members,
+        }))
+    }
+
+    /// Handles a message of the Bully algorithm.
+    pub(crate) fn receive_bully(&self, cx: &Context, message: bully::Message) {
+        if self.0.is_ready.get() {
+            self.0.step.receive_bully(cx, message);
+        }
+    }
+
+    /// Handles a message of another node. Returns the answer, if the message has one.
+    pub(crate) async fn receive(&self, cx: &Context, message: Message) -> Option<Answer> {
+        let sender = NodeId::from(cx.sender());
+        self.note_heard(&sender);
+        match message {
+            Message::Alive => None,
+            Message::Copy { shard } => Some(Answer::State(self.state(cx, shard))),
+            Message::Execute {
+                shard,
+                version,
+                command,
+            } => {
+                if self.leads(cx, shard) {
+                    return None;
+                }
+                if !self.follow(shard, version, command) {
+                    self.copy_from(cx, &sender, shard).await;
+                }
+                Some(Answer::Executed)
+            }
+        }
+    }
+
+    fn note_heard(&self, node: &NodeId) {
+        let mut heard = self.0.heard.borrow_mut();
+        heard.insert(node.clone(), Instant::now());
+    }
+
+    fn leads(&self, cx: &Context, shard: ShardId) -> bool {
+        self.leader(cx, shard)
+            .is_some_and(|leader| *leader == *cx.id())
+    }
+
+    /// Returns whether another node was heard from recently.
+    pub(crate) fn is_live(&self, node: &NodeId) -> bool {
+        let heard = self.0.heard.borrow();
+        heard
+            .get(node)
+            .is_some_and(|at| at.elapsed() < SUSPECT_AFTER)
+    }
+
+    /// Returns the state of a shard for another replica; `None` if this node is not primary.
+    fn state(&self, cx: &Context, shard: ShardId) -> Option<(Version, Shard)> {
+        if !self.leads(cx, shard) {
+            return None;
+        }
+        let mut replicas = self.0.replicas.borrow_mut();
+        let replica = replicas.get_mut(&shard)?;
+        replica.lead(cx.rng().random());
+        Some((replica.version(), replica.shard().clone()))
+    }
+
+    /// Executes a command of the primary, in the primary's order. Returns false if the state of this
+    /// replica is not one of the primary's.
+    fn follow(&self, shard: ShardId, version: Version, command: Command) -> bool {
+        let mut replicas = self.0.replicas.borrow_mut();
+        let Some(replica) = replicas.get_mut(&shard) else {
+            return true;
+        };
+        replica.follow(version, command)
+    }
+
+    /// Replaces a replica by the state of the primary.
+    async fn copy_from(&self, cx: &Context, primary: &NodeId, shard: ShardId) {
+        let Some(asked_at) = self.0.replicas.borrow().get(&shard).map(Replica::version) else {
+            return;
+        };
+        let request = Outgoing::Primary(Message::Copy { shard });
+        let reply = cx.call_within(COPY_TIMEOUT, primary, &request).await;
+        let Ok(PrimaryOk {
+            answer: Answer::State(Some((version, state))),
+        }) = reply
+        else {
+            return;
+        };
+        if let Some(replica) = self.0.replicas.borrow_mut().get_mut(&shard) {
+            replica.replace(asked_at, version, state);
+        }
+    }
+
+    /// Begins to take part. Before that, this node knows no primary.
+    pub(crate) fn set_ready(&self) {
+        self.0.is_ready.set(true);
+    }
+
+    /// Replaces all replicas by the states of their primaries, if these answer.
+    pub(crate) async fn copy_all(&self, cx: &Context) {
+        for shard in self.0.members.keys() {
+            for peer in cx.peers() {
+                self.copy_from(cx, peer, *shard).await;
+            }
+        }
+    }
+
+    /// Sends a command to the other replicas.
+    pub(crate) fn send(&self, cx: &Context, executed: &Executed) {
+        for node in self.others(cx, executed.shard) {
+            cx.send(node, &Outgoing::Primary(executed.command.clone()));
+        }
+    }
+
+    /// Sends a command to the other live replicas, and waits until they have executed it. A replica that does not
+    /// reply in time is suspected.
+    pub(crate) async fn replicate(&self, cx: &Context, executed: &Executed) {
+        let request = Outgoing::Primary(executed.command.clone());
+        let live = self.others(cx, executed.shard);
+        let live = live.filter(|node| self.is_live(node));
+        let calls = live.map(|node| (node, cx.call_within(REPLICATION_TIMEOUT, node, &request)));
+        let calls: Vec<_> = calls.collect();
+        for (node, call) in calls {
+            let acknowledged: Result<PrimaryOk> = call.await;
+            if acknowledged.is_err() {
+                self.0.heard.borrow_mut().remove(node);
+            }
+        }
+    }
+
+    fn others<'a>(&'a self, cx: &'a Context, shard: ShardId) -> impl Iterator<Item = &'a NodeId> {
+        let members = self.0.members[&shard].iter();
+        members.filter(|node| ***node != *cx.id())
+    }
+}
+
+impl Replicas for PrimaryBackup {
+    fn propose(
+        &self,
+        cx: &Context,
+        shard: ShardId,
+        command: Command,
+    ) -> Option<oneshot::Receiver<Output>> {
+        if !self.leads(cx, shard) {
+            return None;
+        }
+        let (output, version) = {
+            let mut replicas = self.0.replicas.borrow_mut();
+            let replica = replicas.get_mut(&shard)?;
+            replica.lead(cx.rng().random());
+            (replica.execute(&command), replica.version())
+        };
+        let (client, outcome) = oneshot::channel();
+        let executed = Executed {
+            command: Message::Execute {
+                shard,
+                version,
+                command,
+            },
+            shard,
+            output,
+            client,
+        };
+        self.0.step.finish(self, executed, cx);
+        Some(outcome)
+    }
+
+    fn read(&self, cx: &Context, shard: ShardId) -> Option<oneshot::Receiver<()>> {
+        self.leads(cx, shard).then(|| known(()))
+    }
+
+    fn view<T>(&self, shard: ShardId, view: impl FnOnce(&Shard) -> T) -> Option<T> {
+        let replicas = self.0.replicas.borrow();
+        replicas.get(&shard).map(|replica| view(replica.shard()))
+    }
+
+    fn members(&self, shard: ShardId) -> Vec<NodeId> {
+        self.0.members[&shard].clone()
+    }
+
+    fn leader(&self, cx: &Context, shard: ShardId) -> Option<NodeId> {
+        if !self.0.is_ready.get() {
+            return None;
+        }
+        let members = self.0.members.get(&shard)?;
+        self.0.step.primary(self, members, cx)
+    }
+
+    fn open_orders(&self, cx: &Context) -> Vec<Rc<OrderForm>> {
+        let replicas = self.0.replicas.borrow();
+        let led = replicas.iter().filter(|(shard, _)| self.leads(cx, **shard));
+        led.flat_map(|(_, replica)| replica.shard().open_orders().cloned())
+            .collect()
+    }
+
+    async fn run(&self, cx: &Context) {
+        self.0.step.join(self, cx);
+        loop {
+            for peer in cx.peers() {
+                cx.send(peer, &Outgoing::Primary(Message::Alive));
+            }
+            cx.sleep(HEARTBEAT_INTERVAL).await;
+        }
+    }
+}

@@ -1,0 +1,66 @@
+//! Step 4, the solution: a replicated log of transactions.
+//!
+//! The [`raft`] crate replicates the log, as in the lin-kv lesson. A transaction is one entry, so this file only decides
+//! which transactions need one.
+
+pub mod lists;
+
+use glomers::prelude::*;
+use raft::{Disk, Message, Options, Replica};
+
+use crate::hardened::lists::{Lists, Transaction};
+use crate::steps::node::Reply;
+
+/// Default time after which a transaction fails. Maelstrom's clients wait for five seconds.
+pub const REQUEST_TIMEOUT: Duration = Duration::from_millis(4_500);
+
+/// A request from a client, or a message from another node.
+#[derive(Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Request {
+    /// Executes a transaction.
+    Txn {
+        /// Its micro-operations; the values of reads are `null`.
+        txn: Transaction,
+    },
+    /// A message between replicas.
+    Raft(Message<Lists>),
+}
+
+/// A node that stores the lists itself and replicates them with Raft.
+pub struct OnLog(Replica<Lists>);
+
+impl OnLog {
+    /// Creates the node from the contents of its disk.
+    ///
+    /// # Errors
+    ///
+    /// The disk cannot be read or its contents are damaged.
+    pub fn new(cx: &Context, disk: impl Disk, options: Options) -> Result<Self> {
+        Ok(Self(Replica::new(cx, disk, options)?))
+    }
+}
+
+impl Node for OnLog {
+    type Request = Request;
+    type Reply = Option<Reply>;
+
+    async fn handle(&self, request: Request, cx: &Context) -> Result<Option<Reply>> {
+        let txn = match request {
+            // A read-only transaction needs no entry, only a read index.
+            Request::Txn { txn } if lists::is_read_only(&txn) => {
+                self.0.read(|lists| lists.view(&txn)).await?
+            }
+            Request::Txn { txn } => self.0.execute(txn).await?,
+            Request::Raft(message) => {
+                self.0.receive(cx.sender(), message);
+                return Ok(None);
+            }
+        };
+        Ok(Some(Reply::TxnOk { txn }))
+    }
+
+    async fn background(&self, cx: &Context) {
+        self.0.run(cx).await;
+    }
+}

@@ -1,0 +1,116 @@
+//! The registers of one node.
+
+use std::collections::BTreeMap;
+
+use glomers::Context;
+use serde::Serialize;
+
+use crate::hardened::timestamp::Timestamp;
+use crate::{Integer, Key, Write};
+
+/// The number of registers that a node reports to Eddy's live view and player.
+const SHOWN_MAX: usize = 12;
+
+/// The value with the latest timestamp of every register.
+#[derive(Debug, Default, PartialEq)]
+pub struct Store(BTreeMap<Key, (Timestamp, Integer)>);
+
+impl Store {
+    /// Returns the value of a register, or `None` if it was never written.
+    pub(crate) fn read(&self, key: Key) -> Option<Integer> {
+        self.0.get(&key).map(|(_, value)| *value)
+    }
+
+    /// Returns the registers that were written last.
+    fn latest(&self, count: usize) -> BTreeMap<String, Integer> {
+        let mut all: Vec<_> = self.0.iter().collect();
+        all.sort_unstable_by_key(|(_, (timestamp, _))| std::cmp::Reverse(*timestamp));
+        all.into_iter()
+            .take(count)
+            .map(|(key, (_, value))| (i128::from(*key).to_string(), *value))
+            .collect()
+    }
+
+    /// Applies the writes of one transaction, except to registers that already hold a later one.
+    ///
+    /// This is commutative, associative and idempotent, since timestamps are unique and the latest wins.
+    pub(crate) fn apply(&mut self, timestamp: Timestamp, writes: &[Write]) {
+        for &(key, value) in writes {
+            let stored = self.0.entry(key).or_insert((timestamp, value));
+            if stored.0 < timestamp {
+                *stored = (timestamp, value);
+            }
+        }
+    }
+
+    /// Overwrites registers unconditionally, so the last write to arrive wins.
+    pub(crate) fn overwrite(&mut self, writes: &[Write]) {
+        let writes = writes.iter();
+        self.0
+            .extend(writes.map(|&(key, value)| (key, (Timestamp::default(), value))));
+    }
+
+    /// Reports the registers that were written last.
+    pub(crate) fn show(&self, cx: &Context) {
+        cx.show(|| State {
+            registers: self.latest(SHOWN_MAX),
+        });
+    }
+}
+
+#[derive(Serialize)]
+struct State {
+    registers: BTreeMap<String, Integer>,
+}
+
+#[cfg(test)]
+mod tests {
+    use dissemination::Origin;
+
+    use super::*;
+
+    fn apply(store: &mut Store, timestamp: Timestamp, writes: &[(i64, i64)]) {
+        let writes = writes
+            .iter()
+            .map(|&(key, value)| (key.into(), value.into()));
+        store.apply(timestamp, &writes.collect::<Vec<_>>());
+    }
+
+    fn timestamp(at: u64, node: usize, incarnation: u32) -> Timestamp {
+        Timestamp {
+            at,
+            origin: Origin { node, incarnation },
+        }
+    }
+
+    #[test]
+    fn register_without_a_write_has_no_value() {
+        assert_eq!(Store::default().read(1.into()), None);
+    }
+
+    /// In particular, two nodes' transactions of the same time are ordered in the same way on all
+    /// nodes and for all registers.
+    #[test]
+    fn write_sets_yield_one_state_in_any_order_and_number() {
+        let write_sets = [
+            (timestamp(1, 0, 7), vec![(1, 10), (2, 10)]),
+            (timestamp(2, 0, 7), vec![(1, 20), (3, 20)]),
+            (timestamp(2, 1, 3), vec![(1, 30), (2, 30)]),
+            (timestamp(2, 1, 4), vec![(2, 40)]),
+        ];
+        let orders = [[0, 1, 2, 3], [3, 2, 1, 0], [2, 0, 3, 1], [1, 3, 0, 2]];
+        let states = orders.map(|order| {
+            let mut store = Store::default();
+            for index in order.into_iter().chain(order) {
+                let (timestamp, writes) = &write_sets[index];
+                apply(&mut store, *timestamp, writes);
+            }
+            store
+        });
+        assert_eq!(
+            [1, 2, 3].map(|key: i64| states[0].read(key.into())),
+            [30, 40, 20].map(|value: i64| Some(value.into()))
+        );
+        assert!(states.iter().all(|state| *state == states[0]));
+    }
+}
