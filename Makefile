@@ -34,7 +34,7 @@ help: ## Lists the targets
 	@echo '               SHARD=3/16 RESULTS=FILE for one of sixteen machines, see scripts/shards/'
 
 TESTS := $(CARGO) test --locked --workspace --test
-# Parts of the names of the ignored tests that need a browser, WebAssembly or a JavaScript linter.
+# Parts of the names of the ignored tests that need a browser, WebAssembly or a linter.
 CI_TESTS := browser lints module_gives_the_same_run build_fails_for_an_unknown_step
 SKIPS := target/skipped-tests.txt
 LIST_SKIPS = scripts/list-skips $(SKIPS) $(if $(NO_SKIPS),--deny)
@@ -135,7 +135,7 @@ pictures: ## Regenerates the pictures and numbers of the lessons; LESSON=broadca
 	UPDATE_EXPECT=1 $(CARGO) test --locked -p glomers-book --test lessons -- --nocapture
 
 .PHONY: results
-results: ## Regenerates the tables of README.md and docs/performance.md from docs/results/
+results: ## Regenerates the tables of README.md and docs/ from the stored results
 	UPDATE_EXPECT=1 $(CARGO) test --locked -p glomers --test project results
 
 .PHONY: frontier

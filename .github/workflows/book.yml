@@ -15,7 +15,7 @@ jobs:
       - uses: Swatinem/rust-cache@v2
       - run: rustup target add wasm32-wasip1
       - id: pages
-        uses: actions/configure-pages@v5
+        uses: actions/configure-pages@v6
       # Link previews need the absolute address of the site.
       - run: scripts/book --url "$BASE_URL"
         env: { BASE_URL: "${{ steps.pages.outputs.base_url }}" }

@@ -1,4 +1,4 @@
-# Archives of eddy and the nodes of its suites, for each platform. A tag such as v0.1.0 makes them a release;
+# Archives of eddy and the nodes of its suites, for each platform. A tag such as v1.2.3 makes them a release;
 # started by hand, the workflow only builds them.
 name: release
 on:
@@ -20,11 +20,15 @@ jobs:
       - uses: actions/checkout@v5
       - run: rustup target add ${{ matrix.target }} wasm32-wasip1
       - run: scripts/archive ${{ matrix.target }} archives
+        env: { TAG: "${{ github.ref_type == 'tag' && github.ref_name || '' }}" }
       - name: The archive works
         run: |
           mkdir unpacked
           tar xzf archives/*.tar.gz --strip-components 1 -C unpacked
           unpacked/eddy suite echo
+      # The Intel archive is built on Apple Silicon, where the installer chooses the other one.
+      - run: scripts/test-installer archives
+        if: matrix.target != 'x86_64-apple-darwin'
       - uses: actions/upload-artifact@v6
         with: { name: "${{ matrix.target }}", path: archives/ }
   release:
@@ -35,7 +39,7 @@ jobs:
     steps:
       - uses: actions/download-artifact@v7
         with: { merge-multiple: true }
-      - run: gh release create "$GITHUB_REF_NAME" --generate-notes ./*.tar.gz ./*.sha256
+      - run: gh release create "$GITHUB_REF_NAME" --generate-notes ./*.tar.gz ./*.sha256 install.sh
         env:
           GH_TOKEN: ${{ github.token }}
           GH_REPO: ${{ github.repository }}

@@ -40,9 +40,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 60
     steps:
-      # A shallow clone cannot be cloned again.
       - uses: actions/checkout@v5
-        with: { fetch-depth: 0 }
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
       - run: scripts/test-outside
       - name: Every seed of every step gives its shipped reference result

@@ -19,8 +19,15 @@ jobs:
       - run: npm ci --prefix book --ignore-scripts
       - run: rustup target add wasm32-wasip1
       - run: scripts/book --module-only
-      # One test needs a PID namespace, which Ubuntu allows only to root. On macOS the Linux-only tests are skipped.
+      - name: Install actionlint, and choose a browser
+        if: runner.os == 'Linux'
+        run: |
+          GOBIN=$HOME/.cargo/bin go install github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
+          # The runner's chromium has no AppArmor profile, so its sandbox cannot start.
+          echo EDDY_BROWSER=/usr/bin/google-chrome >>"$GITHUB_ENV"
+      # One test needs a PID namespace, which Ubuntu allows only to root. On macOS the tests that need Linux are skipped.
       - run: make test SEEDS_PERCENT=100
+      - run: scripts/test-installer
       - run: make ci
         env: { BOOK_MODULE: "${{ github.workspace }}/target/wasm32-wasip1/book/glomers-book.wasm" }
       - run: make examples
@@ -45,7 +52,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - uses: Swatinem/rust-cache@v2
-      - uses: actions/setup-go@v5
+      - uses: actions/setup-go@v6
         with: { go-version: stable, cache: false }
       - run: cargo test --locked -p eddy-supervisor
       - run: cargo build --locked -p eddy --examples

@@ -49,6 +49,16 @@ fn scripts_have_consistent_types_and_no_lints() {
 }
 
 #[test]
+#[ignore = "needs actionlint; `make ci` runs it"]
+fn workflows_have_no_lints() {
+    let repository = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+    match find(&["actionlint"]) {
+        Some(actionlint) => check(&repository, &actionlint, &[]),
+        None => skipped("the GitHub workflows need actionlint on the PATH"),
+    }
+}
+
+#[test]
 fn upstream_is_checked_where_only_shasum_is_installed() {
     let tools = ["bash", "curl", "bzip2", "mktemp", "cut", "rm", "dirname"];
     let found = tools.map(|name| find(&[name]));
