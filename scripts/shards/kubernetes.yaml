@@ -1,8 +1,8 @@
-# An Indexed Job of 16 shards: `kubectl apply -f kubernetes.yaml`. The image holds this repository, built
-# (`make sim SEEDS=1` builds the tests); /results is a volume that all pods share.
+# An Indexed Job of 16 shards: `kubectl apply -f kubernetes.yaml`. README.md explains how to build the image from the
+# Containerfile. /results is a volume that all pods share.
 #
-# To test your own program, replace `make sim` and its variables below with this command. Give the container the
-# capability SYS_PTRACE and an Unconfined seccomp profile, and set the exit codes of the failure policy to [1, 2, 254, 255].
+# To test your own program, add it and Eddy to the image, and replace `make sim` and its variables below with this command.
+# Give the container an Unconfined seccomp profile, and set the exit codes of the failure policy to [1, 2, 254, 255].
 #   EDDY_SHARD=$((JOB_COMPLETION_INDEX + 1))/16 EDDY_RESULTS=/results/$JOB_COMPLETION_INDEX.jsonl
 #   scripts/shards/run eddy test -w lin-kv --bin ./my-raft --nemesis partition --seeds 10000
 apiVersion: batch/v1
@@ -25,7 +25,8 @@ spec:
       restartPolicy: Never
       containers:
         - name: seeds
-          image: registry.example/glomers:latest
+          image: glomers-seeds
+          imagePullPolicy: IfNotPresent
           workingDir: /glomers
           command: [bash, -c]
           args:
@@ -34,6 +35,8 @@ spec:
               RESULTS=/results/$JOB_COMPLETION_INDEX.jsonl
           resources:
             requests: { cpu: "4", memory: 4Gi }
+            # Without a limit, a shard starts one worker for each core of its host.
+            limits: { cpu: "4" }
           volumeMounts: [{ name: results, mountPath: /results }]
       volumes:
         - name: results

@@ -1,7 +1,7 @@
 //! Recognizes a program that was built for another operating system or processor.
 
 use std::env::consts::{ARCH, OS};
-use std::fs::File;
+use std::fs::{self, File};
 use std::io::Read;
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -36,13 +36,29 @@ pub(super) fn foreign_system(program: &Path) -> Option<String> {
     ))
 }
 
-/// Returns Go's and Docker's name for this machine's processor.
+/// Returns Go's and Docker's name for this machine's processor, which differs from Eddy's own if Eddy is emulated.
 pub(in crate::cluster::host) fn go_arch() -> &'static str {
-    match ARCH {
+    match native_arch().unwrap_or(ARCH) {
         "x86_64" => "amd64",
         "aarch64" => "arm64",
         other => other,
     }
+}
+
+/// Asks the kernel for its processor, because emulators such as Rosetta answer `uname` with the emulated one.
+fn native_arch() -> Option<&'static str> {
+    if OS == "macos" {
+        // The key does not exist on an Intel Mac.
+        let sysctl = Command::new("/usr/sbin/sysctl")
+            .args(["-n", "hw.optional.arm64"])
+            .output();
+        return (sysctl.ok()?.stdout.trim_ascii() == b"1").then_some("aarch64");
+    }
+    // Older kernels lack this file.
+    let name = fs::read_to_string("/proc/sys/kernel/arch").ok()?;
+    ["x86_64", "aarch64"]
+        .into_iter()
+        .find(|arch| *arch == name.trim())
 }
 
 fn os_name(os: &str) -> &str {

@@ -3,6 +3,7 @@
 //! `eddy-supervisor` runs one thread of one process at a time, and tells when each process has work next. This host
 //! runs the process that is due first, and moves the clock there. So the seed decides the whole run.
 
+mod container;
 mod environment;
 mod process;
 mod refusal;

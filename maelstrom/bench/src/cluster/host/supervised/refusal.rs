@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use eddy_supervisor::Error;
 
-use crate::cluster::host::process::go_arch;
+use super::container;
 use crate::support::limits::Limit;
 
 /// The error of a run that the simulator cannot perform. It says nothing about the correctness of the nodes.
@@ -15,18 +15,10 @@ pub struct CannotSimulate(String);
 impl CannotSimulate {
     /// Explains why no program can be simulated on this machine.
     pub(super) fn here(error: &Error) -> CannotSimulate {
-        // An emulated container has no ptrace, so the container's processor must be the machine's. Docker's default
-        // seccomp profile forbids some of the system calls.
-        let arch = go_arch();
         CannotSimulate(format!(
             "cannot simulate here: {error}.\n\
-             Run the test in real time instead, without --simulate, --seeds, --swarm and --bench simulated.\n\
-             Simulation needs Linux on x86-64 or aarch64, with ptrace. This starts such a container, with Rust to \
-             build Eddy:\n  \
-             docker run --rm -it --cap-add SYS_PTRACE --security-opt seccomp=unconfined --platform linux/{arch} \
-             -v \"$PWD\":/work -w /work rust bash\n\
-             Your node must be a Linux binary too. Build it in the container, or for Go outside it:\n  \
-             GOOS=linux GOARCH={arch} go build"
+             Run the test in real time instead, without the option that asks for simulation.\n{}",
+            container::instructions()
         ))
     }
 
@@ -94,10 +86,7 @@ mod tests {
             let text = CannotSimulate::here(&Error::Unavailable(cause)).to_string();
             let (first_line, advice) = text.split_once('\n').unwrap();
             assert!(first_line.to_lowercase().contains(word), "{text}");
-            assert!(
-                advice.contains("docker run --rm -it --cap-add SYS_PTRACE"),
-                "{text}"
-            );
+            assert!(advice.contains("docker run"), "{text}");
         }
     }
 }

@@ -1,0 +1,101 @@
+//! The commands that run Eddy in a container, for machines that cannot simulate.
+
+use std::path::Path;
+
+use crate::cluster::host::process::go_arch;
+
+/// Returns the steps from this machine to a simulation in a container.
+pub(super) fn instructions() -> String {
+    let clone = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2);
+    let clone = clone.filter(|clone| clone.join("Containerfile").is_file());
+    instructions_for(go_arch(), env!("CARGO_PKG_REPOSITORY"), clone)
+}
+
+/// `arch` must be the machine's own, because an emulated container has no ptrace.
+fn instructions_for(arch: &str, repository: &str, clone: Option<&Path>) -> String {
+    let (place, source) = match clone {
+        Some(clone) => {
+            let clone = clone.display().to_string().replace('\'', r"'\''");
+            ("", format!("-f '{clone}/Containerfile' '{clone}'"))
+        }
+        // The domain `invalid` marks a placeholder (RFC 2606).
+        None if repository.contains(".invalid/") => {
+            (", in a clone of Glomers", "-f Containerfile .".to_owned())
+        }
+        None => {
+            let version = env!("CARGO_PKG_VERSION");
+            (
+                "",
+                format!("-f Containerfile '{repository}.git#v{version}'"),
+            )
+        }
+    };
+    // Docker's default seccomp profile does not let a process turn off address space randomization. The directory keeps
+    // its path and its owner, so that the reports and replay commands work outside the container too.
+    format!(
+        "Simulation needs Linux with ptrace, which a container provides. Build Eddy's image once{place}:\n  \
+         docker build --platform linux/{arch} -t eddy {source}\n\
+         This alias then runs eddy in the container, on the current directory:\n  \
+         alias eddy='docker run --rm -it --platform linux/{arch} --security-opt seccomp=unconfined \
+         --user \"$(id -u):$(id -g)\" -v \"$PWD:$PWD\" -w \"$PWD\" eddy'\n\
+         The node must be a Python script or a Linux program. In Go, build it with:\n  \
+         GOOS=linux GOARCH={arch} go build"
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use std::process::Command;
+
+    use super::*;
+
+    const PLACEHOLDER: &str = "https://repository.invalid/glomers";
+
+    /// Pastes the commands into a shell whose `docker` prints its arguments, each in brackets.
+    fn pasted(instructions: &str) -> String {
+        let commands: Vec<&str> = instructions
+            .lines()
+            .filter(|line| line.starts_with("  ") && line.contains("docker"))
+            .collect();
+        let script = format!(
+            "docker() {{ printf '[%s]' \"$@\"; }}\nPWD='/my node'\n{}\neddy test 3c",
+            commands.join("\n")
+        );
+        let output = Command::new("sh").args(["-c", &script]).output().unwrap();
+        assert!(output.status.success(), "{output:?}");
+        String::from_utf8(output.stdout).unwrap()
+    }
+
+    #[test]
+    fn pasted_commands_build_and_run_our_image_for_the_given_processor() {
+        let clone = Path::new("/Ann's code/glomers");
+        let calls = pasted(&instructions_for("arm64", PLACEHOLDER, Some(clone)));
+        for arguments in [
+            "[build][--platform][linux/arm64][-t][eddy][-f][/Ann's code/glomers/Containerfile][/Ann's code/glomers]",
+            "[run][--rm][-it][--platform][linux/arm64][--security-opt][seccomp=unconfined]",
+            "[-v][/my node:/my node][-w][/my node][eddy][test][3c]",
+        ] {
+            assert!(calls.contains(arguments), "{calls}");
+        }
+    }
+
+    #[test]
+    fn image_without_a_clone_is_built_from_the_tag_of_this_release() {
+        let text = instructions_for("amd64", "https://example.com/glomers", None);
+        let version = env!("CARGO_PKG_VERSION");
+        let source = format!("[https://example.com/glomers.git#v{version}]");
+        assert!(pasted(&text).contains(&source), "{text}");
+
+        let text = instructions_for("amd64", PLACEHOLDER, None);
+        assert!(text.contains("in a clone") && !text.contains("invalid"));
+    }
+
+    #[test]
+    fn manual_has_the_same_alias() {
+        let text = instructions_for("arm64", PLACEHOLDER, None);
+        let alias = text.lines().find(|line| line.contains("alias eddy="));
+        let manual = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/simulation.md");
+        let manual = std::fs::read_to_string(manual).unwrap();
+        assert!(manual.contains(alias.unwrap().trim()));
+    }
+}
