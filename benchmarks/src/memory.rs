@@ -79,12 +79,16 @@ impl Alone {
     }
 }
 
-/// Measures memory and adds its rows to the table.
+/// Measures memory and adds its rows to the table. On systems other than Linux, it only prints a note.
 ///
 /// # Errors
 ///
-/// A process fails, or the system has no `/proc/self/status`.
+/// A process fails, or `/proc/self/status` cannot be read.
 pub fn measure(table: &mut Table, messages: u64) -> Result<()> {
+    if !cfg!(target_os = "linux") {
+        println!("memory: skipped, because it needs /proc on Linux");
+        return Ok(());
+    }
     let bytes = Alone::PendingCalls.measure_apart(messages)?;
     let what = "memory per pending call, each in its own task";
     table.row(what, "bytes", &[bytes], Target::None);
@@ -100,7 +104,7 @@ pub fn measure(table: &mut Table, messages: u64) -> Result<()> {
 /// Returns a field of `/proc/self/status`, in bytes.
 pub fn status(field: &str) -> Result<u64> {
     let status = fs::read_to_string("/proc/self/status")
-        .context("reading the memory use of this process")?;
+        .context("reading /proc/self/status, which needs Linux")?;
     let line = status.lines().find_map(|line| line.strip_prefix(field));
     let kib = line.and_then(|line| line.trim_matches([':', '\t', ' ']).split(' ').next());
     let kib: u64 = kib
@@ -121,7 +125,7 @@ fn long_simulation(messages: u64) -> Result<f64> {
         })
         .run(Load::of(workload::Echo).rate(rate).time_limit(lasting));
     if let Some(failure) = run.failure() {
-        bail!("the simulation broke off: {failure:#}");
+        bail!("the simulation aborted: {failure:#}");
     }
     let sent = run.journal().servers.sent;
     ensure!(sent >= messages, "only {sent} messages");

@@ -84,3 +84,23 @@ fn link_to_a_missing_heading_is_broken() {
     assert!(!resolves(&readme, "CONTRIBUTING.md#license"));
     assert_eq!(anchors("## 1. `cx` & co\n```\n# code\n```"), ["1-cx--co"]);
 }
+
+/// The name `eddy` on crates.io belongs to another crate.
+#[test]
+fn no_page_installs_eddy_from_the_registry() {
+    let mut pages = Vec::new();
+    documents(Path::new(env!("CARGO_MANIFEST_DIR")), &mut pages);
+    for page in pages {
+        for line in fs::read_to_string(&page).unwrap().lines() {
+            let command = line.split("cargo install").nth(1).unwrap_or_default();
+            let words: Vec<&str> = command
+                .split(['`', '#'])
+                .next()
+                .unwrap_or_default()
+                .split_whitespace()
+                .collect();
+            let has_source = words.contains(&"--git") || words.contains(&"--path");
+            assert!(has_source || !words.contains(&"eddy"), "{page:?}: {line}");
+        }
+    }
+}

@@ -136,11 +136,19 @@ fn control_characters_of_a_node_are_printed_escaped() {
 }
 
 #[test]
-fn full_disk_on_stdout_is_an_error_and_a_closed_pipe_is_not() {
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux for /dev/full")]
+fn full_disk_on_stdout_is_an_error() {
     let eddy = Eddy::new();
     for command in ["workloads", "--help", "man"] {
         run_after(&eddy, "exec >/dev/full", command)
             .expect(255, &["cannot write to standard output"]);
+    }
+}
+
+#[test]
+fn closed_pipe_on_stdout_is_not_an_error() {
+    let eddy = Eddy::new();
+    for command in ["workloads", "--help", "man"] {
         let (reader, writer) = std::io::pipe().unwrap();
         drop(reader);
         let closed = Finished::from(eddy.command(command).stdout(writer).output().unwrap());

@@ -6,6 +6,7 @@ mod challenges;
 mod check;
 mod comparing;
 mod console;
+mod documented_commands;
 mod interruption;
 mod limited;
 mod limits;

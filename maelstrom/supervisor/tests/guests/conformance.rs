@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::LazyLock;
 
-use crate::{Directory, calls_program, compile, mounted_output};
+use crate::{Directory, calls_program, can_trace, compile, mounted_output};
 
 /// An ID that no user is likely to have.
 const OTHER_USER: u32 = 54_321;
@@ -44,22 +44,34 @@ fn assert_conforms(program: &Path) {
 
 #[test]
 fn files_pipes_and_sockets_conform() {
+    if !can_trace() {
+        return;
+    }
     assert_conforms(&PROGRAMS[0]);
 }
 
 #[test]
 fn processes_and_signals_conform() {
+    if !can_trace() {
+        return;
+    }
     assert_conforms(&PROGRAMS[1]);
 }
 
 #[test]
 fn waits_and_timers_conform() {
+    if !can_trace() {
+        return;
+    }
     assert_conforms(&PROGRAMS[2]);
 }
 
 /// Root is exempt from permissions and limits, so root runs the tests once more as another user.
 #[test]
 fn tests_pass_without_privileges() {
+    if !can_trace() {
+        return;
+    }
     if !rustix::process::geteuid().is_root() {
         return;
     }

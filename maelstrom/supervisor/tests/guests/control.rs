@@ -8,15 +8,21 @@ use std::time::Duration;
 
 use eddy_supervisor::{Error, Supervisor};
 
-use crate::{case, finish, output, shell, start};
+use crate::{can_trace, case, finish, output, shell, start};
 
 #[test]
 fn probe_succeeds() {
+    if !can_trace() {
+        return;
+    }
     eddy_supervisor::probe().unwrap();
 }
 
 #[test]
 fn missing_program_is_a_spawn_error() {
+    if !can_trace() {
+        return;
+    }
     let supervisor = Supervisor::new().unwrap();
     let result = supervisor.start(Command::new("/no/such/program"), 0, Duration::ZERO);
     assert!(matches!(result, Err(Error::Spawn(error)) if error.kind() == ErrorKind::NotFound));
@@ -24,6 +30,9 @@ fn missing_program_is_a_spawn_error() {
 
 #[test]
 fn input_larger_than_the_pipe_arrives() {
+    if !can_trace() {
+        return;
+    }
     let input = "a line of input\n".repeat(50_000);
     let mut guest = start(Command::new("cat"), 0);
     guest.write_stdin(input.as_bytes());
@@ -37,6 +46,9 @@ fn input_larger_than_the_pipe_arrives() {
 
 #[test]
 fn clock_offset_moves_the_wall_clock_back() {
+    if !can_trace() {
+        return;
+    }
     let mut guest = start(shell("date +%s; read line; date +%s"), 0);
     assert_eq!(finish(&mut guest).unwrap(), "1780000000\n");
     guest.set_clock_offset(-5000);
@@ -46,6 +58,9 @@ fn clock_offset_moves_the_wall_clock_back() {
 
 #[test]
 fn crash_of_a_threaded_process_is_reported() {
+    if !can_trace() {
+        return;
+    }
     let mut guest = start(case("crash"), 0);
     finish(&mut guest).unwrap();
     assert_eq!(guest.exit_status().unwrap().signal(), Some(6));
@@ -53,6 +68,9 @@ fn crash_of_a_threaded_process_is_reported() {
 
 #[test]
 fn endless_output_lets_time_pass() {
+    if !can_trace() {
+        return;
+    }
     let mut guest = start(case("flood"), 0);
     guest.run(Duration::ZERO).unwrap();
     assert!(guest.take_stdout().len() > 1 << 20);
@@ -67,12 +85,18 @@ fn finish_with_low_limits(name: &str) -> Result<String, Error> {
 
 #[test]
 fn spinning_thread_is_an_error() {
+    if !can_trace() {
+        return;
+    }
     let result = finish_with_low_limits("spin");
     assert!(matches!(result, Err(Error::Spin { .. })), "{result:?}");
 }
 
 #[test]
 fn loop_that_lets_time_crawl_is_an_error() {
+    if !can_trace() {
+        return;
+    }
     let result = finish_with_low_limits("crawl");
     assert!(
         matches!(result, Err(Error::Busy { cpu_time }) if cpu_time.as_secs() < 3),
@@ -82,6 +106,9 @@ fn loop_that_lets_time_crawl_is_an_error() {
 
 #[test]
 fn unsupported_call_is_named() {
+    if !can_trace() {
+        return;
+    }
     let error = finish(&mut start(case("unsupported"), 0)).unwrap_err();
     assert_eq!(
         error.to_string(),
@@ -91,6 +118,9 @@ fn unsupported_call_is_named() {
 
 #[test]
 fn refused_call_is_recorded() {
+    if !can_trace() {
+        return;
+    }
     let mut guest = start(case("refused"), 0);
     finish(&mut guest).unwrap();
     assert_eq!(guest.exit_status().unwrap().code(), Some(3));
@@ -107,6 +137,9 @@ fn is_running(id: &str) -> bool {
 
 #[test]
 fn dropping_a_guest_kills_its_descendants() {
+    if !can_trace() {
+        return;
+    }
     let mut guest = start(shell(DETACHED), 0);
     let id = finish(&mut guest).unwrap();
     assert!(is_running(&id));
@@ -116,6 +149,9 @@ fn dropping_a_guest_kills_its_descendants() {
 
 #[test]
 fn guest_dies_with_its_supervisor_even_without_a_drop() {
+    if !can_trace() {
+        return;
+    }
     let supervise = || {
         let mut guest = start(shell(DETACHED), 0);
         let id = finish(&mut guest).unwrap();
@@ -133,6 +169,9 @@ fn guest_dies_with_its_supervisor_even_without_a_drop() {
 
 #[test]
 fn supervisors_on_several_threads_agree() {
+    if !can_trace() {
+        return;
+    }
     let script = "for i in 1 2 3; do echo $$ $i | cat & done; wait; date +%N";
     let replay = || Vec::from_iter((0..5).map(|seed| output(shell(script), seed)));
     let expected = replay();

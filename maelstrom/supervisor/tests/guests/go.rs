@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use eddy_supervisor::Guest;
 
-use crate::{compile, is_installed, shell, start};
+use crate::{can_trace, compile, is_installed, shell, start};
 
 const STEP: Duration = Duration::from_millis(250);
 
@@ -52,6 +52,9 @@ fn case(program: &Path, name: &str) -> Command {
 
 #[test]
 fn reading_os_stdin_takes_less_than_half_the_stops_of_a_blocking_read() {
+    if !can_trace() {
+        return;
+    }
     let Some(program) = program() else { return };
     let polled = stops_per_line(case(program, "stdin"));
     let wrapped = stops_per_line(shell(&format!("exec {program:?} stdin")));
@@ -62,6 +65,9 @@ fn reading_os_stdin_takes_less_than_half_the_stops_of_a_blocking_read() {
 
 #[test]
 fn other_uses_of_standard_input_see_a_blocking_descriptor() {
+    if !can_trace() {
+        return;
+    }
     let Some(program) = program() else { return };
     for name in [
         "raw",
@@ -79,12 +85,18 @@ fn other_uses_of_standard_input_see_a_blocking_descriptor() {
 
 #[test]
 fn monitor_takes_over_from_a_blocked_thread_without_delay() {
+    if !can_trace() {
+        return;
+    }
     let Some(program) = program() else { return };
     stops_per_line(case(program, "blocked-thread"));
 }
 
 #[test]
 fn busy_goroutine_does_not_delay_input() {
+    if !can_trace() {
+        return;
+    }
     let Some(program) = program() else { return };
     let mut guest = start(case(program, "busy"), 1);
     for number in 1..=10 {

@@ -6,10 +6,13 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use eddy_supervisor::{Supervisor, WALL_CLOCK_ORIGIN};
 
-use crate::{Directory, case, finish, mounted_output, output, shell, start};
+use crate::{Directory, can_trace, case, finish, mounted_output, output, shell, start};
 
 #[test]
 fn new_file_does_not_look_old() {
+    if !can_trace() {
+        return;
+    }
     let directory = Directory::new();
     let script = format!("find {:?} -mmin +60; echo searched", directory.0);
     assert_eq!(output(shell(&script), 0), "searched\n");
@@ -17,6 +20,9 @@ fn new_file_does_not_look_old() {
 
 #[test]
 fn real_file_does_not_get_the_virtual_date() {
+    if !can_trace() {
+        return;
+    }
     let directory = Directory::new();
     let file = directory.0.join("file");
     output(shell(&format!("touch -d @$(date +%s) {file:?}")), 0);
@@ -26,6 +32,9 @@ fn real_file_does_not_get_the_virtual_date() {
 
 #[test]
 fn mounted_files_have_virtual_times() {
+    if !can_trace() {
+        return;
+    }
     let script = "cd /mounted; mkdir old; echo > old/file; sleep 60; echo >> old/file; touch new
         stat -c '%n %Y %Z' old old/file new .";
     let expected = "old 1780000000 1780000000\nold/file 1780000060 1780000060\n\
@@ -38,6 +47,9 @@ fn mounted_files_have_virtual_times() {
 
 #[test]
 fn mounted_directory_has_one_name_and_one_order() {
+    if !can_trace() {
+        return;
+    }
     let script = "cd /mounted; touch a b c d e; pwd -P; realpath a; echo $(ls -U)";
     assert_eq!(
         mounted_output(shell(script), &Directory::new(), 0),
@@ -47,6 +59,9 @@ fn mounted_directory_has_one_name_and_one_order() {
 
 #[test]
 fn temporary_names_in_tmp_replay_and_leave_nothing() {
+    if !can_trace() {
+        return;
+    }
     let script =
         "f=$(mktemp -p /tmp); d=$(mktemp -d -p /tmp); echo $f $d > $f; cp $f $d/copy; cat $d/copy";
     let [first, replay] = [1, 1].map(|seed| mounted_output(shell(script), &Directory::new(), seed));
@@ -59,6 +74,9 @@ fn temporary_names_in_tmp_replay_and_leave_nothing() {
 
 #[test]
 fn only_a_new_file_outside_the_mounts_is_reported() {
+    if !can_trace() {
+        return;
+    }
     let (mounted, outside) = (Directory::new(), Directory::new());
     let creates_real_files = |directory: &Path| {
         let supervisor = Supervisor::new().unwrap();
@@ -75,6 +93,9 @@ fn only_a_new_file_outside_the_mounts_is_reported() {
 
 #[test]
 fn guests_listen_on_the_same_port() {
+    if !can_trace() {
+        return;
+    }
     let mut guests = [0, 1].map(|seed| start(case("listen"), seed));
     for guest in &mut guests {
         assert_eq!(finish(guest).unwrap(), "port 8080 at 0\n");
@@ -83,11 +104,17 @@ fn guests_listen_on_the_same_port() {
 
 #[test]
 fn guest_sees_several_cores() {
+    if !can_trace() {
+        return;
+    }
     assert_eq!(output(case("cores"), 0), "affinity 4 at 0\nonline 4 at 0\n");
 }
 
 #[test]
 fn pipes_have_one_size() {
+    if !can_trace() {
+        return;
+    }
     let size = 2 * rustix::param::page_size();
     let expected = format!("size {size} at 0\n").repeat(4);
     assert_eq!(output(case("pipes"), 0), expected);
@@ -96,6 +123,9 @@ fn pipes_have_one_size() {
 #[test]
 #[ignore = "it shrinks the user's pipes, so `tests_pass_without_privileges` runs it as another user"]
 fn pipes_of_the_user_do_not_change_a_run() {
+    if !can_trace() {
+        return;
+    }
     let runs = || ["pipes", "chatter"].map(|name| output(case(name), 1));
     let alone = runs();
     let limit = fs::read_to_string("/proc/sys/fs/pipe-user-pages-soft").unwrap();

@@ -39,6 +39,15 @@ fn skipped(why: &str) {
     }
 }
 
+/// Returns whether this machine lets the supervisor trace programs. Containers often do not.
+fn can_trace() -> bool {
+    if let Err(error @ Error::Unavailable(_)) = eddy_supervisor::probe() {
+        skipped(&error.to_string());
+        return false;
+    }
+    true
+}
+
 fn is_installed(tool: &str) -> bool {
     let is_installed = Command::new(tool).arg("--help").output().is_ok();
     if !is_installed {

@@ -5,7 +5,7 @@ use std::process::Command;
 use std::sync::LazyLock;
 use std::time::Duration;
 
-use crate::{compile, is_installed, supervisor};
+use crate::{can_trace, compile, is_installed, supervisor};
 
 const REQUESTS: u32 = 100;
 
@@ -93,6 +93,9 @@ fn go_program() -> Option<&'static Path> {
 
 #[test]
 fn races_between_goroutines_appear() {
+    if !can_trace() {
+        return;
+    }
     let Some(program) = go_program() else { return };
     for race in ["read-after-unlock", "two-sections", "two-writes"] {
         Case(program, race).assert_race_needs_preemption_and_replays();
@@ -102,6 +105,9 @@ fn races_between_goroutines_appear() {
 
 #[test]
 fn spinning_on_a_paused_goroutine_ends_and_replays() {
+    if !can_trace() {
+        return;
+    }
     let Some(program) = go_program() else { return };
     let case = Case(program, "spin-lock");
     let (seed, answers) = case.assert_correct_until(|answers| answers.contains("spinning"));
@@ -110,6 +116,9 @@ fn spinning_on_a_paused_goroutine_ends_and_replays() {
 
 #[test]
 fn race_after_pthread_mutex_unlock_appears() {
+    if !can_trace() {
+        return;
+    }
     let program = compile(&["cc", "-pthread"], "races.c");
     Case(&program, "read-after-unlock").assert_race_needs_preemption_and_replays();
     Case(&program, "forking").assert_correct_until(is_reordered);
@@ -117,6 +126,9 @@ fn race_after_pthread_mutex_unlock_appears() {
 
 #[test]
 fn race_between_rust_threads_appears() {
+    if !can_trace() {
+        return;
+    }
     let program = compile(&["rustc", "--edition=2021", "-Cstrip=symbols"], "races.rs");
     Case(&program, "two-sections").assert_race_needs_preemption_and_replays();
     Case(&program, "locked").assert_correct_until(is_reordered);

@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use crate::{compile, is_installed, output, source};
+use crate::{can_trace, compile, is_installed, output, source};
 
 fn assert_seed_decides(command: impl Fn() -> Command) {
     let [first, replay, other] = [1, 1, 2].map(|seed| output(command(), seed));
@@ -22,6 +22,9 @@ fn assert_seed_decides_script(tool: &str, arguments: &[&str]) {
 
 #[test]
 fn go_replays() {
+    if !can_trace() {
+        return;
+    }
     if is_installed("go") {
         let program = compile(&["go", "build"], "threads.go");
         assert_seed_decides(|| Command::new(&program));
@@ -30,6 +33,9 @@ fn go_replays() {
 
 #[test]
 fn cpp_random_device_replays() {
+    if !can_trace() {
+        return;
+    }
     if is_installed("g++") {
         let program = compile(&["g++"], "random.cpp");
         assert_seed_decides(|| Command::new(&program));
@@ -38,12 +44,18 @@ fn cpp_random_device_replays() {
 
 #[test]
 fn python_replays() {
+    if !can_trace() {
+        return;
+    }
     // Without -B, the first run could fill a cold cache for the second.
     assert_seed_decides_script("python3", &["-B", source("threads.py").to_str().unwrap()]);
 }
 
 #[test]
 fn ruby_replays() {
+    if !can_trace() {
+        return;
+    }
     let script =
         "4.times.map { |i| Thread.new { sleep 60; p [i, rand, Time.now.nsec] } }.each(&:join)";
     assert_seed_decides_script("ruby", &["-e", script]);
@@ -51,6 +63,9 @@ fn ruby_replays() {
 
 #[test]
 fn node_replays() {
+    if !can_trace() {
+        return;
+    }
     let script =
         "setTimeout(() => console.log(Math.random(), crypto.randomUUID(), Date.now()), 60000)";
     let script = format!("const crypto = require('crypto'); {script}");

@@ -61,6 +61,7 @@ fn streamed_history_of_a_killed_run_is_read_up_to_its_last_complete_line() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux for /dev/full")]
 fn stream_to_a_full_disk_returns_the_error_when_it_finishes() {
     let stream = LineStream::create(Path::new("/dev/full"), |n: &u32, line| {
         line.push_str(&n.to_string())
@@ -149,6 +150,7 @@ fn links_point_to_the_newest_run() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux for /dev/full")]
 fn files_that_cannot_be_written_are_returned_with_the_reason() {
     let (_place, run) = directory();
     std::os::unix::fs::symlink("/dev/full", run.file("history.jsonl")).unwrap();

@@ -1,0 +1,251 @@
+//! Checks that every `eddy` and `make` command in the README, the lessons and the first pages of the manual is accepted.
+//!
+//! Eddy runs against nodes that exit at once, so a test ends as soon as its options have been validated. Make only
+//! prints its recipes, and the `eddy` commands among them run in the same way. The book's tests run `make lesson-NAME`.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
+use std::process::{Command, Output};
+
+use eddy_bench::skip::skipped;
+use tempfile::TempDir;
+
+/// The pages that are checked besides the lessons.
+const PAGES: [&str; 4] = [
+    "README.md",
+    "docs/basics.md",
+    "docs/install.md",
+    "docs/your-own-node.md",
+];
+
+/// Eddy's exit code for bad arguments.
+const USAGE_ERROR: i32 = 254;
+
+/// The commands that need no stored runs and end by themselves. The arguments of the others are only parsed.
+const RUN: [&str; 7] = [
+    "anomalies",
+    "new",
+    "rank",
+    "services",
+    "suite",
+    "test",
+    "workloads",
+];
+
+fn root() -> &'static Path {
+    Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap()
+}
+
+/// Returns the names of the challenges, which are also those of their programs.
+fn challenges() -> Vec<String> {
+    fs::read_dir(root().join("challenges"))
+        .unwrap()
+        .map(|entry| entry.unwrap())
+        .filter(|entry| entry.path().join("src/main.rs").exists())
+        .map(|entry| entry.file_name().into_string().unwrap())
+        .collect()
+}
+
+fn built_programs() -> &'static Path {
+    Path::new(env!("CARGO_BIN_EXE_eddy")).parent().unwrap()
+}
+
+/// Returns the `eddy` and `make` commands in a shell line, without a prompt, comments and pipes.
+fn commands_in_line(line: &str) -> impl Iterator<Item = String> {
+    let line = line.trim().trim_start_matches("$ ");
+    let line = line.split(" #").next().unwrap_or_default();
+    line.split(" && ")
+        .filter_map(|command| command.split(" | ").next())
+        .map(|command| command.trim().trim_start_matches("target/release/"))
+        .filter(|command| command.starts_with("eddy ") || command.starts_with("make "))
+        .map(str::to_owned)
+}
+
+/// Returns the commands in the code blocks and the inline code of a Markdown page.
+fn commands_in_page(page: &str) -> Vec<String> {
+    let mut commands = Vec::new();
+    for (index, part) in page.split("```").enumerate() {
+        if index % 2 == 1 {
+            let joined = part.replace("\\\n", " ");
+            commands.extend(joined.lines().flat_map(commands_in_line));
+        } else {
+            for code in part.split('`').skip(1).step_by(2) {
+                commands.extend(commands_in_line(&code.replace('\n', " ")));
+            }
+        }
+    }
+    commands
+}
+
+/// A directory with Eddy, and a stand-in for each solution and for the reader's program.
+struct Sandbox(TempDir);
+
+impl Sandbox {
+    /// Returns `None` unless the solutions are built, as they are in `make test`.
+    fn new() -> Option<Sandbox> {
+        let solutions = challenges();
+        if !solutions
+            .iter()
+            .all(|it| built_programs().join(it).is_file())
+        {
+            skipped("the commands of the docs need `cargo build --workspace --bins`");
+            return None;
+        }
+        let sandbox = Sandbox(TempDir::new_in(env!("CARGO_TARGET_TMPDIR")).unwrap());
+        for solution in solutions {
+            // The real program validates its arguments, and then exits because it has no input.
+            let script = format!(
+                "errors=$(\"$BUILT/{solution}\" \"$@\" 2>&1 </dev/null)\n\
+                 [ $? -ne 2 ] || echo \"$errors\" >>\"$SANDBOX/rejected\""
+            );
+            sandbox.write_script(&format!("target/release/{solution}"), &script);
+        }
+        // Eddy looks for the solutions beside its own file, which therefore cannot be a symbolic link.
+        let eddy = sandbox.0.path().join("target/release/eddy");
+        fs::hard_link(env!("CARGO_BIN_EXE_eddy"), eddy).unwrap();
+        Some(sandbox)
+    }
+
+    fn write_script(&self, path: &str, script: &str) {
+        let path = self.0.path().join(path);
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        fs::write(&path, format!("#!/bin/sh\n{script}\n")).unwrap();
+        fs::set_permissions(path, fs::Permissions::from_mode(0o755)).unwrap();
+    }
+
+    fn shell(&self, directory: &Path, command: &str) -> Output {
+        Command::new("sh")
+            .args(["-c", command])
+            .current_dir(directory)
+            .env("SANDBOX", self.0.path())
+            .env("BUILT", built_programs())
+            .env_remove("MAELSTROM")
+            // An outer make passes its variables on.
+            .env_remove("MAKEFLAGS")
+            .output()
+            .unwrap()
+    }
+
+    /// Returns the error message if a command is refused.
+    fn check(&self, command: &str) -> Result<(), String> {
+        match command.split_once(' ') {
+            Some(("make", arguments)) => self.check_make(arguments),
+            Some(("eddy", arguments)) => self.check_eddy(arguments),
+            _ => unreachable!("{command}"),
+        }
+    }
+
+    fn check_make(&self, arguments: &str) -> Result<(), String> {
+        let output = self.shell(root(), &format!("make --dry-run {arguments}"));
+        if !output.status.success() {
+            return Err(String::from_utf8_lossy(&output.stderr).into_owned());
+        }
+        String::from_utf8_lossy(&output.stdout)
+            .lines()
+            .flat_map(commands_in_line)
+            .try_for_each(|command| self.check(&command))
+    }
+
+    fn check_eddy(&self, arguments: &str) -> Result<(), String> {
+        let words: Vec<&str> = arguments.split_whitespace().collect();
+        let has = |word| words.contains(&word);
+        let program = words.iter().skip_while(|word| **word != "--bin").nth(1);
+        // Prose names a command without its operands, as in `eddy new` or `eddy test --swarm`.
+        let is_complete = words.get(1).is_some_and(|word| !word.starts_with('-'))
+            || has("--lang")
+            || program.is_some();
+        let is_endless = has("--watch");
+        let needs_maelstrom = has("maelstrom") || has("both");
+        let is_run = RUN.contains(&words[0]) && is_complete && !is_endless && !needs_maelstrom;
+
+        // `eddy new` needs a directory without the reader's program.
+        let directory = self.0.path().join("work");
+        let _ = fs::remove_dir_all(&directory);
+        fs::create_dir(&directory).unwrap();
+        let added = match program {
+            _ if !is_run => "--help",
+            None if words[0] == "test" => "--bin /usr/bin/true",
+            Some(path) if !path.starts_with('/') => {
+                self.write_script(&format!("work/{path}"), "");
+                ""
+            }
+            _ => "",
+        };
+        let arguments = match arguments.split_once(" -- ") {
+            Some((options, rest)) => format!("{options} {added} -- {rest}"),
+            None => format!("{arguments} {added}"),
+        };
+        let output = self.shell(
+            &directory,
+            &format!("../target/release/eddy {arguments} </dev/null"),
+        );
+
+        let rejected = self.0.path().join("rejected");
+        if let Ok(error) = fs::read_to_string(&rejected) {
+            fs::remove_file(rejected).unwrap();
+            return Err(error);
+        }
+        let error = String::from_utf8_lossy(&output.stderr);
+        match output.status.code() {
+            Some(0 | 1 | 255) => Ok(()),
+            Some(USAGE_ERROR) if error.contains("cannot simulate here") => Ok(()),
+            _ => Err(format!("{}: {error}", output.status)),
+        }
+    }
+}
+
+#[test]
+fn commands_of_the_readme_and_the_lessons_are_accepted() {
+    let Some(sandbox) = Sandbox::new() else {
+        return;
+    };
+    let lessons = challenges()
+        .into_iter()
+        .map(|challenge| format!("challenges/{challenge}/README.md"));
+    let mut pages_by_command = BTreeMap::new();
+    for page in PAGES.map(str::to_owned).into_iter().chain(lessons) {
+        let text = fs::read_to_string(root().join(&page)).unwrap();
+        for command in commands_in_page(&text) {
+            pages_by_command.insert(command, page.clone());
+        }
+    }
+    assert!(pages_by_command.len() > 50, "{pages_by_command:#?}");
+    let refused: Vec<String> = pages_by_command
+        .iter()
+        .filter_map(|(command, page)| {
+            let error = sandbox.check(command).err()?;
+            Some(format!("{page}: {command}\n{error}"))
+        })
+        .collect();
+    assert!(refused.is_empty(), "{}", refused.join("\n"));
+}
+
+#[test]
+fn mistakes_in_commands_are_found() {
+    let Some(sandbox) = Sandbox::new() else {
+        return;
+    };
+    for (command, error) in [
+        ("eddy tset 3c", "tset"),
+        ("eddy test 3z", "3z"),
+        ("eddy test 3c --bin ./node --wach", "--wach"),
+        ("eddy traffic --seeds 3", "--seeds"),
+        ("make tset", "tset"),
+        ("make test-brodcast", "brodcast"),
+        ("make test-broadcast-3a ARGS='--strategy smple'", "smple"),
+    ] {
+        let found = sandbox.check(command).expect_err(command);
+        assert!(found.contains(error), "{command}: {found}");
+    }
+}
+
+#[test]
+fn commands_are_found_in_blocks_and_in_prose() {
+    let page = "We make it. Run `eddy\nlist`.\n```sh\n$ make a && make b # c\nmake c \\\n  D=1 | head\n```";
+    assert_eq!(
+        commands_in_page(page),
+        ["eddy list", "make a", "make b", "make c    D=1"]
+    );
+}
