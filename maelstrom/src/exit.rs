@@ -1,8 +1,9 @@
-//! The exit codes that are not verdicts.
+//! The exit codes of the commands that run tests.
 
 use std::fmt;
 
-use crate::results::SuiteResult;
+use crate::check::Verdict;
+use crate::results::{RunResult, SuiteResult};
 
 /// The exit code for bad arguments.
 pub const EXIT_USAGE: u8 = 254;
@@ -30,9 +31,29 @@ pub fn usage(problem: impl fmt::Display) -> anyhow::Error {
 
 /// Returns the exit code of a command that ran these suites: 0 if all are met or excused, and 1 if one is not.
 pub fn exit_code(results: &[SuiteResult]) -> u8 {
-    if results.iter().any(|result| result.is_interrupted) {
+    if results.iter().any(SuiteResult::is_incomplete) {
         EXIT_CRASH
     } else {
         u8::from(!results.iter().all(|it| it.is_met() || it.is_excused()))
+    }
+}
+
+/// Returns the exit code of `eddy test -w`, which is Maelstrom's for the worst run. An anomaly counts for more than an
+/// aborted run.
+pub fn maelstrom_exit_code(result: &SuiteResult) -> u8 {
+    let runs = &result.runs;
+    let worst = runs
+        .iter()
+        .filter_map(RunResult::verdict)
+        .max()
+        .unwrap_or_default();
+    let is_aborted = result.is_interrupted || runs.iter().any(|run| run.verdict().is_none());
+    if is_aborted && worst != Verdict::Invalid {
+        EXIT_CRASH
+    } else if worst == Verdict::Valid && runs.iter().any(RunResult::has_failed) {
+        // `--deny-warnings` fails valid runs.
+        Verdict::Invalid.exit_code()
+    } else {
+        worst.exit_code()
     }
 }

@@ -5,11 +5,11 @@ use std::time::Duration;
 use anyhow::{Result, ensure};
 use clap::Args;
 
-use crate::harness::Request;
+use crate::harness::{Request, Task};
 use crate::results::Bench;
-use crate::spec::Seeds;
 use crate::spec::values::{parse_interval, positive};
-use crate::suite::Suite;
+use crate::spec::{Seeds, TestConfig};
+use crate::workload::Topology;
 
 /// The options that say how suites are run.
 #[derive(Args)]
@@ -29,7 +29,7 @@ pub(super) struct HarnessOptions {
 
     /// The topology that broadcast nodes are given: grid, line, total, tree2, tree3 or tree4 [default: grid]
     #[arg(long, value_name = "NAME")]
-    pub topology: Option<String>,
+    pub topology: Option<Topology>,
 
     /// How long a node may take to answer init, in seconds [default: 10]
     #[arg(long, value_name = "S", value_parser = parse_interval)]
@@ -41,8 +41,6 @@ impl HarnessOptions {
     pub fn request(&self, benches: impl IntoIterator<Item = Bench>) -> Request {
         Request {
             benches: benches.into_iter().collect(),
-            simulate: self.simulate,
-            seeds: self.seeds.clone(),
             jobs: self.jobs,
             ..Request::default()
         }
@@ -53,30 +51,30 @@ impl HarnessOptions {
         self.jobs.is_some() || self.topology.is_some() || self.init_timeout.is_some()
     }
 
-    /// Adds the options of the test itself to the suites.
+    /// Returns the tasks with these options in place of their suites'.
     ///
     /// # Errors
     ///
-    /// A topology is given, but no suite has one.
-    pub fn apply(&self, suites: &mut [Suite]) -> Result<()> {
-        let has_topology =
-            |suite: &Suite| suite.options.iter().any(|word| word.ends_with("broadcast"));
+    /// A topology is given, but no task has one.
+    pub fn apply(&self, tasks: Vec<Task>) -> Result<Vec<Task>> {
+        let has_topology = |task: &Task| task.config.workload() == "broadcast";
         ensure!(
-            self.topology.is_none() || suites.iter().any(has_topology),
+            self.topology.is_none() || tasks.iter().any(has_topology),
             "--topology applies only to broadcast, which none of these tests runs"
         );
-        for suite in suites {
-            if let Some(topology) = self.topology.as_ref().filter(|_| has_topology(suite)) {
-                suite
-                    .options
-                    .extend(["--topology".to_owned(), topology.clone()]);
-            }
-            if let Some(timeout) = self.init_timeout {
-                suite
-                    .options
-                    .push(format!("--init-timeout={}", timeout.as_secs_f64()));
-            }
-        }
-        Ok(())
+        let apply = |task: Task| {
+            let topology = self.topology.filter(|_| has_topology(&task));
+            task.with(TestConfig {
+                simulate: self.simulate,
+                seeds: self.seeds.clone(),
+                init_timeout: self.init_timeout,
+                workload_options: topology
+                    .map(|topology| ("topology".to_owned(), topology.to_string()))
+                    .into_iter()
+                    .collect(),
+                ..TestConfig::default()
+            })
+        };
+        Ok(tasks.into_iter().map(apply).collect())
     }
 }

@@ -18,7 +18,7 @@ use crate::net::{Body, body_text};
 use crate::report::RunDirectory;
 use crate::run::{Audience, Judged, judge_run};
 use crate::spec::values::{Concurrency, parse_interval};
-use crate::spec::{ENDLESS_TIME_LIMIT, TestOptions, TestSpec};
+use crate::spec::{ENDLESS_TIME_LIMIT, Reporting, TestArgs, TestConfig, TestSpec};
 use eddy_bench::runner::RecordedPrefix;
 
 /// The end of `eddy live --help`.
@@ -43,7 +43,7 @@ const MODELS: &str = "consistency-models";
 #[derive(Args)]
 pub(super) struct LiveOptions {
     #[command(flatten)]
-    pub test: TestOptions,
+    pub args: TestArgs,
 
     /// The port to listen on; 0 picks a free one
     #[arg(short, long, value_name = "PORT", default_value_t = 0)]
@@ -60,16 +60,25 @@ pub(super) struct LiveOptions {
 }
 
 pub(super) fn run(options: LiveOptions, bench: &Workbench) -> Result<u8> {
-    let port = options.port;
-    refuse_batches(&options.test).map_err(usage)?;
-    if options.from.is_none() && options.test.bin.is_none() {
-        return challenge::run(&options.test, port, bench).map_err(usage);
+    let LiveOptions {
+        args,
+        port,
+        from,
+        at,
+    } = options;
+    let (config, reporting) = args.into_parts();
+    refuse_batches(&config, &reporting).map_err(usage)?;
+    if from.is_none() && config.bin.is_none() {
+        return challenge::run(&config, port, bench).map_err(usage);
     }
-    let (options, prefix) = options.begin().map_err(usage)?;
-    let options = with_fair_model(options);
+    let (config, prefix) = match from.zip(at) {
+        Some((from, at)) => resumed(config, &from, at).map_err(usage)?,
+        None => (config, None),
+    };
+    let options = with_fair_model(config);
     let spec = options.resolve(bench).and_then(accept).map_err(usage)?;
-    if spec.options.is_simulated() {
-        return simulated::run(&spec, port);
+    if spec.config.is_simulated() {
+        return simulated::run(&spec, &reporting, port);
     }
     let (live, commands) = Live::start(&spec.workload, &spec.settings, port)?;
     let base = live.address();
@@ -86,8 +95,9 @@ pub(super) fn run(options: LiveOptions, bench: &Workbench) -> Result<u8> {
     };
     let finished = judge_run(
         &spec,
-        spec.options.seed_of(0),
-        spec.options.verbosity(),
+        spec.config.first_seed(),
+        reporting.verbosity(),
+        reporting.output(),
         Some(audience),
     );
     let finished = finished.map(Judged::write_files);
@@ -102,49 +112,44 @@ pub(super) fn run(options: LiveOptions, bench: &Workbench) -> Result<u8> {
         Err(failure) => json!({ "verdict": "unknown", "explanation": format!("{failure:#}") }),
     });
     let finished = finished?;
-    finished.print(spec.options.output());
+    finished.print(reporting.output());
     Ok(finished.results.verdict().exit_code())
 }
 
-impl LiveOptions {
-    /// Returns the options of the run, and its past with the command that goes on from there, if it has one.
-    fn begin(self) -> Result<(TestOptions, Option<(RecordedPrefix, String)>)> {
-        let (Some(from), Some(at)) = (self.from, self.at) else {
-            return Ok((self.test, None));
-        };
-        let run = RunDirectory::open(&from);
-        let record = run.record()?;
-        let record = record.filter(|record| record.known_seed().is_some());
-        let record =
-            record.with_context(|| format!("{}: expected a run of Eddy", from.display()))?;
-        let prefix = RecordedPrefix::read(&run, at)?;
-        let shape = record.latency_dist.and_then(|shape| shape.parse().ok());
-        let program = record.program.first().map(PathBuf::from);
-        let options = TestOptions {
-            bin: self.test.bin.or(program),
-            node_args: record.program.into_iter().skip(1).collect(),
-            workload: record.workload,
-            node: record.nodes,
-            nodes: None,
-            nodes_file: None,
-            node_count: None,
-            concurrency: Some(Concurrency {
-                count: record.concurrency,
-                per_node: false,
-            }),
-            rate: record.rate,
-            latency: record.latency_ms as u64,
-            latency_dist: shape.unwrap_or_default(),
-            seed: Some(record.seed),
-            workload_options: record.options,
-            ..self.test
-        };
-        let from = place_of(&from)?;
-        let (from, at) = (from.display(), at.as_secs_f64());
-        let bin = options.program().display();
-        let command = format!("eddy live --from {from} --at {at} --bin {bin}");
-        Ok((options, Some((prefix, command))))
-    }
+/// Returns the test of a stored run, and its past until `at` with the command that resumes it there.
+fn resumed(
+    given: TestConfig,
+    from: &Path,
+    at: Duration,
+) -> Result<(TestConfig, Option<(RecordedPrefix, String)>)> {
+    let run = RunDirectory::open(from);
+    let record = run
+        .record()?
+        .filter(|record| record.known_seed().is_some())
+        .with_context(|| format!("{}: expected a run of Eddy", from.display()))?;
+    let prefix = RecordedPrefix::read(&run, at)?;
+    let program = record.program.first().map(PathBuf::from);
+    let config = TestConfig {
+        bin: given.bin.or(program),
+        node_args: record.program.into_iter().skip(1).collect(),
+        workload: Some(record.workload),
+        node: record.nodes,
+        nodes: None,
+        nodes_file: None,
+        node_count: None,
+        concurrency: Some(Concurrency::total(record.concurrency)),
+        rate: Some(record.rate),
+        latency: Some(record.latency_ms as u64),
+        latency_dist: record.latency_dist.and_then(|shape| shape.parse().ok()),
+        seed: Some(record.seed),
+        workload_options: record.options,
+        ..given
+    };
+    let from = place_of(from)?;
+    let (from, at) = (from.display(), at.as_secs_f64());
+    let bin = config.program().display();
+    let command = format!("eddy live --from {from} --at {at} --bin {bin}");
+    Ok((config, Some((prefix, command))))
 }
 
 /// Returns where a run is, seen from here. `store/latest` is another run soon.
@@ -159,8 +164,8 @@ fn place_of(run: &Path) -> Result<PathBuf> {
 
 /// Judges transactions on registers by the model that the last of their challenges asks for, unless another one is named.
 /// The default of the workload is upstream's, which no program that stays available reaches.
-fn with_fair_model(mut options: TestOptions) -> TestOptions {
-    if options.workload == "txn-rw-register" {
+fn with_fair_model(mut options: TestConfig) -> TestConfig {
+    if options.workload() == "txn-rw-register" {
         let models = options.workload_options.entry(MODELS.to_owned());
         models.or_insert_with(|| {
             print("Transactions are checked against read-committed; --consistency-models selects other models.");
@@ -186,7 +191,7 @@ pub(super) fn adapt(command: clap::Command) -> clap::Command {
         .into_iter()
         .fold(command, |command, name| command.mut_arg(name, |option| option.hide(true)))
         .mut_arg("time_limit", |limit| {
-            limit.default_value(ENDLESS_TIME_LIMIT).hide_default_value(true).help(
+            limit.default_value(ENDLESS_TIME_LIMIT.as_secs().to_string()).hide_default_value(true).help(
                 "How long the cluster runs, in seconds [default: one day; with --simulate: 20, extended as you watch]",
             )
         })
@@ -200,23 +205,24 @@ pub(super) fn adapt(command: clap::Command) -> clap::Command {
         })
         // A stored run names its program, and a challenge is one.
         .mut_arg("bin", |bin| {
-            bin.required(false).required_unless_present_any(["from", "node_args"])
+            bin.required(false).required_unless_present_any(["from", "words", "node_args"])
         })
+        .mut_arg("words", |words| words.help("A built-in solution, and optionally a step of its lesson"))
+        .mut_arg("workload", |workload| workload.help("The workload"))
 }
 
 /// Refuses the options that search for failures in simulated runs.
-fn refuse_batches(options: &TestOptions) -> Result<(), &'static str> {
-    let simulation = &options.simulation;
-    if simulation.seeds.is_some() || simulation.swarm || simulation.shrunk.is_some() {
+fn refuse_batches(options: &TestConfig, reporting: &Reporting) -> Result<(), &'static str> {
+    if options.seeds.is_some() || options.swarm || options.shrunk.is_some() {
         return Err("--seeds, --swarm and --shrunk are options of eddy test, not of eddy live");
     }
-    if simulation.preempt {
+    if options.preempt {
         return Err("--preempt is an option of eddy test, not of eddy live");
     }
     if options.test_count.is_some_and(|count| count > 1)
-        || options.shrink
-        || options.shrink_for.is_some()
-        || options.junit.is_some()
+        || reporting.shrink
+        || reporting.shrink_for.is_some()
+        || reporting.junit.is_some()
     {
         return Err(
             "--test-count, --shrink and --junit are options of eddy test, not of eddy live",
@@ -228,7 +234,7 @@ fn refuse_batches(options: &TestOptions) -> Result<(), &'static str> {
 /// Refuses what a live cluster cannot do.
 fn accept(spec: TestSpec) -> Result<TestSpec, String> {
     let (threads, nodes) = (spec.settings.concurrency, spec.settings.nodes.len());
-    if spec.options.schedule.is_some() && !spec.options.is_simulated() {
+    if spec.config.schedule.is_some() && !spec.config.is_simulated() {
         return Err(
             "a live cluster takes its commands from you: replay a schedule with eddy test"
                 .to_owned(),

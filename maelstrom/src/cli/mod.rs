@@ -21,14 +21,13 @@ mod traffic;
 use std::ffi::OsString;
 use std::process::ExitCode;
 
-use clap::parser::ValueSource;
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use clap_complete::Shell;
 
 use crate::Workbench;
 use crate::exit::{EXIT_CRASH, EXIT_USAGE, Usage, usage};
 use crate::run::{as_maelstrom, console};
-use crate::spec::workload_args::{given, with_options};
+use crate::spec::args::{given, with_options};
 use crate::table::aligned;
 use eddy_bench::stderr::say;
 use eddy_bench::terminal;
@@ -56,8 +55,7 @@ const GROUPS: [(&str, &[&str]); 5] = [
     name = "eddy",
     version = crate::VERSION,
     about = "A Maelstrom-compatible test harness for distributed systems",
-    after_help = "To begin:\n  eddy new --lang python my-node\n  eddy test 1 --bin my-node/node.py\n\nExit codes: 0 valid, 1 invalid, \
-                  2 unknown, 254 bad arguments, 255 the run aborted."
+    after_help = "To begin:\n  eddy new --lang python my-node\n  eddy test 1 --bin my-node/node.py\n\nEach command's --help lists its exit codes."
 )]
 struct Cli {
     #[command(subcommand)]
@@ -67,7 +65,7 @@ struct Cli {
 #[derive(Subcommand)]
 enum Command {
     /// Tests your program on a challenge, such as 3c, or on any workload
-    #[command(args_override_self = true, override_usage = test::USAGE, after_help = test::EXAMPLES)]
+    #[command(args_override_self = true, override_usage = test::USAGE, after_help = test::SHORT_HELP, after_long_help = test::LONG_HELP)]
     Test(Box<test::TestCommand>),
     /// Runs a cluster that you can watch, disrupt and query, in a browser or with curl
     #[command(args_override_self = true, after_help = live::EXAMPLES)]
@@ -156,7 +154,9 @@ pub(crate) fn run(arguments: impl IntoIterator<Item = OsString>, bench: &Workben
 /// Gives the commands that Maelstrom also has its output, unless they are asked for JSON.
 fn print_as_maelstrom(command: &mut Command) {
     match command {
-        Command::Test(command) if !command.test.json => command.test.verbose = true,
+        Command::Test(command) if !command.args.reporting.json => {
+            command.args.reporting.verbose = true
+        }
         Command::Analyze(options) if !options.json => options.verbose = true,
         _ => return,
     }
@@ -235,7 +235,11 @@ fn command(bench: &Workbench) -> clap::Command {
                 "analyze" => command,
                 _ => command.mut_arg("nemesis", |nemesis| with_names(nemesis, &faults)),
             };
-            command.mut_arg("workload", |workload| with_names(workload, &workloads))
+            let command = command.mut_arg("workload", |workload| with_names(workload, &workloads));
+            match name {
+                "test" => test::with_short_help(command),
+                _ => command,
+            }
         })
     })
 }
@@ -270,8 +274,7 @@ fn parse(
     bench: &Workbench,
 ) -> Result<Cli, clap::Error> {
     let arguments: Vec<OsString> = arguments.into_iter().collect();
-    let mut definition = command(bench);
-    let matches = definition.try_get_matches_from_mut(&arguments)?;
+    let matches = command(bench).try_get_matches_from(&arguments)?;
     let mut cli = Cli::from_arg_matches(&matches)?;
     let matches = matches
         .subcommand()
@@ -279,40 +282,14 @@ fn parse(
     let options_given = given(matches, &bench.workloads);
     match &mut cli.command {
         Command::Test(command) => {
-            command.test.workload_options = options_given;
-            let source = matches.value_source("workload");
-            command.test.is_default_workload = source == Some(ValueSource::DefaultValue);
-            command.words = arguments[2..].to_vec();
-            let test = definition
-                .find_subcommand("test")
-                .expect("it was just parsed");
-            command.given = given_options(test, matches);
+            command.args.config.workload_options = options_given;
+            command.first_word = arguments.get(2).cloned().unwrap_or_default();
         }
-        Command::Live(options) => options.test.workload_options = options_given,
+        Command::Live(options) => options.args.config.workload_options = options_given,
         Command::Analyze(options) => options.workload_options = options_given,
         _ => {}
     }
     Ok(cli)
-}
-
-/// Returns the options that are on the command line, each as one word such as `--rate=7`.
-fn given_options(command: &clap::Command, matches: &clap::ArgMatches) -> Vec<String> {
-    let mut words = Vec::new();
-    for option in command.get_arguments() {
-        let id = option.get_id().as_str();
-        let is_given = matches.ids().any(|known| known == id)
-            && matches.value_source(id) == Some(ValueSource::CommandLine);
-        let Some(name) = option.get_long().filter(|_| is_given) else {
-            continue;
-        };
-        if option.get_action().takes_values() {
-            let values = matches.get_raw(id).into_iter().flatten();
-            words.extend(values.map(|value| format!("--{name}={}", value.to_string_lossy())));
-        } else {
-            words.push(format!("--{name}"));
-        }
-    }
-    words
 }
 
 #[cfg(test)]

@@ -14,7 +14,7 @@ use super::usage;
 use crate::Workbench;
 use crate::exit::EXIT_CRASH;
 use crate::harness::{Harness, Request, Task};
-use crate::results::{Bench, Reference};
+use crate::results::{Bench, Reference, SuiteResult};
 use crate::spec::Seeds;
 use crate::suite::{Suite, directory_of_eddy};
 use crate::views::conditions;
@@ -73,11 +73,10 @@ pub(super) fn run(options: &RankOptions, workbench: &Workbench) -> Result<u8> {
     let suite = &suites[0];
     let steps = Reference::for_suite(suite);
     let seeds = shipped_seeds(options, &steps[0]).map_err(usage)?;
-    let tasks = tasks(options, suite, &steps, workbench).map_err(usage)?;
+    let tasks = tasks(options, suite, &steps, seeds, workbench).map_err(usage)?;
     let mut results = Vec::new();
     if !tasks.is_empty() {
         let request = Request {
-            repeat: options.harness.seeds.is_none().then_some(seeds),
             limits_messages: true,
             ..options.harness.request(options.bench)
         };
@@ -85,7 +84,7 @@ pub(super) fn run(options: &RankOptions, workbench: &Workbench) -> Result<u8> {
         say(&harness.announcement);
         results = harness.run()?;
     }
-    let is_interrupted = results.iter().any(|result| result.is_interrupted);
+    let is_incomplete = results.iter().any(SuiteResult::is_incomplete);
     if !options.measure {
         results.extend(
             steps
@@ -105,7 +104,7 @@ pub(super) fn run(options: &RankOptions, workbench: &Workbench) -> Result<u8> {
         };
         (step.name.clone(), Some(step.label()), kind)
     });
-    let test = Task::new(suite.clone(), Path::new("node"), workbench)?.options;
+    let test = Task::new(suite.clone(), Path::new("node"), workbench)?.config;
     let test = test.resolve(workbench).map_err(usage)?;
     let mut conditions = conditions(&test);
     if let Some(topology) = &options.harness.topology {
@@ -138,7 +137,7 @@ pub(super) fn run(options: &RankOptions, workbench: &Workbench) -> Result<u8> {
     if !options.json {
         print(&format!("\nChart: {}", file.display()));
     }
-    Ok(if is_interrupted { EXIT_CRASH } else { 0 })
+    Ok(if is_incomplete { EXIT_CRASH } else { 0 })
 }
 
 /// Returns the challenges of the test on which the steps of a lesson are compared.
@@ -177,6 +176,7 @@ fn tasks(
     options: &RankOptions,
     suite: &Suite,
     steps: &[Reference],
+    seeds: u64,
     workbench: &Workbench,
 ) -> Result<Vec<Task>> {
     let wants_runs = options.bench.is_some_and(|bench| bench != Bench::Simulated)
@@ -185,15 +185,15 @@ fn tasks(
         !wants_runs || options.measure || !options.bin.is_empty(),
         "there is nothing to run with these options: name your program with --bin, or add --measure to run our steps"
     );
-    let mut suite = [suite.clone()];
-    options.harness.apply(&mut suite)?;
     let task = |program: &Path, args: &[String], name: String| {
         Command::new(program, Vec::new())?;
         let suite = Suite {
             name,
-            ..suite[0].for_program_with(args)
+            ..suite.for_program_with(args)
         };
-        Task::new(suite, program, workbench)
+        let mut task = Task::new(suite, program, workbench)?;
+        task.config.test_count = options.harness.seeds.is_none().then_some(seeds);
+        Ok(task)
     };
     let mut tasks = options
         .bin
@@ -203,17 +203,13 @@ fn tasks(
     if options.measure {
         let directory = options.bin_dir.clone().map_or_else(directory_of_eddy, Ok)?;
         for step in steps {
-            let task = task(
-                &directory.join(&suite[0].bin),
-                &step.args,
-                step.name.clone(),
-            );
+            let task = task(&directory.join(&suite.bin), &step.args, step.name.clone());
             tasks.push(
                 task.context("--measure needs our programs: name their directory with --bin-dir")?,
             );
         }
     }
-    Ok(tasks)
+    options.harness.apply(tasks)
 }
 
 /// Returns the file name of a program, or its whole path if another program has the same file name.

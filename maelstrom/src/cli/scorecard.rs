@@ -29,7 +29,7 @@ Examples:
   eddy scorecard --only 3 --seeds 20
   eddy scorecard --markdown >> \"$GITHUB_STEP_SUMMARY\"
 
-Exit codes: 0 every attempted challenge is solved, 1 one is not, 254 bad arguments, 255 interrupted.";
+Exit codes: 0 every attempted challenge is solved, 1 one is not, 254 bad arguments, 255 interrupted or Eddy failed.";
 
 #[derive(Args)]
 #[command(after_help = EXAMPLES)]
@@ -100,19 +100,11 @@ fn tasks(
     challenges: &[(Suite, Option<Program>)],
     workbench: &Workbench,
 ) -> Result<Vec<Task>> {
-    let (mut suites, programs): (Vec<Suite>, Vec<&Program>) = challenges
-        .iter()
-        .filter_map(|(suite, program)| {
-            let program = program.as_ref()?;
-            Some((suite.for_program_with(&program.args), program))
-        })
-        .unzip();
-    options.harness.apply(&mut suites)?;
-    suites
-        .into_iter()
-        .zip(programs)
-        .map(|(suite, program)| Task::new(suite, &program.path, workbench))
-        .collect()
+    let tasks = challenges.iter().filter_map(|(suite, program)| {
+        let Program { path, args, .. } = program.as_ref()?;
+        Some(Task::new(suite.for_program_with(args), path, workbench))
+    });
+    options.harness.apply(tasks.collect::<Result<_>>()?)
 }
 
 /// Returns the selected challenges, each with its program if it has one, and reports the executables that are not used.

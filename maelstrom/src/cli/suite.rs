@@ -13,10 +13,11 @@ use super::harness_options::HarnessOptions;
 use super::usage;
 use crate::Workbench;
 use crate::exit::{EXIT_CRASH, exit_code};
-use crate::harness::{Harness, Request, Storage, Task};
+use crate::harness::{Harness, Purpose, Request, Storage, Task};
 use crate::history::read_text;
 use crate::programs::expand_home;
 use crate::results::Bench;
+use crate::spec::TestConfig;
 use crate::suite::{GoalUse, Suite, directory_of_eddy};
 use crate::views::{json, junit, suites};
 
@@ -152,7 +153,6 @@ pub(super) fn run(options: &SuiteOptions, workbench: &Workbench) -> Result<u8> {
     let tasks = tasks(options, workbench).map_err(usage)?;
     let benches = options.bench.into_iter().flat_map(Benches::list).copied();
     let request = Request {
-        repeat: options.repeat,
         prefers_maelstrom: true,
         ..options.harness.request(benches)
     };
@@ -206,12 +206,12 @@ fn tasks(options: &SuiteOptions, workbench: &Workbench) -> Result<Vec<Task>> {
             }
         }
     }
-    options.harness.apply(&mut suites)?;
+    let mut overrides = TestConfig::of_suite(&additions.options, workbench)?;
+    overrides.node_args.append(&mut additions.args);
+    overrides.test_count = options.repeat.or(overrides.test_count);
     let directory = bin_dir(options)?;
     let featured = suites::featured(&suites);
-    let task = |(index, mut suite): (usize, Suite)| {
-        suite.options.extend_from_slice(&additions.options);
-        suite.args.extend_from_slice(&additions.args);
+    let task = |(index, suite): (usize, Suite)| {
         // Storing a run costs more than simulating it, and people rarely open the reports of our own solution.
         let is_only_measured = suite.is_our_solution && options.json.is_none() && index != featured;
         let storage = match options.repeat {
@@ -224,11 +224,12 @@ fn tasks(options: &SuiteOptions, workbench: &Workbench) -> Result<Vec<Task>> {
             .clone()
             .unwrap_or_else(|| directory.join(expand_home(suite.bin.clone())));
         Ok(Task {
-            storage,
-            ..Task::new(suite, &program, workbench)?
+            purpose: Purpose::Assess(storage),
+            ..Task::new(suite, &program, workbench)?.with(overrides.clone())
         })
     };
-    suites.into_iter().enumerate().map(task).collect()
+    let tasks = suites.into_iter().enumerate().map(task);
+    options.harness.apply(tasks.collect::<Result<_>>()?)
 }
 
 fn named_suites(options: &SuiteOptions) -> Result<Vec<Suite>> {
@@ -266,7 +267,7 @@ fn check_programs(options: &SuiteOptions, tasks: &[Task]) -> Result<()> {
     if let Some(program) = &options.bin {
         return Command::new(program, Vec::new()).map(drop);
     }
-    let mut programs = tasks.iter().map(|task| task.options.program());
+    let mut programs = tasks.iter().map(|task| task.config.program());
     if let Some(missing) = programs.find(|program| !program.is_file()) {
         bail!(
             "there is no node at {}: name your program with --bin, or the directory of the programs with \
@@ -299,8 +300,8 @@ mod tests {
     fn foreign_program_gets_neither_our_arguments_nor_our_goals() {
         let tasks = tasks_of("broadcast --bin ./mine");
         assert_eq!(tasks.len(), 5);
-        for Task { suite, options, .. } in tasks {
-            assert_eq!(options.program(), Path::new("./mine"));
+        for Task { suite, config, .. } in tasks {
+            assert_eq!(config.program(), Path::new("./mine"));
             assert!(suite.args.is_empty() && suite.goal_use == GoalUse::Waived);
         }
         let ours = tasks_of("3e -- --seed 7").remove(0).suite;
@@ -316,9 +317,9 @@ mod tests {
             "3d -- --rate 7 --strategy star",
             "3d -- --rate 7 -- --strategy star",
         ] {
-            let suite = tasks_of(line).remove(0).suite;
+            let Task { suite, config, .. } = tasks_of(line).remove(0);
             assert_eq!(suite.args, ["--strategy", "star"], "{line}");
-            assert!(suite.options.join(" ").ends_with("100 --rate 7"), "{line}");
+            assert_eq!(config.rate, Some(7.0), "{line}");
             assert!(suite.goal_use == GoalUse::Waived, "{line}");
         }
         let jobs = tasks_of("jobs -- --policy=random").remove(0).suite;

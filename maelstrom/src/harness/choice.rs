@@ -10,19 +10,12 @@ use super::maelstrom::{self, Maelstrom};
 use crate::Workbench;
 use crate::exit::usage;
 use crate::results::Bench;
-use crate::spec::{Seeds, TestSpec};
 
 /// How a command wants its tasks to be run.
 #[derive(Clone, Debug, Default)]
 pub struct Request {
     /// The harnesses that `--bench` names. Without any, [`Harness::choose`] picks one.
     pub benches: Vec<Bench>,
-    /// Whether `--simulate` was given.
-    pub simulate: bool,
-    /// The value of `--seeds`.
-    pub seeds: Option<Seeds>,
-    /// The number of runs of each task, if something other than `--seeds` sets it.
-    pub repeat: Option<u64>,
     /// The most runs at a time, if the user limits them.
     pub jobs: Option<u64>,
     /// Whether a Maelstrom that the user has set up is the default. It takes minutes where a simulation takes seconds,
@@ -38,7 +31,8 @@ pub struct Request {
 pub struct Harness {
     /// Which harness runs and why, in one line.
     pub announcement: String,
-    pub(super) jobs: Vec<Job>,
+    /// Each task on each of its harnesses, in the order of the results.
+    pub jobs: Vec<Job>,
     pub(super) maelstrom: Option<Maelstrom>,
     pub(super) request: Request,
 }
@@ -66,15 +60,11 @@ impl Harness {
         })
     }
 
-    /// Returns the test of each task on each of its harnesses, in the order of the results.
-    pub fn specs(&self) -> impl Iterator<Item = &TestSpec> {
-        self.jobs.iter().map(|job| &job.spec)
-    }
-
     /// Returns a sentence for each option that has an effect on none of the tests.
     pub fn ineffective_options(&self) -> Vec<String> {
-        self.specs()
-            .map(TestSpec::ineffective_options)
+        self.jobs
+            .iter()
+            .map(|job| job.spec.ineffective_options())
             .reduce(|mut common, next| {
                 common.retain(|problem| next.contains(problem));
                 common
@@ -93,7 +83,7 @@ struct Choice {
 
 impl Choice {
     fn of(tasks: &[Task], request: &Request) -> Result<Choice> {
-        if request.simulate || tasks.iter().any(Task::needs_simulation) {
+        if tasks.iter().any(|task| task.config.is_simulated()) {
             if let Some(other) = request.benches.iter().find(|it| **it != Bench::Simulated) {
                 bail!(
                     "--bench {} runs in real time, but another option asks for simulation",
@@ -110,7 +100,7 @@ impl Choice {
                 "it is fast and replays exactly (--bench eddy runs in real time)",
             ));
         }
-        if request.seeds.is_some() {
+        if tasks.iter().any(|task| task.config.seeds.is_some()) {
             return Ok(Choice::eddy("--seeds asks for it"));
         }
         let Some(maelstrom) = Maelstrom::set_up_by_user()? else {
@@ -186,5 +176,5 @@ impl Choice {
 
 /// Returns why Maelstrom cannot run a task.
 fn lacks(task: &Task) -> Option<String> {
-    maelstrom::lacks_feature(&task.options).or_else(|| maelstrom::lacks_option(&task.options))
+    maelstrom::lacks_feature(&task.config).or_else(|| maelstrom::lacks_option(&task.config))
 }

@@ -1,12 +1,19 @@
 //! A task on one harness, with its seeds.
 
-use anyhow::{Result, anyhow, bail};
+use std::time::Duration;
 
-use super::{Request, Storage, Task, maelstrom};
+use anyhow::{Result, anyhow, bail};
+use eddy_bench::host::Interrupted;
+use serde_json::json;
+
+use super::maelstrom::{self, Maelstrom};
+use super::{Purpose, Request, SeedList, Task, purpose};
 use crate::Workbench;
-use crate::results::{Bench, Metric};
+use crate::results::{Bench, Ending, Load, Metric, RunResult, SuiteResult};
+use crate::run;
 use crate::seed::Seed;
-use crate::spec::{Seeds, TestSpec, command_line_without_seed};
+use crate::simulation::ShardResult;
+use crate::spec::{Seeds, TestConfig, TestSpec, command_line_without_seed};
 use crate::suite::{GoalUse, Suite};
 use crate::workload::Settings;
 
@@ -14,23 +21,15 @@ use crate::workload::Settings;
 /// with acknowledgements takes 56, and should still get its metrics.
 const HOPELESS_MSGS_PER_OP: f64 = 100.0;
 
-/// If none of this many seeds tests the partitions, then the test's options rule that out, and no seed is skipped. In the
-/// official tests at least one seed in five does.
-const SEEDS_PROBED: usize = 100;
-
 /// A task on one harness.
-pub(super) struct Job {
+pub struct Job {
     pub suite: Suite,
     pub spec: TestSpec,
     pub bench: Bench,
     /// Why the harness does not run the task, if it does not.
     pub skipped: Option<String>,
-    pub storage: Storage,
-    /// The number of runs.
-    pub run_count: u64,
-    first_seed: u64,
-    /// Whether the user left the choice of seeds to Eddy.
-    picks_seeds: bool,
+    pub purpose: Purpose,
+    pub seeds: SeedList,
 }
 
 impl Job {
@@ -40,75 +39,157 @@ impl Job {
     ///
     /// They do not fit together, or the harness cannot honor one of them.
     pub fn new(task: &Task, bench: Bench, request: &Request, workbench: &Workbench) -> Result<Job> {
-        let Task { suite, options, .. } = task;
-        let named = |problem: String| anyhow!("the options of {}: {problem}", suite.name);
-        let seeds = requested_seeds(task, request).map_err(named)?;
-        let is_range = matches!(seeds, Some(Seeds::Range(_)));
+        let Task {
+            suite,
+            config,
+            purpose,
+        } = task;
+        let named = |problem: String| match purpose {
+            Purpose::Assess(_) => anyhow!("the options of {}: {problem}", suite.name),
+            _ => anyhow!(problem),
+        };
         let mut skipped = None;
         if bench == Bench::Maelstrom {
-            if let Some(problem) = maelstrom::lacks_option(options) {
+            if let Some(problem) = maelstrom::lacks_option(config) {
                 return Err(named(problem));
             }
-            if is_range {
+            if let Some(Seeds::Range(_)) = config.seeds {
                 bail!("Maelstrom has no seeds: give --seeds a number of runs");
             }
-            skipped = maelstrom::lacks_feature(options);
+            skipped = maelstrom::lacks_feature(config);
         }
-        let mut options = options.clone();
-        options.simulation.seeds = None;
-        options.simulation.simulate = bench == Bench::Simulated;
-        let mut spec = options.resolve(workbench).map_err(named)?;
-        if !suite.limits.is_empty() {
-            spec.official = spec.challenges();
-        }
-        if request.limits_messages && suite.limits.contains_key(&Metric::MsgsPerOp) {
+        let config = TestConfig {
+            simulate: bench == Bench::Simulated,
+            ..config.clone()
+        };
+        let mut spec = config.resolve(workbench).map_err(named)?;
+        spec.official = spec.challenges();
+        // With other options, such as a lower rate, messages per operation say nothing about a flood.
+        let is_official = !spec.official.is_empty();
+        if request.limits_messages && is_official && suite.limits.contains_key(&Metric::MsgsPerOp) {
             spec.message_limit = Some((HOPELESS_MSGS_PER_OP * operations(&spec.settings)) as u64);
         }
         // A user's own suite, and ours beyond the challenges, measure a program rather than search for its bugs. The
         // tests of our solutions cover many seeds, so one is enough for them where it decides no faults.
         let is_examined = (suite.challenge.is_some() || suite.goal_use == GoalUse::Waived)
-            && !(suite.is_our_solution && spec.options.faults().is_empty());
-        let first = spec.options.seed;
-        let default = if bench == Bench::Simulated && is_examined && first.is_none() {
-            default_seeds(&spec.settings)
-        } else {
-            1
+            && !(suite.is_our_solution && spec.config.faults().is_empty());
+        let (default, first) = match (purpose, spec.config.seed) {
+            // Maelstrom's runs differ each time.
+            (Purpose::Show(..), _) => (1, Some(spec.config.first_seed().0)),
+            (Purpose::Search(_), None) => (u64::MAX, None),
+            (_, None) if bench == Bench::Simulated && is_examined => {
+                (default_seeds(&spec.settings), None)
+            }
+            (_, first) => (1, first),
         };
-        let range = seeds
-            .unwrap_or(Seeds::Count(default))
-            .resolve(first)
-            .map_err(named)?;
+        let seeds = SeedList::of(&spec, default, first).map_err(named)?;
+        if seeds.iter(&spec).next().is_none() {
+            skipped = Some("None of the seeds belongs to this shard (EDDY_SHARD).".to_owned());
+        }
+        if let Purpose::Assess(_) = purpose {
+            // Maelstrom must not repeat a run by itself.
+            (spec.config.seeds, spec.config.test_count) = (None, None);
+        }
         let mut suite = suite.clone();
         if bench != Bench::Simulated && suite.goal_use == GoalUse::EnforcedInSimulation {
             suite.goal_use = GoalUse::Shown;
         }
         Ok(Job {
-            run_count: if skipped.is_some() {
-                0
-            } else {
-                (range.end() - range.start()).saturating_add(1)
-            },
-            storage: task.storage,
-            first_seed: *range.start(),
-            picks_seeds: first.is_none() && !is_range && !spec.options.simulation.swarm,
+            purpose: purpose.clone(),
             suite,
             spec,
             bench,
             skipped,
+            seeds,
         })
     }
 
-    /// Returns the seed of each run. Where Eddy picks them, they count from 1, but skip those whose partitions cut links
-    /// hardly ever, or nearly all the time.
+    /// Returns the seed of each run.
     pub fn seeds(&self) -> impl Iterator<Item = Seed> {
-        let all = || (self.first_seed..=u64::MAX).map(Seed);
-        let skips = self.picks_seeds
-            && all()
-                .take(SEEDS_PROBED)
-                .any(|seed| self.spec.is_tested_by(seed));
-        (0..self.run_count)
-            .zip(all().filter(move |seed| !skips || self.spec.is_tested_by(*seed)))
-            .map(|(_, seed)| seed)
+        self.seeds
+            .iter(&self.spec)
+            .take_while(|_| self.skipped.is_none())
+    }
+
+    /// Returns the test of a seed.
+    pub fn test_of(&self, seed: Seed) -> TestSpec {
+        match &self.purpose {
+            Purpose::Search(strategies) => strategies.test_of(seed).1,
+            _ => self.spec.clone(),
+        }
+    }
+
+    /// Performs one run. Returns `None` if the user interrupts it.
+    pub(super) fn perform(
+        &self,
+        seed: Seed,
+        is_first: bool,
+        maelstrom: Option<&Maelstrom>,
+    ) -> Option<RunResult> {
+        let spec = &self.test_of(seed);
+        let ended = match maelstrom.filter(|_| self.bench == Bench::Maelstrom) {
+            Some(maelstrom) => maelstrom.run(spec),
+            None => self.purpose.perform(spec, seed, is_first),
+        };
+        let mut result = match ended {
+            Err(error) if error.is::<Interrupted>() => return None,
+            Err(error) if self.bench == Bench::Maelstrom => RunResult {
+                ending: Ending::HarnessError,
+                ..RunResult::aborted(format!("{error:#}"))
+            },
+            ended => ended.unwrap_or_else(|error| run::failed_run(spec, seed, &error)),
+        };
+        if self.bench != Bench::Simulated {
+            result.load = Load::now();
+        } else if is_first
+            && !matches!(self.purpose, Purpose::Show(..))
+            && let Some(doubt) = run::fails_only_in_simulation(spec, seed, &result)
+        {
+            let explanation = result.explanation.unwrap_or_default();
+            result.explanation = Some(format!("{doubt}\n{explanation}"));
+            result.ending = Ending::NotSimulated;
+        }
+        Some(result)
+    }
+
+    /// Replays a run into the store, unless it is there already.
+    pub(super) fn store(&self, run: &mut RunResult) {
+        if let (Bench::Simulated, Some(seed), None) =
+            (self.bench, run.seed.map(Seed), &run.directory)
+        {
+            purpose::store(&self.test_of(seed), seed, run);
+        }
+    }
+
+    /// Appends the result of a shard to the file that `EDDY_RESULTS` names. An incomplete shard leaves none, so that
+    /// merging reports it as missing.
+    pub(super) fn record(&self, result: &SuiteResult, wall_time: Duration) -> Result<()> {
+        let Some(shard) = self.seeds.shard.filter(|_| !result.is_incomplete()) else {
+            return Ok(());
+        };
+        let failure = match self.purpose {
+            Purpose::Survey => result.runs.iter().position(RunResult::has_failed),
+            _ => result.witness(),
+        };
+        let failure = failure.map(|index| {
+            let run = &result.runs[index];
+            let message = run.denied_warnings.clone().or(run.explanation.clone());
+            json!({ "seed": run.seed, "message": message.or(result.shortfall(run)), "replay": run.replay })
+        });
+        let shard = ShardResult {
+            scenario: format!(
+                "{} of {}",
+                self.seeds,
+                command_line_without_seed(&self.spec)
+            ),
+            shard,
+            runs: result.runs.len() as u64,
+            schedules: None,
+            virtual_s: result.virtual_time().as_secs_f64(),
+            wall_s: wall_time.as_secs_f64(),
+            failure,
+        };
+        shard.append()
     }
 
     /// Returns whether the suite is that of a challenge, but its test is not.
@@ -119,36 +200,10 @@ impl Job {
 
     /// Returns whether two jobs differ only in their targets, as 3d and 3e do, so that they can share their runs.
     pub fn has_same_runs(&self, other: &Job) -> bool {
-        let runs = |job: &Job| {
-            (
-                job.bench,
-                job.run_count,
-                job.first_seed,
-                job.picks_seeds,
-                job.spec.options.deny_warnings,
-            )
-        };
-        runs(self) == runs(other)
+        self.bench == other.bench
+            && self.seeds == other.seeds
+            && self.spec.config.deny_warnings == other.spec.config.deny_warnings
             && command_line_without_seed(&self.spec) == command_line_without_seed(&other.spec)
-    }
-}
-
-/// Returns the seeds that the user asks for, by any of the options that set the number of runs.
-fn requested_seeds(task: &Task, request: &Request) -> Result<Option<Seeds>, String> {
-    let mut given = [
-        request.seeds.clone(),
-        request.repeat.map(Seeds::Count),
-        task.options.simulation.seeds.clone(),
-        task.options.test_count.map(Seeds::Count),
-    ]
-    .into_iter()
-    .flatten();
-    match (given.next(), given.next()) {
-        (Some(first), Some(second)) => Err(format!(
-            "the number of runs is given twice, as {first} and as {second}: use one of --seeds, --repeat and \
-             --test-count"
-        )),
-        (seeds, _) => Ok(seeds),
     }
 }
 
@@ -174,20 +229,24 @@ mod tests {
 
     use super::*;
 
-    fn seeds(name: &str, options: &str, request: &Request) -> Result<Vec<u64>> {
+    fn seeds(name: &str, options: &str, test_count: Option<u64>) -> Result<Vec<u64>> {
         let mut suite = Suite::named(name)?.remove(0);
         suite
             .options
             .extend(options.split_whitespace().map(str::to_owned));
         let workbench = Workbench::new();
         let task = Task::new(suite, Path::new("node"), &workbench)?;
-        let job = Job::new(&task, Bench::Simulated, request, &workbench)?;
+        let task = task.with(TestConfig {
+            test_count,
+            ..TestConfig::default()
+        });
+        let job = Job::new(&task, Bench::Simulated, &Request::default(), &workbench)?;
         Ok(job.seeds().map(|seed| seed.0).collect())
     }
 
     #[test]
     fn seeds_that_the_user_names_are_never_skipped() {
-        let seeds = |options| seeds("3c", options, &Request::default()).unwrap();
+        let seeds = |options| seeds("3c", options, None).unwrap();
         assert_eq!(seeds(""), [1, 2, 6, 7, 8, 9, 10, 11, 12, 18]);
         assert_eq!(seeds("--seeds 3"), [1, 2, 6]);
         assert_eq!(seeds("--test-count 3"), [1, 2, 6]);
@@ -199,10 +258,6 @@ mod tests {
 
     #[test]
     fn options_that_cannot_be_honored_are_refused() {
-        let request = Request {
-            repeat: Some(2),
-            ..Request::default()
-        };
         for (options, expected) in [
             ("--seeds 3", "given twice"),
             ("--shrink", "give it to `eddy test`"),
@@ -211,7 +266,7 @@ mod tests {
             ("--profile swift", "second --"),
             ("--shrink-for 3", "not provided: --shrink"),
         ] {
-            let error = seeds("1", options, &request).unwrap_err().to_string();
+            let error = format!("{:#}", seeds("1", options, Some(2)).unwrap_err());
             assert!(error.contains(expected), "{options}: {error}");
         }
     }

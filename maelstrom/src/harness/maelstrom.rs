@@ -8,8 +8,8 @@ use eddy_bench::host::{Interrupted, Interrupts};
 use eddy_bench::store::RunDirectory;
 
 use crate::results::{RunResult, StoredRun};
-use crate::spec::{TestOptions, TestSpec};
-use crate::suite::{Suite, is_executable};
+use crate::spec::{TestConfig, TestSpec};
+use crate::suite::is_executable;
 
 /// The path at which `maelstrom/install-upstream` installs it, relative to the project's root.
 const INSTALLED: &str = "maelstrom/upstream/maelstrom/maelstrom";
@@ -115,13 +115,19 @@ impl Maelstrom {
         !self.needs_java || runs().is_ok_and(|java| java.status.success())
     }
 
-    /// Runs a suite on a node program.
+    /// Runs a test.
     ///
     /// # Errors
     ///
     /// The run left no results, or the user interrupted it.
-    pub fn run(&self, spec: &TestSpec, suite: &Suite) -> Result<RunResult> {
-        let program = std::path::absolute(spec.options.program())?;
+    pub fn run(&self, spec: &TestSpec) -> Result<RunResult> {
+        let program = std::path::absolute(spec.config.program())?;
+        let options = TestConfig {
+            bin: None,
+            node_args: Vec::new(),
+            lww_kv: None,
+            ..spec.config.clone()
+        };
         let directory = Path::new(WORKING_DIRECTORY);
         std::fs::create_dir_all(directory).with_context(|| directory.display().to_string())?;
         let latest = directory.join("store/latest");
@@ -129,11 +135,11 @@ impl Maelstrom {
         let output = self
             .command()
             .arg("test")
-            .args(&suite.options)
+            .args(options.to_words())
             .arg("--bin")
             .arg(program)
-            .args((!suite.args.is_empty()).then_some("--"))
-            .args(&suite.args)
+            .args((!spec.config.node_args.is_empty()).then_some("--"))
+            .args(&spec.config.node_args)
             .current_dir(directory)
             .stdin(Stdio::null())
             .output()
@@ -178,8 +184,8 @@ fn is_jar(path: &Path) -> bool {
 }
 
 /// Returns the workload and the faults of a test that Maelstrom lacks, in words such as `Maelstrom has no kill`.
-pub(super) fn lacks_feature(options: &TestOptions) -> Option<String> {
-    let workload = Some(options.workload.clone()).filter(|name| !WORKLOADS.contains(&&**name));
+pub(super) fn lacks_feature(options: &TestConfig) -> Option<String> {
+    let workload = Some(options.workload().to_owned()).filter(|name| !WORKLOADS.contains(&&**name));
     let faults = options
         .faults()
         .into_iter()
@@ -189,21 +195,14 @@ pub(super) fn lacks_feature(options: &TestOptions) -> Option<String> {
 }
 
 /// Returns the first option of a test that only Eddy has, in words.
-pub(super) fn lacks_option(options: &TestOptions) -> Option<String> {
-    if options.test_count.is_some_and(|count| count > 1) {
-        return Some(
-            "Maelstrom reports only the last run of --test-count (use --repeat)".to_owned(),
-        );
-    }
+pub(super) fn lacks_option(options: &TestConfig) -> Option<String> {
     let only_eddy = [
         ("--seed", options.seed.is_some()),
-        ("--seeds", options.simulation.seeds.is_some()),
         ("--label", options.label.is_some()),
         ("--schedule", options.schedule.is_some()),
         ("--init-timeout", options.init_timeout.is_some()),
-        ("--lww-kv", options.lww_kv != "upstream"),
+        ("--lww-kv", options.lww_kv.as_deref() == Some("merging")),
         ("--deny-warnings", options.deny_warnings),
-        ("--quiet", options.quiet),
     ];
     let (name, _) = only_eddy.iter().find(|(_, is_given)| *is_given)?;
     Some(format!("Maelstrom has no {name}"))
@@ -232,8 +231,8 @@ mod tests {
                 Some("leader-election, no pause"),
             ),
         ] {
-            let words = ["--bin", "node"].into_iter().chain(options.split(' '));
-            let options = TestOptions::parse(words.map(Into::into), &Workbench::new()).unwrap();
+            let words = Vec::from_iter(options.split(' ').map(str::to_owned));
+            let options = TestConfig::of_suite(&words, &Workbench::new()).unwrap();
             let lacking = lacking.map(|lacking| format!("Maelstrom has no {lacking}"));
             assert_eq!(lacks_feature(&options), lacking);
         }

@@ -1,19 +1,22 @@
-//! Runs suites on a test harness. `eddy test 3c`, `eddy suite`, `eddy scorecard` and `eddy rank` share this.
+//! Performs the runs of every command that tests a program.
 //!
-//! A command describes its [`Task`]s and its [`Request`]. [`Harness::choose`] decides where each task runs and with
-//! which seeds, and [`Harness::run`] returns a [`SuiteResult`](crate::results::SuiteResult) for each.
+//! A command describes its [`Task`]s, each a configuration with a [`Purpose`]. [`Harness::choose`] decides where each
+//! task runs and with which seeds. [`Harness::run`] is the only loop over runs, and returns a
+//! [`SuiteResult`](crate::results::SuiteResult) for each task.
 
 mod choice;
 mod job;
 mod maelstrom;
+mod purpose;
 mod reference;
 mod schedule;
 mod seeds;
-mod swarm;
+mod strategies;
 mod task;
 
 pub use choice::{Harness, Request};
+pub use purpose::{Purpose, Storage};
 pub use reference::{reference_run, reference_seeds};
-pub use seeds::{run_seeds, store_failures};
-pub use swarm::{SWARM_TIME, Swarm};
-pub use task::{Storage, Task};
+pub use seeds::SeedList;
+pub use strategies::{SWARM_TIME, Strategies};
+pub use task::Task;

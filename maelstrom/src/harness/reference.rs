@@ -59,9 +59,9 @@ pub fn reference_run<M: IntoNode + 'static>(
         .nodes(settings.nodes.len(), make)
         .latency(spec.latency)
         .check_convergence();
-    for name in spec.options.faults() {
+    for name in spec.config.faults() {
         let fault = spec.faults.find(&name).expect("the test has its faults");
-        simulation = simulation.nemesis(fault.schedule(spec.options.nemesis_interval));
+        simulation = simulation.nemesis(fault.schedule(spec.config.nemesis_interval()));
     }
     let run = simulation.run_once(load);
     assert!(run.failure().is_none(), "{:?}", run.failure());

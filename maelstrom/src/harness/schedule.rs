@@ -1,22 +1,24 @@
-//! Performs the runs of all jobs, as many at a time as the machine has room for.
+//! The loop behind every command: it performs the runs of all jobs, as many at a time as the machine has room for.
+
+#![expect(
+    clippy::disallowed_methods,
+    reason = "a search ends after a time, although each run is a function of its seed"
+)]
 
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::mpsc;
 use std::thread;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use anyhow::Result;
-use eddy_bench::host::{Interrupted, Interrupts, raise_file_limit};
+use anyhow::{Context, Result};
+use eddy_bench::host::{Interrupts, raise_file_limit};
 use eddy_bench::progress;
 use indicatif::ProgressBar;
 
-use super::Harness;
-use super::Storage;
 use super::job::Job;
-use crate::results::{Bench, Ending, Load, RunResult, SuiteResult};
-use crate::run;
-use crate::seed::Seed;
+use super::{Harness, Purpose, SWARM_TIME};
+use crate::results::{Bench, RunResult, SuiteResult};
 
 /// The work of real-time runs that one core is given, in operations per second on one node. Two cores then take either
 /// all broadcast suites or two tests at 1,000 operations per second, and our solutions keep their metrics.
@@ -38,20 +40,8 @@ const NODES_PER_CORE: usize = 100;
 /// macOS refuses a limit of open files for many more nodes than this.
 const NODES_MAX: usize = 1500;
 
-/// A run that has ended. Its result is `None` if the user interrupted it.
-struct Ended {
-    job: usize,
-    round: u64,
-    result: thread::Result<Option<RunResult>>,
-}
-
-/// The runs of one job so far.
-struct JobRuns {
-    /// The finished runs, by their number.
-    runs: BTreeMap<u64, RunResult>,
-    /// The number of runs that are wanted, which shrinks if one aborts.
-    wanted: u64,
-}
+/// The stack of a run's thread, which is that of a main thread. Checkers recurse into the values that nodes send.
+const STACK_BYTES: usize = 8 << 20;
 
 impl Harness {
     /// Performs all runs, and returns a result for each task on each of its harnesses, in order. If the user interrupts
@@ -59,216 +49,221 @@ impl Harness {
     ///
     /// # Errors
     ///
-    /// Signals cannot be handled.
+    /// Signals cannot be handled, a thread cannot be started, or the result of a shard cannot be written.
     pub fn run(&self) -> Result<Vec<SuiteResult>> {
-        let interrupts = Interrupts::watch()?;
-        let mut distinct: Vec<&Job> = Vec::new();
-        for job in &self.jobs {
-            if !distinct.iter().any(|other| other.has_same_runs(job)) {
-                distinct.push(job);
-            }
-        }
-        // Maelstrom runs alone, so its runs would separate those that can run side by side.
-        distinct.sort_by_key(|job| job.bench == Bench::Maelstrom);
-        let mut progress = self.perform_all(&distinct, &interrupts);
-        let mut results = Vec::new();
-        for job in &self.jobs {
-            let source = distinct.iter().position(|other| other.has_same_runs(job));
-            let JobRuns { runs, wanted } = &mut progress[source.expect("every job has a source")];
-            let mut result = SuiteResult {
-                skipped: job.skipped.clone(),
-                is_interrupted: (runs.len() as u64) < *wanted,
-                is_changed: job.is_changed(),
-                settings: Some(job.spec.settings.clone()),
-                ..SuiteResult::new(
-                    job.suite.clone(),
-                    job.bench,
-                    runs.values().cloned().collect(),
-                )
-            };
-            if let Some((index, stored)) = self.store_witness(job, &result) {
-                if let Some(shared) = runs.values_mut().nth(index) {
-                    shared.clone_from(&stored);
-                }
-                result.runs[index] = stored;
-            }
-            results.push(result);
-        }
-        Ok(results)
+        self.run_each(|_, _| {})
     }
 
-    fn perform_all(&self, jobs: &[&Job], interrupts: &Interrupts) -> Vec<JobRuns> {
+    /// Does the same, and calls `finished` with the position and the result of each task as soon as its last run ends.
+    /// Tasks start in their order, but those on Maelstrom last. The progress bar is hidden during the call.
+    ///
+    /// # Errors
+    ///
+    /// Those of [`Harness::run`].
+    pub fn run_each(
+        &self,
+        mut finished: impl FnMut(usize, &SuiteResult),
+    ) -> Result<Vec<SuiteResult>> {
+        let (interrupts, began) = (Interrupts::watch()?, Instant::now());
         let cores = thread::available_parallelism().map_or(1, usize::from);
         raise_file_limit((cores * NODES_PER_CORE).min(NODES_MAX));
-        let total = jobs
-            .iter()
-            .fold(0, |sum, job| job.run_count.saturating_add(sum));
-        let bar = progress::bar(total, "runs", self.request.is_quiet);
-        let (sender, receiver) = mpsc::channel();
-        let mut running = Running {
-            jobs,
-            progress: jobs
-                .iter()
-                .map(|job| JobRuns {
-                    runs: BTreeMap::new(),
-                    wanted: job.run_count,
-                })
-                .collect(),
-            active: Vec::new(),
-            receiver,
-            bar: &bar,
+        let series = self.series();
+        let counts = series.iter().map(|series| series.job.seeds.count());
+        let bar = match counts.fold(0, u64::saturating_add) {
+            u64::MAX => progress::counter("runs", self.request.is_quiet),
+            total => progress::bar(total, "runs", self.request.is_quiet),
         };
-        let runs_max = self.request.jobs.unwrap_or(u64::MAX);
+        let (sender, receiver) = mpsc::channel();
+        let mut pool = Pool {
+            harness: self,
+            series,
+            cores: cores as f64,
+            running: Vec::new(),
+            receiver,
+            bar,
+            finished: &mut finished,
+        };
         thread::scope(|threads| {
-            for (index, job) in jobs.iter().enumerate() {
-                for (round, seed) in (0..).zip(job.seeds()) {
-                    while !running.has_room_for(job, cores, runs_max) {
-                        running.wait_for_one();
-                    }
-                    if interrupts.arrived() || round >= running.progress[index].wanted {
+            for index in 0..pool.series.len() {
+                let (job, mut round) = (pool.series[index].job, 0);
+                for seed in job.seeds() {
+                    pool.wait_for_room(core_share(job));
+                    let is_late = job.seeds.count() == u64::MAX && began.elapsed() >= SWARM_TIME;
+                    if is_late || interrupts.arrived() || pool.series[index].is_over {
                         break;
                     }
-                    running.active.push(index);
-                    bar.set_message(job.suite.name.clone());
                     let sender = sender.clone();
-                    threads.spawn(move || {
-                        let is_stored = match job.storage {
-                            Storage::Nothing | Storage::Failed => false,
-                            Storage::FirstAndFailed => round == 0,
-                            Storage::Everything => true,
-                        };
-                        let result = catch_unwind(AssertUnwindSafe(|| {
-                            self.perform(job, seed, is_stored).map(|result| {
-                                if round == 0 {
-                                    double_checked(job, seed, result)
-                                } else {
-                                    result
-                                }
-                            })
-                        }));
+                    let perform = move || {
+                        let perform = || job.perform(seed, round == 0, self.maelstrom.as_ref());
+                        let result = catch_unwind(AssertUnwindSafe(perform));
                         // Nobody listens after another run has panicked.
                         let _ = sender.send(Ended {
-                            job: index,
+                            series: index,
                             round,
                             result,
                         });
-                    });
+                    };
+                    thread::Builder::new()
+                        .stack_size(STACK_BYTES)
+                        .spawn_scoped(threads, perform)
+                        .context("cannot start the thread of a run")?;
+                    pool.running.push(index);
+                    pool.bar.set_message(job.suite.name.clone());
+                    round += 1;
                     if job.bench == Bench::Eddy {
                         thread::sleep(START_TIME * job.spec.settings.nodes.len() as u32);
                     }
                 }
+                pool.series[index].total = (!interrupts.arrived()).then_some(round);
+                pool.advance(index);
             }
-            while !running.active.is_empty() {
-                running.wait_for_one();
+            pool.wait_for_room(f64::INFINITY);
+            anyhow::Ok(())
+        })?;
+        let mut results = BTreeMap::new();
+        for series in &pool.series {
+            for &position in &series.positions {
+                let result = series.result(&self.jobs[position]);
+                self.jobs[position].record(&result, began.elapsed())?;
+                results.insert(position, result);
             }
-        });
-        running.progress
-    }
-
-    /// Performs one run. Returns `None` if the user interrupts it.
-    fn perform(&self, job: &Job, seed: Seed, is_stored: bool) -> Option<RunResult> {
-        let ended = match (&self.maelstrom, job.bench) {
-            (Some(maelstrom), Bench::Maelstrom) => maelstrom.run(&job.spec, &job.suite),
-            (_, Bench::Simulated) if !is_stored => run::in_memory(&job.spec, seed),
-            _ => run::stored(&job.spec, seed),
-        };
-        let result = match ended {
-            Ok(result) => result,
-            Err(error) if error.is::<Interrupted>() => return None,
-            Err(error) if job.bench == Bench::Maelstrom => RunResult::aborted(format!("{error:#}")),
-            Err(error) => run::failed_run(&job.spec, seed, &error),
-        };
-        Some(RunResult {
-            load: (job.bench != Bench::Simulated).then(Load::now).flatten(),
-            ..result
-        })
-    }
-
-    /// Replays the run that shows why a job is not met into the store, if that is wanted. Returns it with its position.
-    fn store_witness(&self, job: &Job, result: &SuiteResult) -> Option<(usize, RunResult)> {
-        let index = result.witness()?;
-        let witness = &result.runs[index];
-        if job.storage == Storage::Nothing
-            || job.bench != Bench::Simulated
-            || witness.directory.is_some()
-        {
-            return None;
         }
-        let stored = self.perform(job, Seed(witness.seed?), true)?;
-        // If the program is not deterministic, the replay may pass. The failure still counts.
-        result.shortfall(&stored).map(|_| (index, stored))
+        Ok(results.into_values().collect())
+    }
+
+    /// Returns the series in the order in which they run.
+    fn series(&self) -> Vec<Series<'_>> {
+        let mut all: Vec<Series<'_>> = Vec::new();
+        for (position, job) in self.jobs.iter().enumerate() {
+            match all.iter_mut().find(|series| series.job.has_same_runs(job)) {
+                Some(series) => series.positions.push(position),
+                None => all.push(Series {
+                    job,
+                    positions: vec![position],
+                    runs: Vec::new(),
+                    early: BTreeMap::new(),
+                    total: None,
+                    is_over: false,
+                }),
+            }
+        }
+        // Maelstrom runs alone, so its runs would separate those that can run side by side.
+        all.sort_by_key(|series| series.job.bench == Bench::Maelstrom);
+        all
     }
 }
 
-/// The runs that have begun.
-struct Running<'a> {
-    jobs: &'a [&'a Job],
-    progress: Vec<JobRuns>,
-    /// The job of each run that has not ended.
-    active: Vec<usize>,
+/// The runs of a job, which later jobs with the same test share.
+struct Series<'a> {
+    job: &'a Job,
+    /// The positions of the jobs that share the runs.
+    positions: Vec<usize>,
+    /// The stop rule sees runs in the order of their seeds, so that the result does not depend on the number of cores.
+    runs: Vec<RunResult>,
+    /// The runs that ended before an earlier one, by their number.
+    early: BTreeMap<usize, RunResult>,
+    /// The number of runs, once all have started.
+    total: Option<usize>,
+    is_over: bool,
+}
+
+impl Series<'_> {
+    fn result(&self, job: &Job) -> SuiteResult {
+        let mut runs = self.runs.clone();
+        runs.extend(self.early.values().filter(|_| !self.is_over).cloned());
+        SuiteResult {
+            skipped: job.skipped.clone(),
+            is_interrupted: !self.is_over && job.skipped.is_none(),
+            is_changed: job.is_changed(),
+            settings: Some(job.spec.settings.clone()),
+            ..SuiteResult::new(job.suite.clone(), job.bench, runs)
+        }
+    }
+}
+
+/// A run that has ended. Its result is `None` if the user interrupted it.
+struct Ended {
+    series: usize,
+    round: usize,
+    result: thread::Result<Option<RunResult>>,
+}
+
+/// The state of the loop.
+struct Pool<'a> {
+    harness: &'a Harness,
+    series: Vec<Series<'a>>,
+    cores: f64,
+    /// The series of each run that has not ended.
+    running: Vec<usize>,
     receiver: mpsc::Receiver<Ended>,
-    bar: &'a ProgressBar,
+    bar: ProgressBar,
+    finished: &'a mut dyn FnMut(usize, &SuiteResult),
 }
 
-impl Running<'_> {
-    fn has_room_for(&self, job: &Job, cores: usize, runs_max: u64) -> bool {
-        let used: f64 = self
-            .active
-            .iter()
-            .map(|&index| core_share(self.jobs[index]))
-            .sum();
-        self.active.is_empty()
-            || (used + core_share(job) <= cores as f64 && (self.active.len() as u64) < runs_max)
-    }
-
-    fn wait_for_one(&mut self) {
-        let Ended { job, round, result } = self.receiver.recv().expect("every run reports its end");
-        let position = self.active.iter().position(|index| *index == job);
-        self.active
-            .swap_remove(position.expect("the run was active"));
-        self.bar.inc(1);
-        let Some(result) = result.unwrap_or_else(|panic| resume_unwind(panic)) else {
-            return;
-        };
-        let JobRuns { runs, wanted } = &mut self.progress[job];
-        // Programs that abort often take the longest, so such a run is the last unless the user wants them all.
-        if self.jobs[job].storage != Storage::Everything && result.metrics().is_none() {
-            *wanted = (*wanted).min(round + 1);
+impl Pool<'_> {
+    /// Receives results until a run with this share of a core fits, or none is running.
+    fn wait_for_room(&mut self, share: f64) {
+        while !self.running.is_empty() {
+            let shares = self
+                .running
+                .iter()
+                .map(|it| core_share(self.series[*it].job));
+            let has_room = shares.sum::<f64>() + share <= self.cores
+                && (self.running.len() as u64) < self.harness.request.jobs.unwrap_or(u64::MAX);
+            let ended = if has_room {
+                self.receiver.try_recv().ok()
+            } else {
+                self.receiver.recv().ok()
+            };
+            let Some(ended) = ended else { return };
+            let position = self.running.iter().position(|it| *it == ended.series);
+            self.running
+                .swap_remove(position.expect("the run had started"));
+            self.bar.inc(1);
+            if let Some(run) = ended.result.unwrap_or_else(|panic| resume_unwind(panic)) {
+                self.series[ended.series].early.insert(ended.round, run);
+                self.advance(ended.series);
+            }
         }
-        runs.insert(round, result);
-        // Later runs may have started already. Dropping them makes the result independent of the number of cores.
-        runs.split_off(wanted);
     }
-}
 
-/// Returns the result of a run, which says nothing about the program if it fails only in simulation.
-fn double_checked(job: &Job, seed: Seed, result: RunResult) -> RunResult {
-    if job.bench != Bench::Simulated {
-        return result;
-    }
-    match run::fails_only_in_simulation(&job.spec, seed, &result) {
-        Some(doubt) => RunResult {
-            ending: Ending::NotSimulated,
-            explanation: Some(format!(
-                "{doubt}\n{}",
-                result.explanation.unwrap_or_default()
-            )),
-            ..result
-        },
-        None => result,
+    /// Applies the stop rule to the next runs of a series. After the last, stores its failures and reports its jobs.
+    fn advance(&mut self, index: usize) {
+        let series = &mut self.series[index];
+        if series.is_over {
+            return;
+        }
+        while !series.is_over
+            && let Some(run) = series.early.remove(&series.runs.len())
+        {
+            series.is_over = series.job.purpose.stops_after(&run);
+            series.runs.push(run);
+        }
+        series.is_over |= series.total == Some(series.runs.len());
+        if !series.is_over {
+            return;
+        }
+        for &position in &series.positions {
+            let job = &self.harness.jobs[position];
+            for failure in job.purpose.failures_to_store(&series.result(job)) {
+                job.store(&mut series.runs[failure]);
+            }
+            self.bar
+                .suspend(|| (self.finished)(position, &series.result(job)));
+        }
     }
 }
 
 /// Returns the number of cores that a run of a job is expected to keep busy.
 fn core_share(job: &Job) -> f64 {
     let settings = &job.spec.settings;
-    match job.bench {
-        Bench::Simulated => 1.0,
-        Bench::Eddy => {
+    match (&job.purpose, job.bench) {
+        // The console shows one run. Maelstrom's JVM uses every core, and its runs are found through one link.
+        (Purpose::Show(..), _) | (_, Bench::Maelstrom) => f64::INFINITY,
+        (_, Bench::Simulated) => 1.0,
+        (_, Bench::Eddy) => {
             let work = settings.rate * (1.0 + WORK_PER_NODE * settings.nodes.len() as f64);
             (work / OPERATIONS_PER_CORE).max(CORE_SHARE_MIN)
         }
-        // Its JVM uses every core, and its runs are found through one link.
-        Bench::Maelstrom => f64::INFINITY,
     }
 }

@@ -1,80 +1,93 @@
-//! Many simulated runs of one test, on all cores, as `eddy test --seeds` performs them.
+//! The seeds of a test. They depend only on its configuration, so they are the same in every command.
 
-use std::collections::BTreeSet;
-use std::ops::ControlFlow;
-use std::sync::Mutex;
+use std::fmt;
+use std::ops::RangeInclusive;
 
-use anyhow::{Context, Result};
-use eddy_bench::host::Interrupted;
-use eddy_bench::progress;
-
-use crate::results::RunResult;
-use crate::run;
 use crate::seed::Seed;
-use crate::simulation::on_all_cores;
-use crate::spec::TestSpec;
+use crate::simulation::Shard;
+use crate::spec::{Seeds, TestSpec};
 
-/// Simulates these seeds, of which there are about `count`. Returns their results in the order of the seeds. After an
-/// interrupt, the seeds that had not finished are missing.
-///
-/// # Errors
-///
-/// The program cannot be simulated. The error names the smallest seed that shows it.
-pub fn run_seeds(
-    spec: &TestSpec,
-    seeds: impl Iterator<Item = u64> + Send,
-    count: u64,
-) -> Result<Vec<RunResult>> {
-    const UNPOISONED: &str = "the lock is not held while a seed runs";
-    let bar = progress::bar(count, "runs", spec.options.quiet);
-    let finished = Mutex::new((Vec::new(), 0));
-    on_all_cores(seeds, |seed| {
-        let result = run::in_memory_with_replay(spec, Seed(seed));
-        if result
-            .as_ref()
-            .is_err_and(|error| error.is::<Interrupted>())
-        {
-            return ControlFlow::Break(());
-        }
-        let (results, failed) = &mut *finished.lock().expect(UNPOISONED);
-        let flow = match &result {
-            Ok(result) => {
-                *failed += u64::from(result.has_failed());
-                ControlFlow::Continue(())
-            }
-            Err(_) => ControlFlow::Break(()),
-        };
-        bar.set_message(format!("{failed} failed"));
-        bar.inc(1);
-        results.push((seed, result));
-        flow
-    });
-    let (mut results, _) = finished.into_inner().expect(UNPOISONED);
-    results.sort_by_key(|(seed, _)| *seed);
-    results
-        .into_iter()
-        .map(|(seed, result)| result.with_context(|| format!("seed {seed}")))
-        .collect()
+/// If none of this many seeds tests the partitions, then the test's options rule that out, and no seed is skipped. In the
+/// official tests at least one seed in five does.
+const SEEDS_PROBED: u64 = 100;
+
+/// The seeds that this machine runs.
+#[derive(Clone, Debug, PartialEq)]
+pub struct SeedList {
+    /// The seeds of all machines, if none is skipped.
+    range: RangeInclusive<u64>,
+    /// Whether later seeds replace those whose partitions cut links hardly ever, or nearly all the time.
+    skips: bool,
+    /// This machine's part. Only `--seeds` is shared among machines.
+    pub shard: Option<Shard>,
 }
 
-/// Replays the first seed of each kind of failure into the store, and notes its directory and the better explanation
-/// that a stored run has. Returns those seeds.
-pub fn store_failures(spec: &TestSpec, results: &mut [RunResult]) -> Vec<Seed> {
-    let (mut seen, mut seeds) = (BTreeSet::new(), Vec::new());
-    for result in results {
-        let kinds = result.failure_kinds();
-        let Some(seed) = result.seed.map(Seed).filter(|_| !kinds.is_subset(&seen)) else {
-            continue;
+impl SeedList {
+    /// Returns the seeds that a test asks for, or else `default` seeds. A number of seeds starts at `first`, if any.
+    ///
+    /// # Errors
+    ///
+    /// The options contradict each other, or `EDDY_SHARD` is malformed.
+    pub fn of(spec: &TestSpec, default: u64, first: Option<u64>) -> Result<SeedList, String> {
+        let config = &spec.config;
+        let (seeds, may_skip) = match (&config.seeds, config.test_count) {
+            (Some(seeds), Some(count)) => {
+                return Err(format!(
+                    "the number of runs is given twice, as {seeds} and as {count}: use one of --seeds, --repeat and \
+                     --test-count"
+                ));
+            }
+            (Some(seeds @ Seeds::Count(_)), None) => (seeds, !spec.challenges().is_empty()),
+            (Some(range), None) => (range, false),
+            (None, count) => (&Seeds::Count(count.unwrap_or(default)), true),
         };
-        seen.extend(kinds);
-        let stored = match run::stored(spec, seed) {
-            Ok(stored) => stored,
-            Err(error) if error.is::<Interrupted>() => break,
-            Err(error) => run::failed_run(spec, seed, &error),
-        };
-        result.explanation = stored.explanation.or(result.explanation.take());
-        result.directory = stored.directory;
-        seeds.push(seed);
+        let probed = || (1..=SEEDS_PROBED).map(|seed| spec.is_tested_by(Seed(seed)));
+        Ok(SeedList {
+            range: seeds.resolve(first)?,
+            skips: may_skip
+                && first.is_none()
+                && !config.swarm
+                && probed().any(|is_tested| is_tested)
+                && probed().any(|is_tested| !is_tested),
+            shard: config
+                .seeds
+                .is_some()
+                .then(Shard::try_from_env)
+                .transpose()?,
+        })
     }
-    seeds
+
+    /// Returns the seeds of the test for which this list was made.
+    pub fn iter<'a>(&'a self, spec: &'a TestSpec) -> impl Iterator<Item = Seed> + 'a {
+        let seeds = (*self.range.start()..=u64::MAX)
+            .map(Seed)
+            .filter(|seed| !self.skips || spec.is_tested_by(*seed));
+        // Machines may keep the program at different paths, so only the workload decides which shard has a seed.
+        let is_own = |number| {
+            self.shard
+                .is_none_or(|it| it.has_seed(spec.workload.name(), number))
+        };
+        self.range
+            .clone()
+            .zip(seeds)
+            .filter_map(move |(number, seed)| is_own(number).then_some(seed))
+    }
+
+    /// Returns the number of seeds. That of a shard may be one too high.
+    pub fn count(&self) -> u64 {
+        let total = (self.range.end() - self.range.start()).saturating_add(1);
+        self.shard.map_or(total, |shard| shard.share_of(total))
+    }
+}
+
+impl fmt::Display for SeedList {
+    /// Writes the seeds of all machines, such as `seeds 1..200`.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (first, last) = (self.range.start(), self.range.end());
+        if self.skips {
+            write!(f, "seeds that test partitions, the first {last}")
+        } else {
+            write!(f, "seeds {first}..{last}")
+        }
+    }
 }

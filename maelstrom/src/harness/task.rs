@@ -1,38 +1,23 @@
 //! A suite with the program that it tests.
 
-use std::ffi::OsString;
 use std::path::Path;
 
-use anyhow::{Result, anyhow, bail};
-use clap::error::ErrorKind;
+use anyhow::{Context, Result};
 
+use super::{Purpose, Storage};
 use crate::Workbench;
-use crate::spec::TestOptions;
+use crate::results::Metric;
+use crate::spec::TestConfig;
 use crate::suite::Suite;
 
 /// A suite with the program that it tests.
 #[derive(Clone, Debug)]
 pub struct Task {
-    /// The suite.
+    /// The suite, for its name and its targets.
     pub suite: Suite,
-    /// The suite's options and arguments, with the program.
-    pub options: TestOptions,
-    /// Which of its simulated runs are stored.
-    pub storage: Storage,
-}
-
-/// Which simulated runs are written to the store. Runs in real time always are, because they cannot be replayed.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Storage {
-    /// None.
-    #[default]
-    Nothing,
-    /// The run that shows why the task is not met.
-    Failed,
-    /// That run, and the first.
-    FirstAndFailed,
-    /// All.
-    Everything,
+    /// The test.
+    pub config: TestConfig,
+    pub purpose: Purpose,
 }
 
 impl Task {
@@ -40,53 +25,29 @@ impl Task {
     ///
     /// # Errors
     ///
-    /// They are not options of `eddy test`, or one of them can have no effect in a suite.
+    /// Those of [`TestConfig::of_suite`].
     pub fn new(suite: Suite, program: &Path, workbench: &Workbench) -> Result<Task> {
-        let mut words: Vec<OsString> = vec!["--bin".into(), program.into()];
-        words.extend(suite.options.iter().map(Into::into));
-        words.push("--".into());
-        words.extend(suite.args.iter().map(Into::into));
-        let options = TestOptions::parse(words, workbench)
-            .map_err(|error| anyhow!("the options of {}: {}", suite.name, problem_of(&error)))?;
-        let before_dashes = "give it to `eddy suite` itself, before the --";
-        let single = "give it to `eddy test`";
-        let misplaced = [
-            ("--bin", options.program() != program, before_dashes),
-            ("--junit", options.junit.is_some(), before_dashes),
-            ("--json", options.json, before_dashes),
-            ("--shrink", options.shrink, single),
-            ("--verbose", options.verbose, single),
-        ];
-        if let Some((name, _, advice)) = misplaced.iter().find(|(_, is_given, _)| *is_given) {
-            bail!(
-                "{name} cannot be among the options of the suite {}: {advice}",
-                suite.name
-            );
-        }
+        let mut config = TestConfig::of_suite(&suite.options, workbench)
+            .with_context(|| format!("the options of {}", suite.name))?;
+        config.bin = Some(program.to_owned());
+        config.node_args.extend_from_slice(&suite.args);
         Ok(Task {
             suite,
-            options,
-            storage: Storage::Nothing,
+            config,
+            purpose: Purpose::Assess(Storage::Nothing),
         })
     }
 
-    /// Returns whether the options work only in simulation. Seeds alone work in real time too.
-    pub(super) fn needs_simulation(&self) -> bool {
-        let simulation = &self.options.simulation;
-        simulation.simulate || simulation.swarm || simulation.preempt || simulation.shrunk.is_some()
-    }
-}
-
-/// Returns the first paragraph of clap's message. The rest is about the usage of `eddy test`.
-fn problem_of(error: &clap::Error) -> String {
-    let text = error.to_string();
-    let lines = text.trim_start_matches("error: ").lines().map(str::trim);
-    let problem = Vec::from_iter(lines.take_while(|line| !line.is_empty())).join(" ");
-    if error.kind() == ErrorKind::UnknownArgument {
-        format!(
-            "{problem}\nExpected options of `eddy test`. Arguments for the node follow after a second --"
-        )
-    } else {
-        problem
+    /// Returns the task with these options in place of the suite's.
+    pub fn with(mut self, overrides: TestConfig) -> Task {
+        // A node that is killed or paused cannot answer, so the suite's availability would fail every program.
+        if overrides.stops_nodes() && !self.config.stops_nodes() {
+            self.config.availability = None;
+            self.suite.limits.remove(&Metric::Ok);
+            self.suite.goals.remove(&Metric::Ok);
+        }
+        self.suite.args.extend_from_slice(&overrides.node_args);
+        self.config = overrides.over(self.config);
+        self
     }
 }

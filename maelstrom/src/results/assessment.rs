@@ -3,10 +3,14 @@
 use std::slice;
 
 use eddy_bench::runner::WarningKind;
+use eddy_bench::text::counted;
 
 use super::targets::missed;
-use super::{Ending, Load, Metric, RunResult};
+use super::{Load, Metric, Outcome, RunResult};
 use crate::suite::Suite;
+
+/// A swarm in which fewer than one run in this many has a verdict is inconclusive.
+const RUNS_PER_VERDICT_MAX: usize = 4;
 
 /// What runs show about a program.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -36,14 +40,20 @@ impl Assessment {
         if !missed.is_empty() {
             return Assessment::NotSolved(missed.join("; "));
         }
-        let is_not_simulated = |run: &&RunResult| matches!(run.ending, Ending::NotSimulated);
-        if let Some(run) = runs.iter().find(is_not_simulated) {
-            // The other lines are advice for a plain `eddy test`.
-            let cause = run.explanation.iter().flat_map(|text| text.lines()).next();
-            return Assessment::Inconclusive(format!(
-                "{} With --bench eddy, the test runs in real time.",
-                cause.unwrap_or_default()
-            ));
+        if let Some(Outcome::Inconclusive(reason) | Outcome::HarnessError(reason)) = runs
+            .iter()
+            .find(|run| run.verdict().is_none())
+            .map(RunResult::outcome)
+        {
+            return Assessment::Inconclusive(reason);
+        }
+        let passed = runs
+            .iter()
+            .filter(|run| run.outcome() == Outcome::Passed)
+            .count();
+        if passed * RUNS_PER_VERDICT_MAX < runs.len() {
+            let runs = counted(runs.len(), "run");
+            return Assessment::Inconclusive(format!("Only {passed} of {runs} had a verdict."));
         }
         // Tolerating partitions is the point of the challenges that have them.
         let is_untested = |run: &RunResult| run.warning(WarningKind::UntestedFault).is_some();

@@ -1,7 +1,7 @@
 //! What runs show about a program.
 //!
-//! Every run, whichever harness performed it, becomes a [`RunResult`]. [`Assessment::of`] is the only function that
-//! decides whether runs solve a test. A [`SuiteResult`] holds the runs of one suite, and adds the suite's goals.
+//! Every run, whichever harness performed it, becomes a [`RunResult`] with an [`Outcome`]. [`Assessment::of`] is the only
+//! function that decides whether runs solve a test. A [`SuiteResult`] holds the runs of one suite, and adds the suite's goals.
 
 mod assessment;
 mod bench;
@@ -10,7 +10,6 @@ mod reference;
 mod run;
 mod stored;
 mod suite;
-mod swarm;
 mod targets;
 
 pub use assessment::Assessment;
@@ -18,8 +17,7 @@ pub use bench::Bench;
 pub use eddy_bench::metrics::{Metric, Metrics};
 pub use load::Load;
 pub use reference::{Reference, ReferenceRun};
-pub use run::{Ending, RunResult, first_statement};
+pub use run::{Ending, Outcome, RunResult, first_statement};
 pub use stored::{StoredRun, exported_status};
 pub use suite::SuiteResult;
-pub use swarm::{SwarmResult, SwarmRun};
 pub use targets::{Spread, beside_limits, bound, number, shown};

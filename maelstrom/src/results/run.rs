@@ -14,6 +14,9 @@ use crate::check::Verdict;
 /// node wrote is ever cut.
 const QUOTE_CHARS_MAX: usize = 600;
 
+/// The failures that only say that too few operations succeeded: none of some kind, or no send of kafka.
+const LACK_OF_EVIDENCE: [&str; 2] = ["stats", "empty-transaction-graph"];
+
 /// The result of one run: on Eddy or on Maelstrom, just performed, stored or shipped.
 #[derive(Clone, Debug)]
 pub struct RunResult {
@@ -31,6 +34,8 @@ pub struct RunResult {
     pub warnings: Vec<Warning>,
     /// The warnings for which `--deny-warnings` fails a valid run, one per line.
     pub denied_warnings: Option<String>,
+    /// Whether the faults were so frequent that even correct nodes may answer too few requests for a verdict.
+    pub may_lack_verdict: bool,
     /// The number of operations that clients began, or 0 if it is not known.
     pub operations: usize,
     /// The virtual time that a run in memory took.
@@ -48,10 +53,25 @@ pub struct RunResult {
 pub enum Ending {
     /// The checkers gave a verdict.
     Checked(Metrics),
-    /// A node crashed or did not start, or the harness failed.
+    /// A node crashed or did not start.
     Aborted,
     /// The simulator could not run the program, which says nothing about the program's correctness.
     NotSimulated,
+    /// The harness could not complete the run, for example because the store is not writable.
+    HarnessError,
+}
+
+/// What one run shows about a program. All but the first have a reason, in one line.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Outcome {
+    /// The verdict is valid, and no warning proves a bug.
+    Passed,
+    /// The verdict is not valid, a node crashed, or a warning proves a bug.
+    Bug(String),
+    /// A swarm's faults left too few successful requests for a verdict, or the simulator could not run the program.
+    Inconclusive(String),
+    /// The harness failed, which says nothing about the program.
+    HarnessError(String),
 }
 
 impl RunResult {
@@ -80,6 +100,7 @@ impl RunResult {
             anomalies: BTreeSet::new(),
             warnings: Vec::new(),
             denied_warnings: None,
+            may_lack_verdict: false,
             operations: 0,
             virtual_time: Duration::ZERO,
             replay: None,
@@ -92,7 +113,7 @@ impl RunResult {
     pub fn metrics(&self) -> Option<&Metrics> {
         match &self.ending {
             Ending::Checked(metrics) => Some(metrics),
-            Ending::Aborted | Ending::NotSimulated => None,
+            _ => None,
         }
     }
 
@@ -102,16 +123,16 @@ impl RunResult {
     }
 
     /// Returns `valid`, `invalid`, `unknown` or `aborted`.
-    pub fn outcome(&self) -> &'static str {
+    pub fn status(&self) -> &'static str {
         self.verdict().map_or("aborted", Verdict::name)
     }
 
-    /// Returns whether the run fails a plain `eddy test`, in which a warning counts only with `--deny-warnings`.
+    /// Returns whether the run fails `eddy test -w`, in which, as on Maelstrom, a warning counts only with `--deny-warnings`.
     pub fn has_failed(&self) -> bool {
         self.verdict() != Some(Verdict::Valid) || self.denied_warnings.is_some()
     }
 
-    /// Returns the names of what [fails](RunResult::has_failed) the run: its anomalies, its outcome, or `warnings`.
+    /// Returns the names of what [fails](RunResult::has_failed) the run: its anomalies, its status, or `warnings`.
     pub fn failure_kinds(&self) -> BTreeSet<String> {
         if !self.anomalies.is_empty() || !self.has_failed() {
             return self.anomalies.clone();
@@ -119,7 +140,7 @@ impl RunResult {
         let kind = if self.denied_warnings.is_some() {
             "warnings"
         } else {
-            self.outcome()
+            self.status()
         };
         BTreeSet::from([kind.to_owned()])
     }
@@ -134,28 +155,54 @@ impl RunResult {
         self.warnings.iter().find(|it| it.kind == kind)
     }
 
-    /// Returns why this run shows that the program is incorrect, in one line.
-    pub fn flaw(&self) -> Option<String> {
-        let explanation = self.explanation.as_deref();
-        let (what, why) = match &self.ending {
-            Ending::NotSimulated => return None,
-            Ending::Aborted => ("Aborted", explanation),
-            Ending::Checked(metrics) => match (metrics.verdict, self.bug()) {
-                (Verdict::Invalid, _) => ("Invalid", explanation),
-                (Verdict::Unknown, _) => ("Unknown verdict", explanation),
-                (Verdict::Valid, Some(bug)) => {
-                    ("Valid, but a warning proves a bug", Some(&*bug.first))
-                }
-                (Verdict::Valid, None) => (
-                    "Valid, but --deny-warnings fails it",
-                    Some(self.denied_warnings.as_deref()?),
-                ),
-            },
-        };
-        Some(match why.and_then(first_statement) {
+    /// Returns what the run shows about the program. Every command decides by this.
+    pub fn outcome(&self) -> Outcome {
+        let reason = |what: &str, why: Option<&str>| match why.and_then(first_statement) {
             Some(statement) => format!("{what}: {statement}"),
             None => what.to_owned(),
-        })
+        };
+        let explanation = self.explanation.as_deref();
+        let verdict = match &self.ending {
+            Ending::Checked(metrics) => metrics.verdict,
+            Ending::Aborted => return Outcome::Bug(reason("Aborted", explanation)),
+            Ending::HarnessError => {
+                return Outcome::HarnessError(reason("The test harness failed", explanation));
+            }
+            Ending::NotSimulated => {
+                // The other lines are advice for `eddy test -w`.
+                let cause = explanation.and_then(|text| text.lines().next());
+                return Outcome::Inconclusive(format!(
+                    "{} With --bench eddy, the test runs in real time.",
+                    cause.unwrap_or_default()
+                ));
+            }
+        };
+        let bug = self.bug().map(|bug| &*bug.first);
+        let (what, why) = match (verdict, bug, self.denied_warnings.as_deref()) {
+            (Verdict::Valid, None, None) => return Outcome::Passed,
+            (Verdict::Valid, None, denied) => ("Valid, but --deny-warnings fails it", denied),
+            (Verdict::Valid, bug, _) => ("Valid, but a warning proves a bug", bug),
+            (Verdict::Unknown, ..) => ("Unknown verdict", explanation),
+            (Verdict::Invalid, ..) => ("Invalid", explanation),
+        };
+        let lacks_evidence = verdict != Verdict::Valid
+            && self
+                .anomalies
+                .iter()
+                .all(|name| LACK_OF_EVIDENCE.contains(&name.as_str()));
+        if self.may_lack_verdict && lacks_evidence && bug.is_none() {
+            Outcome::Inconclusive(reason(what, why))
+        } else {
+            Outcome::Bug(reason(what, why))
+        }
+    }
+
+    /// Returns why this run shows that the program is incorrect, in one line.
+    pub fn flaw(&self) -> Option<String> {
+        match self.outcome() {
+            Outcome::Bug(reason) => Some(reason),
+            _ => None,
+        }
     }
 
     /// Returns the path of the run's report, or of its directory if it has none.

@@ -73,7 +73,7 @@ impl StoredRun {
     /// Returns how the run ended: its verdict, `aborted`, `running` or `died`.
     pub fn status(&self) -> &'static str {
         match &self.result {
-            Some(result) => result.outcome(),
+            Some(result) => result.status(),
             None if self.is_running => "running",
             None => "died",
         }

@@ -2,12 +2,13 @@
 
 use std::collections::BTreeSet;
 use std::slice;
+use std::time::Duration;
 
 use eddy_bench::runner::Warning;
 
 use super::assessment::is_slow_only_under_load;
 use super::targets::{missed, worst};
-use super::{Assessment, Bench, Metric, RunResult};
+use super::{Assessment, Bench, Metric, Outcome, RunResult};
 use crate::suite::{GoalUse, Suite};
 use crate::workload::Settings;
 
@@ -57,13 +58,25 @@ impl SuiteResult {
             Assessment::Solved if self.is_interrupted => {
                 Assessment::Inconclusive("Interrupted before all runs had finished".to_owned())
             }
+            Assessment::Solved => self
+                .skipped
+                .clone()
+                .map_or(Assessment::Solved, Assessment::Inconclusive),
             assessment => assessment,
         }
     }
 
     /// Returns whether the program solves the suite and reaches the goals that are enforced. A skipped suite is met.
     pub fn is_met(&self) -> bool {
-        self.assessment() == Assessment::Solved && self.enforced_misses(&self.runs).is_empty()
+        self.skipped.is_some()
+            || self.assessment() == Assessment::Solved
+                && self.enforced_misses(&self.runs).is_empty()
+    }
+
+    /// Returns whether runs are missing, because the user interrupted them or the harness failed.
+    pub fn is_incomplete(&self) -> bool {
+        let has_error = |run: &RunResult| matches!(run.outcome(), Outcome::HarnessError(_));
+        self.is_interrupted || self.runs.iter().any(has_error)
     }
 
     /// Returns whether the suite is not met only because of an overloaded machine, so that it fails no command.
@@ -74,6 +87,11 @@ impl SuiteResult {
     /// Returns whether no run shows that the program is incorrect.
     pub fn is_correct(&self) -> bool {
         self.runs.iter().all(|run| run.flaw().is_none())
+    }
+
+    /// Returns the virtual time of all runs that were simulated in memory.
+    pub fn virtual_time(&self) -> Duration {
+        self.runs.iter().map(|run| run.virtual_time).sum()
     }
 
     /// Returns the worst value of a metric in any run.

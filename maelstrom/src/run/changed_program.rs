@@ -30,7 +30,7 @@ const RUNS_SEARCHED: usize = 200;
 /// # Errors
 ///
 /// The user interrupted the search, or the program cannot be simulated.
-pub fn variation_that_still_fails(spec: &TestSpec, seed: Seed) -> Result<Option<TestSpec>> {
+pub(super) fn variation_that_still_fails(spec: &TestSpec, seed: Seed) -> Result<Option<TestSpec>> {
     let Some(earlier) = earlier_failure(spec, seed) else {
         return Ok(None);
     };
@@ -73,19 +73,22 @@ pub fn variation_that_still_fails(spec: &TestSpec, seed: Seed) -> Result<Option<
 fn variation(spec: &TestSpec, number: u64) -> TestSpec {
     let reduction = Reduction {
         variation: number,
-        ..spec.options.simulation.shrunk.clone().unwrap_or_default()
+        ..spec.config.shrunk.clone().unwrap_or_default()
     };
     let mut varied = spec.clone();
-    varied.options.simulation.shrunk = Some(reduction).filter(|it| *it != Reduction::default());
+    varied.config.shrunk = Some(reduction).filter(|it| *it != Reduction::default());
     varied
 }
 
 /// Returns the directory of the newest run of this seed, or of one of its variations, by another build of the program,
 /// if that run failed.
 fn earlier_failure(spec: &TestSpec, seed: Seed) -> Option<String> {
+    if !spec.config.is_simulated() || spec.config.seed.is_none() {
+        return None;
+    }
     let mut commands = vec![command_line(spec, seed)];
     commands.extend((0..=VARIATIONS).map(|number| command_line(&variation(spec, number), seed)));
-    let build = stamp(&spec.options);
+    let build = stamp(&spec.config);
     let is_earlier = |directory: &RunDirectory| {
         directory.record().ok().flatten().is_some_and(|record| {
             record

@@ -9,15 +9,16 @@ mod real_time_check;
 mod recorder;
 mod replay;
 mod result;
+mod shown;
 pub mod shrink;
 mod summary;
 mod unchecked;
 mod warnings;
 
-pub use changed_program::variation_that_still_fails;
 pub use finished::{Finished, Judged};
 pub use perform::{Audience, Crashed, judge_run, perform};
 pub use real_time_check::fails_only_in_simulation;
 pub use replay::WHY_REPLAYS_DIFFER;
 pub use result::{failed_run, in_memory, in_memory_with_replay, stored};
+pub use shown::shown;
 pub use summary::{Summary, bug_line, verdict_line};

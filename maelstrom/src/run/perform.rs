@@ -3,7 +3,7 @@
 use std::fmt;
 use std::path::{Path, PathBuf};
 
-use anyhow::Result;
+use anyhow::{Context, Result};
 
 use super::recorder::{Recorder, SCHEDULE_FILE, note};
 use super::replay::note_replay;
@@ -13,7 +13,7 @@ use crate::live::Live;
 use crate::report::{self, RunDirectory, RunRecord, RunSummary};
 use crate::results::{Metrics, beside_limits};
 use crate::seed::Seed;
-use crate::spec::{RunPlan, TestSpec, Verbosity, ends_all_runs, record};
+use crate::spec::{Output, RunPlan, TestSpec, Verbosity, ends_all_runs, record};
 use crate::steering::Person;
 use eddy_bench::host::{self, Interrupted, Interrupts, ProcessHost, SupervisedHost};
 use eddy_bench::runner::{self, Observer, Outcome, Plan, RecordedPrefix};
@@ -67,14 +67,14 @@ impl std::error::Error for Crashed {}
 ///
 /// Those of [`judge_run`].
 pub fn perform(spec: &TestSpec, seed: Seed, verbosity: Verbosity) -> Result<Finished> {
-    judge_run(spec, seed, verbosity, None).map(Judged::write_files)
+    judge_run(spec, seed, verbosity, Output::Summary, None).map(Judged::write_files)
 }
 
 /// Performs one run and judges it, before an audience if there is one. The verdict is in the store then, beside the
 /// operations and the messages. Files that cannot be written do not cost it; see [`Finished::unwritten`].
 ///
 /// Ctrl-C and SIGTERM end the run, and what it saw is judged. If they come during the analysis, it goes on. A
-/// second request ends this process, and leaves an unknown verdict.
+/// second request ends this process, and prints an unknown verdict in the form of `output`.
 ///
 /// # Errors
 ///
@@ -85,21 +85,23 @@ pub fn judge_run(
     spec: &TestSpec,
     seed: Seed,
     verbosity: Verbosity,
+    output: Output,
     audience: Option<Audience<'_>>,
 ) -> Result<Judged> {
     let interrupts = Interrupts::watch()?;
     if interrupts.arrived() {
         return Err(Interrupted.into());
     }
-    let command = host::Command::new(spec.options.program(), spec.options.node_args.clone())?;
-    if spec.options.is_simulated() {
+    let command = host::Command::new(spec.config.program(), spec.config.node_args.clone())?;
+    if spec.config.is_simulated() {
         SupervisedHost::check_available()?;
     }
-    let mut directory = RunDirectory::create(Path::new("store"), spec.workload.name())?;
+    let mut directory = RunDirectory::create(Path::new("store"), spec.workload.name())
+        .context("cannot store the run")?;
     let mut repeated = spec.clone();
-    if audience.is_some() || spec.commands.is_some() && spec.options.schedule.is_none() {
+    if audience.is_some() || spec.commands.is_some() && spec.config.schedule.is_none() {
         // What repeats the run is a test with the commands that were given.
-        repeated.options.schedule = Some(directory.file(SCHEDULE_FILE));
+        repeated.config.schedule = Some(directory.file(SCHEDULE_FILE));
     }
     let run = RunPlan::new(&repeated, seed).map_err(anyhow::Error::msg)?;
     let mut record = record(&run, &command);
@@ -111,7 +113,6 @@ pub fn judge_run(
     }
     let mut unwritten = Vec::new();
     note(&mut unwritten, directory.begin(&record));
-    let output = spec.options.output();
     unchecked::prepare(&interrupts, &directory, &record, true, output);
     let reporter = audience
         .as_ref()
@@ -136,7 +137,7 @@ pub fn judge_run(
     });
     if let Some(failure) = failure.filter(|_| !is_interrupted) {
         let has_crashed = !ends_all_runs(&failure);
-        let is_replayable = has_crashed && spec.options.is_simulated();
+        let is_replayable = has_crashed && spec.config.is_simulated();
         if is_replayable {
             note_replay(spec, seed, &directory, &mut console);
         }
@@ -165,7 +166,7 @@ pub fn judge_run(
     }
     console.begin_analysis(outcome.history.len());
     let results = judge(&run, &outcome, is_interrupted);
-    if spec.options.is_simulated() && !is_interrupted && results.verdict() != Verdict::Valid {
+    if spec.config.is_simulated() && !is_interrupted && results.verdict() != Verdict::Valid {
         outcome
             .warnings
             .extend(note_replay(spec, seed, &directory, &mut console));
@@ -178,7 +179,7 @@ pub fn judge_run(
         unwritten,
         directory: directory.path().to_owned(),
         is_interrupted,
-        denies_warnings: spec.options.deny_warnings,
+        denies_warnings: spec.config.deny_warnings,
         has_pages_to_come: true,
     };
     let mut judged = Judged {
@@ -189,7 +190,7 @@ pub fn judge_run(
         interrupts,
         console,
     };
-    if spec.options.is_simulated() {
+    if spec.config.is_simulated() {
         judged.test_cause(&|intervention| {
             let replay = run.for_runner();
             replay.faults.borrow_mut().intervene(intervention);
@@ -223,23 +224,23 @@ fn observe(
     audience: Option<Audience<'_>>,
     recorder: &mut Recorder,
 ) -> Result<Outcome> {
-    let options = &run.test.options;
+    let config = &run.test.config;
     let (nodes, log_dir) = (&run.settings.nodes, directory.file("node-logs"));
     let mut plan = Plan {
         message_log: recorder.messages.take(),
-        log_sent: options.log_net_send,
-        log_received: options.log_net_recv,
+        log_sent: config.log_net_send,
+        log_received: config.log_net_recv,
         ..run.for_runner()
     };
-    if options.is_simulated() {
+    if config.is_simulated() {
         let mut host = SupervisedHost::new(command, nodes, Some(&log_dir), run.seed_of_nodes())?
-            .echo_stderr(options.log_stderr)
+            .echo_stderr(config.log_stderr)
             .preempt(run.preempt)
             .limit_messages(run.test.message_limit);
         return Ok(runner::run(plan, &mut host, recorder));
     }
     let mut host = ProcessHost::new(command, nodes, &log_dir)?
-        .echo_stderr(options.log_stderr)
+        .echo_stderr(config.log_stderr)
         .watch_states(audience.is_some() || run.settings.rate <= WATCHED_RATE_MAX);
     if let Some(audience) = audience {
         let waker = host.waker()?;

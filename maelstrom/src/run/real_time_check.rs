@@ -25,7 +25,7 @@ pub fn fails_only_in_simulation(spec: &TestSpec, seed: Seed, result: &RunResult)
     let what = match result.ending {
         Ending::Aborted => "aborts",
         Ending::Checked(_) if has_stalled => "stalls",
-        Ending::Checked(_) | Ending::NotSimulated => return None,
+        _ => return None,
     };
     let short = shortened(spec)?;
     let fails_in_simulation = |seed| {
@@ -44,29 +44,28 @@ pub fn fails_only_in_simulation(spec: &TestSpec, seed: Seed, result: &RunResult)
     (!crashes_or_stalls(&run) && run.verdict() != Verdict::Invalid && !has_bug).then(|| {
         format!(
             "The run {what} in simulation, but a real-time check of {} s passed, so the simulator may be the cause.",
-            short.options.time_limit
+            short.settings.time_limit.as_secs()
         )
     })
 }
 
 /// Returns the beginning of a test, or `None` if it cannot run in real time.
 fn shortened(spec: &TestSpec) -> Option<TestSpec> {
-    let simulation = &spec.options.simulation;
+    let config = &spec.config;
     let is_simulated_only = |name: &String| {
         spec.faults
             .find(name)
             .is_ok_and(|fault| fault.is_simulated_only)
     };
-    if simulation.swarm
-        || simulation.preempt
-        || simulation.shrunk.is_some()
-        || spec.options.faults().iter().any(is_simulated_only)
+    if config.swarm
+        || config.preempt
+        || config.shrunk.is_some()
+        || spec.config.faults().iter().any(is_simulated_only)
     {
         return None;
     }
     let mut short = spec.clone();
     short.settings.time_limit = spec.settings.time_limit.min(TIME_LIMIT);
-    short.options.time_limit = short.settings.time_limit.as_secs();
     let share = short
         .settings
         .time_limit
@@ -90,7 +89,7 @@ fn crashes_or_stalls(run: &Run) -> bool {
 /// Performs a run in real time, without writing it to the store.
 fn in_real_time(spec: &TestSpec, seed: Seed) -> Result<Run> {
     let run = RunPlan::new(spec, seed).map_err(Error::msg)?;
-    let command = Command::new(spec.options.program(), spec.options.node_args.clone())?;
+    let command = Command::new(spec.config.program(), spec.config.node_args.clone())?;
     let scratch = scratch_directory()?;
     let host = ProcessHost::new(
         command,

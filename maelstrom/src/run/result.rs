@@ -1,7 +1,7 @@
 //! Turns Eddy's runs, stored or in memory, into their [`RunResult`].
 
 use anyhow::Result;
-use eddy_bench::host::{CannotSimulate, Interrupted};
+use eddy_bench::host::{CannotSimulate, Command, Interrupted};
 use eddy_bench::stderr::say;
 
 use super::replay::{check_replay, replay_differs};
@@ -54,17 +54,21 @@ pub fn in_memory_with_replay(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
     Ok(result)
 }
 
-/// Returns the result of a run that ended with an error instead of a verdict.
+/// Returns the result of a run that ended with an error instead of a verdict. That is the program's fault only if a
+/// node crashed or the file cannot be executed.
 pub fn failed_run(spec: &TestSpec, seed: Seed, error: &anyhow::Error) -> RunResult {
     let crashed = error.downcast_ref::<Crashed>();
     let cause = crashed.map_or_else(|| format!("{error:#}"), |crashed| crashed.cause.clone());
+    let ending = if crashed.is_some() || Command::new(spec.config.program(), Vec::new()).is_err() {
+        Ending::Aborted
+    } else if error.is::<CannotSimulate>() {
+        Ending::NotSimulated
+    } else {
+        Ending::HarnessError
+    };
     RunResult {
         seed: Some(seed.0),
-        ending: if error.is::<CannotSimulate>() {
-            Ending::NotSimulated
-        } else {
-            Ending::Aborted
-        },
+        ending,
         replay: Some(command_line(spec, seed)),
         directory: crashed.map(|crashed| crashed.directory.clone()),
         ..RunResult::aborted(cause)
@@ -103,7 +107,7 @@ fn of_simulation(spec: &TestSpec, seed: Seed, run: &Run) -> RunResult {
             &results,
             run.history(),
             run.warnings(),
-            spec.options.deny_warnings,
+            spec.config.deny_warnings,
         )
     };
     RunResult {

@@ -1,29 +1,33 @@
-//! The description of a test: its options, resolved and checked.
+//! The description of a test.
 //!
-//! The command line and suites both build a [`TestSpec`], and every run of a program starts from one.
+//! Words are parsed once, into a [`TestConfig`]. Configurations are laid over one another, and then resolved into a
+//! [`TestSpec`]. A [`RunPlan`] is what one seed makes of that.
 
+pub mod args;
 mod command_line;
+mod config;
 mod node_names;
 mod official;
-mod options;
 mod record;
+mod reporting;
 mod run_plan;
-mod simulation;
+mod seeds;
 mod stamp;
 mod swarm;
 pub mod values;
-pub mod workload_args;
 
 use std::ffi::OsString;
 use std::path::Path;
 use std::time::Duration;
 
+pub use args::TestArgs;
 pub use command_line::{command_line, command_line_without_seed, quoted, this_program};
+pub use config::TestConfig;
 pub use official::{Conditions, OfficialTest, applicable_options, challenges_of, official_tests};
-pub use options::{Output, TestOptions, Verbosity};
 pub use record::record;
+pub use reporting::{Output, Reporting, Verbosity};
 pub use run_plan::{RunPlan, ends_all_runs};
-pub use simulation::Seeds;
+pub use seeds::Seeds;
 pub use stamp::stamp;
 
 use crate::Workbench;
@@ -36,17 +40,14 @@ use crate::workload::{AnyWorkload, Settings};
 use node_names::node_names;
 use values::{Concurrency, refuse_dashes};
 
-/// The time limit of a live cluster that nobody ends, in seconds: a day.
-pub const ENDLESS_TIME_LIMIT: &str = "86400";
-
-/// The default of `--nemesis-interval`.
-const DEFAULT_NEMESIS_INTERVAL: Duration = Duration::from_secs(10);
+/// The time limit of a live cluster that nobody ends: a day.
+pub const ENDLESS_TIME_LIMIT: Duration = Duration::from_secs(86_400);
 
 /// A test that is ready to run: its options, resolved and checked.
 #[derive(Clone, Debug)]
 pub struct TestSpec {
-    /// The options.
-    pub options: TestOptions,
+    /// The options that were given.
+    pub config: TestConfig,
     /// The workload.
     pub workload: AnyWorkload,
     /// The faults that exist for this workload.
@@ -73,31 +74,31 @@ impl TestSpec {
         arguments: impl IntoIterator<Item = OsString>,
         bench: &Workbench,
     ) -> anyhow::Result<TestSpec> {
-        let options = TestOptions::parse(arguments, bench)?;
-        options.resolve(bench).map_err(anyhow::Error::msg)
+        let (config, _) = TestArgs::parse(arguments, bench)?.into_parts();
+        config.resolve(bench).map_err(anyhow::Error::msg)
     }
 
     /// Returns a sentence for each option that was given and cannot have an effect on this test.
     pub fn ineffective_options(&self) -> Vec<String> {
-        let options = &self.options;
+        let config = &self.config;
         let own = self.workload.options();
-        let mut problems: Vec<String> = options
+        let mut problems: Vec<String> = config
             .workload_options
             .keys()
             .filter(|name| own.iter().all(|spec| spec.name != **name))
             .map(|name| format!("--{name} has no effect on this workload"))
             .collect();
-        let has_faults = !options.faults().is_empty() || options.simulation.swarm;
-        if !has_faults && options.nemesis_interval != DEFAULT_NEMESIS_INTERVAL {
+        let has_faults = !config.faults().is_empty() || config.swarm;
+        if !has_faults && config.nemesis_interval() != config::DEFAULT_NEMESIS_INTERVAL {
             problems.push("--nemesis-interval has no effect without --nemesis".to_owned());
         }
         let logging = [
-            ("--log-stderr", options.log_stderr),
-            ("--log-net-send", options.log_net_send),
-            ("--log-net-recv", options.log_net_recv),
+            ("--log-stderr", config.log_stderr),
+            ("--log-net-send", config.log_net_send),
+            ("--log-net-recv", config.log_net_recv),
         ];
         for (name, is_given) in logging {
-            if is_given && options.simulation.seeds.is_some() {
+            if is_given && config.seeds.is_some() {
                 problems.push(format!(
                     "{name} has no effect on the seeds that pass; use --seed for one run"
                 ));
@@ -107,28 +108,35 @@ impl TestSpec {
     }
 }
 
-impl TestOptions {
+impl TestConfig {
     /// Resolves and checks the options.
     ///
     /// # Errors
     ///
     /// Options do not fit together, the workload is unknown, or a file of nodes cannot be read.
     pub fn resolve(self, bench: &Workbench) -> Result<TestSpec, String> {
-        let workload = bench.workloads.find(&self.workload)?;
+        let workload = bench.workloads.find(self.workload())?;
         let nodes = node_names(&self)?;
         refuse_dashes(&self.node_args)?;
-        let latency = Latency::new(self.latency, self.latency_dist)?;
+        let latency = Latency::new(
+            self.latency.unwrap_or(0),
+            self.latency_dist.unwrap_or_default(),
+        )?;
+        let defaults = Settings::of_history(&*workload);
         let mut settings = Settings {
-            rate: self.rate,
+            rate: self.rate.unwrap_or(defaults.rate),
             concurrency: match self.concurrency {
                 Some(Concurrency { count, per_node }) if per_node => count * nodes.len(),
                 Some(Concurrency { count, .. }) => count,
                 None => workload.default_concurrency(nodes.len()),
             },
             latency: latency.mean(),
-            time_limit: Duration::from_secs(self.time_limit),
+            time_limit: self
+                .time_limit
+                .map_or(defaults.time_limit, Duration::from_secs),
             availability: self.availability,
-            ..Settings::new(&*workload, nodes)
+            nodes,
+            ..defaults
         };
         for spec in workload.options() {
             if let Some(value) = self.workload_options.get(&*spec.name) {
@@ -155,11 +163,11 @@ impl TestOptions {
             settings,
             latency,
             commands,
-            options: self,
+            config: self,
             official: Vec::new(),
         };
-        if spec.options.simulation.shrunk.is_some() {
-            RunPlan::new(&spec, spec.options.seed_of(0))?;
+        if spec.config.shrunk.is_some() {
+            RunPlan::new(&spec, spec.config.first_seed())?;
         }
         Ok(spec)
     }
@@ -247,7 +255,7 @@ mod tests {
             ("--log-stderr=false", false),
         ] {
             let spec = spec(arguments).unwrap();
-            assert_eq!(spec.options.log_stderr, expected, "{arguments}");
+            assert_eq!(spec.config.log_stderr, expected, "{arguments}");
         }
     }
 
@@ -313,7 +321,7 @@ mod tests {
     #[test]
     fn arguments_after_two_dashes_go_to_the_node() {
         let spec = spec("--nemesis-interval 1/2 -- --profile swift").unwrap();
-        assert_eq!(spec.options.node_args, ["--profile", "swift"]);
-        assert_eq!(spec.options.nemesis_interval, Duration::from_millis(500));
+        assert_eq!(spec.config.node_args, ["--profile", "swift"]);
+        assert_eq!(spec.config.nemesis_interval(), Duration::from_millis(500));
     }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::options::TestOptions;
+use super::TestConfig;
 use crate::history::read_text;
 use eddy_bench::limits::NODES;
 
@@ -15,10 +15,10 @@ const NAME_BYTES_MAX: usize = 64;
 /// # Errors
 ///
 /// A file that cannot be read or names no nodes, a name that cannot be used, or a name given twice.
-pub fn node_names(options: &TestOptions) -> Result<Vec<String>, String> {
-    let names = match options.node_count {
+pub fn node_names(config: &TestConfig) -> Result<Vec<String>, String> {
+    let names = match config.node_count {
         Some(count) => (0..count).map(|node| format!("n{node}")).collect(),
-        None => named(options)?,
+        None => named(config)?,
     };
     if NODES.is_exceeded_by(names.len()) {
         return Err(format!("{} nodes exceed the limit of {NODES}", names.len()));
@@ -31,9 +31,9 @@ pub fn node_names(options: &TestOptions) -> Result<Vec<String>, String> {
     Ok(names)
 }
 
-fn named(options: &TestOptions) -> Result<Vec<String>, String> {
+fn named(config: &TestConfig) -> Result<Vec<String>, String> {
     let mut names = Vec::new();
-    if let Some(file) = &options.nodes_file {
+    if let Some(file) = &config.nodes_file {
         let place = file.display();
         let text = read_text(file).map_err(|error| format!("--nodes-file {place}: {error:#}"))?;
         names.extend(listed(&text).map(str::to_owned));
@@ -43,7 +43,7 @@ fn named(options: &TestOptions) -> Result<Vec<String>, String> {
             ));
         }
     }
-    if let Some(list) = &options.nodes {
+    if let Some(list) = &config.nodes {
         let count = list.trim();
         if count.parse::<u64>().is_ok() {
             return Err(format!(
@@ -53,7 +53,7 @@ fn named(options: &TestOptions) -> Result<Vec<String>, String> {
         }
         names.extend(list.split(',').map(|name| name.trim().to_owned()));
     }
-    names.extend(options.node.iter().cloned());
+    names.extend(config.node.iter().cloned());
     if names.is_empty() {
         names.extend((1..=5).map(|node| format!("n{node}")));
     }

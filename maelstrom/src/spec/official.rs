@@ -31,9 +31,7 @@ pub fn official_tests() -> &'static [OfficialTest] {
 
 fn parse_official_tests() -> Vec<OfficialTest> {
     let test = |suite: Suite| {
-        let words = ["--bin", "node"].into_iter();
-        let words = words.chain(suite.options.iter().map(String::as_str));
-        let spec = TestSpec::parse(words.map(Into::into), &Workbench::new())
+        let spec = TestSpec::parse(suite.options.iter().map(Into::into), &Workbench::new())
             .expect("the official options fit together");
         OfficialTest {
             conditions: spec.conditions(),
@@ -51,11 +49,11 @@ pub fn challenges_of(record: &RunRecord) -> Vec<Suite> {
 impl TestSpec {
     /// Returns the conditions of this test's runs.
     pub fn conditions(&self) -> Conditions {
-        let faults = self.options.faults();
-        let interval = self.options.nemesis_interval.as_secs_f64();
+        let faults = self.config.faults();
+        let interval = self.config.nemesis_interval().as_secs_f64();
         Conditions::of_options(&RunRecord {
-            latency_dist: Some(self.options.latency_dist.to_string()),
-            fault_interval_s: (!self.options.timed_faults().is_empty()).then_some(interval),
+            latency_dist: Some(self.latency.distribution().to_string()),
+            fault_interval_s: (!self.config.timed_faults().is_empty()).then_some(interval),
             faults,
             ..RunRecord::new(self.workload.name(), &self.settings, Seed(0))
         })
@@ -64,7 +62,7 @@ impl TestSpec {
     /// Returns the challenges whose test this is, whatever the node program.
     pub fn challenges(&self) -> Vec<Suite> {
         // Pauses add to the latencies that a challenge limits.
-        if self.commands.is_some() || self.options.simulation.preempt {
+        if self.commands.is_some() || self.config.preempt {
             return Vec::new();
         }
         self.conditions().challenges()
@@ -92,6 +90,11 @@ impl Conditions {
             return None;
         }
         Some(Conditions::of_options(record))
+    }
+
+    /// Returns whether the test has partitions.
+    pub fn has_partitions(&self) -> bool {
+        self.record.faults.iter().any(|name| name == "partition")
     }
 
     /// Returns the challenges whose test has these conditions.

@@ -8,19 +8,19 @@ use eddy_bench::store::RunRecord;
 /// Returns the record of a run that starts now.
 pub fn record(run: &RunPlan<'_>, command: &Command) -> RunRecord {
     let (spec, seed) = (run.test, run.seed);
-    let options = &spec.options;
+    let config = &spec.config;
     let program = command.program.display().to_string();
     let faults = run.fault_names();
-    let has_interval = !options.timed_faults().is_empty() && !options.simulation.swarm;
+    let has_interval = !config.timed_faults().is_empty() && !config.swarm;
     RunRecord {
         eddy: crate::VERSION.to_owned(),
         description: format!("seed {seed}: {}", run.summary()),
-        label: options.label.clone(),
+        label: config.label.clone(),
         command: Some(command_line(spec, seed)),
         program: [&[program][..], &command.arguments].concat(),
-        program_stamp: Some(stamp(options)),
+        program_stamp: Some(stamp(config)),
         latency_dist: Some(run.latency.distribution().to_string()),
-        fault_interval_s: has_interval.then_some(options.nemesis_interval.as_secs_f64()),
+        fault_interval_s: has_interval.then_some(config.nemesis_interval().as_secs_f64()),
         faults,
         ..RunRecord::new(spec.workload.name(), &run.settings, seed)
     }

@@ -7,6 +7,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
 
 use anyhow::{Error, Result};
+use rustix::io::Errno;
 
 use super::{ENDLESS_TIME_LIMIT, TestSpec};
 use crate::nemesis::{Adversary, Fault, Nemesis, Schedule};
@@ -43,7 +44,7 @@ impl TestSpec {
     /// Returns the same test with the parts that `reduction` leaves out removed.
     pub fn reduced(&self, reduction: &Reduction) -> TestSpec {
         let mut reduced = self.clone();
-        reduced.options.simulation.shrunk = Some(reduction.clone());
+        reduced.config.shrunk = Some(reduction.clone());
         reduced
     }
 
@@ -63,7 +64,7 @@ impl TestSpec {
         let Settings {
             nodes, time_limit, ..
         } = &self.settings;
-        if nodes.len() < 2 || !self.options.faults().iter().any(|name| name == "partition") {
+        if nodes.len() < 2 || !self.config.has_fault("partition") {
             return true;
         }
         // A plan that cannot run reports that when it is run.
@@ -87,12 +88,12 @@ impl RunPlan<'_> {
             seed,
             settings: test.settings.clone(),
             latency: test.latency,
-            preempt: test.options.simulation.preempt,
+            preempt: test.config.preempt,
             fault_free_tail: Duration::ZERO,
             commands: test.commands.clone(),
             sampled: None,
         };
-        if test.options.simulation.swarm {
+        if test.config.swarm {
             let sampled = test.swarm().draw(seed);
             run.fault_free_tail = sampled.fault_free_tail();
             run.latency = sampled.latency();
@@ -105,7 +106,7 @@ impl RunPlan<'_> {
             }
             run.sampled = Some(sampled);
         }
-        if let Some(reduction) = &test.options.simulation.shrunk {
+        if let Some(reduction) = &test.config.shrunk {
             run.reduce(reduction)
                 .map_err(|problem| format!("--shrunk {reduction}: {problem}"))?;
         }
@@ -143,7 +144,7 @@ impl RunPlan<'_> {
     /// Returns what the runner is to do. It keeps no messages.
     pub fn for_runner(&self) -> Plan {
         let TestSpec {
-            options, workload, ..
+            config, workload, ..
         } = self.test;
         let mut plan = Plan {
             latency: self.latency,
@@ -154,13 +155,13 @@ impl RunPlan<'_> {
                 .commands
                 .clone()
                 .map(|commands| Box::new(commands) as _),
-            services: options.services(),
+            services: config.services(),
             ..Plan::new(workload.clone(), self.settings.clone(), self.seed)
         };
-        if let Some(timeout) = options.init_timeout {
+        if let Some(timeout) = config.init_timeout {
             plan.init_timeout = timeout;
         }
-        if let Some(reduction) = &options.simulation.shrunk {
+        if let Some(reduction) = &config.shrunk {
             reduction.filter(&mut plan);
         }
         plan
@@ -168,8 +169,8 @@ impl RunPlan<'_> {
 
     /// Simulates a plan from [`for_runner`](RunPlan::for_runner) in memory, as [`TestSpec::simulate`] does.
     pub fn simulate(&self, mut plan: Plan) -> Result<Run> {
-        let options = &self.test.options;
-        let command = Command::new(options.program(), options.node_args.clone())?;
+        let config = &self.test.config;
+        let command = Command::new(config.program(), config.node_args.clone())?;
         let host = SupervisedHost::new(command, &self.settings.nodes, None, self.seed_of_nodes())?
             .preempt(self.preempt)
             .limit_messages(self.test.message_limit);
@@ -179,30 +180,28 @@ impl RunPlan<'_> {
 
     /// Returns the seed of the nodes' random numbers and thread order.
     pub fn seed_of_nodes(&self) -> Seed {
-        let reduction = self.test.options.simulation.shrunk.as_ref();
+        let reduction = self.test.config.shrunk.as_ref();
         reduction.map_or(self.seed, |reduction| reduction.seed_of_nodes(self.seed))
     }
 
     /// Returns the suites whose official targets apply. A run that differs from the test's options has none.
     pub fn official(&self) -> &[Suite] {
-        let is_varied = self.sampled.is_some() || self.test.options.simulation.shrunk.is_some();
+        let is_varied = self.sampled.is_some() || self.test.config.shrunk.is_some();
         if is_varied { &[] } else { &self.test.official }
     }
 
     /// Returns the faults with their times. Those that a swarm does not know occur in all its runs.
     fn schedules(&self) -> Vec<Schedule> {
-        let TestSpec {
-            options, faults, ..
-        } = self.test;
-        let mut named = options.timed_faults();
+        let TestSpec { config, faults, .. } = self.test;
+        let mut named = config.timed_faults();
         if self.sampled.is_some() {
             named.retain(|name| FaultKind::ALL.iter().all(|kind| kind.option_name() != name));
         }
-        let adversary = options.adversary().filter(|_| self.sampled.is_none());
+        let adversary = config.adversary().filter(|_| self.sampled.is_none());
         let timed = named
             .iter()
             .map(|name| faults.find(name).expect("the test's faults exist"))
-            .map(|spec| spec.schedule(options.nemesis_interval));
+            .map(|spec| spec.schedule(config.nemesis_interval()));
         adversary
             .map(Adversary::always)
             .into_iter()
@@ -213,20 +212,20 @@ impl RunPlan<'_> {
 
     /// Returns everything but the seed that determines the run, in one line.
     pub fn summary(&self) -> String {
-        let (options, settings) = (&self.test.options, &self.settings);
-        let duration = if options.time_limit.to_string() == ENDLESS_TIME_LIMIT {
+        let (config, settings) = (&self.test.config, &self.settings);
+        let duration = if self.test.settings.time_limit == ENDLESS_TIME_LIMIT {
             "until it was ended".to_owned()
         } else {
             format!("for {} s", settings.time_limit.as_secs_f64())
         };
-        let default = if options.is_default_workload {
+        let default = if config.workload.is_none() {
             " (the default workload; -w names another)"
         } else {
             ""
         };
-        let clock = match &options.simulation.shrunk {
+        let clock = match &config.shrunk {
             Some(_) => ", simulated, shrunk",
-            None if options.is_simulated() => ", simulated",
+            None if config.is_simulated() => ", simulated",
             None => "",
         };
         let threads = if self.preempt {
@@ -250,22 +249,22 @@ impl RunPlan<'_> {
         if self.sampled.is_some() {
             self.schedules().iter().map(Schedule::to_string).collect()
         } else {
-            self.test.options.faults()
+            self.test.config.faults()
         }
     }
 
     /// Describes the faults and the schedule.
     fn disturbances(&self) -> Vec<String> {
-        let options = &self.test.options;
+        let config = &self.test.config;
         let mut disturbances = self.fault_names();
         if self.sampled.is_none() {
-            disturbances = options.timed_faults();
+            disturbances = config.timed_faults();
             if let Some(last) = disturbances.last_mut() {
-                *last += &format!(" every {:?}", options.nemesis_interval);
+                *last += &format!(" every {:?}", config.nemesis_interval());
             }
-            disturbances.extend(options.adversary().map(|adversary| adversary.name()));
+            disturbances.extend(config.adversary().map(|adversary| adversary.name()));
         }
-        match (&options.schedule, &self.commands) {
+        match (&config.schedule, &self.commands) {
             (Some(file), Some(commands)) => {
                 let count = counted(commands.len(), "command");
                 disturbances.push(format!("{count} of {}", file.display()));
@@ -282,7 +281,12 @@ impl RunPlan<'_> {
 
 /// Returns whether a run's failure says nothing about the nodes, so that further runs are pointless.
 pub fn ends_all_runs(failure: &Error) -> bool {
-    failure.is::<Interrupted>() || failure.is::<CannotSimulate>()
+    let exhausted = [Errno::MFILE, Errno::NFILE, Errno::NOSPC, Errno::AGAIN];
+    let lacks_resources = failure
+        .chain()
+        .filter_map(|cause| Errno::from_io_error(cause.downcast_ref()?))
+        .any(|errno| exhausted.contains(&errno));
+    failure.is::<Interrupted>() || failure.is::<CannotSimulate>() || lacks_resources
 }
 
 #[cfg(test)]

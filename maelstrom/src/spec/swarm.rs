@@ -10,9 +10,8 @@ const ADVERSARY_SHARE: f64 = 0.5;
 impl TestSpec {
     /// Returns the kinds of fault that a swarm chooses from: those of `--nemesis`, or all.
     pub(super) fn swarm_kinds(&self) -> Vec<FaultKind> {
-        let named = self.options.faults();
         let is_allowed = |kind: &FaultKind| {
-            self.options.nemesis.is_none() || named.iter().any(|name| name == kind.option_name())
+            self.config.nemesis.is_none() || self.config.has_fault(kind.option_name())
         };
         FaultKind::ALL.into_iter().filter(is_allowed).collect()
     }
@@ -49,7 +48,7 @@ impl TestSpec {
         let allowed = self.swarm_kinds();
         let mut excluded = FaultKind::ALL.to_vec();
         excluded.retain(|kind| !allowed.contains(kind));
-        let adversary_share = if self.options.adversary().is_none() {
+        let adversary_share = if self.config.adversary().is_none() {
             0.0
         } else if allowed.iter().any(|kind| kind.is_made_by_adversary()) {
             ADVERSARY_SHARE

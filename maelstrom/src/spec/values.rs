@@ -1,5 +1,6 @@
 //! The values of options, and how they are parsed.
 
+use std::fmt;
 use std::str::FromStr;
 use std::time::Duration;
 
@@ -11,6 +12,33 @@ use eddy_bench::limits::{CLIENTS, Limit, MILLISECONDS, NODES, SECONDS_OR_RUNS};
 pub struct Concurrency {
     pub count: usize,
     pub per_node: bool,
+}
+
+impl Concurrency {
+    /// Returns this many client threads in all.
+    pub fn total(count: usize) -> Concurrency {
+        Concurrency {
+            count,
+            per_node: false,
+        }
+    }
+}
+
+impl fmt::Display for Concurrency {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}{}", self.count, if self.per_node { "n" } else { "" })
+    }
+}
+
+/// The value of `--nemesis`. The alias keeps clap from treating the list as a repeated option.
+pub type FaultNames = Vec<String>;
+
+pub fn parse_faults(text: &str) -> Result<FaultNames, String> {
+    let names = text
+        .split(',')
+        .map(str::trim)
+        .filter(|name| !name.is_empty());
+    Ok(names.map(str::to_owned).collect())
 }
 
 /// Parses a value, and returns what was expected if it is not accepted.

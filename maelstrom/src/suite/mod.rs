@@ -180,7 +180,11 @@ impl Suite {
 
     /// Returns whether `name` is the suite's name or the number of its challenge.
     pub fn is_called(&self, name: &str) -> bool {
-        self.name == name || self.challenge.as_deref() == Some(name)
+        self.name == name
+            || self
+                .challenge
+                .iter()
+                .any(|it| it.eq_ignore_ascii_case(name))
     }
 
     /// Returns the number of the challenge without its letter: `3` for 3d.
@@ -292,6 +296,7 @@ mod tests {
             names(&Suite::named("5").unwrap()),
             ["kafka-5a", "kafka-5b", "kafka-5c"]
         );
+        assert_eq!(names(&Suite::named("3C").unwrap()), ["broadcast-3c"]);
         assert!(Suite::named("3f").is_err());
     }
 

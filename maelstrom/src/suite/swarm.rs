@@ -1,10 +1,9 @@
 //! The strategies with which `eddy test NAME --swarm` searches for bugs in a solution of a suite.
-//!
-//! A strategy is a set of options for `eddy test -w NAME --swarm`, so every run has an ordinary replay command. Sizes
-//! and latencies in them are upper bounds, below which the seed chooses.
 
 use super::Suite;
 use crate::nemesis::Adversary;
+use crate::spec::values::Concurrency;
+use crate::spec::{TestConfig, official_tests};
 
 /// The faults that a solution survives if it survives partitions: any message between nodes may be lost or late.
 const UNRELIABLE_NETWORK: [&str; 4] = ["partition", "one-way", "loss", "delay"];
@@ -21,6 +20,8 @@ pub enum Strategy {
     RandomFaults,
     /// Finds races between the requests to one node.
     HighLoad,
+    /// Shows that a cluster which had no verdict under faults has none without them either.
+    NoFaults,
 }
 
 impl Strategy {
@@ -29,6 +30,7 @@ impl Strategy {
             Strategy::Adversary => "adversary",
             Strategy::RandomFaults => "random faults",
             Strategy::HighLoad => "high load",
+            Strategy::NoFaults => "no faults",
         }
     }
 }
@@ -76,19 +78,17 @@ pub struct Demands<'a> {
 }
 
 impl Demands<'_> {
-    /// Returns the strategies with their options, in the order in which the seeds take turns.
-    pub fn strategies(&self) -> Vec<(Strategy, Vec<String>)> {
+    /// Returns the strategies in the order in which the seeds take turns.
+    pub fn turns(&self) -> &'static [Strategy] {
         use Strategy::{Adversary as A, HighLoad as H, RandomFaults as R};
         let scale = Scale::of(self.workload);
         // Odd lengths let every strategy meet both the odd and the even seeds.
-        let turns: &[Strategy] = match (self.nodes, self.loses_messages(), scale.has_leader) {
+        match (self.nodes, self.loses_messages(), scale.has_leader) {
             (1, ..) if self.faults.is_empty() => &[H],
             (1, ..) | (_, false, _) => &[R, H, R],
             (_, true, false) => &[R, H, A, R, A],
             (_, true, true) => &[A, R, A, A, A, A, H, A, A, A, A, R, A, A, A],
-        };
-        let with_options = |strategy: &Strategy| (*strategy, self.options(*strategy, &scale));
-        turns.iter().map(with_options).collect()
+        }
     }
 
     fn loses_messages(&self) -> bool {
@@ -96,43 +96,54 @@ impl Demands<'_> {
         self.has_partitions || self.faults.iter().any(loses)
     }
 
-    fn options(&self, strategy: Strategy, scale: &Scale) -> Vec<String> {
+    /// Returns the options of a strategy. Sizes and latencies are upper bounds, below which the seed chooses.
+    pub fn config(&self, strategy: Strategy) -> TestConfig {
+        let scale = Scale::of(self.workload);
         let nodes = if self.nodes == 1 {
             1
         } else {
             self.nodes.max(scale.nodes_max)
         };
+        let sized = |nodes: usize, clients: usize, rate: u32, seconds: u32| TestConfig {
+            node_count: Some(nodes as u64),
+            concurrency: Some(Concurrency {
+                count: clients,
+                per_node: true,
+            }),
+            rate: Some(rate.into()),
+            time_limit: Some(seconds.into()),
+            nemesis: Some(
+                self.faults_of(strategy)
+                    .into_iter()
+                    .map(str::to_owned)
+                    .collect(),
+            ),
+            ..TestConfig::default()
+        };
+        let with_latency = |latency, config| TestConfig {
+            latency: Some(latency),
+            ..config
+        };
         let Scale {
             rate, time_limit, ..
         } = scale;
-        let sizes = match strategy {
+        match strategy {
             // Twice the time gives a cluster with slow elections about ten rounds.
-            Strategy::Adversary => format!(
-                "--node-count {nodes} --concurrency 2n --rate {} --time-limit {}",
-                rate / 2,
-                time_limit * if scale.has_leader { 2 } else { 1 }
-            ),
-            Strategy::RandomFaults => format!(
-                "--node-count {nodes} --concurrency 4n --rate {rate} --time-limit {time_limit}"
-            ),
+            Strategy::Adversary if scale.has_leader => sized(nodes, 2, rate / 2, 2 * time_limit),
+            Strategy::Adversary => sized(nodes, 2, rate / 2, time_limit),
+            Strategy::RandomFaults => sized(nodes, 4, rate, time_limit),
             // An election takes part of the time.
-            Strategy::HighLoad if scale.has_leader => format!(
-                "--node-count {} --concurrency 8n --rate 150 --time-limit 3 --latency 2",
-                nodes.min(3)
-            ),
-            Strategy::HighLoad => format!(
-                "--node-count {} --concurrency 8n --rate 1000 --time-limit 1 --latency 2",
-                nodes.min(3)
-            ),
-        };
-        let faults = format!("--nemesis={}", self.faults_of(strategy).join(","));
-        let words = sizes.split(' ').map(str::to_owned);
-        words.chain([faults]).collect()
+            Strategy::HighLoad if scale.has_leader => {
+                with_latency(2, sized(nodes.min(3), 8, 150, 3))
+            }
+            Strategy::HighLoad => with_latency(2, sized(nodes.min(3), 8, 1000, 1)),
+            Strategy::NoFaults => with_latency(0, sized(nodes, 4, rate, 2 * time_limit)),
+        }
     }
 
     fn faults_of(&self, strategy: Strategy) -> Vec<&str> {
         let own: &[&str] = match strategy {
-            Strategy::HighLoad => return Vec::new(),
+            Strategy::HighLoad | Strategy::NoFaults => return Vec::new(),
             Strategy::Adversary => &[Adversary::NAME],
             Strategy::RandomFaults if self.loses_messages() => &UNRELIABLE_NETWORK,
             Strategy::RandomFaults => &[SLOW_NETWORK],
@@ -157,11 +168,11 @@ impl Suite {
     /// Returns whether an earlier part of the same challenge has partitions. Fly.io's later parts keep that requirement.
     pub fn follows_partitions(&self) -> bool {
         let group = self.challenge_group();
-        Suite::official().iter().any(|other| {
+        official_tests().iter().any(|other| {
             group.is_some()
-                && other.challenge_group() == group
-                && other.challenge < self.challenge
-                && other.options.iter().any(|word| word == "partition")
+                && other.suite.challenge_group() == group
+                && other.suite.challenge < self.challenge
+                && other.conditions.has_partitions()
         })
     }
 }
@@ -181,9 +192,9 @@ mod tests {
             has_partitions,
         };
         let lists: BTreeSet<String> = demands
-            .strategies()
-            .into_iter()
-            .filter_map(|(_, options)| Some(options.last()?.replace("--nemesis=", "")))
+            .turns()
+            .iter()
+            .map(|strategy| demands.config(*strategy).faults().join(","))
             .collect();
         Vec::from_iter(lists).join(" | ")
     }

@@ -7,7 +7,7 @@ use super::conditions;
 use super::scorecard::{Attempt, Line};
 use crate::results::{Assessment, Bench, Metric, RunResult, SuiteResult};
 use crate::simulation::{Warning, WarningKind};
-use crate::spec::{TestOptions, TestSpec, quoted, this_program};
+use crate::spec::{TestConfig, TestSpec, quoted, this_program};
 use crate::suite::Suite;
 use crate::table::{Table, aligned, wrapped};
 
@@ -22,6 +22,8 @@ pub struct Screen<'a> {
     pub line: &'a Line,
     /// The test, with the person's program and options.
     pub spec: &'a TestSpec,
+    /// Whether `--shrink` was given.
+    pub is_shrunk: bool,
 }
 
 impl Screen<'_> {
@@ -103,7 +105,7 @@ impl Screen<'_> {
     /// Returns commands to run or files to read, each with its purpose as a shell comment.
     fn next_steps(&self, result: &SuiteResult, shown: Option<&RunResult>) -> Vec<String> {
         let (eddy, suite) = (this_program(), &self.line.suite);
-        let program = program_options(&self.spec.options);
+        let program = program_options(&self.spec.config);
         let directory = shown.and_then(|run| run.directory.as_ref());
         let directory = directory.map(|path| quoted(&path.to_string_lossy()));
         let on_run = |command: &str, purpose: &str| {
@@ -114,7 +116,7 @@ impl Screen<'_> {
         let name = suite.short_name();
         let protocol = format!(
             "{eddy} workloads {}  # the messages, and what the checker requires",
-            self.spec.options.workload
+            self.spec.workload.name()
         );
         let steps = match result.assessment() {
             Assessment::Solved => {
@@ -133,7 +135,9 @@ impl Screen<'_> {
                 let is_simulated = result.bench == Bench::Simulated;
                 vec![is_simulated.then_some(swarm), Some(onward)]
             }
-            Assessment::Inconclusive(_) if result.is_interrupted => Vec::new(),
+            Assessment::Inconclusive(_) if result.is_incomplete() || result.skipped.is_some() => {
+                Vec::new()
+            }
             Assessment::Inconclusive(_) if shown.and_then(RunResult::metrics).is_some() => {
                 vec![Some(format!("{eddy} test {name} --seeds 20 {program}"))]
             }
@@ -145,7 +149,7 @@ impl Screen<'_> {
             }
             Assessment::NotSolved(_) => {
                 let can_shrink = result.bench == Bench::Simulated
-                    && !self.spec.options.shrink
+                    && !self.is_shrunk
                     && shown.is_some_and(|run| !run.anomalies.is_empty() && !breaks_protocol(run));
                 let shrink =
                     format!("{eddy} test {name} --shrink {program}  # the smallest run that fails");
@@ -159,14 +163,13 @@ impl Screen<'_> {
 }
 
 /// Returns the end of a command that names the program and its arguments.
-pub(super) fn program_options(options: &TestOptions) -> String {
-    let mut words = vec![
-        "--bin".to_owned(),
-        quoted(&options.program().to_string_lossy()),
-    ];
-    words.extend((!options.node_args.is_empty()).then(|| "--".to_owned()));
-    words.extend(options.node_args.iter().map(|word| quoted(word)));
-    words.join(" ")
+fn program_options(config: &TestConfig) -> String {
+    let program = TestConfig {
+        bin: config.bin.clone(),
+        node_args: config.node_args.clone(),
+        ..TestConfig::default()
+    };
+    program.to_shell()
 }
 
 /// Returns whether the nodes refuse or ignore requests, or send malformed messages. A smaller run would not explain that.

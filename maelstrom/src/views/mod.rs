@@ -43,7 +43,7 @@ fn note_assessment(table: &mut Table, result: &SuiteResult) {
 /// Returns the size, the latency and the faults of a test, in words.
 pub fn conditions(spec: &TestSpec) -> String {
     let TestSpec {
-        settings, options, ..
+        settings, config, ..
     } = spec;
     let mut parts = vec![
         counted(settings.nodes.len(), "node"),
@@ -52,7 +52,7 @@ pub fn conditions(spec: &TestSpec) -> String {
     if !settings.latency.is_zero() {
         parts.push(format!("{} ms per hop", settings.latency.as_millis()));
     }
-    parts.extend(options.faults().iter().map(|fault| match &**fault {
+    parts.extend(config.faults().iter().map(|fault| match &**fault {
         "partition" => "partitions".to_owned(),
         other => format!("{other} faults"),
     }));

@@ -1,7 +1,6 @@
 //! The report of `eddy test --seeds`: metric ranges, warnings by kind, and failures grouped by anomaly.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use eddy_bench::text::{counted, cut_off, rounded};
@@ -9,12 +8,12 @@ use serde_json::{Value as Json, json};
 
 use super::json::by_name;
 use crate::check::Verdict;
-use crate::exit::EXIT_CRASH;
+use crate::harness::SeedList;
 use crate::results::{Metric, RunResult, Spread};
 use crate::run::{WHY_REPLAYS_DIFFER, bug_line, verdict_line};
 use crate::seed::Seed;
-use crate::simulation::{Shard, ShardResult, WarningKind};
-use crate::spec::{RunPlan, TestSpec, command_line_without_seed};
+use crate::simulation::WarningKind;
+use crate::spec::{RunPlan, TestSpec};
 use crate::table::{Table, aligned};
 
 /// The most seeds that a line lists.
@@ -29,9 +28,7 @@ const LINE_CHARS_MAX: usize = 600;
 /// The report on the seeds of one test.
 pub struct Report<'a> {
     pub spec: &'a TestSpec,
-    /// The seeds of all shards.
-    pub range: RangeInclusive<u64>,
-    pub shard: Shard,
+    pub seeds: &'a SeedList,
     pub results: &'a [RunResult],
     pub is_interrupted: bool,
     pub wall_time: Duration,
@@ -44,7 +41,7 @@ pub fn line_per_seed(results: &[RunResult]) -> String {
             result
                 .seed
                 .map_or("run".to_owned(), |seed| format!("seed {seed}")),
-            result.outcome().to_owned(),
+            result.status().to_owned(),
             counted(result.operations, "operation"),
             Vec::from_iter(result.failure_kinds()).join(", "),
         ]
@@ -53,21 +50,6 @@ pub fn line_per_seed(results: &[RunResult]) -> String {
 }
 
 impl Report<'_> {
-    /// Returns the exit code of the worst seed. An anomaly counts for more than an aborted run.
-    pub fn exit_code(&self) -> u8 {
-        let verdict = self.verdict();
-        let is_aborted =
-            self.is_interrupted || self.results.iter().any(|it| it.verdict().is_none());
-        if is_aborted && verdict != Verdict::Invalid {
-            EXIT_CRASH
-        } else if verdict == Verdict::Valid && self.failed() > 0 {
-            // `--deny-warnings` fails valid runs.
-            Verdict::Invalid.exit_code()
-        } else {
-            verdict.exit_code()
-        }
-    }
-
     fn verdict(&self) -> Verdict {
         let verdicts = self
             .results
@@ -85,29 +67,23 @@ impl Report<'_> {
         self.results.iter().map(|result| result.virtual_time).sum()
     }
 
-    fn name(&self) -> String {
-        format!("seeds {}..{}", self.range.start(), self.range.end())
-    }
-
     /// Describes what all seeds have in common, in one line.
     fn description(&self) -> String {
         let spec = self.spec;
-        let test = if spec.options.simulation.swarm {
+        let test = if spec.config.swarm {
             format!(
                 "{}, {} op/s for {} s; each seed chooses up to {} nodes, the latency and the faults",
                 spec.workload.name(),
                 spec.settings.rate,
-                spec.options.time_limit,
+                spec.settings.time_limit.as_secs(),
                 spec.settings.nodes.len(),
             )
         } else {
-            RunPlan::new(spec, Seed(*self.range.start()))
-                .map_or_else(|problem| problem, |run| run.summary())
+            RunPlan::new(spec, Seed(0)).map_or_else(|problem| problem, |run| run.summary())
         };
-        if self.shard.is_whole() {
-            format!("{}: {test}", self.name())
-        } else {
-            format!("{}, shard {}: {test}", self.name(), self.shard)
+        match self.seeds.shard.filter(|shard| !shard.is_whole()) {
+            Some(shard) => format!("{}, shard {shard}: {test}", self.seeds),
+            None => format!("{}: {test}", self.seeds),
         }
     }
 
@@ -242,7 +218,7 @@ impl Report<'_> {
         let run = |result: &RunResult| {
             json!({
                 "seed": result.seed,
-                "verdict": result.outcome(),
+                "verdict": result.status(),
                 "anomalies": result.failure_kinds(),
                 "operations": result.operations,
                 "metrics": result.metrics().map(|it| by_name(&it.values)).unwrap_or_default(),
@@ -263,26 +239,6 @@ impl Report<'_> {
             "warnings": Vec::from_iter(warnings),
             "runs": Vec::from_iter(self.results.iter().map(run)),
         })
-    }
-
-    /// Returns what is merged with the results of the other shards.
-    pub fn to_shard_result(&self) -> ShardResult {
-        let failure = self.results.iter().find(|result| result.has_failed());
-        ShardResult {
-            scenario: format!(
-                "{} of {}",
-                self.name(),
-                command_line_without_seed(self.spec)
-            ),
-            shard: self.shard,
-            runs: self.results.len() as u64,
-            schedules: None,
-            virtual_s: self.virtual_time().as_secs_f64(),
-            wall_s: self.wall_time.as_secs_f64(),
-            failure: failure.map(
-                |it| json!({ "seed": it.seed, "message": explanation(it), "replay": it.replay }),
-            ),
-        }
     }
 }
 

@@ -154,8 +154,8 @@ fn verdict(result: &SuiteResult) -> String {
         .max_by_key(|run| (run.verdict().is_none(), run.verdict()));
     match worst {
         None => "–".to_owned(),
-        Some(run) if run.verdict() == Some(Verdict::Valid) => run.outcome().to_owned(),
-        Some(run) => run.outcome().to_uppercase(),
+        Some(run) if run.verdict() == Some(Verdict::Valid) => run.status().to_owned(),
+        Some(run) => run.status().to_uppercase(),
     }
 }
 
@@ -169,9 +169,6 @@ fn outcome(result: &SuiteResult) -> &'static str {
 }
 
 fn notes(table: &mut Table, result: &SuiteResult) {
-    if let Some(reason) = &result.skipped {
-        table.note(reason);
-    }
     // The cell shows a miss that does not count.
     if result.suite.goal_use.is_enforced() {
         result

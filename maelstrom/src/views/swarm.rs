@@ -1,15 +1,17 @@
 //! The screen of `eddy test NAME --swarm`: the first bug or that there is none, and what the search covered.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use eddy_bench::terminal::{Colour, print, print_in};
 use eddy_bench::text::{counted, list};
 use serde_json::{Value as Json, json};
 
-use super::challenge::{crash_details, program_options};
-use crate::results::{Assessment, RunResult, SwarmResult, SwarmRun};
-use crate::spec::{TestOptions, quoted, this_program};
+use super::challenge::crash_details;
+use crate::harness::Strategies;
+use crate::results::{Assessment, Outcome, RunResult, SuiteResult};
+use crate::seed::Seed;
+use crate::spec::{RunPlan, Seeds, TestConfig, quoted, this_program};
 use crate::suite::Strategy;
 use crate::table::{Table, aligned, wrapped};
 
@@ -20,13 +22,17 @@ const LONGER: u64 = 10;
 pub struct SwarmScreen<'a> {
     /// The challenge or workload, as the person named it.
     pub name: &'a str,
-    pub options: &'a TestOptions,
-    /// The options that were given beside the program, the seeds and the form of the output.
-    pub extra_options: &'a [String],
-    pub result: &'a SwarmResult,
+    /// The options that the person gave.
+    pub config: &'a TestConfig,
+    /// Whether `--shrink` was given.
+    pub is_shrunk: bool,
+    pub strategies: &'a Strategies,
+    pub result: &'a SuiteResult,
+    pub wall_time: Duration,
 }
 
 /// What the runs of one strategy covered.
+#[derive(Default)]
 struct Coverage {
     runs: usize,
     preempted: usize,
@@ -38,31 +44,29 @@ struct Coverage {
 }
 
 impl Coverage {
-    /// Sums up at least one run.
-    fn of(runs: &[&SwarmRun]) -> Coverage {
-        let range = |value: fn(&SwarmRun) -> usize| {
-            let values = runs.iter().map(|run| value(run));
-            [values.clone().min(), values.max()].map(Option::unwrap_or_default)
+    fn add(&mut self, plan: &RunPlan<'_>, run: &RunResult) {
+        let (settings, is_first) = (&plan.settings, self.runs == 0);
+        let widen = |[least, most]: [usize; 2], value: usize| {
+            [
+                if is_first { value } else { least.min(value) },
+                most.max(value),
+            ]
         };
-        Coverage {
-            runs: runs.len(),
-            preempted: runs.iter().filter(|run| run.is_preempted).count(),
-            nodes: range(|run| run.settings.nodes.len()),
-            clients_per_node: range(|run| run.settings.concurrency / run.settings.nodes.len()),
-            latency_ms: range(|run| run.settings.latency.as_millis() as usize),
-            operations: runs.iter().map(|run| run.result.operations).sum(),
-            faults: runs[0].faults.clone(),
-        }
+        let nodes = settings.nodes.len();
+        self.runs += 1;
+        self.preempted += usize::from(plan.preempt);
+        self.nodes = widen(self.nodes, nodes);
+        self.clients_per_node = widen(self.clients_per_node, settings.concurrency / nodes);
+        self.latency_ms = widen(self.latency_ms, settings.latency.as_millis() as usize);
+        self.operations += run.operations;
+        self.faults = plan.test.config.faults();
     }
 }
 
 impl SwarmScreen<'_> {
     /// Prints the answer, the coverage and the next steps.
     pub fn print(&self) {
-        let SwarmResult {
-            runs, wall_time, ..
-        } = self.result;
-        let (colour, answer) = match self.result.counted.assessment() {
+        let (colour, answer) = match self.result.assessment() {
             Assessment::Solved => (Colour::Green, "NO BUG FOUND"),
             Assessment::NotSolved(_) => (Colour::Red, "NOT SOLVED"),
             Assessment::Inconclusive(_) => (Colour::Yellow, "INCONCLUSIVE"),
@@ -70,9 +74,9 @@ impl SwarmScreen<'_> {
         let headline = format!(
             "{} under the swarm: {answer} ({} in {:.0} s, {:.0} s of virtual time)",
             self.name,
-            counted(runs.len(), "run"),
-            wall_time.as_secs_f64(),
-            self.virtual_time().as_secs_f64()
+            counted(self.result.runs.len(), "run"),
+            self.wall_time.as_secs_f64(),
+            self.result.virtual_time().as_secs_f64()
         );
         print_in(colour, &headline);
         let parts = [self.remarks(), self.coverage_text(), self.links()];
@@ -81,7 +85,7 @@ impl SwarmScreen<'_> {
 
     /// Returns the same for programs.
     pub fn to_json(&self) -> Json {
-        let assessment = self.result.counted.assessment();
+        let assessment = self.result.assessment();
         let strategies = self.coverage().into_iter().map(|(strategy, covered)| {
             json!({
                 "strategy": strategy.name(),
@@ -108,26 +112,22 @@ impl SwarmScreen<'_> {
             "reason": self.witness().and_then(RunResult::flaw).as_deref().or(assessment.reason()),
             "runs": self.result.runs.len(),
             "inconclusive": self.inconclusive(),
-            "virtual-s": self.virtual_time().as_secs_f64(),
-            "wall-s": self.result.wall_time.as_secs_f64(),
+            "virtual-s": self.result.virtual_time().as_secs_f64(),
+            "wall-s": self.wall_time.as_secs_f64(),
             "strategies": Vec::from_iter(strategies),
             "failure": failure,
         })
     }
 
     fn witness(&self) -> Option<&RunResult> {
-        let counted = &self.result.counted;
-        counted.witness().map(|index| &counted.runs[index])
-    }
-
-    fn virtual_time(&self) -> Duration {
-        let runs = self.result.runs.iter();
-        runs.map(|run| run.result.virtual_time).sum()
+        Some(&self.result.runs[self.result.witness()?])
     }
 
     fn inconclusive(&self) -> usize {
-        let runs = self.result.runs.iter();
-        runs.filter(|run| run.is_inconclusive()).count()
+        let outcomes = self.result.runs.iter().map(RunResult::outcome);
+        outcomes
+            .filter(|it| matches!(it, Outcome::Inconclusive(_)))
+            .count()
     }
 
     fn remarks(&self) -> String {
@@ -135,25 +135,26 @@ impl SwarmScreen<'_> {
         if let Some(witness) = self.witness() {
             remarks.extend(witness.flaw().map(|flaw| wrapped(&flaw, "")));
             remarks.extend(crash_details(witness));
-            let mut runs = self.result.runs.iter();
-            if let Some(run) = runs.find(|run| run.result.seed == witness.seed) {
-                let seed = witness.seed.unwrap_or_default();
-                remarks.push(wrapped(&format!("Seed {seed}: {}.", run.description), ""));
+            let seed = Seed(witness.seed.unwrap_or_default());
+            if let Ok(plan) = RunPlan::new(&self.strategies.test_of(seed).1, seed) {
+                remarks.push(wrapped(&format!("Seed {seed}: {}.", plan.summary()), ""));
             }
-        } else if let Some(reason) = self.result.counted.assessment().reason() {
+        } else if let Some(reason) = self.result.assessment().reason() {
             remarks.push(wrapped(reason, ""));
         }
         remarks.iter().map(|remark| format!("{remark}\n")).collect()
     }
 
     fn coverage(&self) -> BTreeMap<Strategy, Coverage> {
-        let runs = &self.result.runs;
-        let strategies: BTreeSet<Strategy> = runs.iter().map(|run| run.strategy).collect();
-        let covered = |strategy| {
-            let own = runs.iter().filter(|run| run.strategy == strategy);
-            (strategy, Coverage::of(&Vec::from_iter(own)))
-        };
-        strategies.into_iter().map(covered).collect()
+        let mut coverage: BTreeMap<Strategy, Coverage> = BTreeMap::new();
+        for run in &self.result.runs {
+            let seed = Seed(run.seed.unwrap_or_default());
+            let (strategy, spec) = self.strategies.test_of(seed);
+            if let Ok(plan) = RunPlan::new(&spec, seed) {
+                coverage.entry(strategy).or_default().add(&plan, run);
+            }
+        }
+        coverage
     }
 
     fn coverage_text(&self) -> String {
@@ -201,30 +202,29 @@ impl SwarmScreen<'_> {
     }
 
     fn links(&self) -> String {
-        let extra = self.extra_options.iter().map(|word| quoted(word) + " ");
-        let command = |options: String| {
-            format!(
-                "{} test {} --swarm {options} {}{}",
-                this_program(),
-                quoted(self.name),
-                String::from_iter(extra.clone()),
-                program_options(self.options)
-            )
+        let command = |flags: &str, seed, seeds| {
+            let config = TestConfig {
+                swarm: false,
+                seed,
+                seeds,
+                ..self.config.clone()
+            };
+            let (eddy, name) = (this_program(), quoted(self.name));
+            format!("{eddy} test {name} {flags} {}", config.to_shell())
         };
         let mut links = Vec::new();
-        let last_seed = self.result.runs.last().and_then(|run| run.result.seed);
+        let last_seed = self.result.runs.last().and_then(|run| run.seed);
         if let Some(run) = self.witness() {
             links.extend(run.replay.clone().map(|replay| ("replay:", replay)));
             links.extend(run.report().map(|it| ("report:", it.display().to_string())));
-            let has_bug = self.result.runs.last().is_some_and(SwarmRun::has_failed);
-            if !self.options.shrink && has_bug && !run.anomalies.is_empty() {
-                let shrink = command(format!("--seed {} --shrink", run.seed.unwrap_or_default()));
+            if !self.is_shrunk && run.may_lack_verdict && !run.anomalies.is_empty() {
+                let shrink = command("--swarm --shrink", run.seed, None);
                 links.push(("next:", format!("{shrink}  # the smallest run that fails")));
             }
-        } else if let Some(last) = last_seed.filter(|_| !self.result.counted.is_interrupted) {
+        } else if let Some(last) = last_seed.filter(|_| !self.result.is_incomplete()) {
             let more = LONGER * self.result.runs.len() as u64;
             let (from, to) = (last.saturating_add(1), last.saturating_add(more));
-            let longer = command(format!("--seeds {from}..{to}"));
+            let longer = command("--swarm", None, Some(Seeds::Range(from..=to)));
             links.push(("next:", format!("{longer}  # a longer search")));
         }
         let rows = links

@@ -2,6 +2,7 @@
 
 #![expect(clippy::disallowed_methods, reason = "processes run in real time")]
 
+mod agreement;
 mod challenges;
 mod check;
 mod comparing;

@@ -102,6 +102,6 @@ mod tests {
     fn options_of_the_demonstration_fit_together() {
         let spec = spec("broken-broadcast", &Workbench::new()).unwrap();
         assert_eq!(spec.settings.nodes.len(), 5);
-        assert_eq!(spec.options.node_args, ["node", "broken-broadcast"]);
+        assert_eq!(spec.config.node_args, ["node", "broken-broadcast"]);
     }
 }

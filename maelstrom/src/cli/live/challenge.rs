@@ -12,7 +12,7 @@ use serde_json::{Value as Json, json};
 
 use crate::Workbench;
 use crate::live::{Setting, show};
-use crate::spec::TestOptions;
+use crate::spec::TestConfig;
 
 const PROGRAM: &str = "glomers-book";
 
@@ -27,7 +27,7 @@ const ALGORITHMS: [(&str, &str); 1] = [("raft", "lin-kv")];
 /// # Errors
 ///
 /// There is no such challenge, or the program that contains the challenges is not beside this one.
-pub(super) fn run(options: &TestOptions, port: u16, bench: &Workbench) -> Result<u8> {
+pub(super) fn run(options: &TestConfig, port: u16, bench: &Workbench) -> Result<u8> {
     let asked = options.node_args.first().map_or("", String::as_str);
     let known = ALGORITHMS.iter().find(|(algorithm, _)| *algorithm == asked);
     let name = known.map_or(asked, |(_, challenge)| challenge);
@@ -43,7 +43,7 @@ pub(super) fn run(options: &TestOptions, port: u16, bench: &Workbench) -> Result
             names.join(", ")
         );
     };
-    let latency = Some(options.latency).filter(|latency| *latency > 0);
+    let latency = options.latency.filter(|latency| *latency > 0);
     let question = json!({
         "challenge": name,
         "latency_ms": latency.unwrap_or(LATENCY_MS),

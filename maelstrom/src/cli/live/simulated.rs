@@ -8,15 +8,15 @@ use crate::live::{Question, Variant, play_with};
 use crate::run::perform;
 use crate::seed::Seed;
 use crate::simulation::Reduction;
-use crate::spec::{ENDLESS_TIME_LIMIT, TestSpec};
+use crate::spec::{ENDLESS_TIME_LIMIT, Reporting, TestSpec};
 use eddy_bench::host::{Interrupts, SupervisedHost};
 
 /// Shows the cluster until Ctrl-C, then stores the last run that the page asked for. Returns that run's exit code.
-pub(super) fn run(spec: &TestSpec, port: u16) -> Result<u8> {
+pub(super) fn run(spec: &TestSpec, reporting: &Reporting, port: u16) -> Result<u8> {
     SupervisedHost::check_available()?;
     let interrupts = Interrupts::watch()?;
-    let options = &spec.options;
-    let seed = options.seed_of(0);
+    let options = &spec.config;
+    let seed = options.first_seed();
     let commands = Reduction::default().kept_commands(spec.commands.clone().unwrap_or_default());
     let first = Question {
         commands: commands
@@ -25,7 +25,9 @@ pub(super) fn run(spec: &TestSpec, port: u16) -> Result<u8> {
             .collect(),
         // JavaScript numbers cannot hold every seed. Without one, the page asks for the test's seed.
         seed: Some(seed.0).filter(|seed| *seed < 1 << f64::MANTISSA_DIGITS),
-        seconds: Some(options.time_limit).filter(|limit| limit.to_string() != ENDLESS_TIME_LIMIT),
+        seconds: options
+            .time_limit
+            .filter(|limit| *limit != ENDLESS_TIME_LIMIT.as_secs()),
     };
     let seed_of = |variant: &Variant| variant.seed.map_or(seed, Seed);
     let (last, _) = play_with(&spec.workload, &spec.settings, port, first, |variant| {
@@ -33,8 +35,8 @@ pub(super) fn run(spec: &TestSpec, port: u16) -> Result<u8> {
     })?;
     // The interrupt that closed the page must not end the run that is stored.
     interrupts.meet();
-    let finished = perform(&test_of(spec, &last), seed_of(&last), options.verbosity())?;
-    finished.print(options.output());
+    let finished = perform(&test_of(spec, &last), seed_of(&last), reporting.verbosity())?;
+    finished.print(reporting.output());
     Ok(finished.results.verdict().exit_code())
 }
 
@@ -42,8 +44,7 @@ pub(super) fn run(spec: &TestSpec, port: u16) -> Result<u8> {
 fn test_of(spec: &TestSpec, variant: &Variant) -> TestSpec {
     let mut test = spec.clone();
     test.commands = Some(variant.commands.clone());
-    test.options.schedule = None;
-    test.options.time_limit = variant.seconds;
+    test.config.schedule = None;
     test.settings.time_limit = Duration::from_secs(variant.seconds);
     test
 }

@@ -8,7 +8,7 @@ use eddy_bench::host::Interrupts;
 use eddy_bench::stderr::say;
 
 use crate::exit::EXIT_CRASH;
-use crate::spec::{TestOptions, stamp};
+use crate::spec::{TestConfig, stamp};
 
 /// The interval at which the files are looked at. A change counts once they stay the same for this long, so that a
 /// program that is still being written does not run.
@@ -20,10 +20,10 @@ const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// # Errors
 ///
 /// The first test cannot run. Later errors are printed, because the next build may fix them.
-pub(super) fn repeat(options: &TestOptions, test: impl Fn() -> Result<u8>) -> Result<u8> {
+pub(super) fn repeat(config: &TestConfig, test: impl Fn() -> Result<u8>) -> Result<u8> {
     let interrupts = Interrupts::watch()?;
-    let program = options.program();
-    let mut tested = stamp(options);
+    let program = config.program();
+    let mut tested = stamp(config);
     let mut code = test()?;
     while !interrupts.arrived() {
         say(format_args!(
@@ -36,7 +36,7 @@ pub(super) fn repeat(options: &TestOptions, test: impl Fn() -> Result<u8>) -> Re
             if interrupts.arrived() {
                 return Ok(code);
             }
-            let earlier = std::mem::replace(&mut seen, stamp(options));
+            let earlier = std::mem::replace(&mut seen, stamp(config));
             if seen == earlier && seen != tested && program.is_file() {
                 break;
             }

@@ -15,13 +15,12 @@ use std::time::{Duration, Instant};
 use super::confidence::lower_bound;
 use super::say;
 use crate::Workbench;
-use crate::net::Distribution;
 use crate::run::console::print;
 use crate::run::{Finished, perform};
 use crate::seed::Seed;
 use crate::simulation::is_same_failure;
-use crate::spec::values::parse_concurrency;
-use crate::spec::{TestOptions, TestSpec, Verbosity};
+use crate::spec::values::Concurrency;
+use crate::spec::{TestConfig, TestSpec, Verbosity};
 use eddy_bench::host::Interrupted;
 use eddy_bench::text::counted;
 
@@ -44,9 +43,10 @@ pub fn statistically(
     spec: &TestSpec,
     seed: Seed,
     finished: &Finished,
+    time_limit_s: Option<u64>,
     bench: &Workbench,
 ) -> Option<Finished> {
-    let seconds = spec.options.shrink_for.unwrap_or(DEFAULT_SECONDS);
+    let seconds = time_limit_s.unwrap_or(DEFAULT_SECONDS);
     // A longer limit would overflow the clock.
     let deadline = Instant::now() + Duration::from_secs(seconds.min(u32::MAX.into()));
     let mut search = Search {
@@ -262,23 +262,25 @@ impl Search {
 }
 
 /// Returns tests that are smaller by one option, the greatest steps first, with what was changed.
-fn smaller(spec: &TestSpec) -> Vec<(String, TestOptions)> {
-    let (options, settings) = (&spec.options, &spec.settings);
+fn smaller(spec: &TestSpec) -> Vec<(String, TestConfig)> {
+    let (options, settings) = (&spec.config, &spec.settings);
     let mut candidates = Vec::new();
-    let mut add = |change: String, edit: &dyn Fn(&mut TestOptions)| {
+    let mut add = |change: String, edit: &dyn Fn(&mut TestConfig)| {
         let mut options = options.clone();
         edit(&mut options);
         candidates.push((change, options));
     };
-    for limit in steps(options.time_limit) {
-        add(format!("{limit} s"), &|options| options.time_limit = limit);
+    for limit in steps(settings.time_limit.as_secs()) {
+        add(format!("{limit} s"), &|options| {
+            options.time_limit = Some(limit)
+        });
     }
     let faults = options.faults();
     for fault in &faults {
         let mut left = faults.clone();
         left.retain(|name| name != fault);
         add(format!("without the fault {fault}"), &|options| {
-            options.nemesis = Some(left.join(","));
+            options.nemesis = Some(left.clone());
         });
     }
     for count in steps(settings.nodes.len() as u64) {
@@ -291,19 +293,19 @@ fn smaller(spec: &TestSpec) -> Vec<(String, TestOptions)> {
     }
     for count in steps(settings.concurrency as u64) {
         add(counted(count as usize, "client"), &|options| {
-            options.concurrency = parse_concurrency(&count.to_string()).ok();
+            options.concurrency = Some(Concurrency::total(count as usize));
         });
     }
-    if options.latency > 0 {
+    if !settings.latency.is_zero() {
         add("no latency".to_owned(), &|options| {
-            options.latency = 0;
-            options.latency_dist = Distribution::Constant;
+            options.latency = None;
+            options.latency_dist = None;
         });
     }
-    if options.rate >= 2.0 {
-        let rate = (options.rate / 2.0).floor();
+    if settings.rate >= 2.0 {
+        let rate = (settings.rate / 2.0).floor();
         add(format!("{rate} operations per second"), &|options| {
-            options.rate = rate
+            options.rate = Some(rate)
         });
     }
     candidates

@@ -12,7 +12,7 @@ use crate::run::console::print;
 use crate::run::perform;
 use crate::seed::Seed;
 use crate::simulation::{Kept, Reduction, Run, Shrunk, shrink_budget, shrink_replays};
-use crate::spec::{TestSpec, Verbosity, command_line};
+use crate::spec::{Reporting, TestSpec, Verbosity, command_line};
 use eddy_bench::host::{Interrupted, Interrupts};
 use eddy_bench::text::counted;
 use eddy_bench::trace::fault_intervals;
@@ -22,7 +22,7 @@ use eddy_bench::trace::fault_intervals;
 /// # Errors
 ///
 /// The program cannot be simulated, or `EDDY_SHRINK` is not a number.
-pub fn exactly(spec: &TestSpec, seed: Seed) -> Result<bool> {
+pub fn exactly(spec: &TestSpec, seed: Seed, reporting: &Reporting) -> Result<bool> {
     let interrupts = Interrupts::watch()?;
     if interrupts.arrived() {
         return Ok(false);
@@ -33,13 +33,13 @@ pub fn exactly(spec: &TestSpec, seed: Seed) -> Result<bool> {
         return Ok(false);
     }
     let began = Instant::now();
-    let limit = spec.options.shrink_for.map(Duration::from_secs);
+    let limit = reporting.shrink_for.map(Duration::from_secs);
     let is_late = Cell::new(false);
     let whole = Cell::new(None);
-    if !spec.options.quiet {
+    if !reporting.quiet {
         say(&format!("replaying seed {seed} with parts left out"));
     }
-    let spinner = progress::counter("runs", spec.options.quiet);
+    let spinner = progress::counter("runs", reporting.quiet);
     let start = start(spec);
     let shrunk = shrink_replays(budget, start.clone(), &|reduction| {
         if whole.get().is_some() && limit.is_some_and(|limit| began.elapsed() > limit) {
@@ -84,7 +84,7 @@ pub fn exactly(spec: &TestSpec, seed: Seed) -> Result<bool> {
         "\nSHRUNK in {runs}, from {whole} to {size}.{ending}"
     ));
     match perform(&smallest, seed, Verbosity::Quiet) {
-        Ok(finished) => finished.print(spec.options.output()),
+        Ok(finished) => finished.print(reporting.output()),
         // The failure that was shrunk is a crash.
         Err(failure) => print(&format!("{failure:#}")),
     }
@@ -93,7 +93,7 @@ pub fn exactly(spec: &TestSpec, seed: Seed) -> Result<bool> {
 
 /// Returns the reduction from which the search starts. It lists the commands of the schedule, so that they can be left out.
 fn start(spec: &TestSpec) -> Reduction {
-    let mut start = spec.options.simulation.shrunk.clone().unwrap_or_default();
+    let mut start = spec.config.shrunk.clone().unwrap_or_default();
     if let (Kept::All, Some(commands)) = (&start.commands, &spec.commands) {
         start.commands = Kept::Only((0..commands.len() as u64).collect());
     }

@@ -49,7 +49,7 @@ pub fn for_seeds(count: u64, scenario: impl Fn(Seed) + Sync) -> Totals {
         Some(seed) => vec![seed],
         None => {
             let count = number_from_env("EDDY_SEEDS").unwrap_or_else(|| scaled(count));
-            Shard::from_env().seeds(&described.name, 0..count).collect()
+            Shard::from_env().seeds(&described.name, count).collect()
         }
     };
     let replayed = replayed_reduction();

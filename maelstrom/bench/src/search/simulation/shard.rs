@@ -64,13 +64,14 @@ impl Shard {
         hash % self.count == self.number - 1
     }
 
-    /// Returns the seeds of a scenario that belong to this part.
-    pub fn seeds<S>(self, scenario: &str, seeds: S) -> impl DoubleEndedIterator<Item = u64> + use<S>
-    where
-        S: DoubleEndedIterator<Item = u64>,
-    {
-        let first = stable_hash(scenario.as_bytes()) % self.count;
-        seeds.filter(move |seed| (first + seed % self.count) % self.count == self.number - 1)
+    /// Returns whether a seed of a scenario belongs to this part.
+    pub fn has_seed(self, scenario: &str, seed: u64) -> bool {
+        self.contains(stable_hash(scenario.as_bytes()) % self.count + seed % self.count)
+    }
+
+    /// Returns the seeds below `count` that belong to this part.
+    pub(super) fn seeds(self, scenario: &str, count: u64) -> impl DoubleEndedIterator<Item = u64> {
+        (0..count).filter(move |seed| self.has_seed(scenario, *seed))
     }
 }
 
@@ -152,7 +153,7 @@ mod tests {
         let mut all = Vec::new();
         for number in 1..=16 {
             let shard = Shard { number, count: 16 };
-            let seeds: Vec<u64> = shard.seeds("swarm", 0..1000).collect();
+            let seeds: Vec<u64> = shard.seeds("swarm", 1000).collect();
             assert!((62..=63).contains(&seeds.len()), "{shard}: {}", seeds.len());
             all.extend(seeds);
         }
@@ -169,7 +170,7 @@ mod tests {
         let names = ["a", "b", "c", "d", "e", "f", "g", "h"];
         let own = names
             .iter()
-            .filter(|name| first.seeds(name, 0..1).next().is_some());
+            .filter(|name| first.seeds(name, 1).next().is_some());
         assert!((1..=4).contains(&own.count()));
     }
 

@@ -51,7 +51,8 @@ pub fn sample(
     scenario: impl Fn(&Order) + Sync,
 ) -> Explored {
     let count = number_from_env("EDDY_SCHEDULES").unwrap_or(count);
-    let numbers = Shard::from_env().seeds(&Scenario::current().name, 0..count);
+    let name = Scenario::current().name;
+    let numbers = Shard::from_env().seeds(&name, count);
     let jobs = numbers.rev();
     let jobs = jobs.map(|number| Job::Drawn(sampling, number)).collect();
     search(&scope.clone().schedules_max(u64::MAX), jobs, scenario)

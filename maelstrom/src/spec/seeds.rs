@@ -1,42 +1,8 @@
-//! The options for runs in virtual time.
+//! The value of `--seeds`.
 
 use std::fmt;
 use std::ops::RangeInclusive;
 use std::str::FromStr;
-
-use clap::Args;
-
-use crate::simulation::Reduction;
-
-const HEADING: &str = "Simulation";
-
-/// The options for runs in virtual time. Each of them turns simulation on.
-#[derive(Args, Clone, Debug)]
-pub struct SimulationOptions {
-    /// Run the program in virtual time, so that the same seed replays the same run (Linux on x86-64 or aarch64)
-    #[arg(long, help_heading = HEADING)]
-    pub simulate: bool,
-
-    /// Simulate seeds 1 to N, or A to B, on all cores and group the failures by anomaly. With --seed, the N seeds
-    /// start there
-    #[arg(long, help_heading = HEADING, value_name = "N|A..B", allow_hyphen_values = true, conflicts_with_all = ["test_count", "shrunk"])]
-    pub seeds: Option<Seeds>,
-
-    /// Simulate, and let the seed choose the cluster size, the clients, the latency and the faults. With a challenge,
-    /// search for a minute, and --nemesis adds faults. With -w, --node-count, --concurrency, --latency and --nemesis
-    /// limit the choice
-    #[arg(long, help_heading = HEADING, conflicts_with = "schedule")]
-    pub swarm: bool,
-
-    /// Simulate, and let the seed pause threads and goroutines at locks and writes, to expose races within a node.
-    /// Requests to a node overlap only with several clients, such as --concurrency 4n
-    #[arg(long, help_heading = HEADING)]
-    pub preempt: bool,
-
-    /// Replay the smaller run that --simulate --shrink found; copy the token from its replay command
-    #[arg(long, help_heading = HEADING, value_name = "TOKEN", requires = "seed")]
-    pub shrunk: Option<Reduction>,
-}
 
 /// The value of `--seeds`.
 #[derive(Clone, Debug, PartialEq, Eq)]

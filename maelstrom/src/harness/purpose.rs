@@ -1,0 +1,112 @@
+//! What a command wants from the runs of a task: how each is performed, when they stop, and which are stored.
+
+use std::collections::BTreeSet;
+
+use anyhow::Result;
+use eddy_bench::host::Interrupted;
+use eddy_bench::stderr::say;
+
+use super::Strategies;
+use crate::Workbench;
+use crate::results::{Outcome, RunResult, SuiteResult};
+use crate::run;
+use crate::seed::Seed;
+use crate::simulation::WarningKind;
+use crate::spec::{Reporting, TestSpec};
+
+/// What the runs of a task are for.
+#[derive(Clone, Debug)]
+pub enum Purpose {
+    /// To assess a program, as `eddy test 3c`, `suite`, `scorecard` and `rank` do.
+    Assess(Storage),
+    /// To find one bug, as `eddy test 3c --swarm` does.
+    Search(Box<Strategies>),
+    /// To count the seeds with each kind of failure, as `eddy test -w NAME --seeds N` does.
+    Survey,
+    /// To show one run after the other on the console, as `eddy test -w NAME` does.
+    Show(Reporting, Workbench),
+}
+
+/// Which simulated runs are written to the store. Runs in real time always are, because they cannot be replayed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Storage {
+    /// None.
+    Nothing,
+    /// The run that shows why the task is not met.
+    Failed,
+    /// That run, and the first.
+    FirstAndFailed,
+    /// All.
+    Everything,
+}
+
+impl Purpose {
+    /// Performs a run on Eddy.
+    pub(super) fn perform(&self, spec: &TestSpec, seed: Seed, is_first: bool) -> Result<RunResult> {
+        match self {
+            Purpose::Show(reporting, workbench) => run::shown(spec, seed, reporting, workbench)
+                .inspect_err(|error| say(format_args!("eddy: {error:#}"))),
+            Purpose::Search(strategies) => strategies.perform(spec, seed),
+            Purpose::Survey => run::in_memory_with_replay(spec, seed),
+            Purpose::Assess(Storage::Everything) => run::stored(spec, seed),
+            Purpose::Assess(Storage::FirstAndFailed) if is_first => run::stored(spec, seed),
+            Purpose::Assess(_) if spec.config.is_simulated() => run::in_memory(spec, seed),
+            Purpose::Assess(_) => run::stored(spec, seed),
+        }
+    }
+
+    /// Returns whether this run is the last. This is the stop rule of the loop.
+    pub(super) fn stops_after(&self, run: &RunResult) -> bool {
+        let has_verdict = run.verdict().is_some();
+        match (self, run.outcome()) {
+            (_, Outcome::HarnessError(_)) => true,
+            (Purpose::Assess(Storage::Everything), _) => false,
+            // Programs that abort often take the longest.
+            (Purpose::Assess(_), _) => !has_verdict,
+            (Purpose::Search(_), Outcome::Bug(_)) => true,
+            (Purpose::Survey, Outcome::Bug(_)) => false,
+            (Purpose::Search(_) | Purpose::Survey, _) => !has_verdict,
+            (Purpose::Show(..), _) => run.has_failed(),
+        }
+    }
+
+    /// Returns the positions of the failed runs that belong in the store.
+    pub(super) fn failures_to_store(&self, result: &SuiteResult) -> Vec<usize> {
+        let mut seen = BTreeSet::new();
+        let mut has_new_kind = |run: &RunResult| {
+            let known = seen.len();
+            seen.extend(run.failure_kinds());
+            seen.len() > known && run.flaw().is_some()
+        };
+        match self {
+            Purpose::Assess(Storage::Nothing) | Purpose::Show(..) => Vec::new(),
+            Purpose::Assess(_) | Purpose::Search(_) => Vec::from_iter(result.witness()),
+            Purpose::Survey => (0..result.runs.len())
+                .filter(|index| has_new_kind(&result.runs[*index]))
+                .collect(),
+        }
+    }
+}
+
+/// Replays a simulated run into the store, and adds what only a stored run has to its result. The result keeps its
+/// outcome, even if the store is not writable or the program is not deterministic.
+pub(super) fn store(spec: &TestSpec, seed: Seed, result: &mut RunResult) {
+    let stored = match run::stored(spec, seed) {
+        Err(error) if error.is::<Interrupted>() => return,
+        ended => ended.unwrap_or_else(|error| run::failed_run(spec, seed, &error)),
+    };
+    if let Outcome::HarnessError(problem) = stored.outcome() {
+        say(format_args!(
+            "warning: seed {seed} has no report. {problem}"
+        ));
+    } else if stored.status() == result.status() {
+        if result.warning(WarningKind::ReplayDiffers).is_none() {
+            result
+                .warnings
+                .extend(stored.warning(WarningKind::ReplayDiffers).cloned());
+        }
+        result.explanation = stored.explanation.or(result.explanation.take());
+        result.log_lines = stored.log_lines;
+        result.directory = stored.directory;
+    }
+}

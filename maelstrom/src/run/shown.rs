@@ -1,0 +1,90 @@
+//! A run of `eddy test -w`, with its log and its summary on the console.
+
+use anyhow::Result;
+use eddy_bench::host::Interrupts;
+use eddy_bench::stderr::say;
+
+use super::changed_program::variation_that_still_fails;
+use super::console::print;
+use super::{Crashed, Finished, Judged, failed_run, fails_only_in_simulation, judge_run, shrink};
+use crate::Workbench;
+use crate::check::Verdict;
+use crate::results::{Ending, RunResult};
+use crate::seed::Seed;
+use crate::spec::{Reporting, TestSpec};
+
+/// Performs a run, stores it and prints it. A run that the user interrupts is printed too, but has no verdict.
+///
+/// # Errors
+///
+/// Those of [`judge_run`], other than a crash.
+pub fn shown(
+    spec: &TestSpec,
+    seed: Seed,
+    reporting: &Reporting,
+    workbench: &Workbench,
+) -> Result<RunResult> {
+    let variation = variation_that_still_fails(spec, seed)?;
+    let spec = variation.as_ref().unwrap_or(spec);
+    let judged = match judge_run(spec, seed, reporting.verbosity(), reporting.output(), None) {
+        Err(crash) if crash.is::<Crashed>() => {
+            say(format_args!("eddy: {crash:#}"));
+            let result = failed_run(spec, seed, &crash);
+            mention_simulator(spec, seed, &result);
+            if reporting.shrink && spec.config.is_simulated() {
+                shrink::exactly(spec, seed, reporting)?;
+            }
+            return Ok(result);
+        }
+        judged => judged?,
+    };
+    mention_simulator(spec, seed, &judged.finished().to_result());
+    let finished = conclude(spec, seed, judged, reporting, workbench)?;
+    let mut result = finished.to_result();
+    if let Some(warnings) = &result.denied_warnings {
+        say(format_args!(
+            "eddy: the run is valid, but --deny-warnings fails it:\n{warnings}"
+        ));
+    }
+    if finished.is_interrupted {
+        result.ending = Ending::Aborted;
+    }
+    Ok(result)
+}
+
+/// Says so if a run crashed or stalled only because it was simulated.
+fn mention_simulator(spec: &TestSpec, seed: Seed, result: &RunResult) {
+    if spec.config.is_simulated()
+        && let Some(doubt) = fails_only_in_simulation(spec, seed, result)
+    {
+        say(format_args!(
+            "INCONCLUSIVE: {doubt} Run the test without --simulate and --seeds."
+        ));
+    }
+}
+
+/// Writes the files of a run and prints its results, or with `--shrink` those of the smallest run that fails.
+fn conclude(
+    spec: &TestSpec,
+    seed: Seed,
+    judged: Judged,
+    reporting: &Reporting,
+    workbench: &Workbench,
+) -> Result<Finished> {
+    let output = reporting.output();
+    let is_invalid = judged.finished().results.verdict() == Verdict::Invalid;
+    if !(reporting.shrink && is_invalid) || Interrupts::watch()?.arrived() {
+        return Ok(judged.print_and_write_files(output));
+    }
+    let finished = judged.write_files();
+    let directory = finished.directory.display();
+    print(&format!("The run is invalid. Its files are in {directory}"));
+    if !spec.config.is_simulated() {
+        let smallest =
+            shrink::statistically(spec, seed, &finished, reporting.shrink_for, workbench);
+        smallest.as_ref().unwrap_or(&finished).print(output);
+    } else if !shrink::exactly(spec, seed, reporting)? {
+        finished.print(output);
+    }
+    Ok(finished)
+}

@@ -1,0 +1,152 @@
+//! Parses the words of a command line or a suite. Everything after this module works with typed values.
+
+use std::collections::BTreeMap;
+use std::ffi::OsString;
+
+use anyhow::{Result, anyhow, bail};
+use clap::error::ErrorKind;
+use clap::{Arg, ArgMatches, Args, Command, FromArgMatches};
+
+use super::{Reporting, TestConfig};
+use crate::Workbench;
+use crate::workload::{OptionSpec, Workloads};
+
+/// The arguments of `eddy test`.
+#[derive(Args)]
+pub struct TestArgs {
+    /// A challenge from 1 to 6c, a group such as 3, or a suite such as lin-kv-partition
+    #[arg(value_name = "CHALLENGE")]
+    pub words: Vec<String>,
+
+    #[command(flatten)]
+    pub config: TestConfig,
+
+    #[command(flatten)]
+    pub reporting: Reporting,
+
+    /// Flags of Maelstrom, accepted for compatibility, without effect
+    #[arg(long = "no-ssh", aliases = ["leave-db-running", "logging-json", "strict-host-key-checking"], hide = true, num_args = 0..=1, require_equals = true, default_value_t = false, default_missing_value = "true")]
+    ignored_flag: bool,
+
+    /// Options of Maelstrom, accepted for compatibility, without effect
+    #[arg(long = "username", aliases = ["password", "ssh-private-key"], hide = true)]
+    ignored_option: Option<String>,
+}
+
+impl TestArgs {
+    /// Parses the words after `eddy test`, among which `--bin` is optional.
+    pub(super) fn parse(
+        words: impl IntoIterator<Item = OsString>,
+        bench: &Workbench,
+    ) -> Result<TestArgs> {
+        let command = TestArgs::augment_args(Command::new("eddy test"))
+            .args_override_self(true)
+            .no_binary_name(true)
+            .mut_arg("bin", |bin| bin.required(false));
+        let matches = with_options(command, &bench.workloads)
+            .try_get_matches_from(words)
+            .map_err(|error| anyhow!(problem_of(&error)))?;
+        let mut args = TestArgs::from_arg_matches(&matches)?;
+        args.config.workload_options = given(&matches, &bench.workloads);
+        Ok(args)
+    }
+
+    /// Returns the test and how to report it. As in Maelstrom, the words that are not options go to the node.
+    pub fn into_parts(mut self) -> (TestConfig, Reporting) {
+        self.config.node_args.splice(..0, self.words);
+        (self.config, self.reporting)
+    }
+}
+
+impl TestConfig {
+    /// Parses the options of a suite.
+    ///
+    /// # Errors
+    ///
+    /// They are not options of `eddy test`, or one of them can have no effect in a suite.
+    pub fn of_suite(words: &[String], bench: &Workbench) -> Result<TestConfig> {
+        let (config, reporting) =
+            TestArgs::parse(words.iter().map(Into::into), bench)?.into_parts();
+        let before_dashes = "give it to `eddy suite` itself, before the --";
+        let single = "give it to `eddy test`";
+        let misplaced = [
+            ("--bin", config.bin.is_some(), before_dashes),
+            ("--junit", reporting.junit.is_some(), before_dashes),
+            ("--json", reporting.json, before_dashes),
+            ("--shrink", reporting.shrink, single),
+            ("--verbose", reporting.verbose, single),
+        ];
+        if let Some((name, _, advice)) = misplaced.iter().find(|(_, is_given, _)| *is_given) {
+            bail!("{name} cannot be among the options of a suite: {advice}");
+        }
+        Ok(config)
+    }
+}
+
+/// Returns the first paragraph of clap's message. The rest is about the usage of `eddy test`.
+fn problem_of(error: &clap::Error) -> String {
+    let text = error.to_string();
+    let lines = text.trim_start_matches("error: ").lines().map(str::trim);
+    let problem = Vec::from_iter(lines.take_while(|line| !line.is_empty())).join(" ");
+    if error.kind() == ErrorKind::UnknownArgument {
+        format!(
+            "{problem}\nExpected options of `eddy test`. Arguments for the node follow after a second --"
+        )
+    } else {
+        problem
+    }
+}
+
+/// Adds the options of all workloads to a command, each once. As in Maelstrom, all workloads accept an
+/// option of one of them, and the others ignore it.
+pub fn with_options(command: Command, workloads: &Workloads) -> Command {
+    let options = all(workloads).into_values();
+    options.fold(command, |command, (spec, users)| {
+        command.arg(argument(spec, &users.join(", ")))
+    })
+}
+
+fn argument(spec: OptionSpec, users: &str) -> Arg {
+    let name = spec.name.to_string();
+    let argument = Arg::new(name.clone())
+        .long(name)
+        .help_heading("Workload options");
+    let help = format!("{} ({users})", spec.help);
+    let argument = if spec.is_flag() {
+        argument
+            .help(help)
+            .value_name("BOOL")
+            .num_args(0..=1)
+            .require_equals(true)
+            .default_missing_value("true")
+    } else {
+        argument
+            .help(format!("{help} [default: {}]", spec.default))
+            .value_name(spec.value_name.to_string())
+    };
+    argument.value_parser(move |text: &str| spec.accept(text).map(|()| text.to_owned()))
+}
+
+/// Returns the values of the workloads' options that were given, by name.
+pub fn given(matches: &ArgMatches, workloads: &Workloads) -> BTreeMap<String, String> {
+    let names = all(workloads).into_keys();
+    let values = names.filter_map(|name| {
+        // Some commands have no such options.
+        let value = matches.try_get_one::<String>(&name).ok()??.clone();
+        Some((name, value))
+    });
+    values.collect()
+}
+
+/// Returns every option by name, with the workloads that declare it.
+fn all(workloads: &Workloads) -> BTreeMap<String, (OptionSpec, Vec<String>)> {
+    let mut all: BTreeMap<String, (OptionSpec, Vec<String>)> = BTreeMap::new();
+    for workload in workloads.iter() {
+        for spec in workload.options() {
+            let name = spec.name.to_string();
+            let (_, users) = all.entry(name).or_insert((spec, Vec::new()));
+            users.push(workload.name().to_owned());
+        }
+    }
+    all
+}

@@ -1,0 +1,165 @@
+use std::collections::BTreeMap;
+
+use proptest::option::of as maybe;
+use proptest::prelude::*;
+use proptest::sample::{select, subsequence};
+
+use super::*;
+use crate::Workbench;
+use crate::spec::{Seeds, TestArgs};
+
+fn parse(line: &str) -> TestConfig {
+    let words = shlex::split(line).unwrap().into_iter().map(Into::into);
+    let args = TestArgs::parse(words, &Workbench::new());
+    args.unwrap_or_else(|error| panic!("{line}: {error}"))
+        .into_parts()
+        .0
+}
+
+/// Words that a shell or a parser of options could misread.
+fn word() -> impl Strategy<Value = String> {
+    prop_oneof![
+        "[-a-z0-9'\"$=*é]([-a-z '\"$=]{0,4}[a-z])?",
+        select(&["true", "--", "--rate", "5", "3c"][..]).prop_map(str::to_owned),
+    ]
+}
+
+fn workload_options() -> impl Strategy<Value = BTreeMap<String, String>> {
+    let options = vec![
+        ("topology", "tree4"),
+        ("key-count", "3"),
+        ("allow-split-brain", "true"),
+        ("consistency-models", "read-committed , serializable"),
+    ];
+    subsequence(options, 0..=4).prop_map(|options| {
+        let owned = |(name, value): (&str, &str)| (name.to_owned(), value.to_owned());
+        options.into_iter().map(owned).collect()
+    })
+}
+
+prop_compose! {
+    fn load_and_cluster()(
+        workload in maybe(select(&["echo", "broadcast", "txn-list-append", "leader-election"][..])),
+        rate in maybe(0.0..1000.0),
+        time_limit in maybe(1..100u64),
+        concurrency in maybe((1..30usize, any::<bool>())),
+        availability in maybe(prop_oneof![Just(Availability::Total), (0.0..1.0).prop_map(Availability::Fraction)]),
+        node_count in maybe(1..7u64),
+        node in subsequence(vec!["5".to_owned(), "-a".to_owned(), "n0".to_owned()], 0..=3),
+        nodes in maybe(Just("n1,n2".to_owned())),
+        lww_kv in maybe(select(&["upstream", "merging"][..])),
+        workload_options in workload_options(),
+    ) -> TestConfig {
+        TestConfig {
+            workload: workload.map(str::to_owned),
+            concurrency: concurrency.map(|(count, per_node)| Concurrency { count, per_node }),
+            lww_kv: lww_kv.map(str::to_owned),
+            rate, time_limit, availability, node_count, node, nodes, workload_options,
+            ..TestConfig::default()
+        }
+    }
+}
+
+prop_compose! {
+    fn faults_and_seeds()(
+        latency in maybe(0..200u64),
+        latency_dist in maybe(select(&[Distribution::Constant, Distribution::Exponential][..])),
+        nemesis in maybe(subsequence(vec!["partition".to_owned(), "kill".to_owned()], 0..=2)),
+        [nemesis_interval, init_timeout] in prop::array::uniform2(maybe((1..20_000_000_000u64).prop_map(Duration::from_nanos))),
+        [simulate, swarm, preempt, deny_warnings, log_net_send, log_net_recv, log_stderr] in any::<[bool; 7]>(),
+        seed in maybe(any::<u64>()),
+        runs in 0..5,
+    ) -> TestConfig {
+        // These options exclude each other.
+        let seeds = [(1, Seeds::Count(3)), (2, Seeds::Range(4..=9))].into_iter().find(|it| it.0 == runs);
+        TestConfig {
+            seeds: seeds.map(|it| it.1),
+            test_count: (runs == 3).then_some(2),
+            shrunk: (runs == 4 && seed.is_some()).then(|| "0,o1-3".parse().unwrap()),
+            latency, latency_dist, nemesis, nemesis_interval, init_timeout, seed,
+            simulate, swarm, preempt, deny_warnings, log_net_send, log_net_recv, log_stderr,
+            ..TestConfig::default()
+        }
+    }
+}
+
+prop_compose! {
+    fn config()(
+        first in load_and_cluster(),
+        second in faults_and_seeds(),
+        bin in word(),
+        label in maybe(word()),
+        node_args in prop::collection::vec(word(), 0..3),
+    ) -> TestConfig {
+        TestConfig { bin: Some(bin.into()), label, node_args, ..first.over(second) }
+    }
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig {
+        rng_seed: proptest::test_runner::RngSeed::Fixed(1),
+        ..ProptestConfig::with_cases(128)
+    })]
+
+    #[test]
+    fn printed_configuration_parses_to_itself(config in config(), file in maybe(word())) {
+        let config = TestConfig {
+            nodes_file: file.clone().map(Into::into),
+            schedule: file.filter(|_| !config.swarm).map(Into::into),
+            ..config
+        };
+        prop_assert_eq!(parse(&config.to_shell()), config);
+    }
+
+    #[test]
+    fn laying_a_configuration_over_another_equals_appending_its_options(base in config(), top in config()) {
+        let without_conflicts = |config| TestConfig { seeds: None, node_args: Vec::new(), ..config };
+        let (base, top) = (without_conflicts(base), without_conflicts(top));
+        let appended = format!("{} {}", base.to_shell(), top.to_shell());
+        prop_assert_eq!(top.over(base), parse(&appended));
+    }
+
+    #[test]
+    fn replay_command_resolves_to_the_same_run(config in config()) {
+        let workbench = Workbench::new();
+        let spec = config.resolve(&workbench);
+        prop_assume!(spec.is_ok());
+        let spec = spec.unwrap();
+        let command = command_line(&spec, Seed(7));
+        let again = parse(command.split_once(" test ").unwrap().1).resolve(&workbench).unwrap();
+        let facts = |spec: &TestSpec| {
+            let TestConfig { bin, node_args, label, init_timeout, swarm, preempt, shrunk, .. } = &spec.config;
+            let run = crate::spec::RunPlan::new(spec, Seed(7)).unwrap();
+            format!(
+                "{:?}",
+                (
+                    (bin, node_args, label, init_timeout, swarm, preempt, shrunk),
+                    (spec.config.is_simulated(), spec.config.services(), spec.conditions()),
+                    (run.fault_names(), run.settings, run.latency),
+                )
+            )
+        };
+        prop_assert_eq!(again.config.seed, Some(7));
+        prop_assert_eq!(facts(&again), facts(&spec), "{}", command);
+    }
+}
+
+#[test]
+fn replay_command_leaves_out_defaults() {
+    let line = "--rate 5 --bin b -w lin-kv --concurrency 2n --latency 0 --nemesis '' --nodes n0,n1 --log-stderr";
+    let spec = parse(line).resolve(&Workbench::new()).unwrap();
+    let expected = "eddy test -w lin-kv --bin b --node-count 2";
+    assert_eq!(command_line_without_seed(&spec), expected);
+}
+
+#[test]
+fn command_begins_with_the_program_that_was_started() {
+    for (path, program) in [
+        ("target/debug/bank", "target/debug/bank"),
+        ("/usr/bin/eddy", "eddy"),
+        ("./my bank", "'./my bank'"),
+        ("", "eddy"),
+    ] {
+        assert_eq!(program_called(path), program);
+    }
+}

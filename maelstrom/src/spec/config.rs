@@ -1,0 +1,278 @@
+//! The configuration of a test. Flags, suites and swarms all produce this type.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use clap::Args;
+
+use super::Seeds;
+use super::values::{
+    Concurrency, FaultNames, count, parse_concurrency, parse_faults, parse_interval, parse_label,
+    parse_milliseconds, parse_rate, parse_seed, positive,
+};
+use crate::check::Availability;
+use crate::nemesis::Adversary;
+use crate::net::Distribution;
+use crate::seed::Seed;
+use crate::service::{Merges, ServiceOptions};
+use crate::simulation::Reduction;
+
+/// The name of the fault that kills nodes.
+const KILL: &str = "kill";
+
+/// The default of `--nemesis-interval`.
+pub(super) const DEFAULT_NEMESIS_INTERVAL: Duration = Duration::from_secs(10);
+
+// The headings of `eddy test --help`.
+const LOAD: &str = "Load";
+const CLUSTER: &str = "Cluster";
+const FAULTS: &str = "Network and faults";
+pub(super) const RUNS: &str = "Runs and seeds";
+pub(super) const OUTPUT: &str = "Output";
+
+/// What to run. An option that was not given is `None`, `false` or empty, so that one configuration can be laid
+/// [over](TestConfig::over) another. [`resolve`](TestConfig::resolve) fills in the defaults.
+#[derive(Args, Clone, Debug, Default, PartialEq)]
+pub struct TestConfig {
+    /// The program to run as each node
+    #[arg(long, value_name = "FILE", required = true, display_order = 0)]
+    pub bin: Option<PathBuf>,
+
+    /// Let each seed choose the cluster, the load and the faults
+    ///
+    /// With a challenge, Eddy chooses the bounds and searches for a minute, up to the first bug; --nemesis adds faults.
+    /// With -w, the bounds are --node-count, --concurrency, --latency and --nemesis.
+    #[arg(long, conflicts_with = "schedule", display_order = 2)]
+    pub swarm: bool,
+
+    /// Run N seeds, or seeds A to B, side by side
+    ///
+    /// N seeds count from 1, or from --seed. An official test skips those that would not test its partitions. With -w,
+    /// this option implies --simulate and groups the failures by anomaly.
+    #[arg(long, value_name = "N|A..B", allow_hyphen_values = true, conflicts_with_all = ["test_count", "shrunk"], display_order = 3)]
+    pub seeds: Option<Seeds>,
+
+    /// Run a workload with Maelstrom's defaults and exit codes, instead of a challenge
+    #[arg(short, long, value_name = "NAME", display_order = 5)]
+    pub workload: Option<String>,
+
+    /// Operations per second, over all clients; 0 for none [default with -w: 5]
+    #[arg(long, help_heading = LOAD, value_name = "HZ", allow_negative_numbers = true, value_parser = parse_rate)]
+    pub rate: Option<f64>,
+
+    /// How long clients send requests, in seconds; recovery and final reads follow [default with -w: 60]
+    #[arg(long, help_heading = LOAD, value_name = "S", allow_negative_numbers = true, value_parser = positive)]
+    pub time_limit: Option<u64>,
+
+    /// Number of clients; 2n means two per node [default with -w: 1n; lin-kv: 2n; jobs: 400n]
+    #[arg(long, help_heading = LOAD, value_name = "C", allow_negative_numbers = true, value_parser = parse_concurrency)]
+    pub concurrency: Option<Concurrency>,
+
+    /// The fraction of operations that must succeed: total, or a number from 0 to 1
+    #[arg(long, help_heading = LOAD, value_name = "X")]
+    pub availability: Option<Availability>,
+
+    /// Number of nodes, named n0, n1 and so on; overrides --node, --nodes and --nodes-file
+    #[arg(long, help_heading = CLUSTER, value_name = "N", allow_negative_numbers = true, value_parser = count)]
+    pub node_count: Option<u64>,
+
+    /// Name of a node; may be repeated [default with -w: n1 n2 n3 n4 n5]
+    #[arg(short = 'n', long = "node", help_heading = CLUSTER, value_name = "NAME")]
+    pub node: Vec<String>,
+
+    /// Names of nodes, separated by commas
+    #[arg(long, help_heading = CLUSTER, value_name = "LIST")]
+    pub nodes: Option<String>,
+
+    /// A file with one node name per line
+    #[arg(long, help_heading = CLUSTER, value_name = "FILE")]
+    pub nodes_file: Option<PathBuf>,
+
+    /// How long a node may take to answer init, in seconds [default: 10]
+    #[arg(long, help_heading = CLUSTER, value_name = "S", allow_negative_numbers = true, value_parser = parse_interval)]
+    pub init_timeout: Option<Duration>,
+
+    /// Whether lww-kv replicas discard what they merge, as in Maelstrom (upstream), or keep it (merging) [default:
+    /// upstream]
+    #[arg(long, help_heading = CLUSTER, value_name = "MODE", value_parser = ["upstream", "merging"])]
+    pub lww_kv: Option<String>,
+
+    /// Mean latency between servers, in milliseconds [default with -w: 0]
+    #[arg(long, help_heading = FAULTS, value_name = "MS", allow_negative_numbers = true, value_parser = parse_milliseconds)]
+    pub latency: Option<u64>,
+
+    /// Latency distribution: constant, uniform or exponential [default: constant]
+    #[arg(long, help_heading = FAULTS, value_name = "SHAPE")]
+    pub latency_dist: Option<Distribution>,
+
+    /// Faults to inject, separated by commas
+    #[arg(long, help_heading = FAULTS, value_name = "LIST", value_parser = parse_faults)]
+    pub nemesis: Option<FaultNames>,
+
+    /// Mean duration of a fault, and of the gap between two faults, in seconds [default with -w: 10]
+    #[arg(long, help_heading = FAULTS, value_name = "S", allow_negative_numbers = true, value_parser = parse_interval)]
+    pub nemesis_interval: Option<Duration>,
+
+    /// Run the timed commands in this file, such as the schedule.jsonl that `eddy live` writes
+    #[arg(long, help_heading = FAULTS, value_name = "FILE")]
+    pub schedule: Option<PathBuf>,
+
+    /// Simulate, and let the seed pause threads and goroutines at locks and writes, to expose races within a node.
+    /// Requests to a node overlap only with several clients, such as --concurrency 4n
+    #[arg(long, help_heading = FAULTS)]
+    pub preempt: bool,
+
+    /// Run the program in virtual time, so that the same seed replays the same run (Linux on x86-64 or aarch64)
+    #[arg(long, help_heading = RUNS)]
+    pub simulate: bool,
+
+    /// Seed for operations, latencies and faults; in simulation also for the program [default with -w: random]
+    #[arg(long, help_heading = RUNS, value_name = "N", allow_negative_numbers = true, value_parser = parse_seed)]
+    pub seed: Option<u64>,
+
+    /// How many times to run the test. With -w, it stops at the first run that is not valid
+    #[arg(long, help_heading = RUNS, value_name = "N", allow_negative_numbers = true, value_parser = positive)]
+    pub test_count: Option<u64>,
+
+    /// Replay the smaller run that --shrink found; copy the token from its replay command
+    #[arg(long, help_heading = RUNS, value_name = "TOKEN", requires = "seed")]
+    pub shrunk: Option<Reduction>,
+
+    /// Fail a valid run that has warnings
+    #[arg(long, help_heading = RUNS)]
+    pub deny_warnings: bool,
+
+    /// A name for this run, such as a student's; shown by `eddy list` and `eddy serve`
+    #[arg(long, help_heading = OUTPUT, value_name = "TEXT", value_parser = parse_label)]
+    pub label: Option<String>,
+
+    /// Log every message that is sent
+    #[arg(long, help_heading = OUTPUT, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_value_t = false, default_missing_value = "true", hide_default_value = true, hide_possible_values = true)]
+    pub log_net_send: bool,
+
+    /// Log every message that is received
+    #[arg(long, help_heading = OUTPUT, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_value_t = false, default_missing_value = "true", hide_default_value = true, hide_possible_values = true)]
+    pub log_net_recv: bool,
+
+    /// Show what nodes write to stderr
+    #[arg(long, help_heading = OUTPUT, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_value_t = false, default_missing_value = "true", hide_default_value = true, hide_possible_values = true)]
+    pub log_stderr: bool,
+
+    /// Arguments for the node program
+    #[arg(last = true, value_name = "ARGS")]
+    pub node_args: Vec<String>,
+
+    /// The options of workloads, by name.
+    #[arg(skip)]
+    pub workload_options: BTreeMap<String, String>,
+}
+
+impl TestConfig {
+    /// Returns `base` with the options of this configuration in place of its own. Arguments for the node are appended.
+    pub fn over(self, base: TestConfig) -> TestConfig {
+        let mut workload_options = base.workload_options;
+        workload_options.extend(self.workload_options);
+        TestConfig {
+            bin: self.bin.or(base.bin),
+            swarm: self.swarm || base.swarm,
+            seeds: self.seeds.or(base.seeds),
+            workload: self.workload.or(base.workload),
+            rate: self.rate.or(base.rate),
+            time_limit: self.time_limit.or(base.time_limit),
+            concurrency: self.concurrency.or(base.concurrency),
+            availability: self.availability.or(base.availability),
+            node_count: self.node_count.or(base.node_count),
+            node: [base.node, self.node].concat(),
+            nodes: self.nodes.or(base.nodes),
+            nodes_file: self.nodes_file.or(base.nodes_file),
+            init_timeout: self.init_timeout.or(base.init_timeout),
+            lww_kv: self.lww_kv.or(base.lww_kv),
+            latency: self.latency.or(base.latency),
+            latency_dist: self.latency_dist.or(base.latency_dist),
+            nemesis: self.nemesis.or(base.nemesis),
+            nemesis_interval: self.nemesis_interval.or(base.nemesis_interval),
+            schedule: self.schedule.or(base.schedule),
+            preempt: self.preempt || base.preempt,
+            simulate: self.simulate || base.simulate,
+            seed: self.seed.or(base.seed),
+            test_count: self.test_count.or(base.test_count),
+            shrunk: self.shrunk.or(base.shrunk),
+            deny_warnings: self.deny_warnings || base.deny_warnings,
+            label: self.label.or(base.label),
+            log_net_send: self.log_net_send || base.log_net_send,
+            log_net_recv: self.log_net_recv || base.log_net_recv,
+            log_stderr: self.log_stderr || base.log_stderr,
+            node_args: [base.node_args, self.node_args].concat(),
+            workload_options,
+        }
+    }
+
+    /// Returns whether the program runs in virtual time.
+    pub fn is_simulated(&self) -> bool {
+        self.simulate || self.swarm || self.preempt || self.shrunk.is_some()
+    }
+
+    /// Returns the node program. Only `eddy live NAME` has none.
+    pub fn program(&self) -> &Path {
+        self.bin.as_deref().unwrap_or(Path::new(""))
+    }
+
+    /// Returns the name of the workload. The default is Maelstrom's.
+    pub fn workload(&self) -> &str {
+        self.workload.as_deref().unwrap_or("lin-kv")
+    }
+
+    /// Returns the options of the services.
+    pub fn services(&self) -> ServiceOptions {
+        let lww_kv = match self.lww_kv.as_deref() {
+            Some("merging") => Merges::Kept,
+            _ => Merges::default(),
+        };
+        ServiceOptions { lww_kv }
+    }
+
+    /// Returns the seed that was given, or else a random one.
+    pub fn first_seed(&self) -> Seed {
+        self.seed.map_or_else(Seed::from_entropy, Seed)
+    }
+
+    /// Returns the names of the faults.
+    pub fn faults(&self) -> Vec<String> {
+        self.nemesis.clone().unwrap_or_default()
+    }
+
+    /// Returns whether `--nemesis` names this fault.
+    pub fn has_fault(&self, name: &str) -> bool {
+        self.nemesis.iter().flatten().any(|fault| fault == name)
+    }
+
+    /// Returns whether a fault kills or pauses nodes, which then cannot answer their clients.
+    pub fn stops_nodes(&self) -> bool {
+        self.has_fault(KILL) || self.has_fault("pause")
+    }
+
+    /// Returns the mean duration of a fault, and of the gap between two faults.
+    pub fn nemesis_interval(&self) -> Duration {
+        self.nemesis_interval.unwrap_or(DEFAULT_NEMESIS_INTERVAL)
+    }
+
+    /// Returns the adversary, if it is among the faults. It then also makes the kills.
+    pub fn adversary(&self) -> Option<Adversary> {
+        let adversary = self.has_fault(Adversary::NAME).then(Adversary::new)?;
+        Some(if self.has_fault(KILL) {
+            adversary.with_kills()
+        } else {
+            adversary
+        })
+    }
+
+    /// Returns the names of the faults that start and stop on a timer: all but the adversary and its kills.
+    pub fn timed_faults(&self) -> Vec<String> {
+        let mut faults = self.faults();
+        if self.adversary().is_some() {
+            faults.retain(|name| name != Adversary::NAME && name != KILL);
+        }
+        faults
+    }
+}

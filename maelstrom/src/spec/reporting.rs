@@ -1,0 +1,85 @@
+//! What a command does with the results of a test. None of these options affects a run.
+
+use std::path::PathBuf;
+
+use clap::Args;
+
+use super::config::{OUTPUT, RUNS};
+use super::values::positive;
+
+/// How results are printed, and whether a failure is shrunk.
+#[derive(Args, Clone, Debug)]
+pub struct Reporting {
+    /// If a run fails, search for the smallest one that fails in the same way
+    #[arg(long, conflicts_with = "json", display_order = 4)]
+    pub shrink: bool,
+
+    /// Time limit of --shrink, in seconds [default: 300 in real time, none in simulation]
+    #[arg(long, help_heading = RUNS, value_name = "S", allow_negative_numbers = true, value_parser = positive, requires = "shrink")]
+    pub shrink_for: Option<u64>,
+
+    /// Also print the verdict of each seed, or for a single run of -w all results as EDN
+    #[arg(long, short = 'v', help_heading = OUTPUT, conflicts_with = "json")]
+    pub verbose: bool,
+
+    /// Print all results as JSON, and nothing else, to stdout
+    #[arg(long, help_heading = OUTPUT)]
+    pub json: bool,
+
+    /// Print only the results, without the log and the progress bar
+    #[arg(long, short, help_heading = OUTPUT)]
+    pub quiet: bool,
+
+    /// Write the verdict of each run as JUnit XML, for continuous integration
+    #[arg(long, help_heading = OUTPUT, value_name = "FILE")]
+    pub junit: Option<PathBuf>,
+}
+
+impl Reporting {
+    /// Returns what is shown while a run goes on.
+    pub fn verbosity(&self) -> Verbosity {
+        if self.quiet {
+            Verbosity::Quiet
+        } else {
+            Verbosity::Log
+        }
+    }
+
+    /// Returns the form in which results are printed.
+    pub fn output(&self) -> Output {
+        Output::of(self.json, self.verbose)
+    }
+}
+
+/// The form in which results are printed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Output {
+    /// A summary that fits on a screen.
+    Summary,
+    /// All results as EDN, and the summary.
+    Verbose,
+    /// The content of `results.json`, and nothing else.
+    Json,
+}
+
+impl Output {
+    /// Returns the form that `--json` and `--verbose` ask for.
+    pub fn of(json: bool, verbose: bool) -> Output {
+        match (json, verbose) {
+            (true, _) => Output::Json,
+            (false, true) => Output::Verbose,
+            (false, false) => Output::Summary,
+        }
+    }
+}
+
+/// What is shown on standard error while a run goes on.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Verbosity {
+    /// The log, and a progress bar on a terminal.
+    Log,
+    /// Warnings, and a progress bar on a terminal.
+    Progress,
+    /// Nothing. Warnings are counted in the results.
+    Quiet,
+}

@@ -1,0 +1,315 @@
+//! Every command that tests a program runs the same seeds and gives the same answer, apart from the differences that
+//! are listed here and in `docs/eddy.md`.
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
+use std::process::Command;
+
+use serde_json::{Value as Json, json};
+use tempfile::TempDir;
+
+use crate::comparing::can_simulate;
+use crate::simulated::python;
+
+/// A node that acknowledges every request and never talks to its peers. Its arguments select further flaws.
+const NODE: &str = r#"
+import json, sys
+for line in sys.stdin:
+    message = json.loads(line)
+    body = message["body"]
+    reply = {"type": body["type"] + "_ok", "in_reply_to": body["msg_id"]}
+    if body["type"] == "init":
+        size = len(body["node_ids"])
+    elif "crashes" in sys.argv:
+        sys.exit("giving up")
+    elif "noisy" in sys.argv:
+        print("got a request")
+    elif "refuses-in-large-clusters" in sys.argv and size > 3:
+        reply.update(type="error", code=11)
+    if body["type"] == "echo":
+        reply["echo"] = body["echo"]
+    if body["type"] == "read":
+        reply["value"] = 0
+    print(json.dumps({"src": message["dest"], "dest": message["src"], "body": reply}), flush=True)
+"#;
+
+const ECHO: (&str, &str) = ("1", "-w echo --node-count 1 --time-limit 10");
+const COUNTER: (&str, &str) = (
+    "4",
+    "-w g-counter --node-count 3 --rate 100 --time-limit 20 --nemesis partition",
+);
+
+/// A directory with the program `node`.
+struct Place {
+    directory: TempDir,
+    shard: &'static str,
+}
+
+/// What a command printed.
+struct Answer {
+    code: i32,
+    stdout: String,
+    stderr: String,
+}
+
+impl Place {
+    fn new() -> Place {
+        let directory = tempfile::tempdir().unwrap();
+        let node = directory.path().join("node");
+        fs::write(&node, format!("#!{} -S{NODE}", python().unwrap())).unwrap();
+        fs::set_permissions(node, fs::Permissions::from_mode(0o755)).unwrap();
+        Place {
+            directory,
+            shard: "",
+        }
+    }
+
+    /// Returns a place whose store cannot be written, even by root.
+    fn without_store() -> Place {
+        let place = Place::new();
+        place.write("store", "");
+        place
+    }
+
+    fn write(&self, file: &str, text: &str) {
+        fs::write(self.directory.path().join(file), text).unwrap();
+    }
+
+    fn read(&self, file: &str) -> String {
+        fs::read_to_string(self.directory.path().join(file)).unwrap()
+    }
+
+    fn eddy(&self, arguments: &str) -> Answer {
+        let output = Command::new(env!("CARGO_BIN_EXE_eddy"))
+            .args(arguments.split_whitespace())
+            .current_dir(self.directory.path())
+            .env("EDDY_SHARD", self.shard)
+            .env("EDDY_RESULTS", "shards.jsonl")
+            .output()
+            .unwrap();
+        Answer {
+            code: output.status.code().unwrap(),
+            stdout: String::from_utf8(output.stdout).unwrap(),
+            stderr: String::from_utf8(output.stderr).unwrap(),
+        }
+    }
+}
+
+impl Answer {
+    fn json(&self) -> Json {
+        serde_json::from_str(&self.stdout)
+            .unwrap_or_else(|_| panic!("{}{}", self.stdout, self.stderr))
+    }
+}
+
+struct Case {
+    /// The challenge, and its options for `-w`.
+    test: (&'static str, &'static str),
+    flaw: &'static str,
+    shard: &'static str,
+    seed_count: u64,
+    seeds: &'static [u64],
+    assessment: &'static str,
+    /// The exit codes of `test N`, `scorecard`, `suite` and `test -w`.
+    codes: [i32; 4],
+}
+
+const CORRECT: Case = Case {
+    test: ECHO,
+    flaw: "",
+    shard: "",
+    seed_count: 2,
+    seeds: &[1, 2],
+    assessment: "solved",
+    codes: [0; 4],
+};
+
+const CASES: [Case; 5] = [
+    CORRECT,
+    Case {
+        shard: "1/3",
+        seed_count: 6,
+        seeds: &[1, 4],
+        ..CORRECT
+    },
+    // Deliberate: `-w` keeps Maelstrom's exit code, which ignores warnings.
+    Case {
+        flaw: "noisy",
+        assessment: "not solved",
+        codes: [1, 1, 1, 0],
+        ..CORRECT
+    },
+    // The partitions of seed 1 would not test this challenge.
+    Case {
+        test: COUNTER,
+        seed_count: 1,
+        seeds: &[2],
+        assessment: "not solved",
+        codes: [1; 4],
+        ..CORRECT
+    },
+    // Deliberate: `suite` and `-w` keep Maelstrom's exit code for a crash.
+    Case {
+        test: COUNTER,
+        flaw: "crashes",
+        seed_count: 1,
+        seeds: &[2],
+        assessment: "not solved",
+        codes: [1, 1, 255, 255],
+        ..CORRECT
+    },
+];
+
+#[test]
+fn commands_agree_on_seeds_assessment_and_exit_code() {
+    if !can_simulate() {
+        return;
+    }
+    for case in CASES {
+        let Case {
+            test: (challenge, options),
+            flaw,
+            seed_count,
+            ..
+        } = case;
+        let name = format!("challenge {challenge} {flaw} {}", case.shard);
+        let place = Place {
+            shard: case.shard,
+            ..Place::new()
+        };
+        place.write("scorecard.toml", &format!("{challenge} = './node {flaw}'"));
+        let seeds = format!("--seeds {seed_count}");
+        let answers = [
+            format!("test {challenge} --bin node {seeds} --json -- {flaw}"),
+            format!("scorecard --only {challenge} {seeds} --json"),
+            format!("suite {challenge} --bin node {seeds} --json suite.json -- -- {flaw}"),
+            format!("test {options} --bin node {seeds} --json -- {flaw}"),
+        ]
+        .map(|command| place.eddy(&command));
+        assert_eq!(answers.each_ref().map(|it| it.code), case.codes, "{name}");
+
+        let [test, scorecard, _, workload] = &answers;
+        let suite: Json = serde_json::from_str(&place.read("suite.json")).unwrap();
+        let assessed = [
+            &test.json()["challenges"][0],
+            &scorecard.json()["challenges"][0],
+            &suite[0],
+        ];
+        for result in assessed {
+            assert_eq!(result["status"], case.assessment, "{name}: {result}");
+        }
+        for result in assessed.into_iter().chain([&workload.json()]) {
+            let runs = result["runs"].as_array().unwrap();
+            let seeds: Json = runs.iter().map(|run| run["seed"].clone()).collect();
+            assert_eq!(seeds, json!(case.seeds), "{name}: {result}");
+        }
+        assert_eq!(place.read("shards.jsonl").lines().count(), 4, "{name}");
+
+        // Only challenges with several solutions have a ranking. Deliberate: it is no test, so it exits with 0.
+        if case.test == COUNTER {
+            let rank = place.eddy(&format!(
+                "rank {challenge} --bin node {seeds} --json -- {flaw}"
+            ));
+            assert_eq!(
+                rank.json()[0]["status"][challenge],
+                case.assessment,
+                "{name}"
+            );
+            assert_eq!(rank.code, 0, "{name}");
+        }
+    }
+}
+
+#[test]
+fn unwritable_store_is_never_the_fault_of_the_node() {
+    if !can_simulate() {
+        return;
+    }
+    let place = Place::without_store();
+    place.write("scorecard.toml", "1 = './node'");
+    for command in [
+        "test 1 --bin node",
+        "test -w echo --bin node --simulate",
+        "suite 1 --bin node --simulate --json suite.json",
+        "scorecard --only 1 --bench eddy",
+    ] {
+        let answer = place.eddy(command);
+        let text = (answer.stdout + &answer.stderr).to_lowercase();
+        assert_eq!(answer.code, 255, "{command}: {text}");
+        assert!(
+            text.contains("cannot store the run") && !text.contains("not solved"),
+            "{command}: {text}"
+        );
+    }
+}
+
+#[test]
+fn unwritable_store_does_not_hide_an_anomaly() {
+    if !can_simulate() {
+        return;
+    }
+    let place = Place::without_store();
+    let small = "--bin node --node-count 2 --rate 10 --time-limit 2 --seeds 1 --json";
+    let swarm = place.eddy(&format!("test 4 --swarm {small}"));
+    let seeds = place.eddy(&format!("test -w g-counter {small}"));
+    let found = [&swarm.json()["failure"], &seeds.json()["anomalies"][0]];
+    for (answer, failure) in [&swarm, &seeds].into_iter().zip(found) {
+        assert_eq!(answer.code, 1);
+        assert!(
+            answer.stderr.contains("seed 1 has no report"),
+            "{}",
+            answer.stderr
+        );
+        assert!(
+            failure["explanation"].as_str().unwrap().contains("read"),
+            "{failure}"
+        );
+    }
+}
+
+#[test]
+fn swarm_fails_a_cluster_that_refuses_requests_even_without_faults() {
+    if !can_simulate() {
+        return;
+    }
+    let search = "test 1 --swarm --bin node --node-count 6 --rate 20 --seeds 10 --json -- refuses-in-large-clusters";
+    let answer = Place::new().eddy(search);
+    assert_eq!(
+        answer.json()["assessment"],
+        "not solved",
+        "{}",
+        answer.stdout
+    );
+}
+
+#[test]
+fn options_of_the_user_lift_the_demands_that_no_program_could_meet() {
+    if !can_simulate() {
+        return;
+    }
+    let place = Place::new();
+    let replay = |arguments: &str| {
+        let answer = place.eddy(&format!(
+            "test {arguments} --bin node --seeds 1 --time-limit 1 --json -- crashes"
+        ));
+        let json = answer.json();
+        let commands = [
+            &json["failure"]["replay"],
+            &json["challenges"][0]["runs"][0]["command"],
+        ];
+        commands
+            .into_iter()
+            .find_map(Json::as_str)
+            .unwrap()
+            .to_owned()
+    };
+    assert!(replay("2 --swarm").contains("--availability total"));
+    for arguments in [
+        "2 --swarm --nemesis kill",
+        "6c --swarm --nemesis pause",
+        "2 --nemesis kill",
+    ] {
+        assert!(!replay(arguments).contains("--availability"), "{arguments}");
+    }
+    assert!(replay("2 --nemesis kill --availability 0.5").contains("--availability 0.5"));
+}
