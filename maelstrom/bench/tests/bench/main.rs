@@ -4,6 +4,7 @@ mod adversary;
 mod anomalies;
 mod explore;
 mod layers;
+mod recovery;
 mod simulation;
 mod steering;
 mod warnings;

@@ -141,6 +141,11 @@ pub trait Host {
     /// The node is not running.
     fn resume(&mut self, node: usize) -> Result<()>;
 
+    /// Returns whether a wait takes as long as it says. In virtual time it costs only the nodes' work.
+    fn is_real_time(&self) -> bool {
+        false
+    }
+
     /// Sets how much time passes on this clock in a second of real time; none at 0. Hosts whose clock has
     /// one pace ignore it.
     fn set_pace(&mut self, _pace: f64) {}

@@ -48,6 +48,20 @@ pub fn body_text(body: &Json) -> Body {
     text.into()
 }
 
+/// Returns whether a body names a request in `in_reply_to`. Serde writes `null` and Go writes 0 for a field that is not
+/// set, and a message that is nested in the body does not count.
+pub(crate) fn is_reply(body: &str) -> bool {
+    #[derive(Deserialize)]
+    struct Fields {
+        #[serde(default)]
+        in_reply_to: Json,
+    }
+    // Most requests lack the field, and need not be parsed.
+    body.contains("\"in_reply_to\"")
+        && serde_json::from_str::<Fields>(body)
+            .is_ok_and(|fields| !fields.in_reply_to.is_null() && fields.in_reply_to != 0)
+}
+
 /// A message on its way.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
@@ -208,6 +222,20 @@ mod tests {
             r#"{"src":"n0","dest":"n1","body":[]}"#,
         ] {
             assert_eq!(parse_line(line).unwrap().body, "{}");
+        }
+    }
+
+    #[test]
+    fn only_a_body_that_names_a_request_is_a_reply() {
+        assert!(is_reply(r#"{"type":"x_ok", "in_reply_to" : 7}"#));
+        for body in [
+            r#"{"type":"x"}"#,
+            r#"{"type":"x","in_reply_to":null}"#,
+            r#"{"type":"x","in_reply_to":0}"#,
+            r#"{"type":"x","entries":[{"in_reply_to":7}]}"#,
+            r#"{"type":"x","field":"in_reply_to"}"#,
+        ] {
+            assert!(!is_reply(body), "{body}");
         }
     }
 

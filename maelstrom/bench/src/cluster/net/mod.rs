@@ -42,6 +42,7 @@ pub use in_flight::InFlight;
 pub use intervention::Intervention;
 pub use journal::{Counts, Event, EventKind, Journal, Recording, Traffic};
 pub use latency::{Distribution, Latency};
+pub(crate) use message::is_reply;
 pub use message::{Body, EndpointId, Message};
 pub use message::{body_text, parse_line, with_escapes};
 pub use message_log::{Fate, MessageLog};
@@ -70,6 +71,8 @@ pub struct Net {
     by_name: ByName,
     latency: Latency,
     least_latency: Duration,
+    /// The time that is added to the latency of each message between two nodes.
+    lag: Duration,
     latency_rng: ChaCha8Rng,
     fault_rng: ChaCha8Rng,
     faults: Rc<RefCell<Faults>>,
@@ -94,6 +97,7 @@ impl Net {
             by_name: ByName::default(),
             latency,
             least_latency: Duration::ZERO,
+            lag: Duration::ZERO,
             latency_rng: seed.stream("latency"),
             fault_rng: seed.stream("network faults"),
             faults: Rc::default(),
@@ -249,6 +253,11 @@ impl Net {
         };
         let between_nodes =
             src != dest && self.role(src) == Role::Node && self.role(dest) == Role::Node;
+        let latency = if between_nodes {
+            latency + self.lag
+        } else {
+            latency
+        };
         if !between_nodes || !self.faults.borrow().has_link_faults() {
             self.enqueue(now, now + latency, message);
             return id;
@@ -270,6 +279,16 @@ impl Net {
     /// Sets the shortest time that a message between servers takes, whatever its latency.
     pub(crate) fn set_least_latency(&mut self, least_latency: Duration) {
         self.least_latency = least_latency;
+    }
+
+    /// Sets the latency of later messages between servers.
+    pub(crate) fn set_latency(&mut self, latency: Latency) {
+        self.latency = latency;
+    }
+
+    /// Makes later messages between two nodes take this much longer. Services stay as fast as they are.
+    pub(crate) fn set_lag(&mut self, lag: Duration) {
+        self.lag = lag;
     }
 
     /// Starts or stops the receiving of an endpoint. What arrives meanwhile waits.

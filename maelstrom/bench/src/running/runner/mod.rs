@@ -55,6 +55,7 @@ use crate::workload::{FinalPhase, Phases, Rules};
 
 use audit::{Audit, Ended, Route};
 use calls::Calls;
+use convergence::Activity;
 use handling::Handling;
 use stderr::Stderr;
 use steered::Steered;
@@ -62,6 +63,7 @@ use warnings::Warnings;
 use workers::Worker;
 
 pub use audit::audit_history;
+pub use convergence::{Failover, Outage, Recovery, RecoveryStatus};
 pub use outcome::Outcome;
 pub use plan::{NoopObserver, Observer, Plan};
 pub use resume::RecordedPrefix;
@@ -143,6 +145,9 @@ struct Run<'a> {
     /// The number of operations of the main phase, those that were left out included.
     operations_drawn: u64,
     is_final_phase: bool,
+    /// The time at which the wait before the final phase began, with every fault healed.
+    final_wait_began: Option<Duration>,
+    activity: Activity,
     /// Whether the nemesis has taken each node down.
     down: Vec<bool>,
     steered: Steered,
@@ -209,6 +214,8 @@ impl<'a> Run<'a> {
             pauses: 0,
             operations_drawn: 0,
             is_final_phase: false,
+            final_wait_began: None,
+            activity: Activity::new(node_count),
             down: vec![false; node_count],
             steered: Steered::default(),
             handling: handling.map(Handling::new),
@@ -328,6 +335,9 @@ impl<'a> Run<'a> {
             warnings: take(&mut self.warnings).into_list(nodes),
             ended_at,
             failure,
+            recovery: Err(
+                "the run aborted, followed commands, or did not ask for the check".to_owned(),
+            ),
         }
     }
 
@@ -452,8 +462,11 @@ impl<'a> Run<'a> {
                 .milestone(&format!("sent {src} → {dest} {body}"));
         }
         let now = self.host.now();
+        let at = now.saturating_sub(self.origin);
+        if self.net.role(src) == Role::Node && self.net.role(dest) != Role::Client {
+            self.activity.sent(at, src.index());
+        }
         if let Some(route) = Route::of(&self.net, src, dest) {
-            let at = now.saturating_sub(self.origin);
             self.audit.sent(at, route, &body);
             if let (Some(attack), Route::Peers { from, to }) = (&mut self.attack, route)
                 && from != to

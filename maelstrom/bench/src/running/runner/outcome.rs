@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::Warning;
+use super::{Recovery, Warning};
 use crate::decisions::DecisionCounts;
 use crate::history::History;
 use crate::nemesis::Moves;
@@ -36,6 +36,8 @@ pub struct Outcome {
     pub ended_at: Duration,
     /// Why the run aborted; the history is incomplete then.
     pub failure: Option<anyhow::Error>,
+    /// Whether the cluster recovered after the run, or why that is not known.
+    pub recovery: Result<Recovery, String>,
 }
 
 impl Outcome {

@@ -85,6 +85,7 @@ impl Run<'_> {
     pub(super) async fn final_phase(&mut self, phase: FinalPhase) -> Result<()> {
         self.heal()?;
         self.observer.milestone("Waiting for recovery...");
+        self.final_wait_began = Some(self.now());
         self.idle_until(self.now() + RECOVERY).await?;
         self.generator = Some(phase.generator);
         self.is_final_phase = true;

@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::rc::Rc;
 use std::time::Duration;
 
-use super::RecordedPrefix;
+use super::{Outage, RecordedPrefix};
 use crate::decisions::Kept;
 use crate::generator::{Generator, Invocation, PinnedOperation};
 use crate::history::Operation;
@@ -66,8 +66,10 @@ pub struct Plan {
     pub keeps_states: bool,
     /// Whether the log lines of nodes are kept in the outcome. The observer sees them in any case.
     pub keeps_log: bool,
-    /// Whether the nodes are asked after the run if they agree on what was written, where the history cannot show it.
+    /// Whether requests after the run check that the cluster recovers.
     pub checks_convergence: bool,
+    /// The faults that this check injects once the cluster has recovered. They need virtual time.
+    pub outages: Vec<Outage>,
     /// Whether the observer sees every message that is sent.
     pub log_sent: bool,
     /// Whether the observer sees every message that is received.
@@ -102,6 +104,7 @@ impl Plan {
             keeps_states: false,
             keeps_log: false,
             checks_convergence: true,
+            outages: Vec::new(),
             log_sent: false,
             log_received: false,
         }

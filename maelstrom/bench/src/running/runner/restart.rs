@@ -5,7 +5,7 @@
 
 use super::Run;
 use super::calls::Purpose;
-use crate::net::{EndpointId, Message};
+use crate::net::{EndpointId, Message, Role, is_reply};
 use crate::workload::SetUp;
 
 /// A restarted node that has not answered `init` or its set-up request yet.
@@ -44,9 +44,10 @@ impl Run<'_> {
 
     /// Delivers a message to a node, or holds it back. Replies pass, because the node may need them to answer `init`.
     pub(super) fn deliver_or_hold(&mut self, node: usize, message: Message) {
+        let is_from_service = self.net.role(message.src) == Role::Service;
         match self.restarting.get_mut(&node) {
             Some(Restarting { client, held })
-                if *client != message.src && !message.body.contains("\"in_reply_to\"") =>
+                if *client != message.src && !is_from_service && !is_reply(&message.body) =>
             {
                 held.push(message);
             }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use super::RecoveryStatus;
 use super::audit::Finding;
 
 /// The kind of a [`Warning`].
@@ -72,6 +73,20 @@ pub enum WarningKind {
     DivergedReplicas,
     /// A committed offset that one node acknowledged and another node never lists.
     UnreplicatedOffset,
+    /// Requests that keep failing, or replicas that keep differing, long after the last fault.
+    Stuck,
+    /// Acknowledged values that no node has long after the last fault.
+    LostValues,
+    /// A node that refuses or ignores most requests while nothing is wrong.
+    RefusedRequests,
+    /// Acknowledged values that the run's reads missed, and that arrived later.
+    LateValues,
+    /// A cluster that needs more than 10 s after a fault to serve again.
+    SlowRecovery,
+    /// A majority that does not serve while a minority is dead or cut off.
+    UnavailableMajority,
+    /// Traffic that keeps growing without a request or a fault.
+    GrowingTraffic,
 }
 
 impl WarningKind {
@@ -113,6 +128,13 @@ impl WarningKind {
         WarningKind::OwnWriteMissed,
         WarningKind::DivergedReplicas,
         WarningKind::UnreplicatedOffset,
+        WarningKind::Stuck,
+        WarningKind::LostValues,
+        WarningKind::RefusedRequests,
+        WarningKind::LateValues,
+        WarningKind::SlowRecovery,
+        WarningKind::UnavailableMajority,
+        WarningKind::GrowingTraffic,
     ];
 
     /// Returns every kind.
@@ -277,6 +299,29 @@ impl WarningKind {
                 "committed offset that another node never listed",
                 "committed offsets that another node never listed",
             ),
+            Stuck => (
+                "stuck",
+                "stuck request or value",
+                "stuck requests or values",
+            ),
+            LostValues => ("lost-values", "lost value", "lost values"),
+            RefusedRequests => (
+                "refused-requests",
+                "run with mostly refused requests",
+                "runs with mostly refused requests",
+            ),
+            LateValues => ("late-values", "slow convergence", "slow convergences"),
+            SlowRecovery => ("slow-recovery", "slow recovery", "slow recoveries"),
+            UnavailableMajority => (
+                "unavailable-majority",
+                "outage of a minority that stopped the majority",
+                "outages of a minority that stopped the majority",
+            ),
+            GrowingTraffic => (
+                "growing-traffic",
+                "quiet period with growing traffic",
+                "quiet periods with growing traffic",
+            ),
         };
         Labels {
             name,
@@ -291,6 +336,7 @@ impl WarningKind {
         // Maelstrom stops reading a node after such a violation, so the run would fail there.
         let fails_on_maelstrom = self.is_violation() && self.is_fatal_upstream();
         fails_on_maelstrom
+            || self.recovery_status() > Some(RecoveryStatus::Slow)
             || matches!(
                 self,
                 WarningKind::TwoLeaders
@@ -300,9 +346,20 @@ impl WarningKind {
                     | WarningKind::Deadlock
                     | WarningKind::UnwrittenValue
                     | WarningKind::OwnWriteMissed
-                    | WarningKind::DivergedReplicas
-                    | WarningKind::UnreplicatedOffset
             )
+    }
+
+    /// Returns what a warning of this kind says about the recovery of the cluster, if it is about that.
+    pub fn recovery_status(self) -> Option<RecoveryStatus> {
+        match self {
+            WarningKind::LateValues | WarningKind::SlowRecovery => Some(RecoveryStatus::Slow),
+            WarningKind::Stuck
+            | WarningKind::RefusedRequests
+            | WarningKind::DivergedReplicas
+            | WarningKind::UnreplicatedOffset => Some(RecoveryStatus::Stuck),
+            WarningKind::LostValues => Some(RecoveryStatus::Lost),
+            _ => None,
+        }
     }
 
     /// Returns the same as [`proves_bug`](WarningKind::proves_bug).
@@ -402,6 +459,12 @@ impl Warnings {
         let (total, _) = entry.or_insert_with(|| (0, text.to_owned()));
         *total += count;
         *total
+    }
+
+    /// Returns the number of warnings of a kind, over all nodes.
+    pub(super) fn count(&self, kind: WarningKind) -> u64 {
+        let of_kind = self.0.iter().filter(|((known, _), _)| *known == kind);
+        of_kind.map(|(_, (count, _))| count).sum()
     }
 
     /// Counts what the audit found.

@@ -63,7 +63,7 @@ use std::time::Duration;
 use anyhow::Result;
 use glomers::{Context, IntoNode};
 
-pub use crate::runner::{Warning, WarningKind};
+pub use crate::runner::{Failover, Outage, Recovery, RecoveryStatus, Warning, WarningKind};
 pub use control::NetworkControl;
 #[doc(hidden)]
 pub use explain::explain;
@@ -127,6 +127,7 @@ pub struct Simulation {
     recording: Recording,
     watches_states: bool,
     checks_convergence: bool,
+    outages: Vec<Outage>,
     verbose: bool,
     notes: Vec<String>,
     reduction: Reduction,
@@ -152,6 +153,7 @@ impl Simulation {
             recording: Recording::First(0),
             watches_states: false,
             checks_convergence: false,
+            outages: Vec::new(),
             verbose: std::env::var_os("EDDY_VERBOSE").is_some(),
             notes: Vec::new(),
             reduction: Reduction::default(),
@@ -247,12 +249,22 @@ impl Simulation {
         }
     }
 
-    /// Reads every key on every node after a kafka or txn-rw-register run, as `eddy test` does. Replicas that never agree
-    /// add a [warning](Run::warnings). The nodes keep running meanwhile, which counts as [virtual time](Run::virtual_time).
+    /// Checks after the run that the cluster [recovers](Run::recovery), as `eddy test` does. A cluster that is slow, stuck
+    /// or has lost a value adds a [warning](Run::warnings). The nodes keep running meanwhile, which counts as
+    /// [virtual time](Run::virtual_time).
     pub fn check_convergence(self) -> Simulation {
         Simulation {
             checks_convergence: true,
             ..self
+        }
+    }
+
+    /// [Checks convergence](Simulation::check_convergence), and then injects these faults into the quiet cluster, one
+    /// after the other. [`Run::recovery`] says how it came back from them.
+    pub fn outages(self, outages: impl IntoIterator<Item = Outage>) -> Simulation {
+        Simulation {
+            outages: outages.into_iter().collect(),
+            ..self.check_convergence()
         }
     }
 
@@ -401,6 +413,7 @@ impl Simulation {
             recording: self.recording,
             keeps_states: self.watches_states,
             checks_convergence: self.checks_convergence,
+            outages: self.outages,
             ..Plan::new(load.workload, settings, self.seed)
         };
         self.reduction.filter(&mut plan);

@@ -12,7 +12,7 @@ use crate::decisions::DecisionCounts;
 use crate::history::{History, Kind};
 use crate::host::Host;
 use crate::net::{FaultCounts, Journal, MessageLog};
-use crate::runner::{self, NoopObserver, Outcome, Plan, Warning};
+use crate::runner::{self, NoopObserver, Outcome, Plan, Recovery, Warning};
 use crate::seed::Seed;
 use crate::store::{self, RunDirectory, RunRecord, RunResults, RunSummary};
 use crate::trace::{MessageTable, NodeState};
@@ -384,6 +384,25 @@ impl Run {
     /// Returns what the user should know whatever the verdict is, such as that replies came late.
     pub fn warnings(&self) -> &[Warning] {
         &self.outcome.warnings
+    }
+
+    /// Returns how the cluster came back after the run and its [outages](super::Simulation::outages).
+    ///
+    /// # Panics
+    ///
+    /// If the [convergence check](super::Simulation::check_convergence) did not come to a result. The message says why.
+    pub fn recovery(&self) -> &Recovery {
+        self.outcome.recovery.as_ref().unwrap_or_else(|reason| {
+            panic!(
+                "seed {}: {}\nthe recovery is unknown: {reason}",
+                self.seed, self.description
+            )
+        })
+    }
+
+    /// Returns the same as [`recovery`](Run::recovery), or `None` where that panics.
+    pub fn try_recovery(&self) -> Option<&Recovery> {
+        self.outcome.recovery.as_ref().ok()
     }
 
     /// Returns how many times a node did what the protocol forbids.

@@ -343,6 +343,10 @@ impl Host for ProcessHost {
         self.clock.shown_at(self.origin.elapsed())
     }
 
+    fn is_real_time(&self) -> bool {
+        true
+    }
+
     fn set_pace(&mut self, pace: f64) {
         self.clock.set_speed(self.origin.elapsed(), pace);
     }

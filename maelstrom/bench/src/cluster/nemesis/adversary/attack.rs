@@ -219,6 +219,7 @@ impl Attack {
 
     /// Ends its faults, and makes no more moves.
     pub fn end(&mut self, cx: &mut FaultContext<'_>) -> Vec<FaultRecord> {
+        self.end_stall(cx);
         self.heal(cx);
         self.set_loss(false, cx);
         self.steps.clear();
@@ -232,6 +233,7 @@ impl Attack {
     }
 
     fn next_round(&mut self, cx: &mut FaultContext<'_>) {
+        self.end_stall(cx);
         self.crash_at_end(cx);
         self.traffic.stop_learning();
         let Some(number) = self.moves.round_after(self.round.number) else {

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use serde_json::value::RawValue;
 
-use crate::net::{Body, Message};
+use crate::net::{Body, Message, is_reply};
 
 /// The longest time between two messages of one broadcast. In real time, a node that starts a thread for each peer
 /// needs about this long. Much more would also join the retries to different peers.
@@ -114,7 +114,7 @@ impl Traffic {
 
     /// Returns the number of the first message of a broadcast and their shape, if this message is the second.
     fn broadcast(&mut self, at: Duration, message: &Message) -> Option<(u64, Shape)> {
-        if message.body.contains("\"in_reply_to\"") {
+        if is_reply(&message.body) {
             return None;
         }
         let (from, to) = (message.src.index(), message.dest.index());

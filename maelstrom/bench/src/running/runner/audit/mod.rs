@@ -23,7 +23,7 @@ use memchr::memmem::Finder;
 use super::warnings::Warnings;
 use super::{Warning, WarningKind};
 use crate::history::History;
-use crate::net::{Body, EndpointId, FaultCounts, Net, Role};
+use crate::net::{Body, EndpointId, FaultCounts, Net, Role, is_reply};
 use crate::trace::{FaultInterval, fault_intervals};
 use crate::workload::Settings;
 
@@ -149,7 +149,7 @@ impl Audit {
     pub fn delivered(&mut self, at: Duration, route: Route, body: &Body) {
         if let Route::Peers { from, to } = route
             && from != to
-            && !has_field(body, &IN_REPLY_TO)
+            && !answers_request(body)
         {
             let id = Id::find(body, &MSG_ID);
             if self.retries.delivered(at, [from, to], id.as_ref(), body) == 1 {
@@ -187,13 +187,18 @@ impl Audit {
             .collect()
     }
 
+    /// Returns the messages that the nodes were still retrying at the end.
+    pub fn endless_retries(&self, run: &Ended<'_>) -> Vec<Finding> {
+        self.retries.findings(run)
+    }
+
     /// Returns the findings about what never happened, which only a complete run can show.
     pub fn omissions(&self, run: &Ended<'_>) -> Vec<Finding> {
         let mut findings = writes::findings(run);
         match self.waits.finding(run) {
             // Nodes in a deadlock retry in vain, which needs no second warning.
             Some(deadlock) => findings.push(deadlock),
-            None => findings.extend(self.retries.findings(run)),
+            None => findings.extend(self.endless_retries(run)),
         }
         // A fault between nodes cannot affect nodes that do not talk to each other, whatever the seed is.
         if self.has_peer_traffic {
@@ -212,6 +217,12 @@ static IN_REPLY_TO: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new("\"
 /// Returns whether a body has a field, at any depth.
 fn has_field(body: &str, name: &Finder<'_>) -> bool {
     name.find(body.as_bytes()).is_some()
+}
+
+/// Returns whether a body is a reply. The usual reply has a number there, and is not parsed.
+fn answers_request(body: &str) -> bool {
+    has_field(body, &IN_REPLY_TO)
+        && Id::find(body, &IN_REPLY_TO).map_or_else(|| is_reply(body), |id| id.value != 0)
 }
 
 /// The number in a field such as `msg_id`, and the text of the body around it.

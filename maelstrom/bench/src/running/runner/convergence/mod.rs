@@ -1,183 +1,461 @@
-//! Requests after the end of a run, which show whether the replicas converge.
+//! The end of a run: whether the cluster recovered, is slow, is stuck, or lost a value.
 //!
-//! The history cannot show that. The txn-rw-register workload retires a key within about a second and has no final
-//! reads. The final phase of kafka commits every offset on every node.
+//! A history shows that nothing bad happened, but not that the cluster still works. So the check heals all faults and
+//! then waits for three things in turn, each for as long as the cluster makes progress:
 //!
-//! The outcome is complete before these requests begin. They are in no history, metric or record, and can only add a
-//! warning.
+//! 1. Every node shows what was acknowledged. This comes first, because a write often repairs what a read does not.
+//! 2. The cluster accepts new writes.
+//! 3. Every node shows those too.
+//!
+//! The same steps follow each [`Outage`] of the plan. The outcome of the run is complete before the check begins. Its
+//! requests are in no history, metric or record, and it can only add warnings.
 
+mod ledger;
+mod outage;
+mod query;
+mod reads;
+mod recovery;
+mod refusals;
 mod store;
+mod traffic;
+mod wait;
+mod writes;
 
-use std::sync::mpsc::channel;
+use std::collections::BTreeMap;
 use std::time::Duration;
 
-use anyhow::Result;
-use serde_json::{Value as Json, json};
+use anyhow::{Context, Result, ensure};
 
-use super::audit::Finding;
-use super::calls::Purpose;
 use super::phases::RECOVERY;
 use super::warnings::Warnings;
-use super::{NoopObserver, Outcome, Run};
-use crate::history::History;
-use crate::steering::Response;
+use super::{NoopObserver, Outcome, Run, Warning, WarningKind};
+use crate::history::{History, Kind, Operation, Process};
 use crate::trace::fault_intervals;
-use store::{Key, Store, Write};
+use crate::workload::Settings;
+use ledger::Ledger;
+use query::Query;
+use refusals::is_served;
+use store::Store;
+use wait::Ending;
 
-/// The time between two rounds of reads. A real-time run of a correct node ends up to this much later.
-const INTERVAL: Duration = Duration::from_millis(500);
+pub use outage::Outage;
+pub use recovery::{Failover, Recovery, RecoveryStatus};
+pub(super) use traffic::Activity;
 
-/// The number of keys in one request. A node that makes one call to a service per key must not time out.
-const KEYS_PER_REQUEST: usize = 20;
+/// How long the cluster may make no progress in virtual time. That is a dozen election timeouts of 5 s.
+const PATIENCE: Duration = Duration::from_secs(60);
 
-/// The most keys that are compared. The official tests write about 2,000.
-const KEYS_MAX: usize = 4_000;
+/// The same in real time, where a person waits.
+const REAL_TIME_PATIENCE: Duration = Duration::from_secs(15);
 
-/// The number of new kafka keys that are committed on each node. Several keys probably have different owners.
-const NEW_KEYS_PER_NODE: usize = 4;
+/// The time that new elements of a set get before the first read. Reading large sets is the main cost of the check, and
+/// most solutions spread a value within it.
+const SPREAD_TIME: Duration = Duration::from_secs(1);
 
-/// The name of the first such key, as a number. The workload's own keys count up from 0.
-const FIRST_NEW_KEY: usize = 1_000_000;
+/// The last seconds of the wait before a final phase. A cluster that sent nothing in them was not catching up.
+const IDLE_SECONDS: u64 = 8;
+
+/// The state of the check.
+struct Check<'h, 'a> {
+    run: &'h mut Run<'a>,
+    history: &'h History,
+    store: Store,
+    ledger: Ledger,
+    /// The nodes that had clients in the run.
+    nodes: Vec<usize>,
+    /// The time at which the run's last fault ended; `None` if it had none.
+    faults_ended: Option<Duration>,
+    /// The time without progress after which the cluster is stuck.
+    patience: Duration,
+    /// Whether every node has accepted writes at one time, which shows that the program does not redirect.
+    serves_everywhere: bool,
+    had_endless_retries: bool,
+    has_lowered_latency: bool,
+    /// Whether a wait reached its limit.
+    is_unfinished: bool,
+    recovery: Recovery,
+    warnings: Warnings,
+}
+
+/// The time after a fault.
+struct Phase {
+    /// The time from which the recovery counts.
+    began: Duration,
+    /// The same in words, such as `after n1 was restarted`.
+    when: String,
+}
+
+impl Phase {
+    fn new(began: Duration, when: impl Into<String>) -> Phase {
+        let when = when.into();
+        Phase { began, when }
+    }
+}
 
 impl Run<'_> {
-    /// Heals all faults, and reads written keys on every node until the nodes agree. Warns if they never do.
+    /// Checks whether the cluster recovers, and adds the result and its warnings to the outcome.
     pub(super) async fn check_convergence(&mut self, outcome: &mut Outcome) {
-        let is_known_bug = outcome.warnings.iter().any(|it| it.kind.proves_bug());
-        // No challenge requires these writes to survive a kill.
-        if is_known_bug || outcome.kills > 0 || self.plan.settings.nodes.len() < 2 {
-            return;
-        }
-        let store = match self.plan.workload.name() {
-            "kafka" => Store::Offsets,
-            "txn-rw-register" => Store::Registers,
-            _ => return,
+        let mut check = match Check::new(self, outcome) {
+            Ok(check) => check,
+            Err(reason) => {
+                outcome.recovery = Err(reason.to_string());
+                return;
+            }
         };
-        self.observer
-            .milestone("Waiting for the replicas to converge...");
-        self.observer = Box::leak(Box::new(NoopObserver));
+        let result = check.perform(outcome).await;
+        let Check {
+            recovery, warnings, ..
+        } = check;
+        let warnings = warnings.into_list(&self.plan.settings.nodes);
+        if warnings.iter().any(|it| it.kind == WarningKind::LateValues) {
+            // The check has read the writes that the history never showed.
+            let is_refuted = |it: &Warning| it.kind == WarningKind::UnreadableWrites;
+            outcome.warnings.retain(|it| !is_refuted(it));
+        }
+        outcome.warnings.extend(warnings);
         // An interruption or a crash leaves the question open.
-        if let Ok(finding) = self.await_agreement(store, &outcome.history).await {
-            let mut warnings = Warnings::default();
-            warnings.add_findings(finding);
-            outcome
-                .warnings
-                .extend(warnings.into_list(&self.plan.settings.nodes));
-        }
+        outcome.recovery = result
+            .map(|()| recovery)
+            .map_err(|error| format!("{error:#}"));
     }
+}
 
-    async fn await_agreement(
-        &mut self,
-        store: Store,
-        history: &History,
-    ) -> Result<Option<Finding>> {
-        self.heal()?;
-        let written = match store {
-            Store::Registers => store::registers(history, &self.plan.settings),
-            Store::Offsets => self.commit_new_keys().await?,
+impl<'h, 'a> Check<'h, 'a> {
+    /// Heals all faults and prepares the check.
+    ///
+    /// # Errors
+    ///
+    /// The check cannot add anything to this run.
+    fn new(run: &'h mut Run<'a>, outcome: &'h Outcome) -> Result<Check<'h, 'a>> {
+        let (history, workload) = (&outcome.history, run.plan.workload.name());
+        let store = Store::of(workload)
+            .with_context(|| format!("the check does not know the workload {workload}"))?;
+        let is_real_time = run.host.is_real_time();
+        // Registers that the run never read may only be late.
+        let can_refute = store == Store::Registers && !is_real_time;
+        let is_open = |kind: WarningKind| {
+            !kind.proves_bug() || (kind == WarningKind::UnreadableWrites && can_refute)
         };
-        let mut keys: Vec<&Key> = written
-            .iter()
-            .step_by(written.len().div_ceil(KEYS_MAX).max(1))
-            .collect();
-        // With exponential backoff, the next retry can be as far away as the fault was long.
+        ensure!(
+            outcome.warnings.iter().all(|it| is_open(it.kind)),
+            "a warning already proves a bug"
+        );
+        ensure!(
+            !is_real_time || history.clients().any(|it| it.kind == Kind::Ok),
+            "no operation succeeded"
+        );
+
         let faults = fault_intervals(history);
-        let longest_fault = faults
-            .iter()
-            .map(|fault| fault.to.saturating_sub(fault.from))
-            .max();
-        let patience = RECOVERY + longest_fault.unwrap_or_default();
-        let deadline = self.now() + patience;
-        loop {
-            let is_last_round = self.now() >= deadline;
-            let mut disputed = Vec::new();
-            for batch in keys.chunks(KEYS_PER_REQUEST) {
-                // A node that does not answer proves nothing.
-                let Some(values) = self.read_on_every_node(store, batch).await? else {
-                    return Ok(None);
-                };
-                for (position, &key) in batch.iter().enumerate() {
-                    let values: Vec<&Json> =
-                        values.iter().map(|of_node| &of_node[position]).collect();
-                    let text = store.disagreement(key, &values, &self.plan.settings.nodes);
-                    disputed.extend(text.map(|text| (key, text)));
+        let faults_ended = faults.iter().map(|fault| fault.to).max();
+        // With exponential backoff, the next retry can be as far away as the fault was long.
+        let longest_fault = faults.iter().map(|it| it.to.saturating_sub(it.from)).max();
+        let patience = if is_real_time {
+            REAL_TIME_PATIENCE
+        } else {
+            PATIENCE
+        };
+        run.observer
+            .milestone("Checking that the cluster recovers...");
+        run.observer = Box::leak(Box::new(NoopObserver));
+        run.heal()?;
+        run.activity.take_busiest();
+
+        let settings = &run.plan.settings;
+        let mut ledger = Ledger::new(store, history, |it| node_of(settings, it));
+        // No challenge requires the writes of transactions to survive a kill.
+        if outcome.kills > 0 && matches!(store, Store::Lists | Store::Registers) {
+            ledger.forget();
+        }
+        let mut check = Check {
+            history,
+            store,
+            ledger,
+            nodes: (0..settings.nodes.len().min(settings.concurrency)).collect(),
+            faults_ended,
+            patience: patience + longest_fault.unwrap_or_default(),
+            serves_everywhere: false,
+            had_endless_retries: has_warning(outcome, WarningKind::EndlessRetry),
+            has_lowered_latency: false,
+            is_unfinished: false,
+            recovery: Recovery::immediate(),
+            warnings: Warnings::default(),
+            run,
+        };
+        check.serves_everywhere = check.has_served_everywhere();
+        Ok(check)
+    }
+
+    async fn perform(&mut self, outcome: &Outcome) -> Result<()> {
+        let has_late_replies = [WarningKind::LateReply, WarningKind::ReplyToGoneClient]
+            .into_iter()
+            .any(|kind| has_warning(outcome, kind));
+        if let Some(text) = self.refusals_in_history(has_late_replies) {
+            self.report(WarningKind::RefusedRequests, 1, &text);
+            return Ok(());
+        }
+        self.recovery.time = self.outage_in_history();
+        self.recover_from_run(outcome).await?;
+        if self.run.host.is_real_time() || !self.is_healthy() {
+            return Ok(());
+        }
+        if let Some(text) = self.refusals_when_idle().await? {
+            self.report(WarningKind::RefusedRequests, 1, &text);
+            return Ok(());
+        }
+        self.check_traffic().await?;
+        self.inject_outages().await
+    }
+
+    /// Returns how long after the last fault a node still failed requests, before it served its first one.
+    fn outage_in_history(&self) -> Duration {
+        let Some(healed) = self.faults_ended else {
+            return Duration::ZERO;
+        };
+        let (mut last_failures, mut outages) = (BTreeMap::new(), BTreeMap::new());
+        for (node, invocation, completion) in self.requests() {
+            let Some(elapsed) = invocation.time.checked_sub(healed) else {
+                continue;
+            };
+            if !is_served(completion) {
+                last_failures.insert(node, elapsed);
+            } else if let Some(last_failure) = last_failures.get(&node) {
+                outages.entry(node).or_insert(*last_failure);
+            } else {
+                outages.entry(node).or_default();
+            }
+        }
+        // A node that redirects refuses for as long as another node leads.
+        let outages = outages.into_values();
+        let outage = if self.store.allows_redirects() && !self.serves_everywhere {
+            outages.min()
+        } else {
+            outages.max()
+        };
+        outage.unwrap_or_default()
+    }
+
+    async fn recover_from_run(&mut self, outcome: &Outcome) -> Result<()> {
+        let when = match self.faults_ended {
+            Some(_) => "after the faults ended",
+            None => "after a run without faults",
+        };
+        let last_success = self.history.clients().rfind(|it| it.kind == Kind::Ok);
+        let last_event = last_success.map(|it| it.time).max(self.faults_ended);
+        let final_wait = self
+            .run
+            .final_wait_began
+            .filter(|_| self.store.has_final_reads());
+        let phase = Phase::new(final_wait.or(last_event).unwrap_or_default(), when);
+
+        let mut queries = self.ledger.queries(0);
+        if final_wait.is_some() {
+            self.recall_final_reads(&mut queries);
+            let is_behind = self.lacks_values(&queries);
+            ensure!(
+                !(is_behind && self.run.host.is_real_time()),
+                "the final reads lack values, which the verdict shows"
+            );
+            if is_behind && !self.was_idle(outcome) {
+                return self.await_late_values(&phase, queries).await;
+            }
+        } else if has_warning(outcome, WarningKind::UnreadableWrites) {
+            ensure!(!queries.is_empty(), "a warning already proves a bug");
+            return self.await_late_values(&phase, queries).await;
+        }
+        self.recover(&phase, queries).await
+    }
+
+    /// Shows the queries what the reads after the last fault returned, which need not be read again.
+    fn recall_final_reads(&self, queries: &mut [Box<dyn Query>]) {
+        let from = self.run.final_wait_began.unwrap_or_default();
+        let reads = self.history.clients();
+        for read in reads.filter(|it| it.kind == Kind::Ok && it.time >= from) {
+            if let Some(node) = self.node_of(read) {
+                for query in queries.iter_mut() {
+                    query.recall(node, read);
                 }
             }
-            match disputed.first() {
-                None => return Ok(None),
-                Some((_, first)) if is_last_round => {
-                    return Ok(Some(store.finding(
-                        disputed.len(),
-                        first,
-                        patience.as_secs(),
-                    )));
-                }
-                Some(_) => keys = disputed.into_iter().map(|(key, _)| key).collect(),
-            }
-            self.idle_until(self.now() + INTERVAL).await?;
         }
     }
 
-    /// Sends messages to new keys through each node, and commits them there. Returns the keys for which that succeeded.
-    async fn commit_new_keys(&mut self) -> Result<Vec<Key>> {
-        let node_count = self.plan.settings.nodes.len();
-        let mut keys = Vec::new();
-        for round in 0..NEW_KEYS_PER_NODE {
-            let name = |node: usize| (FIRST_NEW_KEY + round * node_count + node).to_string();
-            let send = |node: usize, message: i64| {
-                Some(json!({ "type": "send", "key": name(node), "msg": message }))
-            };
-            // The second offset is above 0, which a node may also list for a key that it does not know.
-            self.ask_each(|node| send(node, 1)).await?;
-            let sent = self.ask_each(|node| send(node, 2)).await?;
-            let offset = |node: usize| sent[node]["offset"].as_i64();
-            let commit = |node: usize| {
-                Some(json!({ "type": "commit_offsets", "offsets": { name(node): offset(node)? } }))
-            };
-            for (node, reply) in self.ask_each(commit).await?.iter().enumerate() {
-                if let Some(value) = offset(node).filter(|_| reply["type"] == "commit_offsets_ok") {
-                    let write = Write {
-                        node,
-                        value,
-                        is_acknowledged: true,
-                    };
-                    keys.push(Key {
-                        name: name(node).into(),
-                        writes: vec![write],
-                    });
-                }
-            }
-        }
-        Ok(keys)
+    /// Returns whether a node answered without some value, or no node answered at all.
+    fn lacks_values(&self, queries: &[Box<dyn Query>]) -> bool {
+        queries.iter().any(|query| {
+            let deficits = self.nodes.iter().filter_map(|node| query.deficit(*node));
+            deficits.max() != Some(0)
+        })
     }
 
-    /// Returns the values of these keys on each node; `None` if a node fails to return them.
-    async fn read_on_every_node(
+    /// Returns whether the cluster had nothing to catch up on before the final reads. If these were stale all the same, as
+    /// reads from seq-kv can be, then more time was not what they needed.
+    fn was_idle(&self, outcome: &Outcome) -> bool {
+        let Some(began) = self.run.final_wait_began else {
+            return false;
+        };
+        let first_second = (began + RECOVERY).as_secs() - IDLE_SECONDS;
+        let final_reads = || self.history.clients().filter(|it| it.is_final());
+        self.store != Store::Logs
+            && final_reads().all(|it| matches!(it.kind, Kind::Invoke | Kind::Ok))
+            && outcome.fault_counts.dropped + outcome.fault_counts.lost == 0
+            && self.run.activity.count(first_second, IDLE_SECONDS) == 0
+    }
+
+    /// Waits for values that the run's own reads lacked, and notes if they were only late.
+    async fn await_late_values(
         &mut self,
-        store: Store,
-        keys: &[&Key],
-    ) -> Result<Option<Vec<Vec<Json>>>> {
-        let replies = self.ask_each(|_| Some(store.request(keys))).await?;
-        Ok(replies
-            .iter()
-            .map(|reply| store.values(keys, reply))
-            .collect())
+        phase: &Phase,
+        queries: Vec<Box<dyn Query>>,
+    ) -> Result<()> {
+        let ending = self.await_values(queries).await?;
+        let text = match ending {
+            Ending::Done(done) => {
+                let time = done.at + done.took - phase.began;
+                self.recovery.time = self.recovery.time.max(time);
+                format!(
+                    "the run's reads missed values, but every acknowledged value was readable on every node {:.1} s {}",
+                    time.as_secs_f64(),
+                    phase.when
+                )
+            }
+            Ending::Unfinished => {
+                self.is_unfinished = true;
+                let time = self.run.now() - phase.began;
+                self.recovery.time = self.recovery.time.max(time);
+                format!(
+                    "the run's reads missed values, which were still arriving when Eddy stopped waiting, {} s {}",
+                    time.as_secs(),
+                    phase.when
+                )
+            }
+            Ending::Failed(..) => {
+                self.conclude(phase, ending);
+                return Ok(());
+            }
+        };
+        self.report(WarningKind::LateValues, 1, &(text + &self.latency_remark()));
+        if self.is_unfinished {
+            return Ok(());
+        }
+        self.recover(&Phase::new(self.run.now(), &*phase.when), Vec::new())
+            .await
     }
 
-    /// Sends each node its request, if it has one, and returns each node's reply; `null` if there is none.
-    async fn ask_each(&mut self, request: impl Fn(usize) -> Option<Json>) -> Result<Vec<Json>> {
-        let mut responses = Vec::new();
-        for node in 0..self.plan.settings.nodes.len() {
-            let (sender, response) = channel();
-            if let Some(request) = request(node) {
-                self.call_once(node, request, Purpose::Question(Some(sender)));
-            }
-            responses.push(response);
+    /// Waits until every node answers the queries, accepts a write, and shows the new writes.
+    async fn recover(&mut self, phase: &Phase, queries: Vec<Box<dyn Query>>) -> Result<()> {
+        // Success at the first attempt says nothing about the time before it, unless the fault has just ended.
+        let counts = |ending: &Ending| !matches!(ending, Ending::Done(done) if done.is_first_round && done.at > phase.began);
+        let reads = self.await_values(queries).await?;
+        if counts(&reads) && !self.conclude(phase, reads) {
+            return Ok(());
         }
-        self.await_calls().await?;
-        let replies = responses.iter().map(|response| match response.try_recv() {
-            Ok(Response::Reply(body)) => body,
-            _ => Json::Null,
-        });
-        Ok(replies.collect())
+        let first_key = self.ledger.next_key();
+        let writes = self
+            .await_service(&self.nodes.clone(), self.patience)
+            .await?;
+        if counts(&writes) && !self.conclude(phase, writes) {
+            return Ok(());
+        }
+
+        let mut queries = self.ledger.queries(first_key);
+        let is_replicated = self.nodes.len() > 1;
+        if is_replicated && self.store == Store::Logs && self.run.kills == 0 {
+            let offsets = self.send_to_new_keys().await?;
+            queries.extend(self.commit(offsets).await?);
+        }
+        if is_replicated && matches!(self.store, Store::Set(_)) {
+            self.run.idle_until(self.run.now() + SPREAD_TIME).await?;
+        }
+        // The time that a new write takes to spread is latency, not recovery.
+        let spread = self.await_values(queries).await?;
+        if !matches!(spread, Ending::Done(_)) {
+            let when = format!("after new writes, made {}", phase.when);
+            self.conclude(&Phase::new(phase.began, when), spread);
+        }
+        Ok(())
     }
+
+    /// Records how a wait ended, and returns whether it succeeded.
+    fn conclude(&mut self, phase: &Phase, ending: Ending) -> bool {
+        match ending {
+            Ending::Done(done) => {
+                let time = (done.at + done.took).saturating_sub(phase.began);
+                self.recovery.time = self.recovery.time.max(time);
+                if time > RECOVERY {
+                    let text = format!(
+                        "full service returned {:.1} s {}{}",
+                        time.as_secs_f64(),
+                        phase.when,
+                        self.latency_remark()
+                    );
+                    self.report(WarningKind::SlowRecovery, 1, &text);
+                }
+                true
+            }
+            Ending::Unfinished => {
+                self.is_unfinished = true;
+                let time = self.run.now() - phase.began;
+                self.recovery.time = self.recovery.time.max(time);
+                let text = format!(
+                    "the cluster was still making progress when Eddy stopped waiting, {} s {}",
+                    time.as_secs(),
+                    phase.when
+                );
+                self.report(WarningKind::SlowRecovery, 1, &text);
+                false
+            }
+            Ending::Failed(waited, failure) => {
+                let gap = failure.describe(waited, &phase.when, self.names());
+                self.report(gap.kind, gap.count, &gap.text);
+                false
+            }
+        }
+    }
+
+    fn latency_remark(&self) -> String {
+        if self.has_lowered_latency {
+            ", once Eddy had lowered the latency".to_owned()
+        } else {
+            String::new()
+        }
+    }
+
+    /// Returns whether the cluster is in full service, under the conditions of its run.
+    fn is_healthy(&self) -> bool {
+        self.recovery.status <= RecoveryStatus::Slow
+            && !self.is_unfinished
+            && !self.has_lowered_latency
+    }
+
+    /// Adds a warning, which also sets the status if it shows a worse one.
+    fn report(&mut self, kind: WarningKind, count: u64, text: &str) {
+        self.warnings.add_many(kind, None, count, text);
+        if let Some(status) = kind
+            .recovery_status()
+            .filter(|it| *it > self.recovery.status)
+        {
+            self.recovery.status = status;
+            self.recovery.evidence = Some(text.to_owned());
+        }
+    }
+
+    fn names(&self) -> &[String] {
+        &self.run.plan.settings.nodes
+    }
+
+    fn node_of(&self, operation: &Operation) -> Option<usize> {
+        node_of(&self.run.plan.settings, operation)
+    }
+}
+
+/// Returns the number of the node to which a client sent an operation.
+fn node_of(settings: &Settings, operation: &Operation) -> Option<usize> {
+    let Process::Client(process) = operation.process else {
+        return None;
+    };
+    let thread = process.checked_rem(settings.concurrency as u64)? as usize;
+    thread.checked_rem(settings.nodes.len())
+}
+
+fn has_warning(outcome: &Outcome, kind: WarningKind) -> bool {
+    outcome.warnings.iter().any(|warning| warning.kind == kind)
 }

@@ -1,0 +1,223 @@
+//! The writes that the cluster has acknowledged, in the run and in the check, and the queries that look for them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::query::{Agreement, Fact, Log, Query, Shape, Sum, Values, Write};
+use super::store::Store;
+use crate::check::counter;
+use crate::edn::Value;
+use crate::generator::Access;
+use crate::history::{History, Kind, Operation};
+use crate::runner::audit::txn::steps;
+
+/// The first key and value that the check writes if it does not know those of the run.
+const FIRST_UNUSED: u64 = 1_000_000;
+
+/// The number of registers in one request. A node that makes one call to a service per key must not time out.
+const REGISTERS_PER_REQUEST: usize = 20;
+
+/// The most registers that are compared. The official tests write about 2,000.
+const REGISTERS_MAX: usize = 4_000;
+
+/// The number of lists in one request, which is the length of the workload's longest transaction.
+const LISTS_PER_REQUEST: usize = 4;
+
+/// The number of most recent lists that are read. The workload uses ten at a time.
+const LISTS_MAX: usize = 12;
+
+/// The number of most recent lin-kv keys that are read. The adversary uses two.
+const KEYS_MAX: usize = 2;
+
+/// The writes so far.
+pub(super) struct Ledger {
+    store: Store,
+    /// Every write that may have taken effect, by key. A set has only key 0.
+    writes: BTreeMap<i64, Vec<Write>>,
+    /// The values that a counter may have, as closed ranges. Empty if they are too many to list.
+    sums: Vec<(i128, i128)>,
+    has_negative_deltas: bool,
+    next_key: u64,
+    next_value: u64,
+}
+
+impl Ledger {
+    /// Collects the writes of a run. `node_of` returns the node that an operation was sent to.
+    pub fn new(
+        store: Store,
+        history: &History,
+        node_of: impl Fn(&Operation) -> Option<usize>,
+    ) -> Ledger {
+        let first = if store == Store::Coordinated {
+            FIRST_UNUSED
+        } else {
+            0
+        };
+        let mut ledger = Ledger {
+            store,
+            writes: BTreeMap::new(),
+            sums: Vec::new(),
+            has_negative_deltas: false,
+            next_key: first,
+            next_value: first,
+        };
+        for (invocation, completion) in history.pairs() {
+            if let Some(node) = node_of(invocation) {
+                ledger.note(node, completion.unwrap_or(invocation));
+            }
+        }
+        if store == Store::Counter {
+            ledger.sums = counter::check(history).acceptable.unwrap_or_default();
+        }
+        ledger
+    }
+
+    /// Notes how an operation on a node ended.
+    pub fn note(&mut self, node: usize, operation: &Operation) {
+        let is_acknowledged = operation.kind == Kind::Ok;
+        if self.store == Store::Counter {
+            return self.note_addition(operation);
+        }
+        for (key, offset, value) in self.written_by(operation) {
+            self.next_key = self.next_key.max(key.unsigned_abs() + 1);
+            self.next_value = self.next_value.max(value.unsigned_abs() + 1);
+            self.writes.entry(key).or_default().push(Write {
+                node,
+                offset,
+                value,
+                is_acknowledged,
+            });
+        }
+    }
+
+    fn note_addition(&mut self, operation: &Operation) {
+        let Some(delta) = operation.value.as_int().filter(|_| operation.f == "add") else {
+            return;
+        };
+        self.has_negative_deltas |= delta < 0;
+        // The check only adds positive deltas, so one with an unknown outcome raises the upper bounds.
+        for (low, high) in &mut self.sums {
+            *high += i128::from(delta);
+            if operation.kind == Kind::Ok {
+                *low += i128::from(delta);
+            }
+        }
+    }
+
+    /// Returns the key, the offset in a log, and the value of each write of an operation.
+    fn written_by(&self, operation: &Operation) -> Vec<(i64, Option<i64>, i64)> {
+        let plain = |key: Option<i64>, value: &Value| Some((key?, None, value.as_int()?));
+        match (self.store, &*operation.f, operation.value.as_seq()) {
+            (Store::Set(_), "add" | "broadcast", _) => {
+                Vec::from_iter(plain(Some(0), &operation.value))
+            }
+            (Store::Keys, "write", Some([key, value])) => {
+                Vec::from_iter(plain(key.as_int(), value))
+            }
+            (Store::Lists | Store::Registers, "txn", _) => steps(operation)
+                .filter(|step| !step.is_read)
+                .filter_map(|step| plain(step.key.as_int(), step.value))
+                .collect(),
+            (Store::Logs, "send", _) => steps(operation)
+                .filter_map(|step| {
+                    let key = step.key.as_str()?.parse().ok()?;
+                    match step.value.as_seq() {
+                        Some([offset, message]) => Some((key, offset.as_int(), message.as_int()?)),
+                        _ => plain(Some(key), step.value),
+                    }
+                })
+                .collect(),
+            _ => Vec::new(),
+        }
+    }
+
+    /// Forgets the writes so far, which the cluster need not have kept.
+    pub fn forget(&mut self) {
+        self.writes.clear();
+    }
+
+    /// Returns the lowest key that nobody has written yet.
+    pub fn next_key(&self) -> u64 {
+        self.next_key
+    }
+
+    /// Reserves a key that nobody has written yet.
+    pub fn new_key(&mut self) -> u64 {
+        self.next_key += 1;
+        self.next_key - 1
+    }
+
+    /// Returns a write of a new value. Values stay small, because a node may keep its set as a bitmap.
+    pub fn new_write(&mut self, key: u64) -> Access {
+        self.next_value += 1;
+        Access::Write(key, self.next_value - 1)
+    }
+
+    /// Returns the queries that look for the acknowledged writes to `first_key` and later keys. A set and a counter are
+    /// always read whole.
+    pub fn queries(&self, first_key: u64) -> Vec<Box<dyn Query>> {
+        let keys: Vec<(i64, &[Write])> = self
+            .writes
+            .range(first_key as i64..)
+            .filter(|(_, writes)| writes.iter().any(|write| write.is_acknowledged))
+            .map(|(key, writes)| (*key, &writes[..]))
+            .collect();
+        let recent = |count: usize| &keys[keys.len().saturating_sub(count)..];
+        match self.store {
+            Store::Set(field) => {
+                let elements = self.writes.get(&0).map_or(&[][..], Vec::as_slice);
+                vec![values(Shape::Set(field), &[(0, elements)])]
+            }
+            Store::Counter if self.sums.is_empty() => Vec::new(),
+            Store::Counter => {
+                let sum = Sum::new(self.sums.clone(), !self.has_negative_deltas);
+                vec![Box::new(sum)]
+            }
+            Store::Logs => keys.iter().map(|(key, writes)| log(*key, writes)).collect(),
+            Store::Keys => recent(KEYS_MAX)
+                .iter()
+                .map(|(key, writes)| {
+                    // Any later write or compare-and-set may have replaced the others.
+                    let last = writes.iter().rposition(|write| write.is_acknowledged);
+                    let last = last.expect("only keys with an acknowledged write are read");
+                    values(Shape::Key, &[(*key, &writes[last..=last])])
+                })
+                .collect(),
+            Store::Lists => recent(LISTS_MAX)
+                .chunks(LISTS_PER_REQUEST)
+                .map(|keys| values(Shape::Lists, keys))
+                .collect(),
+            Store::Registers => {
+                let sampled: Vec<(i64, Vec<Write>)> = keys
+                    .iter()
+                    .step_by(keys.len().div_ceil(REGISTERS_MAX).max(1))
+                    .map(|(key, writes)| (*key, writes.to_vec()))
+                    .collect();
+                sampled
+                    .chunks(REGISTERS_PER_REQUEST)
+                    .map(|keys| Box::new(Agreement::new(keys.to_vec())) as Box<dyn Query>)
+                    .collect()
+            }
+            Store::Ids | Store::Coordinated => Vec::new(),
+        }
+    }
+}
+
+fn values(shape: Shape, keys: &[(i64, &[Write])]) -> Box<dyn Query> {
+    let facts = keys.iter().flat_map(|(key, writes)| {
+        let acknowledged = writes.iter().filter(|write| write.is_acknowledged);
+        acknowledged.map(|write| Fact {
+            key: *key,
+            value: write.value,
+            writer: write.node,
+        })
+    });
+    Box::new(Values::new(shape, facts.collect()))
+}
+
+fn log(key: i64, writes: &[Write]) -> Box<dyn Query> {
+    let messages: BTreeSet<(i64, i64)> = writes
+        .iter()
+        .filter_map(|write| Some((write.offset?, write.value)))
+        .collect();
+    Box::new(Log::new(key, messages))
+}

@@ -1,0 +1,277 @@
+//! Faults that hit a quiet cluster after it has recovered from its run.
+//!
+//! The faults of a run are short, always heal, and have requests around them that trigger repairs. An outage stays
+//! until the majority serves, and no write follows it until every node has caught up.
+
+use std::time::Duration;
+
+use anyhow::Result;
+use rand::RngExt;
+use rand::seq::IndexedRandom;
+
+use super::store::Store;
+use super::wait::Ending;
+use super::{Check, Failover, Phase};
+use crate::nemesis::Action;
+use crate::net::{Blocked, Cut, EndpointId};
+use crate::runner::WarningKind;
+use crate::runner::audit::Ended;
+use crate::seed::{ChaCha8Rng, Seed};
+use crate::text::list;
+
+/// How long the majority may take to serve. Election timeouts of 2 to 4 s are common, and split votes multiply them.
+const FAILOVER_PATIENCE: Duration = Duration::from_secs(20);
+
+/// The time that each message between nodes takes during [`Outage::Lag`].
+const LAG: Duration = Duration::from_millis(600);
+
+/// The number of writes during [`Outage::Lag`], and the time between them. The audit needs 16 different messages on a
+/// link to tell endless retries from heartbeats.
+const LAGGING_WRITES: usize = 20;
+const LAGGING_WRITE_INTERVAL: Duration = Duration::from_millis(250);
+
+/// The time after those writes in which their retries must end.
+const LAG_SILENCE: Duration = Duration::from_secs(10);
+
+/// One seed of a swarm in so many has outages. They make a run up to twice as long.
+const SEEDS_PER_OUTAGE: u64 = 4;
+
+/// The lengths of a sampled partition, as often as they should be chosen. The long one outlasts most retry limits.
+const PARTITION_SECONDS: [u64; 3] = [2, 2, 30];
+
+/// A fault that hits a quiet cluster after its run.
+///
+/// The seed chooses the minority, which often includes the node that sends the most messages. A cluster of two has no
+/// minority, so one node is hit and the other need not serve.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Outage {
+    /// A minority is cut off until the majority serves, and for at least this long.
+    Partition(Duration),
+    /// The same in one direction: the minority receives nothing from the majority.
+    Deaf(Duration),
+    /// The same in the other direction: the majority receives nothing from the minority.
+    Mute(Duration),
+    /// Every round trip between nodes takes more than a second, while clients write and for 10 s afterwards.
+    Lag,
+    /// The largest minority is killed and restarted at once. Its nodes must get every value back without a new write.
+    Restart,
+    /// A minority is killed for good. No outage can follow.
+    Crash,
+}
+
+impl Outage {
+    /// Returns the outages of a swarm's seed, which for most seeds are none. The arguments say whether the nodes claim
+    /// to survive partitions and kills. A crash needs only the first, because nothing must recover from it.
+    pub fn sample(seed: Seed, survives_partitions: bool, survives_kills: bool) -> Vec<Outage> {
+        if seed.0 % SEEDS_PER_OUTAGE != SEEDS_PER_OUTAGE - 1 {
+            return Vec::new();
+        }
+        let mut rng = seed.stream("outages");
+        let seconds = PARTITION_SECONDS
+            .choose(&mut rng)
+            .expect("there are lengths");
+        let length = Duration::from_secs(*seconds);
+        let mut choices = vec![Outage::Lag];
+        if survives_partitions {
+            choices.extend([Outage::Partition(length); 3]);
+            choices.extend([Outage::Deaf(length), Outage::Mute(length)]);
+        }
+        if survives_kills {
+            choices.extend([Outage::Restart; 3]);
+        }
+        let first = *choices.choose(&mut rng).expect("a lag is always possible");
+        let crash = (survives_partitions || survives_kills).then_some(Outage::Crash);
+        [first].into_iter().chain(crash).collect()
+    }
+
+    /// Says what happened to these nodes.
+    fn describe(self, minority: &[String]) -> String {
+        let names = list(minority.iter().cloned());
+        let was = if minority.len() == 1 { "was" } else { "were" };
+        match self {
+            Outage::Partition(_) => format!("{names} {was} cut off"),
+            Outage::Deaf(_) => format!("{names} could send but not receive"),
+            Outage::Mute(_) => format!("{names} could receive but not send"),
+            Outage::Lag => format!("round trips took {} ms", 2 * LAG.as_millis()),
+            Outage::Restart => format!("{names} {was} restarted"),
+            Outage::Crash => format!("{names} {was} down"),
+        }
+    }
+
+    /// Returns the links that it cuts.
+    fn blocked(self, minority: &[usize], majority: &[usize]) -> Blocked {
+        let directions = match self {
+            Outage::Partition(_) => vec![(minority, majority), (majority, minority)],
+            Outage::Deaf(_) => vec![(minority, majority)],
+            Outage::Mute(_) => vec![(majority, minority)],
+            Outage::Lag | Outage::Restart | Outage::Crash => Vec::new(),
+        };
+        let endpoints = |nodes: &[usize]| nodes.iter().copied().map(EndpointId::of_node).collect();
+        let mut blocked = Blocked::new();
+        for (receivers, senders) in directions {
+            for receiver in receivers {
+                blocked.insert(EndpointId::of_node(*receiver), endpoints(senders));
+            }
+        }
+        blocked
+    }
+}
+
+impl Check<'_, '_> {
+    /// Injects the plan's outages one after the other, until the cluster fails to recover from one.
+    pub(super) async fn inject_outages(&mut self) -> Result<()> {
+        let mut rng = self.run.plan.seed.stream("victims");
+        for outage in self.run.plan.outages.clone() {
+            if self.nodes.len() < 2 || !self.is_healthy() {
+                break;
+            }
+            let minority = self.choose_minority(outage, &mut rng);
+            match outage {
+                Outage::Partition(length) | Outage::Deaf(length) | Outage::Mute(length) => {
+                    self.partition(outage, &minority, length).await?;
+                }
+                Outage::Lag => self.lag().await?,
+                Outage::Restart => self.restart(&minority).await?,
+                Outage::Crash => {
+                    for node in &minority {
+                        self.run.take_action(Action::Kill(*node))?;
+                    }
+                    return self.await_failover(outage, &minority).await;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns neighboring nodes, because replicas and fallbacks usually follow the order of the nodes.
+    fn choose_minority(&mut self, outage: Outage, rng: &mut ChaCha8Rng) -> Vec<usize> {
+        let count = self.nodes.len();
+        let largest = ((count - 1) / 2).max(1);
+        let size = match outage {
+            Outage::Restart => largest,
+            _ => rng.random_range(1..=largest),
+        };
+        let busiest = self.run.activity.take_busiest();
+        let first = if rng.random() {
+            busiest
+        } else {
+            rng.random_range(0..count)
+        };
+        let mut minority: Vec<usize> = (first..first + size).map(|node| node % count).collect();
+        minority.sort_unstable();
+        minority
+    }
+
+    fn others(&self, minority: &[usize]) -> Vec<usize> {
+        let nodes = self.nodes.iter().copied();
+        nodes.filter(|node| !minority.contains(node)).collect()
+    }
+
+    fn names_of(&self, nodes: &[usize]) -> Vec<String> {
+        nodes
+            .iter()
+            .map(|node| self.names()[*node].clone())
+            .collect()
+    }
+
+    async fn partition(
+        &mut self,
+        outage: Outage,
+        minority: &[usize],
+        length: Duration,
+    ) -> Result<()> {
+        let (began, first_key) = (self.run.now(), self.ledger.next_key());
+        let majority = self.others(minority);
+        let cut = Cut::new(self.run.net.faults(), outage.blocked(minority, &majority));
+        self.await_failover(outage, minority).await?;
+        // Both sides now have something that the other lacks, if they accept writes.
+        let mut wait = self.begin_wait(self.patience);
+        self.write_on(&self.nodes.clone(), &mut wait).await?;
+        self.run.idle_until(began + length).await?;
+        drop(cut);
+        let now = self.run.now();
+        let when = format!(
+            "after a partition in which {} for {} s",
+            outage.describe(&self.names_of(minority)),
+            (now - began).as_secs()
+        );
+        self.recover(&Phase::new(now, when), self.ledger.queries(first_key))
+            .await
+    }
+
+    /// Measures how long the majority takes to accept writes, and notes if it does not.
+    async fn await_failover(&mut self, outage: Outage, minority: &[usize]) -> Result<()> {
+        let (began, majority) = (self.run.now(), self.others(minority));
+        if majority.len() <= minority.len() {
+            return Ok(());
+        }
+        let minority = self.names_of(minority);
+        let time = match self.await_service(&majority, FAILOVER_PATIENCE).await? {
+            Ending::Done(done) => Some(done.at + done.took - began),
+            Ending::Unfinished => None,
+            Ending::Failed(waited, failure) => {
+                let when = format!("while {}", outage.describe(&minority));
+                let gap = failure.describe(waited, &when, self.names());
+                self.report(WarningKind::UnavailableMajority, 1, &gap.text);
+                None
+            }
+        };
+        self.recovery.failovers.push(Failover {
+            outage,
+            minority,
+            time,
+        });
+        Ok(())
+    }
+
+    async fn lag(&mut self) -> Result<()> {
+        let (began, first_key) = (self.run.now(), self.ledger.next_key());
+        self.run.net.set_lag(LAG);
+        for _ in 0..LAGGING_WRITES {
+            let mut wait = self
+                .begin_wait(self.patience)
+                .with_timeout(LAGGING_WRITE_INTERVAL);
+            let next = self.run.now() + LAGGING_WRITE_INTERVAL;
+            self.write_on(&[0], &mut wait).await?;
+            self.run.idle_until(next).await?;
+        }
+        self.run.idle_until(self.run.now() + LAG_SILENCE).await?;
+        self.run.net.set_lag(Duration::ZERO);
+
+        let (now, what) = (self.run.now(), Outage::Lag.describe(&[]));
+        let fault_counts = self.run.net.faults().borrow().counts();
+        let ended = Ended::new(self.history, &self.run.plan.settings, fault_counts, now);
+        let retries = self.run.audit.endless_retries(&ended);
+        if let Some(first) = retries.first().filter(|_| !self.had_endless_retries) {
+            let text = format!("while {what} after the run, {}", first.text);
+            self.report(WarningKind::EndlessRetry, first.count, &text);
+        }
+        let when = format!("after {} s in which {what}", (now - began).as_secs());
+        self.recover(&Phase::new(now, when), self.ledger.queries(first_key))
+            .await
+    }
+
+    async fn restart(&mut self, minority: &[usize]) -> Result<()> {
+        let offsets = if self.store == Store::Logs {
+            self.send_to_new_keys().await?
+        } else {
+            Vec::new()
+        };
+        for action in [Action::Kill, Action::Restart] {
+            for node in minority {
+                self.run.take_action(action(*node))?;
+            }
+        }
+        self.run.await_calls().await?;
+        let when = format!(
+            "after {}",
+            Outage::Restart.describe(&self.names_of(minority))
+        );
+        let phase = Phase::new(self.run.now(), when);
+        // These commits reach the restarted nodes right after `init`. They repair no log.
+        let mut queries = self.commit(offsets).await?;
+        queries.extend(self.ledger.queries(0));
+        self.recover(&phase, queries).await
+    }
+}

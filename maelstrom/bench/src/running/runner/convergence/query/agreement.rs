@@ -1,0 +1,102 @@
+//! Registers of transactions. Any write may win, but it must be the same one on every node.
+
+use std::collections::BTreeMap;
+
+use serde_json::Value as Json;
+
+use super::{Gap, Query, Write, integer, read_keys, value_of};
+use crate::runner::WarningKind;
+use crate::runner::audit::quoted;
+
+pub(in super::super) struct Agreement {
+    /// The keys, each with every write that a client requested. At least one of them was acknowledged.
+    keys: Vec<(i64, Vec<Write>)>,
+    /// The values in each node's last answer, in the order of the keys.
+    values: BTreeMap<usize, Vec<Json>>,
+}
+
+impl Agreement {
+    pub fn new(keys: Vec<(i64, Vec<Write>)>) -> Agreement {
+        Agreement {
+            keys,
+            values: BTreeMap::new(),
+        }
+    }
+
+    /// Returns each node that has answered, with its value of the key at this position.
+    fn values_at(&self, position: usize) -> impl Iterator<Item = (usize, &Json)> {
+        let answers = self.values.iter();
+        answers.map(move |(node, values)| (*node, &values[position]))
+    }
+
+    /// Returns the positions of the keys that a node lacks, or on which two nodes differ.
+    fn disputed(&self) -> impl Iterator<Item = usize> {
+        (0..self.keys.len()).filter(|position| {
+            let first = self.values_at(*position).next().map(|(_, value)| value);
+            self.values_at(*position)
+                .any(|(_, value)| value.is_null() || Some(value) != first)
+        })
+    }
+}
+
+impl Query for Agreement {
+    fn request(&self, _: usize) -> Json {
+        read_keys(self.keys.iter().map(|(key, _)| *key))
+    }
+
+    fn observe(&mut self, node: usize, reply: &Json) -> bool {
+        let values = self.keys.iter().map(|(key, _)| {
+            let value = value_of(reply, *key)?;
+            Some(integer(value).map_or_else(|| value.clone(), Json::from))
+        });
+        let Some(values) = values.collect() else {
+            return false;
+        };
+        self.values.insert(node, values);
+        true
+    }
+
+    fn deficit(&self, node: usize) -> Option<u64> {
+        let has_answered = self.values.contains_key(&node);
+        has_answered.then(|| self.disputed().count() as u64)
+    }
+
+    fn gap(&self, _: usize, names: &[String]) -> Option<Gap> {
+        let position = self.disputed().next()?;
+        let (key, writes) = &self.keys[position];
+        let last = writes.iter().rfind(|write| write.is_acknowledged)?;
+        let describe = |(node, value): (usize, &Json)| {
+            let origin = writes.iter().find(|write| *value == write.value);
+            let origin = origin.map(|write| format!(" (written on {})", names[write.node]));
+            let value = quoted(&value.to_string());
+            format!(
+                "{} had value {value}{}",
+                names[node],
+                origin.unwrap_or_default()
+            )
+        };
+        let text = match self.values_at(position).find(|(_, value)| value.is_null()) {
+            Some((node, _)) => format!(
+                "{} had no value for key {key}, although {} had acknowledged the write of value {}",
+                names[node], names[last.node], last.value
+            ),
+            None => {
+                let first = self.values_at(position).next()?;
+                let other = self
+                    .values_at(position)
+                    .find(|(_, value)| *value != first.1)?;
+                format!("{} and {} for key {key}", describe(first), describe(other))
+            }
+        };
+        let is_gone = self.values_at(position).all(|(_, value)| value.is_null());
+        Some(Gap {
+            kind: if is_gone {
+                WarningKind::LostValues
+            } else {
+                WarningKind::DivergedReplicas
+            },
+            count: self.disputed().count() as u64,
+            text,
+        })
+    }
+}

@@ -1,0 +1,118 @@
+//! The messages of one kafka key, which a node may return over several polls.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::{Value as Json, json};
+
+use super::{Gap, Query, integer, items, whereabouts};
+use crate::edn::Value;
+use crate::history::Operation;
+
+/// An offset and its message.
+type Message = (i64, i64);
+
+pub(in super::super) struct Log {
+    key: String,
+    acknowledged: BTreeSet<Message>,
+    readers: BTreeMap<usize, Reader>,
+}
+
+/// What the polls on one node have returned.
+struct Reader {
+    missing: BTreeSet<Message>,
+    /// The offset of the next poll. As in the workload's client, it is 0 or follows a message.
+    position: i64,
+}
+
+impl Log {
+    pub fn new(key: i64, acknowledged: BTreeSet<Message>) -> Log {
+        Log {
+            key: key.to_string(),
+            acknowledged,
+            readers: BTreeMap::new(),
+        }
+    }
+
+    fn reader(&mut self, node: usize) -> &mut Reader {
+        self.readers.entry(node).or_insert_with(|| Reader {
+            missing: self.acknowledged.clone(),
+            position: 0,
+        })
+    }
+
+    fn messages_in(&self, reply: &Json) -> Option<Vec<Message>> {
+        let pairs = items(&reply.get("msgs")?[&self.key])?.iter();
+        pairs
+            .map(|pair| integer(&pair[0]).zip(integer(&pair[1])))
+            .collect()
+    }
+}
+
+impl Query for Log {
+    fn request(&self, node: usize) -> Json {
+        let position = self.readers.get(&node).map_or(0, |reader| reader.position);
+        json!({ "type": "poll", "offsets": { &self.key: position } })
+    }
+
+    fn observe(&mut self, node: usize, reply: &Json) -> bool {
+        let Some(messages) = self.messages_in(reply) else {
+            return false;
+        };
+        let reader = self.reader(node);
+        for message in &messages {
+            reader.missing.remove(message);
+            reader.position = reader.position.max(message.0.saturating_add(1));
+        }
+        let first_missing = reader.missing.first();
+        if first_missing.is_some_and(|(offset, _)| *offset < reader.position) {
+            reader.position = 0;
+        }
+        true
+    }
+
+    fn recall(&mut self, node: usize, poll: &Operation) {
+        if poll.f != "poll" {
+            return;
+        }
+        let key = Value::from(self.key.as_str());
+        let reader = self.reader(node);
+        let pairs = || {
+            poll.value
+                .as_seq()?
+                .first()?
+                .as_seq()?
+                .get(1)?
+                .as_map()?
+                .get(&key)?
+                .as_seq()
+        };
+        for pair in pairs().unwrap_or_default() {
+            if let Some([offset, message]) = pair.as_seq()
+                && let Some(message) = offset.as_int().zip(message.as_int())
+            {
+                reader.missing.remove(&message);
+            }
+        }
+    }
+
+    fn deficit(&self, node: usize) -> Option<u64> {
+        let reader = self.readers.get(&node)?;
+        Some(reader.missing.len() as u64)
+    }
+
+    fn gap(&self, node: usize, names: &[String]) -> Option<Gap> {
+        let missing = &self.readers.get(&node)?.missing;
+        let first @ (offset, message) = missing.first()?;
+        let mut readers = self.readers.iter();
+        let holder = readers.find(|(_, reader)| !reader.missing.contains(first));
+        let (kind, whereabouts) = whereabouts(holder.map(|(holder, _)| &names[*holder]));
+        Some(Gap {
+            kind,
+            count: missing.len() as u64,
+            text: format!(
+                "no poll on {} returned message {message} of key {}, which was acknowledged at offset {offset}, and {whereabouts}",
+                names[node], self.key
+            ),
+        })
+    }
+}

@@ -1,0 +1,90 @@
+//! Queries: a read request, and how far each node's answer is from what the cluster has acknowledged.
+
+mod agreement;
+mod log;
+mod sum;
+mod values;
+
+use serde_json::Value as Json;
+
+use crate::history::Operation;
+use crate::runner::WarningKind;
+
+pub(super) use agreement::Agreement;
+pub(super) use log::Log;
+pub(super) use sum::Sum;
+pub(super) use values::{Fact, Shape, Values};
+
+/// A write that a client requested.
+#[derive(Clone, Copy)]
+pub(super) struct Write {
+    pub node: usize,
+    /// The offset with which a log acknowledged it.
+    pub offset: Option<i64>,
+    pub value: i64,
+    pub is_acknowledged: bool,
+}
+
+/// How the answers to a query fall short.
+pub(super) struct Gap {
+    pub kind: WarningKind,
+    /// The number of values or keys.
+    pub count: u64,
+    /// The first of them, as a sentence without its period.
+    pub text: String,
+}
+
+pub(super) trait Query {
+    /// Returns the body of the next request to a node.
+    fn request(&self, node: usize) -> Json;
+
+    /// Takes a node's reply, and returns whether it has the form of an answer. Most errors do not.
+    fn observe(&mut self, node: usize, reply: &Json) -> bool;
+
+    /// Takes a read of the run that succeeded on a node.
+    fn recall(&mut self, _node: usize, _read: &Operation) {}
+
+    /// Returns how far a node's answers are from complete, which is 0; `None` if it has not answered. A new minimum
+    /// counts as progress.
+    fn deficit(&self, node: usize) -> Option<u64>;
+
+    /// Describes what a node with a deficit lacks; `None` if its answer is wrong in a way that only the checker can name.
+    fn gap(&self, node: usize, names: &[String]) -> Option<Gap>;
+}
+
+/// Reads an integer. Some JSON libraries write 7 back as `7.0`.
+fn integer(json: &Json) -> Option<i64> {
+    let whole = || json.as_f64().filter(|it| it.fract() == 0.0);
+    json.as_i64().or_else(|| whole().map(|it| it as i64))
+}
+
+/// Reads a list. Go writes an empty one as `null`.
+fn items(json: &Json) -> Option<&[Json]> {
+    match json {
+        Json::Null => Some(&[]),
+        json => json.as_array().map(Vec::as_slice),
+    }
+}
+
+/// Returns a transaction that reads these keys.
+fn read_keys(keys: impl Iterator<Item = i64>) -> Json {
+    let reads: Json = keys
+        .map(|key| serde_json::json!(["r", key, null]))
+        .collect();
+    serde_json::json!({ "type": "txn", "txn": reads })
+}
+
+/// Returns what the reply to a transaction has for a key.
+fn value_of(reply: &Json, key: i64) -> Option<&Json> {
+    let reads = reply["txn"].as_array()?;
+    let read = reads.iter().find(|read| integer(&read[1]) == Some(key))?;
+    Some(&read[2])
+}
+
+/// Returns the kind of warning about a missing value, and a clause that says who else has it.
+fn whereabouts(holder: Option<&String>) -> (WarningKind, String) {
+    match holder {
+        Some(holder) => (WarningKind::Stuck, format!("{holder} had it")),
+        None => (WarningKind::LostValues, "no node had it".to_owned()),
+    }
+}

@@ -1,0 +1,165 @@
+//! Values that one reply must show all at once.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use glomers::ErrorCode;
+use serde_json::{Value as Json, json};
+
+use super::{Gap, Query, integer, items, read_keys, value_of, whereabouts};
+use crate::history::Operation;
+use crate::runner::WarningKind;
+
+/// An acknowledged write.
+#[derive(Clone, Copy)]
+pub(in super::super) struct Fact {
+    pub key: i64,
+    pub value: i64,
+    pub writer: usize,
+}
+
+/// What is read, and when it shows a fact.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(in super::super) enum Shape {
+    /// A set in this field, which must contain the value.
+    Set(&'static str),
+    /// One register of lin-kv, which must exist.
+    Key,
+    /// Lists, which must contain the value.
+    Lists,
+    /// Committed offsets, which must have reached the value.
+    Offsets,
+}
+
+pub(in super::super) struct Values {
+    shape: Shape,
+    facts: Vec<Fact>,
+    /// The positions of the facts that each node's last answer lacked.
+    missing: BTreeMap<usize, Vec<usize>>,
+}
+
+impl Values {
+    pub fn new(shape: Shape, facts: Vec<Fact>) -> Values {
+        Values {
+            shape,
+            facts,
+            missing: BTreeMap::new(),
+        }
+    }
+
+    fn keys(&self) -> BTreeSet<i64> {
+        self.facts.iter().map(|fact| fact.key).collect()
+    }
+
+    fn positions(&self, is_missing: impl Fn(&Fact) -> bool) -> Vec<usize> {
+        let positions = 0..self.facts.len();
+        positions
+            .filter(|position| is_missing(&self.facts[*position]))
+            .collect()
+    }
+
+    fn missing_from_set(&self, shown: &BTreeSet<i64>) -> Vec<usize> {
+        self.positions(|fact| !shown.contains(&fact.value))
+    }
+
+    fn missing_from(&self, reply: &Json) -> Option<Vec<usize>> {
+        if reply["type"] == "error" {
+            let code = ErrorCode::from(reply["code"].as_i64()?);
+            let is_absent = self.shape == Shape::Key && code == ErrorCode::KeyDoesNotExist;
+            return is_absent.then(|| self.positions(|_| true));
+        }
+        match self.shape {
+            Shape::Set(field) => {
+                let shown = items(reply.get(field)?)?.iter().filter_map(integer);
+                Some(self.missing_from_set(&shown.collect()))
+            }
+            Shape::Key => Some(Vec::new()),
+            Shape::Lists => {
+                let mut shown = BTreeSet::new();
+                for key in self.keys() {
+                    let values = items(value_of(reply, key)?)?.iter().filter_map(integer);
+                    shown.extend(values.map(|value| (key, value)));
+                }
+                Some(self.positions(|fact| !shown.contains(&(fact.key, fact.value))))
+            }
+            Shape::Offsets => {
+                let offsets = reply.get("offsets")?;
+                Some(
+                    self.positions(|fact| {
+                        integer(&offsets[fact.key.to_string()]) < Some(fact.value)
+                    }),
+                )
+            }
+        }
+    }
+}
+
+impl Query for Values {
+    fn request(&self, _: usize) -> Json {
+        match self.shape {
+            Shape::Set(_) => json!({ "type": "read" }),
+            Shape::Key => json!({ "type": "read", "key": self.keys().first() }),
+            Shape::Lists => read_keys(self.keys().into_iter()),
+            Shape::Offsets => {
+                let keys: Vec<String> = self.keys().iter().map(i64::to_string).collect();
+                json!({ "type": "list_committed_offsets", "keys": keys })
+            }
+        }
+    }
+
+    fn observe(&mut self, node: usize, reply: &Json) -> bool {
+        let Some(missing) = self.missing_from(reply) else {
+            return false;
+        };
+        self.missing.insert(node, missing);
+        true
+    }
+
+    fn recall(&mut self, node: usize, read: &Operation) {
+        // The checker counts every final read, so one that lacks a value is not replaced by a later one.
+        if read.is_final() && self.deficit(node).is_none_or(|deficit| deficit == 0) {
+            let values = read.value.as_seq().unwrap_or_default().iter();
+            let shown = values.filter_map(|value| Some(value.as_number()? as i64));
+            self.missing
+                .insert(node, self.missing_from_set(&shown.collect()));
+        }
+    }
+
+    fn deficit(&self, node: usize) -> Option<u64> {
+        self.missing.get(&node).map(|missing| missing.len() as u64)
+    }
+
+    fn gap(&self, node: usize, names: &[String]) -> Option<Gap> {
+        let missing = self.missing.get(&node)?;
+        let holder = |position: &usize| {
+            let mut answers = self.missing.iter();
+            let found = answers.find(|(_, missing)| missing.binary_search(position).is_err());
+            found.map(|(holder, _)| &names[*holder])
+        };
+        let gone = missing.iter().find(|position| holder(position).is_none());
+        let position = gone.or(missing.first())?;
+        let (mut kind, whereabouts) = whereabouts(holder(position));
+        let Fact { key, value, writer } = self.facts[*position];
+        let (name, writer) = (&names[node], &names[writer]);
+        let text = match self.shape {
+            Shape::Set(_) => {
+                format!(
+                    "{name} lacked value {value}, which {writer} had acknowledged, and {whereabouts}"
+                )
+            }
+            Shape::Key => format!(
+                "{name} did not know key {key}, although {writer} had acknowledged a write of it, and {whereabouts}"
+            ),
+            Shape::Lists => format!(
+                "{name} lacked value {value} in list {key}, which {writer} had acknowledged, and {whereabouts}"
+            ),
+            Shape::Offsets => {
+                kind = WarningKind::UnreplicatedOffset;
+                format!(
+                    "{name} did not list offset {value} for key {key}, although {writer} had acknowledged its commit"
+                )
+            }
+        };
+        let count = missing.len() as u64;
+        Some(Gap { kind, count, text })
+    }
+}

@@ -1,0 +1,159 @@
+//! Waits until every node shows what the cluster has acknowledged.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use anyhow::{Context, Result, ensure};
+
+use super::Check;
+use super::query::{Gap, Query};
+use super::wait::{Done, Ending, Exchange, Failure, Wait};
+
+/// A query, and how the nodes have answered it.
+struct Reading {
+    query: Box<dyn Query>,
+    /// The lowest deficit of each node.
+    best: BTreeMap<usize, u64>,
+    /// The last request to each node that it failed to answer.
+    failed: BTreeMap<usize, Exchange>,
+}
+
+impl Reading {
+    fn is_complete_on(&self, node: usize) -> bool {
+        self.query.deficit(node) == Some(0)
+    }
+
+    /// Returns the nodes that still owe an answer. Where redirects are allowed, a node that has only refused owes none
+    /// once another node has answered.
+    fn pending(&self, nodes: &[usize], allows_redirects: bool) -> Vec<usize> {
+        let is_served = nodes.iter().any(|node| self.query.deficit(*node).is_some());
+        let redirects = |node: usize| {
+            allows_redirects
+                && is_served
+                && self.failed.get(&node).is_some_and(Exchange::may_redirect)
+        };
+        let is_complete = nodes.iter().any(|node| self.is_complete_on(*node));
+        nodes
+            .iter()
+            .copied()
+            // Until some node has everything, one that refused earlier may have become the leader.
+            .filter(|node| !(is_complete && redirects(*node)))
+            .filter(|node| !self.is_complete_on(*node))
+            .collect()
+    }
+
+    /// Takes the end of a request, and returns whether the node made progress.
+    fn observe(&mut self, exchange: Exchange) -> Result<bool> {
+        let node = exchange.node;
+        let reply = exchange.reply.as_ref();
+        if !reply.is_some_and(|reply| self.query.observe(node, reply)) {
+            ensure!(
+                reply.is_none() || exchange.is_error(),
+                "a node sent a malformed reply"
+            );
+            self.failed.insert(node, exchange);
+            return Ok(false);
+        }
+        self.failed.remove(&node);
+        let deficit = self
+            .query
+            .deficit(node)
+            .context("an answer has a deficit")?;
+        let is_progress = self.best.get(&node).is_none_or(|best| deficit < *best);
+        if is_progress {
+            self.best.insert(node, deficit);
+        }
+        Ok(is_progress)
+    }
+}
+
+impl Check<'_, '_> {
+    /// Repeats the queries until every node's answers are complete. It writes nothing.
+    pub(super) async fn await_values(&mut self, queries: Vec<Box<dyn Query>>) -> Result<Ending> {
+        let mut readings: Vec<Reading> = queries
+            .into_iter()
+            .map(|query| Reading {
+                query,
+                best: BTreeMap::new(),
+                failed: BTreeMap::new(),
+            })
+            .collect();
+        let mut wait = self.begin_wait(self.patience);
+        let mut is_first_round = true;
+        loop {
+            let mut done = Done {
+                at: self.run.now(),
+                took: Duration::ZERO,
+                is_first_round,
+            };
+            for reading in &mut readings {
+                let took = self.read(reading, &mut wait).await?;
+                done.took = done.took.max(took);
+                let now = self.run.now();
+                if wait.stalled_for(now).is_some() || wait.is_at_limit(now) {
+                    break;
+                }
+            }
+            readings.retain(|reading| !self.pending(reading).is_empty());
+            let now = self.run.now();
+            if readings.is_empty() {
+                return Ok(Ending::Done(done));
+            }
+            if let Some(stalled) = wait.stalled_for(now) {
+                return Ok(Ending::Failed(stalled, self.failure_of(readings)?));
+            }
+            if wait.is_at_limit(now) {
+                return Ok(Ending::Unfinished);
+            }
+            is_first_round = false;
+            self.pause(&wait).await?;
+        }
+    }
+
+    fn pending(&self, reading: &Reading) -> Vec<usize> {
+        reading.pending(&self.nodes, self.store.allows_redirects())
+    }
+
+    /// Sends a query to the nodes that owe an answer, and returns the time that the slowest request took.
+    async fn read(&mut self, reading: &mut Reading, wait: &mut Wait) -> Result<Duration> {
+        let pending = self.pending(reading).into_iter();
+        let requests = pending
+            .map(|node| (node, reading.query.request(node)))
+            .collect();
+        let is_sequential = self.store.has_conflicting_reads();
+        let exchanges = self.ask(wait, requests, is_sequential).await?;
+        let took = exchanges.iter().map(|exchange| exchange.took).max();
+        for exchange in exchanges {
+            if reading.observe(exchange)? {
+                wait.note_progress(self.run.now());
+            }
+        }
+        Ok(took.unwrap_or_default())
+    }
+
+    /// Explains the readings that never became complete. A node that does not answer may hold what the others lack, so
+    /// that comes before any missing value.
+    fn failure_of(&self, mut readings: Vec<Reading>) -> Result<Failure> {
+        let mut gaps: Vec<Gap> = Vec::new();
+        for reading in &mut readings {
+            let pending = self.pending(reading);
+            let behind = pending.iter().find(|node| {
+                !reading.failed.contains_key(node) && reading.query.deficit(**node).is_some()
+            });
+            let is_explained = self.store.allows_redirects() && behind.is_some();
+            let unserved: Vec<Exchange> = pending
+                .iter()
+                .filter_map(|node| reading.failed.remove(node))
+                .filter(|exchange| !(is_explained && exchange.may_redirect()))
+                .collect();
+            if !unserved.is_empty() {
+                return Ok(Failure::Unserved("read", unserved));
+            }
+            gaps.extend(behind.and_then(|node| reading.query.gap(*node, self.names())));
+        }
+        let count = gaps.iter().map(|gap| gap.count).sum();
+        let first = gaps.into_iter().next();
+        let first = first.context("the nodes agree on a wrong value")?;
+        Ok(Failure::Behind(Gap { count, ..first }))
+    }
+}

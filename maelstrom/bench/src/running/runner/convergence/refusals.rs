@@ -1,0 +1,174 @@
+//! Nodes that serve now and then, but refuse or ignore most requests while nothing is wrong.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use anyhow::Result;
+
+use super::Check;
+use super::store::Store;
+use crate::check::silence::is_answered;
+use crate::check::stats::NEVER_OK;
+use crate::edn::Value;
+use crate::history::{Kind, Operation};
+use crate::runner::phases::RECOVERY;
+
+/// The fewest requests to a node from which a share is computed. Challenge 3b sends a node about ten of each kind in
+/// the part of a run that counts.
+const REQUESTS_MIN: u64 = 8;
+
+/// The shortest part of a history that proves refusals by itself. The runs of a swarm are shorter, so admission control
+/// under their load and latency does not count.
+const WINDOW_MIN: Duration = Duration::from_secs(8);
+
+/// The number of requests of each kind with which a suspicion is tested on each node of the idle cluster.
+const SAMPLES: usize = 16;
+
+/// The number of writes in a row that each node must accept to show that the program does not redirect. A leader does
+/// not move between all nodes that often without a refusal.
+const ACCEPTED_MIN: usize = 3;
+
+/// The errors with which a node reports the result of an operation that it has executed.
+const RESULTS: [&str; 5] = [
+    "key-does-not-exist",
+    "key-already-exists",
+    "precondition-failed",
+    "txn-conflict",
+    "abort",
+];
+
+/// Returns whether a node executed an operation, whatever its result.
+pub(super) fn is_served(completion: &Operation) -> bool {
+    let error = completion.error.as_deref().and_then(Value::as_seq);
+    let name = error.and_then(|error| error.first()?.as_keyword());
+    completion.kind == Kind::Ok || name.is_some_and(|name| RESULTS.contains(&name))
+}
+
+#[derive(Clone, Copy, Default)]
+struct Share {
+    failed: u64,
+    total: u64,
+}
+
+/// The shares of failed requests, by node and function.
+#[derive(Default)]
+struct Tally(BTreeMap<(usize, String), Share>);
+
+impl Tally {
+    fn add(&mut self, node: usize, function: &str, is_served: bool) {
+        let share = self.0.entry((node, function.to_owned())).or_default();
+        share.failed += u64::from(!is_served);
+        share.total += 1;
+    }
+
+    /// Describes the failures if they are too many.
+    fn excess(&self, store: Store, names: &[String]) -> Option<String> {
+        if !store.allows_redirects() {
+            let is_most =
+                |share: &Share| share.total >= REQUESTS_MIN && 2 * share.failed > share.total;
+            let ((node, function), share) = self.0.iter().find(|(_, share)| is_most(share))?;
+            return Some(format!(
+                "{} refused or ignored {} of {} {function} requests",
+                names[*node], share.failed, share.total
+            ));
+        }
+        // Clients do not follow redirects, so a single leader serves one request in n. Half of that is too few.
+        let failed: u64 = self.0.values().map(|share| share.failed).sum();
+        let total: u64 = self.0.values().map(|share| share.total).sum();
+        let count = names.len() as u64;
+        let is_too_few = total >= REQUESTS_MIN * count && 2 * count * (total - failed) < total;
+        is_too_few.then(|| format!("the cluster refused or ignored {failed} of {total} requests"))
+    }
+}
+
+impl<'h> Check<'h, '_> {
+    /// Returns each request of the main phase with its node, its invocation and its completion.
+    pub(super) fn requests(&self) -> impl Iterator<Item = (usize, &'h Operation, &'h Operation)> {
+        let end = self.run.final_wait_began.unwrap_or(Duration::MAX);
+        self.history
+            .pairs()
+            .filter_map(move |(invocation, completion)| {
+                let is_request = invocation.time < end && !NEVER_OK.contains(&&*invocation.f);
+                let node = self.node_of(invocation).filter(|_| is_request)?;
+                Some((node, invocation, completion?))
+            })
+    }
+
+    /// Returns whether the history has a stretch without refusals in which every node accepted writes.
+    pub(super) fn has_served_everywhere(&self) -> bool {
+        let mut accepted = vec![0; self.nodes.len()];
+        self.requests().any(|(node, invocation, completion)| {
+            if !is_served(completion) {
+                accepted.fill(0);
+            } else if ["write", "send", "txn", "order"].contains(&&*invocation.f) {
+                accepted[node] += 1;
+            }
+            accepted.iter().all(|count| *count >= ACCEPTED_MIN)
+        })
+    }
+
+    /// Counts the requests of the history from this time on. `counts` selects among their completions.
+    fn tally_from(&self, from: Duration, counts: impl Fn(&Operation) -> bool) -> Tally {
+        let mut tally = Tally::default();
+        for (node, invocation, completion) in self.requests() {
+            if invocation.time >= from && counts(completion) {
+                tally.add(node, &invocation.f, is_served(completion));
+            }
+        }
+        tally
+    }
+
+    /// Describes the refusals of a run without faults. The first seconds do not count, because they may hold an election.
+    /// Timeouts do not count if any reply was late, because the nodes may only be slow.
+    pub(super) fn refusals_in_history(&self, has_late_replies: bool) -> Option<String> {
+        let is_long = self.run.plan.settings.time_limit >= RECOVERY + WINDOW_MIN;
+        if self.faults_ended.is_some() || !is_long {
+            return None;
+        }
+        let tally = self.tally_from(RECOVERY, |it| !has_late_replies || is_answered(it));
+        let excess = tally.excess(self.store, self.names())?;
+        Some(format!(
+            "{excess} after the first {} s of a run without faults",
+            RECOVERY.as_secs()
+        ))
+    }
+
+    /// If most requests failed after the run's last fault, tests whether they also fail without load and latency.
+    pub(super) async fn refusals_when_idle(&mut self) -> Result<Option<String>> {
+        let recent = self.tally_from(self.faults_ended.unwrap_or_default(), |_| true);
+        if recent.excess(self.store, self.names()).is_none() {
+            return Ok(None);
+        }
+        self.lower_latency();
+        self.run.idle_until(self.run.now() + RECOVERY).await?;
+        let (nodes, mut tally) = (self.nodes.clone(), Tally::default());
+        for _ in 0..SAMPLES {
+            let mut wait = self.begin_wait(self.patience).with_timeout(RECOVERY);
+            // Where nodes may redirect, all get the same key, so that its owner is among them.
+            let group_size = if self.store.allows_redirects() {
+                nodes.len()
+            } else {
+                1
+            };
+            for group in nodes.chunks(group_size) {
+                let round = self.write_on(group, &mut wait).await?;
+                for node in group {
+                    tally.add(*node, "write", round.served.contains(node));
+                }
+            }
+            if matches!(self.store, Store::Set(_) | Store::Counter) {
+                let reads = nodes
+                    .iter()
+                    .map(|node| (*node, serde_json::json!({ "type": "read" })));
+                for exchange in self.ask(&mut wait, reads.collect(), true).await? {
+                    let is_served = exchange.reply.is_some() && !exchange.is_error();
+                    tally.add(exchange.node, "read", is_served);
+                }
+            }
+        }
+        let excess = tally.excess(self.store, self.names());
+        Ok(excess.map(|excess| {
+            format!("{excess} after the run, sent one at a time and without any fault")
+        }))
+    }
+}

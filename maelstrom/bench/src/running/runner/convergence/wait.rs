@@ -1,0 +1,234 @@
+//! Requests to the nodes, and the clock of a wait that lasts as long as the cluster makes progress.
+
+use std::sync::mpsc::channel;
+use std::time::Duration;
+
+use anyhow::Result;
+use glomers::ErrorCode;
+use serde_json::Value as Json;
+
+use super::Check;
+use super::query::Gap;
+use crate::net::Latency;
+use crate::runner::WarningKind;
+use crate::runner::audit::quoted;
+use crate::runner::calls::Purpose;
+use crate::steering::Response;
+use crate::text::list;
+
+/// The shortest and the longest pause between two rounds of requests. Between them it is a quarter of the time without
+/// progress, so a wait of a minute takes about 30 rounds.
+const PAUSE_MIN: Duration = Duration::from_millis(100);
+const PAUSE_MAX: Duration = Duration::from_secs(5);
+
+/// The timeout of the first requests. With a longer one, a request that a node drops during an election would dominate
+/// the recovery time.
+const TIMEOUT_MIN: Duration = Duration::from_secs(1);
+
+/// Late replies double the timeout up to this, so that a slow node is not taken for a silent one.
+const TIMEOUT_MAX: Duration = Duration::from_secs(30);
+
+/// How many times its patience a wait lasts at most, even if the cluster keeps making progress.
+const PATIENCES_MAX: u32 = 5;
+
+/// After this long without progress, the network's latency drops to [`LOW_LATENCY`]. A program whose timeouts are too
+/// short for the latency of a run is slow there, not stuck.
+const LOWER_LATENCY_AFTER: Duration = Duration::from_secs(30);
+
+/// Zero would let two nodes that answer each other at once stop the clock.
+const LOW_LATENCY: Duration = Duration::from_millis(5);
+
+/// A request that has ended.
+pub(super) struct Exchange {
+    pub node: usize,
+    /// The reply, which may be an error; `None` after a timeout.
+    pub reply: Option<Json>,
+    /// The time until this request, and those that were sent with it, had ended.
+    pub took: Duration,
+}
+
+impl Exchange {
+    /// Returns whether the node replied with an error.
+    pub fn is_error(&self) -> bool {
+        self.reply.as_ref().is_some_and(|it| it["type"] == "error")
+    }
+
+    /// Returns whether a failed request may have been redirected: the node replied, and did not report a timeout of its own.
+    pub fn may_redirect(&self) -> bool {
+        self.reply.as_ref().is_some_and(|reply| {
+            reply["code"].as_i64().map(ErrorCode::from) != Some(ErrorCode::Timeout)
+        })
+    }
+}
+
+/// How a wait ended.
+pub(super) enum Ending {
+    /// The cluster did what was asked.
+    Done(Done),
+    /// It was still making progress at the limit.
+    Unfinished,
+    /// It made no progress for this long.
+    Failed(Duration, Failure),
+}
+
+/// When a wait succeeded.
+#[derive(Clone, Copy)]
+pub(super) struct Done {
+    /// The start of the round of requests that succeeded.
+    pub at: Duration,
+    /// The time that the slowest of them took.
+    pub took: Duration,
+    pub is_first_round: bool,
+}
+
+/// What kept a wait from ending.
+pub(super) enum Failure {
+    /// Nodes failed every request of one kind, `read` or `write`. These are the last attempts.
+    Unserved(&'static str, Vec<Exchange>),
+    /// Nodes answered, but not with what the cluster had acknowledged.
+    Behind(Gap),
+}
+
+impl Failure {
+    /// Describes a failure that lasted this long. `when` is a phrase such as `after the faults ended`.
+    pub fn describe(self, waited: Duration, when: &str, names: &[String]) -> Gap {
+        let waited = waited.as_secs();
+        match self {
+            Failure::Behind(gap) => Gap {
+                text: format!("{}, with no progress for {waited} s {when}", gap.text),
+                ..gap
+            },
+            Failure::Unserved(request, attempts) => {
+                let mut replies = attempts.iter().filter_map(|it| it.reply.as_ref());
+                let reply = replies.next();
+                let verb = match reply {
+                    None => "ignored",
+                    Some(_) if attempts.iter().all(|it| it.reply.is_some()) => "refused",
+                    Some(_) => "refused or ignored",
+                };
+                let nodes = list(attempts.iter().map(|it| names[it.node].clone()));
+                let reason = reply.map(reason).unwrap_or_default();
+                Gap {
+                    kind: WarningKind::Stuck,
+                    count: 1,
+                    text: format!("{nodes} {verb} every {request} for {waited} s {when}{reason}"),
+                }
+            }
+        }
+    }
+}
+
+/// Quotes the reply to a failed request, in parentheses.
+fn reason(reply: &Json) -> String {
+    match (reply.get("code"), reply["text"].as_str()) {
+        (Some(code), None | Some("")) => format!(" (error {code})"),
+        (Some(code), Some(text)) => format!(" (error {code}: {})", quoted(text)),
+        (None, _) => format!(" ({})", quoted(&reply.to_string())),
+    }
+}
+
+/// The clock of one wait.
+pub(super) struct Wait {
+    began: Duration,
+    progress_at: Duration,
+    /// The time without progress after which the wait fails.
+    patience: Duration,
+    timeout: Duration,
+    late_replies: u64,
+}
+
+impl Wait {
+    /// Sets the timeout of the first requests.
+    pub fn with_timeout(self, timeout: Duration) -> Wait {
+        Wait { timeout, ..self }
+    }
+
+    pub fn note_progress(&mut self, now: Duration) {
+        self.progress_at = now;
+    }
+
+    /// Returns the time without progress if it has used up the patience.
+    pub fn stalled_for(&self, now: Duration) -> Option<Duration> {
+        Some(now - self.progress_at).filter(|stalled| *stalled >= self.patience)
+    }
+
+    pub fn is_at_limit(&self, now: Duration) -> bool {
+        now - self.began >= self.patience * PATIENCES_MAX
+    }
+}
+
+impl Check<'_, '_> {
+    pub(super) fn begin_wait(&self, patience: Duration) -> Wait {
+        let now = self.run.now();
+        Wait {
+            began: now,
+            progress_at: now,
+            patience,
+            timeout: TIMEOUT_MIN.max(self.run.plan.latency.mean() * 10),
+            late_replies: self.late_replies(),
+        }
+    }
+
+    /// Returns the number of replies since the end of the run that came after their client had given up.
+    fn late_replies(&self) -> u64 {
+        let kinds = [WarningKind::LateReply, WarningKind::ReplyToGoneClient];
+        kinds.map(|kind| self.run.warnings.count(kind)).iter().sum()
+    }
+
+    /// Sends each node its request, all at once or one after the other, and waits until they have ended.
+    pub(super) async fn ask(
+        &mut self,
+        wait: &mut Wait,
+        requests: Vec<(usize, Json)>,
+        is_sequential: bool,
+    ) -> Result<Vec<Exchange>> {
+        let batch_size = if is_sequential { 1 } else { usize::MAX };
+        let mut exchanges = Vec::new();
+        for batch in requests.chunks(batch_size) {
+            let began = self.run.now();
+            self.run.rules.timeout = wait.timeout;
+            let mut responses = Vec::new();
+            for (node, request) in batch {
+                let (sender, response) = channel();
+                let purpose = Purpose::Question(Some(sender));
+                self.run.call_once(*node, request.clone(), purpose);
+                responses.push((*node, response));
+            }
+            self.run.await_calls().await?;
+            exchanges.extend(responses.into_iter().map(|(node, response)| Exchange {
+                node,
+                reply: match response.try_recv() {
+                    Ok(Response::Reply(body)) => Some(body),
+                    _ => None,
+                },
+                took: self.run.now() - began,
+            }));
+        }
+        // A node that answers late is slow, or is working through a backlog.
+        let late_replies = self.late_replies();
+        if std::mem::replace(&mut wait.late_replies, late_replies) < late_replies {
+            wait.timeout = (wait.timeout * 2).min(TIMEOUT_MAX);
+            wait.note_progress(self.run.now());
+        }
+        Ok(exchanges)
+    }
+
+    /// Lets time pass before the next round of requests.
+    pub(super) async fn pause(&mut self, wait: &Wait) -> Result<()> {
+        let now = self.run.now();
+        let stalled = now - wait.progress_at;
+        if stalled >= LOWER_LATENCY_AFTER && wait.stalled_for(now).is_none() {
+            self.lower_latency();
+        }
+        let pause = (stalled / 4).clamp(PAUSE_MIN, PAUSE_MAX);
+        self.run.idle_until(now + pause).await
+    }
+
+    /// Makes the network fast for the rest of the check.
+    pub(super) fn lower_latency(&mut self) {
+        if self.run.plan.latency.mean() > LOW_LATENCY {
+            self.run.net.set_latency(Latency::constant(LOW_LATENCY));
+            self.has_lowered_latency = true;
+        }
+    }
+}

@@ -1,0 +1,191 @@
+//! Waits until the cluster accepts new writes.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use anyhow::{Context, Result, bail};
+use serde_json::{Value as Json, json};
+
+use super::Check;
+use super::query::{Fact, Query, Shape, Values};
+use super::wait::{Done, Ending, Exchange, Failure, Wait};
+use crate::history::{Kind, Operation, Process};
+use crate::runner::entry;
+use crate::workload::Step;
+
+/// The number of new kafka keys that are committed on each node. Several keys probably have different owners.
+const COMMITS_PER_NODE: usize = 4;
+
+/// The number of committed offsets in one request. A node that makes one call to a service per key must not time out.
+const OFFSETS_PER_REQUEST: usize = 20;
+
+/// One write on each of some nodes, all to the same new key.
+pub(super) struct Round {
+    pub served: Vec<usize>,
+    pub failed: Vec<Exchange>,
+    /// The time that the slowest write took.
+    took: Duration,
+}
+
+impl Check<'_, '_> {
+    /// Writes on these nodes until each has accepted a write, or redirects its clients to one that does.
+    pub(super) async fn await_service(
+        &mut self,
+        nodes: &[usize],
+        patience: Duration,
+    ) -> Result<Ending> {
+        let mut wait = self.begin_wait(patience);
+        let mut has_served = BTreeSet::new();
+        let mut first_redirected: Option<Done> = None;
+        let mut is_first_round = true;
+        loop {
+            let at = self.run.now();
+            // Redirects show only if the node that serves is asked again.
+            let mut asked = nodes.to_vec();
+            asked.retain(|node| self.store.allows_redirects() || !has_served.contains(node));
+            let mut round = self.write_on(&asked, &mut wait).await?;
+            let now = self.run.now();
+            for node in &round.served {
+                if has_served.insert(*node) {
+                    wait.note_progress(now);
+                }
+            }
+            let done = Done {
+                at,
+                took: round.took,
+                is_first_round,
+            };
+            self.serves_everywhere |= round.served.len() == self.nodes.len();
+            round.failed.retain(|it| !has_served.contains(&it.node));
+            if round.failed.is_empty() {
+                return Ok(Ending::Done(done));
+            }
+            // One such round can also be an election that ended while the nodes were asked in turn.
+            if !self.is_redirected(&round) {
+                first_redirected = None;
+            } else if let Some(first) = first_redirected.replace(done) {
+                return Ok(Ending::Done(first));
+            }
+            if let Some(stalled) = wait.stalled_for(now).filter(|_| first_redirected.is_none()) {
+                let failure = Failure::Unserved("write", round.failed);
+                return Ok(Ending::Failed(stalled, failure));
+            }
+            if wait.is_at_limit(now) {
+                return Ok(Ending::Unfinished);
+            }
+            is_first_round = false;
+            self.pause(&wait).await?;
+        }
+    }
+
+    /// Returns whether the nodes that failed may have sent their clients to the one that served. If the program serves
+    /// on every node when all is well, and several nodes serve this key now, then the others are stuck.
+    fn is_redirected(&self, round: &Round) -> bool {
+        let is_plausible = match round.served.len() {
+            0 => false,
+            1 => true,
+            _ => !self.serves_everywhere,
+        };
+        self.store.allows_redirects()
+            && is_plausible
+            && round.failed.iter().all(Exchange::may_redirect)
+    }
+
+    /// Writes a new value on each of these nodes. Writes to one key may conflict, so they take turns.
+    pub(super) async fn write_on(&mut self, nodes: &[usize], wait: &mut Wait) -> Result<Round> {
+        let workload = self.run.plan.workload.clone();
+        let key = self.ledger.new_key();
+        let (mut requests, mut operations) = (Vec::new(), Vec::new());
+        for &node in nodes {
+            let (access, settings) = (self.ledger.new_write(key), &self.run.plan.settings);
+            let probe = workload.probe(access, &settings.nodes[node], settings);
+            let invocation = probe
+                .into_iter()
+                .next()
+                .context("the workload has no write")?;
+            let mut client = workload.client(settings);
+            let Step::Call(request) = client.invoke(&invocation) else {
+                bail!("the workload's write is not a request");
+            };
+            requests.push((node, request));
+            operations.push((client, invocation));
+        }
+        let exchanges = self
+            .ask(wait, requests, self.store.allows_redirects())
+            .await?;
+        let mut round = Round {
+            served: Vec::new(),
+            failed: Vec::new(),
+            took: exchanges.iter().map(|it| it.took).max().unwrap_or_default(),
+        };
+        for (exchange, (mut client, invocation)) in exchanges.into_iter().zip(operations) {
+            let reply = exchange.reply.as_ref().filter(|_| !exchange.is_error());
+            let (kind, value) = match reply.map(|reply| client.reply(&invocation, reply)) {
+                None => (Kind::Info, invocation.value),
+                Some(Ok(Step::Ok(value))) => (Kind::Ok, value),
+                Some(_) => bail!("a node sent a malformed reply"),
+            };
+            let operation = Operation {
+                value,
+                ..entry(Process::Nemesis, kind, invocation.f)
+            };
+            self.ledger.note(exchange.node, &operation);
+            if kind == Kind::Ok && workload.shows_progress(&operation) {
+                round.served.push(exchange.node);
+            } else {
+                round.failed.push(exchange);
+            }
+        }
+        Ok(round)
+    }
+
+    /// Sends messages to new kafka keys through each node, and returns the last offset of each key.
+    pub(super) async fn send_to_new_keys(&mut self) -> Result<Vec<Fact>> {
+        let mut wait = self.begin_wait(self.patience);
+        let mut offsets = Vec::new();
+        for _ in 0..COMMITS_PER_NODE {
+            let nodes = self.nodes.clone();
+            let keys: Vec<u64> = nodes.iter().map(|_| self.ledger.new_key()).collect();
+            let sends = |message: i64| {
+                let send =
+                    |key: &u64| json!({ "type": "send", "key": key.to_string(), "msg": message });
+                nodes.iter().copied().zip(keys.iter().map(send)).collect()
+            };
+            // The second offset is above 0, which a node may also list for a key that it does not know.
+            self.ask(&mut wait, sends(1), false).await?;
+            let exchanges = self.ask(&mut wait, sends(2), false).await?;
+            offsets.extend(exchanges.iter().zip(&keys).filter_map(|(exchange, key)| {
+                Some(Fact {
+                    key: *key as i64,
+                    value: exchange.reply.as_ref()?["offset"].as_i64()?,
+                    writer: exchange.node,
+                })
+            }));
+        }
+        Ok(offsets)
+    }
+
+    /// Commits each offset on its node, and returns the queries that look for the acknowledged commits.
+    pub(super) async fn commit(&mut self, offsets: Vec<Fact>) -> Result<Vec<Box<dyn Query>>> {
+        let request = |offset: &Fact| -> (usize, Json) {
+            let offsets = json!({ offset.key.to_string(): offset.value });
+            (
+                offset.writer,
+                json!({ "type": "commit_offsets", "offsets": offsets }),
+            )
+        };
+        let mut wait = self.begin_wait(self.patience);
+        let requests = offsets.iter().map(request).collect();
+        let exchanges = self.ask(&mut wait, requests, false).await?;
+        let committed: Vec<Fact> = offsets
+            .into_iter()
+            .zip(exchanges)
+            .filter(|(_, exchange)| exchange.reply.is_some() && !exchange.is_error())
+            .map(|(offset, _)| offset)
+            .collect();
+        Ok(committed
+            .chunks(OFFSETS_PER_REQUEST)
+            .map(|facts| Box::new(Values::new(Shape::Offsets, facts.to_vec())) as Box<dyn Query>)
+            .collect())
+    }
+}

@@ -1,0 +1,419 @@
+//! The end of a run: nodes that are slow, stuck or forgetful, each beside a twin that recovers.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
+
+use eddy_bench::check::Verdict;
+use eddy_bench::nemesis::{Fault, Partition};
+use eddy_bench::net::Latency;
+use eddy_bench::simulation::{
+    Load, Outage, RecoveryStatus, Run, Simulation, WarningKind, ms, secs,
+};
+use eddy_bench::workload;
+use glomers::prelude::*;
+
+fn kinds(run: &Run) -> Vec<WarningKind> {
+    let kinds = run.warnings().iter().map(|warning| warning.kind);
+    kinds
+        .filter(|kind| kind.recovery_status().is_some())
+        .collect()
+}
+
+fn warning(run: &Run, kind: WarningKind) -> Option<&str> {
+    let found = run.warnings().iter().find(|warning| warning.kind == kind);
+    found.map(|warning| &*warning.first)
+}
+
+#[track_caller]
+fn assert_status(run: &Run, status: RecoveryStatus, evidence: &str) {
+    let recovery = run.recovery();
+    assert_eq!(recovery.status, status, "{recovery:?}");
+    let found = recovery.evidence.as_deref().unwrap_or_default();
+    assert!(found.contains(evidence), "{found}");
+}
+
+fn refusal() -> Value {
+    json!({ "type": "error", "code": ErrorCode::TemporarilyUnavailable, "text": "busy" })
+}
+
+/// How the nodes of a set behave.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Spread {
+    /// Every node sends its whole set to every other node at this interval.
+    Gossip(Duration),
+    /// A node sends its whole set once after each write.
+    OnWrite,
+    /// A node sends each value until it is acknowledged within a second, and never again.
+    ImpatientRetries,
+    /// As gossip, but each round adds one more copy of the message.
+    Storm,
+    /// As gossip, but value 3 is acknowledged and dropped.
+    DropsValue,
+    /// As gossip, but only n0 answers reads.
+    OneReader,
+    /// As gossip, but only one read in five is answered.
+    FewReads,
+}
+
+#[derive(Clone, Serialize, Deserialize)]
+#[serde(tag = "type", rename_all = "snake_case")]
+enum SetRequest {
+    Add { element: i64 },
+    Read,
+    Merge { elements: BTreeSet<i64> },
+}
+
+struct Set {
+    spread: Spread,
+    elements: Rc<RefCell<BTreeSet<i64>>>,
+    reads: RefCell<u64>,
+}
+
+impl Set {
+    fn start(spread: Spread, cx: &Context) -> Set {
+        let elements: Rc<RefCell<BTreeSet<i64>>> = Rc::default();
+        let interval = match spread {
+            Spread::Gossip(interval) => Some(interval),
+            Spread::OnWrite | Spread::ImpatientRetries => None,
+            _ => Some(ms(500)),
+        };
+        if let Some(interval) = interval {
+            let (elements, task_cx) = (elements.clone(), cx.clone());
+            cx.spawn(async move {
+                for round in 1.. {
+                    task_cx.sleep(interval).await;
+                    let copies = if spread == Spread::Storm { round } else { 1 };
+                    for _ in 0..copies {
+                        send_to_peers(&elements.borrow(), &task_cx);
+                    }
+                }
+            });
+        }
+        Set {
+            spread,
+            elements,
+            reads: RefCell::default(),
+        }
+    }
+}
+
+fn send_to_peers(elements: &BTreeSet<i64>, cx: &Context) {
+    let elements = elements.clone();
+    let message = SetRequest::Merge { elements };
+    for peer in cx.peers() {
+        cx.send(peer, &message);
+    }
+}
+
+fn retry_impatiently(element: i64, cx: &Context) {
+    for peer in cx.peers() {
+        let (peer, task_cx) = (peer.clone(), cx.clone());
+        let message = SetRequest::Merge {
+            elements: [element].into(),
+        };
+        cx.spawn(async move {
+            let call = || task_cx.call_within::<Value>(secs(1), &peer, &message);
+            while call().await.is_err() {}
+        });
+    }
+}
+
+impl Node for Set {
+    type Request = SetRequest;
+    type Reply = Value;
+
+    async fn handle(&self, request: SetRequest, cx: &Context) -> Result<Value> {
+        let mut elements = self.elements.borrow_mut();
+        Ok(match request {
+            SetRequest::Add { element } => {
+                if self.spread != Spread::DropsValue || element != 3 {
+                    elements.insert(element);
+                }
+                match self.spread {
+                    Spread::OnWrite => send_to_peers(&elements, cx),
+                    Spread::ImpatientRetries => retry_impatiently(element, cx),
+                    _ => {}
+                }
+                json!({ "type": "add_ok" })
+            }
+            SetRequest::Read => {
+                let reads = self.reads.replace_with(|reads| *reads + 1);
+                match self.spread {
+                    Spread::OneReader if cx.id() != "n0" => refusal(),
+                    Spread::FewReads if !reads.is_multiple_of(5) => refusal(),
+                    _ => json!({ "type": "read_ok", "value": *elements }),
+                }
+            }
+            SetRequest::Merge { elements: new } => {
+                elements.extend(new);
+                json!({ "type": "merge_ok" })
+            }
+        })
+    }
+}
+
+fn sets(spread: Spread) -> Simulation {
+    Simulation::new(1)
+        .nodes(3, move |cx: &Context| Set::start(spread, cx))
+        .check_convergence()
+}
+
+fn additions() -> Load {
+    Load::of(workload::GSet).rate(30.0).time_limit(secs(3))
+}
+
+fn partitioned(simulation: Simulation) -> Simulation {
+    simulation.nemesis(Partition::one().always())
+}
+
+#[test]
+fn late_gossip_is_slow_and_a_dropped_value_is_lost() {
+    let prompt = partitioned(sets(Spread::Gossip(secs(1)))).run(additions());
+    prompt.assert_valid();
+    assert_status(&prompt, RecoveryStatus::Recovered, "");
+
+    let late = partitioned(sets(Spread::Gossip(secs(25)))).run(additions());
+    assert_eq!(late.verdict(), Verdict::Invalid);
+    assert_eq!(kinds(&late), [WarningKind::LateValues]);
+    assert!((secs(21)..secs(28)).contains(&late.recovery().time));
+
+    let lost = partitioned(sets(Spread::DropsValue)).run(additions());
+    assert_status(&lost, RecoveryStatus::Lost, "lacked value 3");
+}
+
+#[test]
+fn values_that_only_a_write_would_repair_are_stuck() {
+    let run = partitioned(sets(Spread::OnWrite)).run(additions());
+    assert!(run.net().dropped > 0);
+    assert_status(&run, RecoveryStatus::Stuck, "had it, with no progress");
+}
+
+#[test]
+fn check_changes_neither_history_nor_verdict_nor_message_counts() {
+    let make = |cx: &Context| Set::start(Spread::Gossip(secs(25)), cx);
+    let cluster = || partitioned(Simulation::new(1).nodes(3, make));
+    let plain = cluster().run(additions());
+    let checked = cluster().outages([Outage::Restart]).run(additions());
+    assert!(checked.virtual_time() > plain.virtual_time());
+    assert!(plain.history().iter().eq(checked.history().iter()));
+    assert_eq!(plain.results().to_edn(), checked.results().to_edn());
+}
+
+#[test]
+fn replica_that_refuses_reads_is_not_serving() {
+    let never = sets(Spread::OneReader).run(additions());
+    let evidence = "n1 and n2 refused every read for 6";
+    assert_status(&never, RecoveryStatus::Stuck, evidence);
+
+    let rarely = sets(Spread::FewReads).run(additions());
+    assert_eq!(kinds(&rarely), [WarningKind::RefusedRequests]);
+    assert_status(&rarely, RecoveryStatus::Stuck, "of 16 read requests");
+}
+
+#[test]
+fn outages_measure_the_gossip_interval() {
+    let outages = [Outage::Partition(secs(30)), Outage::Restart, Outage::Crash];
+    let run = sets(Spread::Gossip(secs(4)))
+        .outages(outages)
+        .run(additions());
+    let recovery = run.recovery();
+    recovery.assert_within(secs(5));
+    assert!(recovery.time > secs(1), "{recovery:?}");
+    recovery.assert_fails_over_within(ms(10));
+    assert_eq!(recovery.failovers.len(), 2);
+}
+
+#[test]
+fn node_that_stays_empty_after_a_restart_is_stuck() {
+    let run = sets(Spread::ImpatientRetries)
+        .outages([Outage::Restart])
+        .run(additions());
+    run.assert_valid();
+    assert_status(&run, RecoveryStatus::Stuck, "was restarted");
+}
+
+#[test]
+fn retries_that_never_end_under_lag_are_noted() {
+    let retries = |spread| {
+        let run = sets(spread).outages([Outage::Lag]).run(additions());
+        assert_status(&run, RecoveryStatus::Recovered, "");
+        warning(&run, WarningKind::EndlessRetry).is_some_and(|it| it.contains("1200 ms"))
+    };
+    assert!(retries(Spread::ImpatientRetries));
+    assert!(!retries(Spread::Gossip(ms(500))));
+}
+
+#[test]
+fn growing_traffic_is_noted_and_steady_gossip_is_not() {
+    let grows = |spread| {
+        let run = sets(spread).run(additions());
+        assert_status(&run, RecoveryStatus::Recovered, "");
+        warning(&run, WarningKind::GrowingTraffic).is_some()
+    };
+    assert!(grows(Spread::Storm));
+    assert!(!grows(Spread::Gossip(ms(20))));
+}
+
+/// Which requests the nodes of a register serve. They share their memory, so they are always linearizable.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Service {
+    /// n0 serves, and the others redirect.
+    Leader,
+    /// Each key has one owner, and the others redirect.
+    Shards,
+    /// No node serves from the second second until this time.
+    PausesUntil(Duration),
+    /// n2 refuses everything from the second second on.
+    LosesOneNode,
+    /// Each node serves one request in twenty.
+    Rarely,
+    /// Each node serves if its peer answers within this time.
+    AsksPeer(Duration),
+    /// The others forward to n0, and nobody takes over.
+    NeedsLeader,
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(tag = "type", rename_all = "snake_case")]
+enum KvRequest {
+    Read { key: u64 },
+    Write { key: u64, value: u64 },
+    Cas { key: u64, from: u64, to: u64 },
+    Ping,
+}
+
+struct Register {
+    service: Service,
+    values: Rc<RefCell<BTreeMap<u64, u64>>>,
+    started: Instant,
+    requests: RefCell<u64>,
+}
+
+impl Register {
+    async fn serves(&self, key: u64, cx: &Context) -> bool {
+        let (name, age) = (cx.id(), self.started.elapsed());
+        let count = self.requests.replace_with(|count| *count + 1);
+        let answers = async |peer: &str, timeout| {
+            let ping = || cx.call_within::<Value>(timeout, peer, &KvRequest::Ping);
+            peer == name || ping().await.is_ok()
+        };
+        match self.service {
+            Service::Leader => name == "n0",
+            Service::Shards => name == format!("n{}", key % 3),
+            Service::PausesUntil(end) => !(secs(2)..end).contains(&age),
+            Service::LosesOneNode => name != "n2" || age < secs(2),
+            Service::Rarely => count.is_multiple_of(20),
+            Service::AsksPeer(timeout) => {
+                answers("n0", timeout).await && answers("n1", timeout).await
+            }
+            Service::NeedsLeader => answers("n0", ms(300)).await,
+        }
+    }
+}
+
+impl Node for Register {
+    type Request = KvRequest;
+    type Reply = Value;
+
+    async fn handle(&self, request: KvRequest, cx: &Context) -> Result<Value> {
+        let (KvRequest::Read { key } | KvRequest::Write { key, .. } | KvRequest::Cas { key, .. }) =
+            request
+        else {
+            return Ok(json!({ "type": "ping_ok" }));
+        };
+        if !self.serves(key, cx).await {
+            return Ok(refusal());
+        }
+        let mut values = self.values.borrow_mut();
+        Ok(match (request, values.get(&key).copied()) {
+            (KvRequest::Write { value, .. }, _) => {
+                values.insert(key, value);
+                json!({ "type": "write_ok" })
+            }
+            (KvRequest::Read { .. }, Some(value)) => json!({ "type": "read_ok", "value": value }),
+            (KvRequest::Cas { from, to, .. }, Some(value)) if from == value => {
+                values.insert(key, to);
+                json!({ "type": "cas_ok" })
+            }
+            (_, Some(_)) => json!({ "type": "error", "code": ErrorCode::PreconditionFailed }),
+            (_, None) => json!({ "type": "error", "code": ErrorCode::KeyDoesNotExist }),
+        })
+    }
+}
+
+fn registers(seed: u64, service: Service) -> Simulation {
+    let values = Rc::default();
+    let make = move |_: &Context| Register {
+        service,
+        values: Rc::clone(&values),
+        started: Instant::now(),
+        requests: RefCell::default(),
+    };
+    Simulation::new(seed).nodes(3, make).check_convergence()
+}
+
+fn operations(seconds: u64) -> Load {
+    Load::of(workload::LinKv)
+        .rate(30.0)
+        .time_limit(secs(seconds))
+}
+
+#[test]
+fn nodes_that_redirect_have_recovered() {
+    for service in [Service::Leader, Service::Shards] {
+        let run = registers(1, service).run(operations(20));
+        assert!(run.ok_fraction() < 0.4);
+        assert_status(&run, RecoveryStatus::Recovered, "");
+    }
+}
+
+#[test]
+fn pause_in_service_is_recovered_slow_or_stuck_by_its_length() {
+    let run = |end| registers(1, Service::PausesUntil(secs(end))).run(operations(5));
+    assert_status(&run(8), RecoveryStatus::Recovered, "");
+    assert_status(&run(40), RecoveryStatus::Slow, "full service returned");
+    let evidence = "n0, n1 and n2 refused every read for 6";
+    assert_status(&run(1000), RecoveryStatus::Stuck, evidence);
+}
+
+#[test]
+fn one_node_that_stops_serving_beside_the_others_is_stuck() {
+    let run = registers(1, Service::LosesOneNode).run(operations(5));
+    run.assert_valid();
+    assert_status(&run, RecoveryStatus::Stuck, "n2 refused every write");
+}
+
+#[test]
+fn cluster_that_serves_only_now_and_then_is_refusing() {
+    for (seconds, evidence) in [(20, "of a run without faults"), (5, "one at a time")] {
+        let run = registers(1, Service::Rarely).run(operations(seconds));
+        assert_eq!(kinds(&run).last(), Some(&WarningKind::RefusedRequests));
+        assert_status(&run, RecoveryStatus::Stuck, evidence);
+    }
+}
+
+#[test]
+fn timeout_that_is_too_short_for_the_latency_is_slow() {
+    let cluster = registers(1, Service::AsksPeer(ms(50))).latency(Latency::constant(ms(80)));
+    let run = cluster.run(operations(5));
+    assert_status(&run, RecoveryStatus::Slow, "lowered the latency");
+}
+
+#[test]
+fn majority_that_needs_a_dead_leader_is_only_noted() {
+    let mut victims = BTreeSet::new();
+    for seed in 1..=6 {
+        let cluster = registers(seed, Service::NeedsLeader);
+        let run = cluster.outages([Outage::Crash]).run(operations(2));
+        assert_status(&run, RecoveryStatus::Recovered, "");
+        let failover = &run.recovery().failovers[0];
+        let is_leader = failover.minority == ["n0"];
+        assert_eq!(failover.time.is_none(), is_leader);
+        assert_eq!(
+            warning(&run, WarningKind::UnavailableMajority).is_some(),
+            is_leader
+        );
+        victims.insert(is_leader);
+    }
+    assert_eq!(victims.len(), 2);
+}
