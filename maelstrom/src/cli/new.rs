@@ -25,6 +25,7 @@ pub(super) struct NewOptions {
     glomers: Option<String>,
 
     /// The directory to create
+    #[arg(default_value = "my-node")]
     directory: PathBuf,
 }
 

@@ -12,14 +12,15 @@ use super::usage;
 use crate::Workbench;
 use crate::exit::exit_code;
 use crate::harness::{Harness, Request, Task};
-use crate::programs::{Program, Programs};
+use crate::programs::{Program, Programs, Terminal};
 use crate::results::Bench;
 use crate::suite::Suite;
 use crate::views::scorecard::{Attempt, Card, Line};
 
 const EXAMPLES: &str = "\
-Run it in the root of your repository, after your usual build. Programs are found by their paths, such as
-maelstrom-echo, target/debug/unique_ids or 3b-broadcast/main. To choose them yourself, write a scorecard.toml:
+Run it in the root of your repository, after your usual build. It starts only files that are clearly nodes, such as
+maelstrom-echo, target/debug/unique_ids or 3b-broadcast/main, and lists the others. On a terminal it asks about those
+once, and saves the answers in scorecard.toml. You can also write that file yourself:
 
   broadcast = \"bin/gossip\"
   3e = \"python3 gossip.py --interval 500\"
@@ -100,9 +101,13 @@ fn tasks(
     challenges: &[(Suite, Option<Program>)],
     workbench: &Workbench,
 ) -> Result<Vec<Task>> {
+    // Eddy starts nodes in its own working directory, and Maelstrom in a temporary one.
+    let start = std::env::current_dir()
+        .ok()
+        .filter(|_| options.bench != Some(Bench::Maelstrom));
     let tasks = challenges.iter().filter_map(|(suite, program)| {
-        let Program { path, args, .. } = program.as_ref()?;
-        Some(Task::new(suite.for_program_with(args), path, workbench))
+        let (program, args) = program.as_ref()?.started_in(start.as_deref());
+        Some(Task::new(suite.for_program_with(&args), &program, workbench))
     });
     options.harness.apply(tasks.collect::<Result<_>>()?)
 }
@@ -110,7 +115,11 @@ fn tasks(
 /// Returns the selected challenges, each with its program if it has one, and reports the executables that are not used.
 fn challenges(options: &ScorecardOptions) -> Result<Vec<(Suite, Option<Program>)>> {
     let mut suites = Suite::official();
-    let programs = Programs::open(&options.directory, options.file.as_deref(), &suites)?;
+    let programs = Programs::open(
+        &options.directory,
+        options.file.as_deref(),
+        options.harness.init_timeout,
+    )?;
     if !options.only.is_empty() {
         let mut selected = Vec::new();
         for name in &options.only {
@@ -118,7 +127,7 @@ fn challenges(options: &ScorecardOptions) -> Result<Vec<(Suite, Option<Program>)
         }
         suites.retain(|suite| selected.iter().any(|other| other.name == suite.name));
     }
-    let selection = programs.select(&suites, options.harness.init_timeout)?;
+    let selection = programs.select(&suites, Terminal::of_user())?;
     if !selection.notes.is_empty() {
         say(&selection.notes);
     }

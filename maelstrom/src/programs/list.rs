@@ -1,7 +1,7 @@
 //! `scorecard.toml`, in which a user names the command for each challenge.
 
 use std::collections::BTreeMap;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
 use eddy_bench::host::{Command, on_path};
@@ -9,6 +9,7 @@ use eddy_bench::names::unknown;
 
 use super::Program;
 use crate::history::read_text;
+use crate::spec::quoted;
 use crate::suite::Suite;
 
 /// The file that names the programs of a directory.
@@ -24,13 +25,23 @@ pub(super) fn keys(suite: &Suite) -> [&str; 3] {
     ]
 }
 
+/// Returns the line of the file that gives a challenge to the program at a path.
+pub(super) fn entry(suite: &Suite, path: &str) -> String {
+    let command = match path.strip_prefix("~/") {
+        Some(rest) => format!("~/{}", quoted(rest)),
+        None => quoted(path),
+    };
+    format!("{} = {}", keys(suite)[0], toml::Value::from(command))
+}
+
 /// Reads the programs of a file by their keys.
 ///
 /// # Errors
 ///
 /// The file has a mistake, or names a program that cannot run.
-pub(super) fn read(file: &Path, suites: &[Suite]) -> Result<BTreeMap<String, Program>> {
+pub(super) fn read(file: &Path) -> Result<BTreeMap<String, Program>> {
     let commands: BTreeMap<String, String> = toml::from_str(&read_text(file)?)?;
+    let suites = Suite::official();
     let mut known: Vec<&str> = suites.iter().flat_map(keys).collect();
     known.sort_unstable();
     known.dedup();
@@ -46,7 +57,7 @@ pub(super) fn read(file: &Path, suites: &[Suite]) -> Result<BTreeMap<String, Pro
     commands.into_iter().map(entry).collect()
 }
 
-/// Splits a command into words and resolves its paths, since nodes do not run in the directory of the file.
+/// Splits a command into words and finds its program: in `directory`, or else on the `PATH`.
 fn resolve(command: &str, directory: &Path) -> Result<Program> {
     let words: Vec<String> = shlex::split(command)
         .unwrap_or_default()
@@ -61,26 +72,44 @@ fn resolve(command: &str, directory: &Path) -> Result<Program> {
     let installed = is_on_path.then(|| on_path(Path::new(program))).flatten();
     let path = installed.unwrap_or(local);
     Command::new(&path, Vec::new())?;
-    let absolute = |word: &String| {
-        std::path::absolute(directory.join(word))
-            .ok()
-            .filter(|file| is_file_or_package(file))
-            .map_or_else(|| word.clone(), |file| file.display().to_string())
-    };
     Ok(Program {
         path,
-        args: args.iter().map(absolute).collect(),
+        args: args.to_vec(),
         name: command.to_owned(),
+        directory: Some(Path::new(".").join(directory).canonicalize()?),
     })
 }
 
-/// Returns whether an interpreter can run this path. Other directories stay as they are, because an argument such as
-/// `broadcast` may select a mode and have the name of a directory by coincidence.
-fn is_file_or_package(path: &Path) -> bool {
-    path.is_file()
-        || ["__main__.py", "package.json", "index.js"]
+impl Program {
+    /// Returns whether the program or one of its arguments is this file.
+    pub(super) fn uses(&self, file: &Path) -> bool {
+        let directory = self.directory.clone().unwrap_or_default();
+        let mut paths = self
+            .args
             .iter()
-            .any(|entry| path.join(entry).is_file())
+            .map(|word| directory.join(word))
+            .chain([self.path.clone()]);
+        file.canonicalize()
+            .is_ok_and(|file| paths.any(|path| path.canonicalize().is_ok_and(|path| path == file)))
+    }
+
+    /// Returns the executable and the arguments that run this command from `start`, the directory in which the test
+    /// harness starts nodes. `None` stands for an unknown directory.
+    ///
+    /// A shell changes the directory where that is needed. This works on every harness, and in replay commands.
+    pub(crate) fn started_in(&self, start: Option<&Path>) -> (PathBuf, Vec<String>) {
+        let Some(directory) = self.directory.as_deref().filter(|it| Some(*it) != start) else {
+            return (self.path.clone(), self.args.clone());
+        };
+        let program = std::path::absolute(&self.path).unwrap_or_else(|_| self.path.clone());
+        let mut script = format!(
+            "cd {} && exec {}",
+            quoted(&directory.to_string_lossy()),
+            quoted(&program.to_string_lossy())
+        );
+        script.extend(self.args.iter().map(|word| format!(" {}", quoted(word))));
+        ("/bin/sh".into(), vec!["-c".to_owned(), script])
+    }
 }
 
 /// Replaces the `~` of a word such as `~/go/bin/maelstrom-echo` with the home directory, as a shell does.

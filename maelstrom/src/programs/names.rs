@@ -2,14 +2,15 @@
 
 use std::path::Path;
 
-/// Words that name a challenge, by its number. A word also matches with an ending, as in `transactions`.
+/// The words that name a challenge, by its number.
+#[rustfmt::skip]
 const WORKLOADS: [(u8, &[&str]); 6] = [
     (1, &["echo"]),
-    (2, &["uniq", "uuid", "uid", "guid"]),
+    (2, &["unique", "uniq", "uniqueid", "uniqueids", "uuid", "uuids", "uid", "uids", "guid"]),
     (3, &["broadcast"]),
-    (4, &["counter", "gcount", "growonly"]),
+    (4, &["counter", "gcount", "gcounter"]),
     (5, &["kafka"]),
-    (6, &["txn", "txs", "transaction", "totally"]),
+    (6, &["txn", "txns", "txs", "transaction", "transactions"]),
 ];
 
 /// Maelstrom's other workloads, without separators. Their names contain words of [`WORKLOADS`], or appear beside a
@@ -30,6 +31,27 @@ const TITLES: [(u8, &str, char); 10] = [
     (6, "committed", 'c'),
 ];
 
+/// The remaining words of Fly.io's titles and Maelstrom's workloads, and the suffixes of versions and languages.
+#[rustfmt::skip]
+const FILLERS: &[&str] = &[
+    "id", "ids", "generation", "generator", "g", "grow", "only", "growonly", "multinode", "singlenode", "tolerant",
+    "style", "log", "totally", "available", "read", "rw", "register", "gossip", "part", "p", "i", "ii", "v", "rs", "go",
+];
+
+/// Words that name the whole series of challenges.
+const SERIES: [&str; 2] = ["maelstrom", "glomers"];
+
+/// Words that introduce the number of a challenge.
+const LABELS: [&str; 4] = ["challenge", "chall", "chal", "ch"];
+
+/// Names of programs that leave it to their directory to say what they are.
+#[rustfmt::skip]
+const GENERIC: [&str; 8] = ["main", "node", "solution", "server", "app", "index", "bin", "out"];
+
+/// Directories that build tools create or require. They say nothing about a program.
+#[rustfmt::skip]
+const BUILD_DIRECTORIES: [&str; 9] = ["target", "debug", "release", "bin", "build", "cmd", "src", "dist", "out"];
+
 /// What a path says about its program.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Purpose {
@@ -41,162 +63,292 @@ pub(super) enum Purpose {
     Unknown,
 }
 
-/// Returns what a relative path says. A workload's name counts more than a number. A path that names two workloads,
-/// such as `kafka/target/debug/echo`, says nothing.
-pub(super) fn purpose(path: &Path) -> Purpose {
-    let names = names(path);
-    let is_named = |words: &&Vec<String>| {
-        is_other_workload(words) || words.iter().any(|word| workload(word).is_some())
-    };
-    if names
-        .iter()
-        .find(is_named)
-        .is_some_and(|words| is_other_workload(words))
-    {
-        return Purpose::OtherWorkload;
-    }
-    let mut workloads: Vec<u8> = names
-        .iter()
-        .filter_map(|words| words.iter().find_map(|word| workload(word)))
-        .collect();
-    workloads.dedup();
-    let number = match workloads[..] {
-        [] => names.iter().find_map(|words| challenge_number(words)),
-        [number] => Some(number),
-        _ => None,
-    };
-    number.map_or(Purpose::Unknown, |number| Purpose::Challenge {
-        number,
-        part: named_part(path, number),
-    })
+/// How strongly a path suggests that its file is a node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Clarity {
+    /// The name has words that no challenge has: `03-cleanup.sh`, `kafka-admin`, `3a-broadcast/deploy`.
+    Loose,
+    /// The name is that of a challenge, but other programs have such names too: `echo`, `kafka2`, `3a/main`.
+    Plain,
+    /// The name can only mean a challenge: `maelstrom-echo`, `3a-broadcast`, `ch3a`.
+    Certain,
 }
 
-/// Returns the part of a challenge that a path names.
-pub(super) fn named_part(path: &Path, number: u8) -> Option<char> {
-    names(path).iter().find_map(|words| part(number, words))
+/// The words of one component of a path, in lowercase.
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct Words(Vec<String>);
+
+/// A relative path without its build directories. Two builds of one program, such as `target/debug/echo` and
+/// `target/release/echo`, have equal names.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Name {
+    /// The file's name, and then each directory above it. It is never empty.
+    components: Vec<Words>,
+    extension: Option<String>,
 }
 
-/// Returns the words of a file's name, and then those of each directory above it.
-fn names(path: &Path) -> Vec<Vec<String>> {
-    path.iter()
-        .rev()
-        .map(|name| words(&name.to_string_lossy()))
-        .collect()
-}
-
-/// Splits a file's name into lowercase words and numbers: `ch3aFaultTolerant.py` gives `ch 3 a fault tolerant`.
-pub(super) fn words(name: &str) -> Vec<String> {
-    let stem = match name.rsplit_once('.') {
-        Some((stem, extension)) if extension.chars().all(|c| c.is_ascii_alphabetic()) => stem,
-        _ => name,
-    };
-    let mut spaced = String::new();
-    let mut previous = ' ';
-    for c in stem.chars() {
-        let starts_word = previous.is_ascii_digit() != c.is_ascii_digit()
-            || (previous.is_lowercase() && c.is_uppercase());
-        if starts_word {
-            spaced.push(' ');
+impl Name {
+    pub fn of(path: &Path) -> Name {
+        let file = path.file_name().unwrap_or_default().to_string_lossy();
+        let (stem, extension) = match file.rsplit_once('.') {
+            Some(("a", "out")) => ("out", None),
+            Some((stem, extension)) if extension.chars().all(|c| c.is_ascii_alphabetic()) => {
+                (stem, Some(extension.to_owned()))
+            }
+            _ => (&*file, None),
+        };
+        let directories = path
+            .iter()
+            .rev()
+            .skip(1)
+            .map(|directory| directory.to_string_lossy())
+            .filter(|directory| !BUILD_DIRECTORIES.contains(&&**directory));
+        let mut components = vec![Words::of(stem)];
+        components.extend(directories.map(|directory| Words::of(&directory)));
+        components.dedup();
+        Name {
+            components,
+            extension,
         }
-        spaced.push(if c.is_alphanumeric() { c } else { ' ' });
-        previous = c;
     }
-    spaced.split_whitespace().map(str::to_lowercase).collect()
+
+    /// Returns whether the file's name or its extension has one of these words.
+    pub fn has_word(&self, words: &[&str]) -> bool {
+        self.components[0].has(words)
+            || self
+                .extension
+                .as_deref()
+                .is_some_and(|it| words.contains(&it))
+    }
+
+    /// Returns whether the file's name is this word, apart from its extension.
+    pub fn is_called(&self, word: &str) -> bool {
+        self.components[0].0 == [word]
+    }
+
+    /// Returns whether the file is below a directory with one of these names.
+    pub fn is_below(&self, directories: &[&str]) -> bool {
+        self.components[1..]
+            .iter()
+            .any(|directory| directory.0.len() == 1 && directory.has(directories))
+    }
+
+    /// Returns whether this file is at the top of the repository, and `other` is a file of the same name further down,
+    /// as `old/maelstrom-echo` is.
+    pub fn hides(&self, other: &Name) -> bool {
+        self.components.len() == 1
+            && other.components.len() > 1
+            && self.components[0] == other.components[0]
+    }
+
+    /// Returns the challenge that the path names. A workload counts more than a number. A path that names two
+    /// workloads, such as `kafka/target/debug/echo`, says nothing.
+    pub fn purpose(&self) -> Purpose {
+        let nearest = self
+            .components
+            .iter()
+            .find(|words| words.is_other_workload() || words.workload().is_some());
+        if nearest.is_some_and(Words::is_other_workload) {
+            return Purpose::OtherWorkload;
+        }
+        let mut workloads: Vec<u8> = self.components.iter().filter_map(Words::workload).collect();
+        workloads.dedup();
+        let number = match workloads[..] {
+            [] => self.components.iter().find_map(Words::number),
+            [number] => Some(number),
+            _ => None,
+        };
+        number.map_or(Purpose::Unknown, |number| Purpose::Challenge {
+            number,
+            part: self.part(number),
+        })
+    }
+
+    fn part(&self, number: u8) -> Option<char> {
+        // A directory `c` above the challenge's own is a language.
+        let outermost = self.components.iter().rposition(Words::names_challenge)?;
+        self.components[..=outermost]
+            .iter()
+            .find_map(|words| words.part(number))
+    }
+
+    pub fn clarity(&self) -> Clarity {
+        if self.components[0].is_certain() {
+            return Clarity::Certain;
+        }
+        let is_plain = self
+            .components
+            .iter()
+            .take_while(|words| words.is_exact())
+            .any(|words| words.names_challenge() || words.has(&SERIES));
+        if is_plain {
+            Clarity::Plain
+        } else {
+            Clarity::Loose
+        }
+    }
 }
 
-fn is_other_workload(words: &[String]) -> bool {
-    (0..words.len()).any(|start| {
-        let rest = words[start..].concat();
-        OTHER_WORKLOADS.iter().any(|name| rest.starts_with(name))
-    })
+impl Words {
+    /// Splits a name into words and numbers: `ch3aFaultTolerant` gives `ch 3 a fault tolerant`.
+    fn of(name: &str) -> Words {
+        let mut spaced = String::new();
+        let mut previous = ' ';
+        for c in name.chars() {
+            let starts_word = previous.is_ascii_digit() != c.is_ascii_digit()
+                || (previous.is_lowercase() && c.is_uppercase());
+            if starts_word {
+                spaced.push(' ');
+            }
+            spaced.push(if c.is_alphanumeric() { c } else { ' ' });
+            previous = c;
+        }
+        Words(spaced.split_whitespace().map(str::to_lowercase).collect())
+    }
+
+    fn has(&self, words: &[&str]) -> bool {
+        self.0.iter().any(|word| words.contains(&&**word))
+    }
+
+    /// Returns whether every word is one that the name of a challenge may have.
+    fn is_exact(&self) -> bool {
+        self.0.iter().all(|word| {
+            workload(word).is_some()
+                || word.parse::<u8>().is_ok()
+                || matches!(word.parse(), Ok('a'..='e'))
+                || TITLES.iter().any(|(_, title, _)| title == word)
+                || [FILLERS, &SERIES, &LABELS, &GENERIC]
+                    .iter()
+                    .any(|known| known.contains(&&**word))
+        })
+    }
+
+    fn is_certain(&self) -> bool {
+        let (has_workload, has_label) = (self.workload().is_some(), self.has(&LABELS));
+        let has_part = self.numbered_part().is_some();
+        self.is_exact()
+            && (self.has(&SERIES) && (has_workload || has_part)
+                || has_part && (has_workload || has_label)
+                || has_label && has_workload)
+    }
+
+    fn names_challenge(&self) -> bool {
+        self.workload().is_some() || self.number().is_some()
+    }
+
+    fn workload(&self) -> Option<u8> {
+        self.0.iter().find_map(|word| workload(word))
+    }
+
+    fn is_other_workload(&self) -> bool {
+        (0..self.0.len()).any(|start| {
+            let rest = self.0[start..].concat();
+            OTHER_WORKLOADS.iter().any(|name| rest.starts_with(name))
+        })
+    }
+
+    /// Returns the number in `3a-gossip`, `04` or `challenge_5`, but not in `03-cleanup` or `v2`.
+    fn number(&self) -> Option<u8> {
+        self.numbered_part().or_else(|| {
+            let is_label =
+                |word: &str| word == "c" || LABELS.contains(&word) || SERIES.contains(&word);
+            let number = self.0.iter().find(|word| !is_label(word))?.parse().ok()?;
+            (self.is_exact() && (1..=6).contains(&number)).then_some(number)
+        })
+    }
+
+    /// Returns the number of the challenge if a part is spelled out, as in `3a`.
+    fn numbered_part(&self) -> Option<u8> {
+        self.0.windows(2).find_map(|pair| {
+            let number = pair[0].parse().ok()?;
+            part_letter(number, &pair[1]).map(|_| number)
+        })
+    }
+
+    /// Returns the part of a challenge that the words give: as a letter, or by its title.
+    fn part(&self, number: u8) -> Option<char> {
+        let words = &self.0;
+        let letter = words.iter().enumerate().find_map(|(index, word)| {
+            // In `c3-broadcast`, the letter abbreviates "challenge".
+            let is_label = words
+                .get(index + 1)
+                .is_some_and(|next| next.parse() == Ok(number));
+            part_letter(number, word).filter(|_| !is_label)
+        });
+        letter.or_else(|| {
+            let &(_, _, part) = TITLES.iter().find(|(of, title, _)| {
+                *of == number && words.iter().any(|word| word.starts_with(title))
+            })?;
+            let is_sequel = words.last().is_some_and(|last| last == "2" || last == "ii");
+            Some(if part == 'd' && is_sequel { 'e' } else { part })
+        })
+    }
 }
 
 fn workload(word: &str) -> Option<u8> {
     WORKLOADS
         .iter()
-        .find(|(_, names)| names.iter().any(|name| word.starts_with(name)))
+        .find(|(_, names)| names.contains(&word))
         .map(|&(number, _)| number)
 }
 
-/// Returns the number of a name such as `3a`, `04-gossip` or `challenge_5`, but not of `python3` or `v2`.
-fn challenge_number(words: &[String]) -> Option<u8> {
-    let is_label = |word: &str| {
-        ["c", "ch", "p", "ex", "part", "task", "day", "lab"].contains(&word)
-            || word.starts_with("chal")
-            || word.starts_with("glomer")
-            || word == "maelstrom"
-    };
-    (0..words.len())
-        .filter(|&index| index == 0 || is_label(&words[index - 1]))
-        .filter_map(|index| words[index].parse().ok())
-        .find(|number| (1..=6).contains(number))
-}
-
-/// Returns the part of a challenge that a name gives: as a letter, or by its title.
-fn part(number: u8, words: &[String]) -> Option<char> {
-    let letters = match number {
-        3 => 'a'..='e',
-        5 | 6 => 'a'..='c',
-        _ => return None,
-    };
-    let letter = |(index, word): (usize, &String)| {
-        // In `c3-broadcast`, the letter abbreviates "challenge".
-        let labels_number = words
-            .get(index + 1)
-            .is_some_and(|next| next.parse() == Ok(number));
-        word.parse()
-            .ok()
-            .filter(|letter| letters.contains(letter) && !labels_number)
-    };
-    if let Some(letter) = words.iter().enumerate().find_map(letter) {
-        return Some(letter);
+/// Returns the word as a letter, if the challenge has such a part.
+fn part_letter(number: u8, word: &str) -> Option<char> {
+    match (number, word.parse().ok()?) {
+        (3, letter @ 'a'..='e') | (5 | 6, letter @ 'a'..='c') => Some(letter),
+        _ => None,
     }
-    let &(_, _, part) = TITLES
-        .iter()
-        .find(|(of, title, _)| *of == number && words.iter().any(|word| word.starts_with(title)))?;
-    let is_sequel = words
-        .last()
-        .is_some_and(|last| ["2", "ii", "two"].contains(&&**last));
-    Some(if part == 'd' && is_sequel { 'e' } else { part })
 }
 
 #[cfg(test)]
 mod tests {
+    use super::Clarity::{Certain, Loose, Plain};
     use super::*;
 
     #[test]
-    fn path_names_its_challenge() {
-        for (path, expected) in [
-            ("maelstrom-g-counter", "4"),
-            ("target/debug/unique_ids", "2"),
-            ("bin/broadcast-d", "3d"),
-            ("broadcast_3b", "3b"),
-            ("src/3a_broadcast.clj", "3a"),
-            ("c1-echo", "1"),
-            ("c3-broadcast", "3"),
-            ("c3c", "3c"),
-            ("ch3a", "3a"),
-            ("3A-Broadcast/solution", "3a"),
-            ("05-log/b/main", "5b"),
-            ("broadcast/3e/broadcast", "3e"),
-            ("04-broadcast-multi-node/node", "3b"),
-            ("EfficientBroadcast2.py", "3e"),
-            ("6/read_uncommitted", "6b"),
-            ("target/x86_64-unknown-linux-gnu/release/txn", "6"),
-            ("challenge_4_pn_counter/main", "other"),
-            ("txn-list-append", "other"),
-            ("kafka-b/target/debug/echo", "unknown"),
-            ("v2/python3-node", "unknown"),
-            ("target/release/gossip-glomers", "unknown"),
+    fn path_names_its_challenge_more_or_less_clearly() {
+        for (path, challenge, clarity) in [
+            ("maelstrom-g-counter", "4", Certain),
+            ("broadcast_3b", "3b", Certain),
+            ("src/3a_broadcast.clj", "3a", Certain),
+            ("ch3a", "3a", Certain),
+            ("challenge-1-echo", "1", Certain),
+            ("target/debug/unique_ids", "2", Plain),
+            ("bin/broadcast-d", "3d", Plain),
+            ("broadcast2", "3", Plain),
+            ("05-kafka.sh", "5", Plain),
+            ("c1-echo", "1", Plain),
+            ("c3-broadcast", "3", Plain),
+            ("c3c", "3c", Plain),
+            ("c/broadcast/a.out", "3", Plain),
+            ("3A-Broadcast/solution", "3a", Plain),
+            ("05-log/b/main", "5b", Plain),
+            ("broadcast/3e/broadcast", "3e", Plain),
+            ("04-broadcast-multi-node/node", "3b", Plain),
+            ("EfficientBroadcast2.py", "3e", Plain),
+            ("6/read_uncommitted", "6b", Plain),
+            ("target/x86_64-unknown-linux-gnu/release/txn", "6", Plain),
+            ("kafka-b/target/debug/echo", "unknown", Plain),
+            ("target/release/gossip-glomers", "unknown", Plain),
+            ("3a-gossip-v2-final", "3a", Loose),
+            ("3a-broadcast/deploy.py", "3a", Loose),
+            ("start-kafka.sh", "5", Loose),
+            ("challenge_4_pn_counter/main", "other", Loose),
+            ("txn-list-append", "other", Loose),
+            ("scripts/03-cleanup.sh", "unknown", Loose),
+            ("guide.sh", "unknown", Loose),
+            ("v2/python3-node", "unknown", Loose),
+            ("main", "unknown", Loose),
         ] {
-            let found = match purpose(Path::new(path)) {
+            let name = Name::of(Path::new(path));
+            let found = match name.purpose() {
                 Purpose::Challenge { number, part } => {
                     format!("{number}{}", part.map(String::from).unwrap_or_default())
                 }
                 Purpose::OtherWorkload => "other".to_owned(),
                 Purpose::Unknown => "unknown".to_owned(),
             };
-            assert_eq!(found, expected, "{path}");
+            assert_eq!((&*found, name.clarity()), (challenge, clarity), "{path}");
         }
     }
 }

@@ -1,15 +1,17 @@
-//! Asks a program which challenges it implements, by sending it the first requests of each.
+//! Finds out which challenges a node implements, by sending it the first requests of each.
 
 use std::io::{BufRead, BufReader, Write};
 use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::sync::mpsc;
+use std::thread;
 use std::time::{Duration, Instant};
-use std::{fs, thread};
 
 use anyhow::{Context, Result};
 use eddy_bench::host::scratch_directory;
+use eddy_bench::seed::{ChaCha8Rng, Seed};
+use eddy_bench::service::{self, Service, ServiceOptions};
 use rustix::process::{Pid, Signal, kill_process_group};
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -19,15 +21,6 @@ const INIT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How long a program may take to react to a request. Only a program that ignores the request takes this long.
 const REPLY_TIMEOUT: Duration = Duration::from_secs(3);
-
-/// Returns whether a file mentions Maelstrom's protocol, or starts a Java program, which may. No other file is run to find out what it is.
-pub(super) fn mentions_protocol(file: &Path) -> bool {
-    let bytes = fs::read(file).unwrap_or_default();
-    let text = String::from_utf8_lossy(&bytes);
-    ["in_reply_to", "init_ok", "node_ids", "exec java "]
-        .iter()
-        .any(|word| text.contains(word))
-}
 
 /// Returns the numbers of the challenges that the program implements.
 ///
@@ -68,42 +61,26 @@ struct Question {
     requests: Vec<Value>,
     /// The field that the reply to the last request must have.
     field: &'static str,
-    /// The service that a solution may call before it replies. Such a call counts as an answer.
-    service: Option<&'static str>,
 }
 
 /// Returns the questions for challenges 1 to 6.
 fn questions() -> [Question; 6] {
-    let question = |field, service, requests| Question {
-        requests,
-        field,
-        service,
-    };
+    let question = |field, requests| Question { requests, field };
     let topology = json!({"type": "topology", "topology": {"n0": []}});
     let read = || json!({"type": "read"});
     [
-        question("echo", None, vec![json!({"type": "echo", "echo": "hello"})]),
-        question("id", None, vec![json!({"type": "generate"})]),
+        question("echo", vec![json!({"type": "echo", "echo": "hello"})]),
+        question("id", vec![json!({"type": "generate"})]),
         question(
             "messages",
-            None,
             vec![topology, json!({"type": "broadcast", "message": 1}), read()],
         ),
-        question(
-            "value",
-            Some("seq-kv"),
-            vec![json!({"type": "add", "delta": 1}), read()],
-        ),
+        question("value", vec![json!({"type": "add", "delta": 1}), read()]),
         question(
             "offset",
-            Some("lin-kv"),
             vec![json!({"type": "send", "key": "1", "msg": 1})],
         ),
-        question(
-            "txn",
-            None,
-            vec![json!({"type": "txn", "txn": [["w", 1, 1]]})],
-        ),
+        question("txn", vec![json!({"type": "txn", "txn": [["w", 1, 1]]})]),
     ]
 }
 
@@ -113,15 +90,7 @@ fn answers(mut node: Node, question: Question, timeout: Duration) -> bool {
     for (msg_id, request) in (2..).zip(question.requests) {
         let acknowledgement = format!("{}_ok", request["type"].as_str().unwrap_or_default());
         node.send(msg_id, request);
-        let is_service_call = |message: &Value| {
-            question
-                .service
-                .is_some_and(|service| message["dest"] == service)
-        };
-        match node.receive(timeout, |message| {
-            message["body"]["in_reply_to"] == msg_id || is_service_call(message)
-        }) {
-            Some(message) if is_service_call(&message) => return true,
+        match node.receive(timeout, |message| message["body"]["in_reply_to"] == msg_id) {
             Some(message) if message["body"]["type"] == acknowledgement => reply = message,
             _ => return false,
         }
@@ -133,6 +102,10 @@ fn answers(mut node: Node, question: Question, timeout: Duration) -> bool {
 struct Node {
     process: Child,
     messages: mpsc::Receiver<Value>,
+    /// The lines for its stdin. A thread writes them, so that a program that stops reading blocks nothing else.
+    input: mpsc::Sender<String>,
+    services: Vec<(&'static str, Box<dyn Service>)>,
+    service_rng: ChaCha8Rng,
     _directory: TempDir,
 }
 
@@ -158,9 +131,19 @@ impl Node {
                 .filter_map(|line| serde_json::from_str(&line).ok())
                 .try_for_each(|message| sender.send(message))
         });
+        let mut stdin = process.stdin.take().expect("stdin is piped");
+        let (input, lines) = mpsc::channel::<String>();
+        thread::spawn(move || {
+            lines
+                .iter()
+                .try_for_each(|line| stdin.write_all(line.as_bytes()))
+        });
         let mut node = Node {
             process,
             messages,
+            input,
+            services: service::all(ServiceOptions::default()),
+            service_rng: Seed(0).stream("services"),
             _directory: directory,
         };
         node.send(
@@ -176,22 +159,38 @@ impl Node {
 
     fn send(&mut self, msg_id: u64, mut body: Value) {
         body["msg_id"] = json!(msg_id);
-        let message = json!({"id": msg_id, "src": "c1", "dest": "n0", "body": body});
-        let stdin = self.process.stdin.as_mut().expect("stdin is piped");
-        // A program that has exited sends no reply, which is all that the caller needs to know.
-        let _ = stdin.write_all(format!("{message}\n").as_bytes());
+        self.deliver("c1", &body);
     }
 
-    /// Returns the first wanted message; `None` if the program exits or the time passes before it sends one.
-    #[allow(clippy::disallowed_methods, reason = "the program runs in real time")]
-    fn receive(&self, timeout: Duration, is_wanted: impl Fn(&Value) -> bool) -> Option<Value> {
+    fn deliver(&mut self, src: &str, body: &Value) {
+        let message = json!({"id": 0, "src": src, "dest": "n0", "body": body});
+        // A program that has exited sends no reply, which is all that the caller needs to know.
+        let _ = self.input.send(format!("{message}\n"));
+    }
+
+    /// Returns the first wanted message to the client; `None` if the program exits or the time passes before it sends
+    /// one. Meanwhile, the node can reach the services and itself.
+    #[expect(clippy::disallowed_methods, reason = "the program runs in real time")]
+    fn receive(&mut self, timeout: Duration, is_wanted: impl Fn(&Value) -> bool) -> Option<Value> {
         let deadline = Instant::now() + timeout;
-        std::iter::from_fn(|| {
-            self.messages
-                .recv_timeout(deadline.checked_duration_since(Instant::now())?)
-                .ok()
-        })
-        .find(is_wanted)
+        loop {
+            let remaining = deadline.checked_duration_since(Instant::now())?;
+            let message = self.messages.recv_timeout(remaining).ok()?;
+            let (dest, body) = (
+                message["dest"].as_str().unwrap_or_default(),
+                &message["body"],
+            );
+            if let Some((_, service)) = self.services.iter_mut().find(|(name, _)| *name == dest) {
+                if let Some(mut reply) = service.handle("n0", body, &mut self.service_rng) {
+                    reply["in_reply_to"] = body["msg_id"].clone();
+                    self.deliver(dest, &reply);
+                }
+            } else if dest == "n0" {
+                self.deliver(dest, body);
+            } else if is_wanted(&message) {
+                return Some(message);
+            }
+        }
     }
 }
 

@@ -1,15 +1,17 @@
 //! Lists the executables of a repository, including those that `go install` has put elsewhere.
 
-use std::fs::{self, File};
-use std::io::Read;
+use std::collections::BTreeMap;
+use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
-use super::names::{Purpose, purpose, words};
-use crate::suite::is_executable;
+use walkdir::{DirEntry, WalkDir};
 
-/// How many directories deep the search goes. Gradle's `3a/app/build/install/app/bin/` is the deepest known layout.
-const DEPTH_MAX: usize = 6;
+use super::inspect::{Inspection, Kind, inspect};
+use super::names::{Clarity, Name, Purpose};
+
+/// The most components of a path. Gradle's `3a/app/build/install/app/bin/app` is the deepest known layout.
+const DEPTH_MAX: usize = 7;
 
 /// Directories of dependencies, intermediate files and results.
 const IGNORED_DIRECTORIES: [&str; 9] = [
@@ -24,61 +26,91 @@ const IGNORED_DIRECTORIES: [&str; 9] = [
     "store",
 ];
 
-/// Extensions of files that are not programs, even where a file system marks every file as executable.
-const IGNORED_EXTENSIONS: [&str; 21] = [
-    "go", "rs", "java", "c", "cpp", "h", "md", "toml", "json", "txt", "mod", "sum", "lock", "d",
-    "o", "a", "rlib", "so", "dylib", "dll", "class",
-];
-
-/// The first bytes of ELF, Mach-O and Windows programs.
-const MAGIC_NUMBERS: [&[u8]; 4] = [b"\x7fELF", b"\xcf\xfa\xed\xfe", b"\xca\xfe\xba\xbe", b"MZ"];
-
-/// How much of a file decides what kind it is, in bytes.
-const HEAD_BYTES: u64 = 16 * 1024;
-
 /// A file that may be a node program.
 #[derive(Clone, Debug)]
 pub(super) struct Candidate {
     pub path: PathBuf,
-    /// The path as the user knows it.
-    pub name: String,
+    /// The path as the user knows it: relative to the repository, or to `~`.
+    pub shown: String,
+    pub name: Name,
     pub purpose: Purpose,
     pub kind: Kind,
+    /// See [`Inspection::mentioned`].
+    pub mentioned: Vec<u8>,
+    /// Whether `go install` may have built it from another repository.
+    pub is_foreign: bool,
     pub modified: SystemTime,
 }
 
-/// What a file is, judging by its first bytes and its mode.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Kind {
-    Program,
-    /// A script that builds or tests something. It must not be run.
-    Tool,
-    /// A program or script without the permission to execute it.
-    NotExecutable,
+impl Candidate {
+    /// Returns the candidate for a file, or `None` if the file is not a program of any kind. The relative path
+    /// `described` says what it is for.
+    fn of(path: &Path, shown: String, described: &Path) -> Option<Candidate> {
+        let name = Name::of(described);
+        let Inspection { kind, mentioned } = inspect(path, &name)?;
+        Some(Candidate {
+            path: path.to_owned(),
+            shown,
+            purpose: name.purpose(),
+            name,
+            kind,
+            mentioned,
+            is_foreign: false,
+            modified: path.metadata().and_then(|file| file.modified()).ok()?,
+        })
+    }
 }
 
-/// Returns the candidates in and below a directory, in the order of their paths. `go_bin` is where `go install` puts
-/// programs.
+/// Returns the candidates in and below a directory, in the order of their paths, and then those in `go_bin`, where
+/// `go install` puts programs.
 pub(super) fn candidates(root: &Path, go_bin: Option<&Path>) -> Vec<Candidate> {
-    let mut files = Vec::new();
-    collect_files(root, DEPTH_MAX, &mut files);
-    files.sort();
-    let relative = |file: &Path| file.strip_prefix(root).unwrap_or(file).to_owned();
+    let files = files(root, DEPTH_MAX);
     let mut found: Vec<Candidate> = files
         .iter()
-        .filter_map(|file| Candidate::of(file, &relative(file), &relative(file)))
+        .filter_map(|file| Candidate::of(&root.join(file), file.display().to_string(), file))
         .collect();
-    let Some(go_bin) = go_bin else {
-        return found;
+    let is_searched_already = |directory: &Path| {
+        let (directory, root) = (directory.canonicalize().ok(), root.canonicalize().ok());
+        directory
+            .zip(root)
+            .is_some_and(|(it, root)| it.starts_with(root))
     };
-    let mut installed: Vec<String> = files.iter().filter_map(|file| go_program(file)).collect();
-    installed.sort();
-    installed.dedup();
-    for name in installed {
-        let path = go_bin.join(&name);
-        found.extend(Candidate::of(&path, &path, Path::new(&name)));
+    if let Some(go_bin) = go_bin.filter(|it| !is_searched_already(it)) {
+        let sources = go_sources(root, &files);
+        if !sources.is_empty() || found.is_empty() {
+            found.extend(installed(go_bin, &sources));
+        }
     }
     found
+}
+
+/// Returns the relative paths of the files in and below a directory.
+fn files(root: &Path, depth: usize) -> Vec<PathBuf> {
+    WalkDir::new(root)
+        .min_depth(1)
+        .max_depth(depth)
+        .follow_links(true)
+        .sort_by_file_name()
+        .into_iter()
+        .filter_entry(is_searched)
+        .flatten()
+        .filter(|entry| entry.file_type().is_file())
+        .filter_map(|entry| Some(entry.path().strip_prefix(root).ok()?.to_owned()))
+        .collect()
+}
+
+fn is_searched(entry: &DirEntry) -> bool {
+    let (path, name) = (entry.path(), entry.file_name().to_string_lossy());
+    if name.starts_with('.') {
+        return false;
+    }
+    if !entry.file_type().is_dir() {
+        return true;
+    }
+    // Maelstrom's release comes with solutions of its own, and Cargo keeps build scripts in `build`.
+    let is_maelstrom = path.join("demo/ruby").is_dir() || path.join("lib/maelstrom.jar").exists();
+    let is_cargo_internal = name == "build" && path.with_file_name(".fingerprint").exists();
+    !(is_maelstrom || is_cargo_internal || IGNORED_DIRECTORIES.contains(&&*name))
 }
 
 /// Returns the directory in which `go install` puts programs.
@@ -94,107 +126,43 @@ pub(super) fn go_bin() -> Option<PathBuf> {
     Some(go_path.join("bin"))
 }
 
-impl Candidate {
-    /// Returns the candidate for a file, or `None` if the file is not a program of any kind. The user sees it as
-    /// `shown`, and `described` says what it is for.
-    fn of(path: &Path, shown: &Path, described: &Path) -> Option<Candidate> {
-        let extension = path.extension().unwrap_or_default();
-        if IGNORED_EXTENSIONS
-            .iter()
-            .any(|ignored| extension == *ignored)
-        {
-            return None;
+/// Returns the programs in `go_bin` that have a source here, and the other nodes there.
+fn installed(go_bin: &Path, sources: &BTreeMap<PathBuf, Vec<&Path>>) -> Vec<Candidate> {
+    let candidate = |file: PathBuf| {
+        let path = go_bin.join(&file);
+        let shown = std::env::home_dir()
+            .and_then(|home| Some(Path::new("~").join(path.strip_prefix(home).ok()?)))
+            .unwrap_or_else(|| path.clone())
+            .display()
+            .to_string();
+        match sources.get(&file).map(Vec::as_slice) {
+            Some([directory]) => Candidate::of(&path, shown, &directory.join(&file)),
+            Some(_) => Candidate::of(&path, shown, &file),
+            None if Name::of(&file).clarity() == Clarity::Loose => None,
+            None => Candidate::of(&path, shown, &file)
+                .filter(|candidate| candidate.kind == Kind::Node)
+                .map(|candidate| Candidate {
+                    kind: Kind::Unconfirmed,
+                    is_foreign: true,
+                    ..candidate
+                }),
         }
-        Some(Candidate {
-            kind: kind(path)?,
-            path: path.to_owned(),
-            name: shown.display().to_string(),
-            purpose: purpose(described),
-            modified: path.metadata().and_then(|file| file.modified()).ok()?,
-        })
-    }
+    };
+    files(go_bin, 1).into_iter().filter_map(candidate).collect()
 }
 
-fn collect_files(directory: &Path, depth: usize, files: &mut Vec<PathBuf>) {
-    for entry in fs::read_dir(directory).into_iter().flatten().flatten() {
-        let path = entry.path();
-        if entry.file_name().to_string_lossy().starts_with('.') {
-            continue;
-        }
-        if path.is_file() {
-            files.push(path);
-        } else if depth > 0 && is_searched(&path) {
-            collect_files(&path, depth - 1, files);
+/// Returns the names that `go install` gives to the programs among these files, each with its source directories.
+fn go_sources<'a>(root: &Path, files: &'a [PathBuf]) -> BTreeMap<PathBuf, Vec<&'a Path>> {
+    let mut sources: BTreeMap<PathBuf, Vec<&Path>> = BTreeMap::new();
+    for file in files {
+        if let Some((name, directory)) = go_program(&root.join(file)).zip(file.parent()) {
+            let directories = sources.entry(name.into()).or_default();
+            if !directories.contains(&directory) {
+                directories.push(directory);
+            }
         }
     }
-}
-
-fn is_searched(directory: &Path) -> bool {
-    // Maelstrom's release comes with solutions of its own, and Cargo keeps build scripts in `build`.
-    let is_maelstrom =
-        directory.join("demo/ruby").is_dir() || directory.join("lib/maelstrom.jar").exists();
-    let is_cargo_internal =
-        directory.ends_with("build") && directory.with_file_name(".fingerprint").exists();
-    let is_ignored = IGNORED_DIRECTORIES
-        .iter()
-        .any(|name| directory.ends_with(name));
-    !(is_maelstrom || is_cargo_internal || is_ignored)
-}
-
-fn kind(file: &Path) -> Option<Kind> {
-    let mut head = Vec::new();
-    File::open(file)
-        .ok()?
-        .take(HEAD_BYTES)
-        .read_to_end(&mut head)
-        .ok()?;
-    let is_compiled = MAGIC_NUMBERS.iter().any(|magic| head.starts_with(magic));
-    let is_script = head.starts_with(b"#!");
-    let is_named = purpose(Path::new(file.file_name()?)) != Purpose::Unknown;
-    // A shell runs a script without a `#!` line, so such a file counts if its name is that of a challenge.
-    let may_be_script = is_named
-        && file
-            .extension()
-            .is_none_or(|extension| ["py", "js", "rb", "sh"].iter().any(|it| extension == *it));
-    if !(is_compiled || is_script || may_be_script) {
-        return None;
-    }
-    Some(
-        if !is_compiled && is_tool(file, &String::from_utf8_lossy(&head), is_named) {
-            Kind::Tool
-        } else if is_executable(file) {
-            Kind::Program
-        } else {
-            Kind::NotExecutable
-        },
-    )
-}
-
-/// Returns whether a script builds or tests programs instead of being one.
-fn is_tool(file: &Path, text: &str, is_named: bool) -> bool {
-    let name = words(&file.file_name().unwrap_or_default().to_string_lossy());
-    let has_tool_name = name
-        .iter()
-        .any(|word| ["test", "tests", "build", "gradlew", "mvnw"].contains(&&**word));
-    let is_shell = text
-        .lines()
-        .next()
-        .is_some_and(|line| line.trim_end().ends_with("sh"));
-    if !is_shell {
-        return has_tool_name;
-    }
-    let commands: Vec<&str> = text
-        .lines()
-        .filter(|line| !line.trim_start().starts_with('#'))
-        .collect();
-    let runs_harness = commands.iter().any(|line| {
-        line.contains("--time-limit") || line.contains("--node-count") || line.contains(" test -w ")
-    });
-    let is_wrapper = is_named
-        || commands
-            .iter()
-            .any(|line| line.trim_start().starts_with("exec "));
-    has_tool_name || runs_harness || !is_wrapper
+    sources
 }
 
 /// Returns the name that `go install` gives the program of a source file; `None` if it is not part of a program.

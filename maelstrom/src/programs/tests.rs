@@ -5,24 +5,33 @@ use tempfile::TempDir;
 
 use super::*;
 
-const COMPILED: &str = "\x7fELF";
+/// A binary that speaks the protocol without a library.
+const COMPILED: &str = "\x7fELF in_reply_to echo broadcast offsets";
 
-/// A node that implements echo and broadcast, and exits on any other request.
+/// A binary that was built with Maelstrom's Go library.
+const WITH_LIBRARY: &str = "\x7fELF github.com/jepsen-io/maelstrom/demo/go in_reply_to";
+
+/// A node that writes to lin-kv before it answers `init`, implements echo and broadcast, and exits on any other request.
 const NODE: &str = r#"#!/bin/sh
-# exec is what marks a shell script as a node.
-exec 2>/dev/null
 id=0
 while read -r line; do
+    case $line in
+        *'"type":"init"'*) echo '{"dest":"lin-kv","body":{"type":"write","key":1,"value":1,"msg_id":1}}'; continue ;;
+        *'"type":"write_ok"'*) line='"type":"init"' ;;
+    esac
     id=$((id + 1))
     for type in init topology echo broadcast read; do
         case $line in *"\"type\":\"$type\""*)
-            echo "{\"body\":{\"type\":\"${type}_ok\",\"in_reply_to\":$id,\"echo\":1,\"messages\":[]}}"
+            echo "{\"dest\":\"c1\",\"body\":{\"type\":\"${type}_ok\",\"in_reply_to\":$id,\"echo\":1,\"messages\":[]}}"
             continue 2
         esac
     done
     exit 1
 done
 "#;
+
+/// A script that records that it was started.
+const DECOY: &str = "#!/bin/sh\ntouch \"$0.ran\"\n";
 
 /// Creates a directory with these files and their contents. A name that ends in `*` is executable.
 fn directory(files: &[(&str, &str)]) -> TempDir {
@@ -53,7 +62,25 @@ fn compiled(names: &[&str]) -> TempDir {
 }
 
 fn select(directory: &TempDir) -> Result<Selection> {
-    Programs::open(directory.path(), None, &Suite::official())?.select(&Suite::official(), None)
+    Programs::open(directory.path(), None, None)?.select(&Suite::official(), None)
+}
+
+/// Selects programs on a terminal into which the user types `answers`. Also returns what the terminal shows.
+fn interview(directory: &TempDir, answers: &str) -> (Result<Selection>, String) {
+    let mut screen = Vec::new();
+    let terminal = Terminal {
+        input: Box::new(answers.as_bytes()),
+        output: Box::new(&mut screen),
+    };
+    let programs = Programs::open(directory.path(), None, None).unwrap();
+    let selection = programs.select(&Suite::official(), Some(terminal));
+    (selection, String::from_utf8(screen).unwrap())
+}
+
+/// Saves the `scorecard.toml` that the notes suggest.
+fn save_suggestion(directory: &TempDir, notes: &str) {
+    let (_, entries) = notes.rsplit_once(&format!("{FILE}:\n")).unwrap();
+    fs::write(directory.path().join(FILE), entries).unwrap();
 }
 
 /// Returns the choices as `1=echo 3a=broadcast`.
@@ -76,7 +103,7 @@ fn choices(selection: &Selection) -> String {
 fn most_specific_name_wins() {
     let files = [
         "maelstrom-echo/maelstrom-echo*",
-        "bin/echo-old*",
+        "old/maelstrom-echo*",
         "broadcast*",
         "broadcast-d*",
         "3E-Broadcast/solution*",
@@ -84,6 +111,7 @@ fn most_specific_name_wins() {
         "target/debug/g_counter.d*",
         "target/debug/deps/kafka-0123abcd*",
         "kafka.go*",
+        "Kafka.class*",
         "ch6b*",
     ];
     let selection = select(&compiled(&files)).unwrap();
@@ -94,79 +122,174 @@ fn most_specific_name_wins() {
     );
     assert_eq!(
         selection.notes,
-        "Not used (another program fits better or is newer): bin/echo-old\n"
+        "Not used (another program fits better or is newer): old/maelstrom-echo\n"
     );
 }
 
 #[test]
-fn test_script_is_named_but_never_chosen() {
+fn only_what_is_clearly_a_node_may_be_started() {
+    use Kind::{Node, Tool, Unconfirmed};
+    let python = |text: &str| format!("#!/usr/bin/env python3\n{text}\n");
+    let starter = include_str!("../../starters/python/node.py");
+    for (file, contents, expected) in [
+        ("maelstrom-echo", "#!/bin/sh\nexec java -jar echo.jar", Node),
+        ("ch3a.py", &python("import gossip"), Node),
+        ("src/echo.py", &python("reply('echo_ok')"), Node),
+        (
+            "1-echo/main.py",
+            &python("# --bin main.py\nreply('echo_ok')"),
+            Node,
+        ),
+        ("worker.py", &python("from maelstrom import Node"), Node),
+        ("node.py", starter, Node),
+        ("target/debug/kafka", COMPILED, Node),
+        ("target/debug/gossip-glomers", COMPILED, Node),
+        ("bin/g-counter-cas", WITH_LIBRARY, Node),
+        ("scripts/03-cleanup.sh", DECOY, Unconfirmed),
+        ("scripts/3a-broadcast.sh", DECOY, Unconfirmed),
+        ("guide.sh", DECOY, Unconfirmed),
+        ("05-kafka.sh", DECOY, Unconfirmed),
+        ("3a-broadcast/main.sh", DECOY, Unconfirmed),
+        ("maelstrom-echo-deploy", DECOY, Unconfirmed),
+        (
+            "echo.sh",
+            "#!/bin/sh\n./node < requests | grep echo_ok",
+            Unconfirmed,
+        ),
+        (
+            "deploy.py",
+            &python("node_ids, init_ok, in_reply_to"),
+            Unconfirmed,
+        ),
+        ("release.py", &python("# import maelstrom"), Unconfirmed),
+        ("broadcast.py", &python("mail(everyone)"), Unconfirmed),
+        ("bin/kafka", "\x7fELF", Unconfirmed),
+        ("bin/echo-old", COMPILED, Unconfirmed),
+        (
+            "3a-broadcast",
+            "#!/bin/bash -e\nmaelstrom test -w broadcast",
+            Tool,
+        ),
+        (
+            "ch3a.py",
+            &python("run(['maelstrom', '--bin', 'node'])"),
+            Tool,
+        ),
+        ("1-echo/test.sh", DECOY, Tool),
+        ("tests/echo.py", &python("expect('echo_ok')"), Tool),
+        ("echo.test", WITH_LIBRARY, Tool),
+        ("maelstrom", "\x7fELF in_reply_to --node-count", Tool),
+    ] {
+        let directory = directory(&[(&format!("{file}*"), contents)]);
+        let found = search::candidates(directory.path(), None);
+        assert_eq!(found[0].kind, expected, "{file}");
+    }
+}
+
+#[test]
+fn unconfirmed_files_are_listed_and_the_suggested_file_runs_only_the_likely_node() {
     let directory = directory(&[
-        (
-            "1-echo/test.sh*",
-            "#!/bin/sh\nexec maelstrom test -w echo --bin bin",
-        ),
-        ("1-echo/bin*", COMPILED),
-        (
-            "scripts/broadcast*",
-            "#!/bin/sh\nmaelstrom test -w broadcast --node-count 1",
-        ),
-        ("4-counter/deploy.sh*", "#!/bin/sh\nscp bin there:"),
+        ("worker*", NODE),
+        ("kafka.sh*", DECOY),
+        ("guide.sh*", DECOY),
     ]);
-    let selection = select(&directory).unwrap();
-    assert_eq!(choices(&selection), "1=1-echo/bin");
-    assert_eq!(
-        selection.notes,
-        "Not used (a build or test script): 1-echo/test.sh, 4-counter/deploy.sh, scripts/broadcast\n"
-    );
-}
-
-#[test]
-fn program_without_a_telling_name_is_asked() {
-    let other = "#!/bin/sh\nexec touch \"$0.ran\"";
-    let directory = directory(&[("node*", NODE), ("other*", other), ("3e*", COMPILED)]);
-    let selection = select(&directory).unwrap();
-    assert!(
-        choices(&selection).starts_with("1=node 3a=3e "),
-        "{selection:?}"
-    );
-    assert!(
-        selection
-            .notes
-            .contains("(the path names no challenge): other"),
-        "{selection:?}"
-    );
-    assert!(!directory.path().join("other.ran").exists());
-    let implemented = probe::implemented_challenges(&directory.path().join("node"), None);
-    assert_eq!(implemented.unwrap(), [1, 3]);
-}
-
-#[test]
-fn program_that_does_not_answer_init_is_named_but_java_classes_are_not() {
-    let broken = "#!/bin/sh\nexec false init_ok";
-    let directory = directory(&[("node*", broken), ("Echo.class*", COMPILED)]);
     let error = select(&directory).unwrap_err().to_string();
     assert!(
-        error.contains("init within 10s (--init-timeout)): node"),
+        error.contains("so it was not started): guide.sh, kafka.sh, worker\n"),
         "{error}"
     );
-    assert!(!error.contains("Echo.class"), "{error}");
+    save_suggestion(&directory, &error);
+    assert_eq!(
+        choices(&select(&directory).unwrap()),
+        "1=worker 3a=worker 3b=worker 3c=worker 3d=worker 3e=worker"
+    );
+    assert_eq!(fs::read_dir(directory.path()).unwrap().count(), 4);
 }
 
 #[test]
-fn guess_comes_with_a_file_that_makes_the_same_choices() {
-    let directory = compiled(&["my echo/a*", "my echo/b*"]);
-    let guessed = select(&directory).unwrap();
-    let (_, draft) = guessed.notes.split_once("edit it:").unwrap();
-    assert!(draft.contains("# or my echo/"), "{draft}");
-    fs::write(directory.path().join(FILE), draft).unwrap();
+fn confirmed_file_is_probed_with_services_and_the_question_is_asked_once() {
+    let directory = directory(&[("worker*", NODE), ("kafka.sh*", DECOY), ("3e*", COMPILED)]);
+    let (selection, screen) = interview(&directory, "y\n3\n2\n");
+    assert!(screen.contains("  1  kafka.sh\n  2  worker\n"), "{screen}");
+    assert_eq!(screen.matches("Expected numbers").count(), 2, "{screen}");
+    let chosen = choices(&selection.unwrap());
+    assert!(chosen.starts_with("1=worker 3a=3e "), "{chosen}");
+
+    let (selection, screen) = interview(&directory, "");
+    assert_eq!(
+        (choices(&selection.unwrap()), screen),
+        (chosen, String::new())
+    );
+    assert!(!directory.path().join("kafka.sh.ran").exists());
+}
+
+#[test]
+fn refusal_is_saved_but_a_closed_terminal_is_not() {
+    let directory = directory(&[("kafka.sh*", DECOY), ("echo*", COMPILED)]);
+    assert!(interview(&directory, "").0.is_err());
+    assert!(!directory.path().join(FILE).exists());
+    assert_eq!(choices(&interview(&directory, "\n").0.unwrap()), "1=echo");
+    assert_eq!(interview(&directory, "").1, "");
+}
+
+#[test]
+fn usual_layout_asks_nothing_and_saves_nothing() {
+    let directory = directory(&[
+        ("target/debug/echo*", COMPILED),
+        ("target/release/echo*", COMPILED),
+        ("scripts/03-cleanup.sh*", DECOY),
+    ]);
+    let (selection, screen) = interview(&directory, "");
+    assert!(choices(&selection.unwrap()).starts_with("1=target/"));
+    assert_eq!(screen, "");
+    assert!(!directory.path().join(FILE).exists());
+}
+
+#[test]
+fn node_that_does_not_answer_init_is_named() {
+    let directory = directory(&[("run*", "#!/bin/sh\nexit 3")]);
+    let error = interview(&directory, "y\n").0.unwrap_err().to_string();
+    assert!(
+        error.contains("init within 10s (--init-timeout)): run"),
+        "{error}"
+    );
+}
+
+#[test]
+fn eddy_does_not_choose_between_programs_that_fit_equally_well() {
+    let directory = compiled(&["echo*", "my dir/counter*", "my dir/counter2*"]);
+    let open = select(&directory).unwrap();
+    assert_eq!(choices(&open), "1=echo");
+    assert!(open.notes.contains("  # or my dir/counter"), "{open:?}");
+
+    save_suggestion(&directory, &open.notes);
     let listed = select(&directory).unwrap();
-    let path = |selection: &Selection| selection.programs[0].clone().unwrap().path;
-    assert_eq!(path(&listed), path(&guessed));
-    assert!(!listed.notes.contains(FILE), "{listed:?}");
+    assert!(choices(&listed).starts_with("1=echo 4='my dir/counter"));
+
+    fs::remove_file(directory.path().join(FILE)).unwrap();
+    let (picked, screen) = interview(&directory, "1 2\n2\n");
+    let second = screen
+        .lines()
+        .find_map(|it| it.strip_prefix("  2  "))
+        .unwrap();
+    assert_eq!(choices(&picked.unwrap()), format!("1=echo 4={second}"));
 }
 
 #[test]
-fn program_of_go_install_is_found_only_if_its_source_is_here() {
+fn program_without_a_part_is_not_taken_for_the_successor_of_another() {
+    let open = select(&compiled(&["kafka*", "kafka-5b*"])).unwrap();
+    assert_eq!(choices(&open), "5a=kafka 5b=kafka-5b");
+    assert!(
+        open.notes.contains("5c = \"kafka-5b\"  # or kafka\n"),
+        "{open:?}"
+    );
+
+    let clear = select(&compiled(&["kafka*", "kafka-5a*", "kafka-5b*"])).unwrap();
+    assert_eq!(choices(&clear), "5a=kafka-5a 5b=kafka-5b 5c=kafka");
+}
+
+#[test]
+fn program_of_go_install_needs_confirmation_unless_its_source_is_here() {
     let sources = directory(&[
         (
             "2uid/go.mod",
@@ -176,31 +299,36 @@ fn program_of_go_install_is_found_only_if_its_source_is_here() {
         ("cmd/maelstrom-echo/main.go", "package main\n"),
     ]);
     let installed = compiled(&[
+        "gopls*",
         "maelstrom-echo*",
-        "maelstrom-unique-ids*",
         "maelstrom-kafka*",
+        "maelstrom-unique-ids*",
     ]);
-    let paths: Vec<PathBuf> = search::candidates(sources.path(), Some(installed.path()))
+    let found: Vec<(PathBuf, Kind)> = search::candidates(sources.path(), Some(installed.path()))
         .into_iter()
-        .map(|candidate| candidate.path)
+        .map(|candidate| (candidate.path, candidate.kind))
         .collect();
+    let expected = [
+        ("maelstrom-echo", Kind::Node),
+        ("maelstrom-kafka", Kind::Unconfirmed),
+        ("maelstrom-unique-ids", Kind::Node),
+    ];
     assert_eq!(
-        paths,
-        ["maelstrom-echo", "maelstrom-unique-ids"].map(|name| installed.path().join(name))
+        found,
+        expected.map(|(name, kind)| (installed.path().join(name), kind))
     );
 }
 
 #[test]
-fn file_overrides_names_and_its_paths_are_relative_to_it() {
-    let list = "broadcast = 'gossip'\n3e = \"sh 'my node.sh' --slow\"\n4 = 'sh package broadcast'";
+fn file_overrides_names_and_its_commands_run_unchanged_in_its_directory() {
+    let list = "broadcast = 'gossip'\n3e = \"sh 'my node.sh' -m pkg\"";
     let directory = directory(&[
         ("broadcast/maelstrom-broadcast*", COMPILED),
         ("gossip*", COMPILED),
-        ("my node.sh", ""),
-        ("package/__main__.py", ""),
+        ("my node.sh", "echo \"$@\" */__main__.py"),
+        ("pkg/__main__.py", ""),
         (FILE, list),
     ]);
-    let absolute = |name: &str| directory.path().join(name).display().to_string();
     let programs: Vec<Program> = select(&directory)
         .unwrap()
         .programs
@@ -208,8 +336,15 @@ fn file_overrides_names_and_its_paths_are_relative_to_it() {
         .flatten()
         .collect();
     assert_eq!(programs[3].path, directory.path().join("gossip"));
-    assert_eq!(programs[4].args, [&absolute("my node.sh"), "--slow"]);
-    assert_eq!(programs[5].args, [&absolute("package"), "broadcast"]);
+    let inside = directory.path().canonicalize().unwrap();
+    for start in [&inside, Path::new("/")] {
+        let (program, args) = programs[4].started_in(Some(start));
+        let output = std::process::Command::new(program)
+            .args(args)
+            .current_dir(start)
+            .output();
+        assert_eq!(output.unwrap().stdout, b"-m pkg pkg/__main__.py\n");
+    }
 }
 
 #[test]
@@ -226,6 +361,7 @@ fn tilde_means_the_home_directory() {
 fn mistakes_are_errors_rather_than_challenges_not_attempted() {
     for (file, expected) in [
         (("echo.py", ""), "chmod +x"),
+        (("maelstrom-echo", ""), "it is not executable"),
         (("README.md", ""), "build your programs first"),
         ((FILE, "brodcast = 'x'"), "did you mean broadcast?"),
         ((FILE, "1 = './missing'"), "cannot run"),

@@ -4,7 +4,7 @@ use eddy_bench::terminal::{Colour, print, print_in};
 use eddy_bench::text::counted;
 
 use super::conditions;
-use super::scorecard::{Attempt, Line};
+use super::scorecard::{Attempt, Comparison, Line};
 use crate::results::{Assessment, Bench, Metric, RunResult, SuiteResult};
 use crate::simulation::{Warning, WarningKind};
 use crate::spec::{TestConfig, TestSpec, quoted, this_program};
@@ -13,9 +13,6 @@ use crate::table::{Table, aligned, wrapped};
 
 /// The most kinds of warning that are shown.
 const WARNINGS_MAX: usize = 3;
-
-/// The most lines that are shown of what an aborted run reports, which ends with the node's last output.
-const CRASH_LINES_MAX: usize = 10;
 
 /// One challenge, as a person attempted it.
 pub struct Screen<'a> {
@@ -91,15 +88,26 @@ impl Screen<'_> {
 
     fn metrics(&self, result: &SuiteResult) -> Option<String> {
         result.runs.iter().find_map(RunResult::metrics)?;
-        let mut table = Table::new(["worst run", "yours", "Fly.io's limit", "our solution"]);
-        let metrics: &[Metric] = if self.line.has_peers() {
-            &Metric::MAIN
-        } else {
-            &[]
+        let mut metrics = Vec::new();
+        if self.line.has_peers() {
+            metrics.extend(Metric::MAIN);
+        }
+        metrics.push(Metric::Ok);
+        let comparisons = self.line.comparisons(&metrics);
+        let has_limits = comparisons.iter().any(Comparison::has_limit);
+        let row = |[metric, own, limit, ours]: [String; 4]| {
+            if has_limits {
+                vec![metric, own, limit, ours]
+            } else {
+                vec![metric, own, ours]
+            }
         };
-        let comparisons = self.line.comparisons(metrics);
-        comparisons.iter().for_each(|it| table.push(it.cells()));
-        (!comparisons.is_empty()).then(|| table.to_text())
+        let header = ["worst run", "yours", "Fly.io's limit", "our solution"];
+        let mut table = Table::new(row(header.map(str::to_owned)));
+        for comparison in &comparisons {
+            table.push(row(comparison.cells()));
+        }
+        Some(table.to_text())
     }
 
     /// Returns commands to run or files to read, each with its purpose as a shell comment.
@@ -185,7 +193,8 @@ fn following(suite: &Suite) -> Option<Suite> {
     official.skip_while(|other| other.name != suite.name).nth(1)
 }
 
-/// Returns what an aborted run reports beyond its first statement.
+/// Returns what an aborted run reports beyond its first statement. The harness has already limited the excerpts of the
+/// node's output.
 pub(super) fn crash_details(run: &RunResult) -> Option<String> {
     let report = run
         .explanation
@@ -195,25 +204,27 @@ pub(super) fn crash_details(run: &RunResult) -> Option<String> {
         .lines()
         .skip(1)
         .skip_while(|line| line.starts_with(' '))
-        .take(CRASH_LINES_MAX)
         .collect();
     (!lines.is_empty()).then(|| lines.join("\n"))
 }
 
-/// Returns a line for each of the first kinds of warning, except those that the assessment quotes.
+/// Returns a line for each of the first kinds of warning.
 fn warnings(result: &SuiteResult) -> Vec<String> {
-    let assessment = result.assessment();
-    let reason = assessment.reason().unwrap_or_default();
-    // A checker introduces the same error with other words, so only the end of a warning's first line is compared.
-    let is_quoted = |warning: &Warning| {
-        let line = warning.first.lines().next().unwrap_or_default();
-        reason.contains(line.rsplit_once(": ").map_or(line, |(_, end)| end))
-    };
-    result
-        .first_warnings()
-        .into_iter()
-        .filter(|warning| !is_quoted(warning))
+    unquoted_warnings(result)
         .take(WARNINGS_MAX)
         .map(|warning| wrapped(&format!("warning: {warning}"), ""))
         .collect()
+}
+
+/// Returns the first warning of each kind, except those that the assessment quotes.
+pub(super) fn unquoted_warnings(result: &SuiteResult) -> impl Iterator<Item = &Warning> {
+    let assessment = result.assessment();
+    result.first_warnings().into_iter().filter(move |warning| {
+        // A checker introduces the same error with other words, so only the end of a warning's first line is compared.
+        let line = warning.first.lines().next().unwrap_or_default();
+        let end = line.rsplit_once(": ").map_or(line, |(_, end)| end);
+        !assessment
+            .reason()
+            .is_some_and(|reason| reason.contains(end))
+    })
 }

@@ -2,17 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use eddy_bench::text::shortened;
 use serde_json::{Value as Json, json};
 
+use super::challenge::unquoted_warnings;
 use super::json::of_runs;
 use super::note_assessment;
 use crate::results::{Assessment, Bench, Metric, Reference, SuiteResult, bound, shown};
 use crate::suite::Suite;
 use crate::table::{Table, wrapped};
-
-/// The greatest length of a program's name in the text table, with which it fits 100 columns.
-const PROGRAM_CHARS_MAX: usize = 21;
 
 const METHOD: &str = "Each metric is that of the worst run. Ours are those of the hardened solutions, in simulation.";
 
@@ -44,6 +41,11 @@ pub(super) struct Comparison {
 }
 
 impl Comparison {
+    pub(super) fn has_limit(&self) -> bool {
+        self.limit.is_some()
+    }
+
+    /// Returns the name, the program's value, the limit and our value.
     pub(super) fn cells(&self) -> [String; 4] {
         let metric = &self.metric;
         [
@@ -108,8 +110,12 @@ impl Line {
         settings.is_some_and(|settings| settings.nodes.len() > 1)
     }
 
+    /// Returns the metrics of a row. The share of requests that succeeded appears only if some did not.
     fn metrics(&self) -> Vec<Comparison> {
-        self.comparisons(self.has_peers().then_some(Metric::MsgsPerOp).as_slice())
+        let ok = self.result().and_then(|result| result.worst(&Metric::Ok));
+        let mut metrics = Vec::from_iter(self.has_peers().then_some(Metric::MsgsPerOp));
+        metrics.extend(ok.filter(|ok| *ok < 1.0).map(|_| Metric::Ok));
+        self.comparisons(&metrics)
     }
 
     /// Returns the columns of the metrics, each with a line for each metric.
@@ -166,11 +172,12 @@ impl Card {
             "challenge",
             "status",
             "runs",
-            "program",
             "metric",
             "yours",
             "limit",
             "ours",
+            // It comes last, because any part of a long path may be what tells two programs apart.
+            "program",
         ]);
         for line in &self.lines {
             let start = [line.title(), line.status().to_owned()];
@@ -178,12 +185,16 @@ impl Card {
                 table.push(start);
                 continue;
             };
-            let runs = [
-                result.runs.len().to_string(),
-                shortened(program, PROGRAM_CHARS_MAX),
-            ];
-            table.push([&start[..], &runs, &line.metric_cells()].concat());
+            let mut cells = start.to_vec();
+            cells.push(result.runs.len().to_string());
+            cells.extend(line.metric_cells());
+            cells.push(program.clone());
+            table.push(cells);
             note_assessment(&mut table, result);
+            // A mistake in the format of a message is often the cause of the anomaly.
+            if let Some(warning) = unquoted_warnings(result).find(|it| it.kind.is_violation()) {
+                table.note(&format!("warning: {warning}"));
+            }
         }
         let mut notes = vec![METHOD.to_owned()];
         notes.extend(SuiteResult::load_caveat(

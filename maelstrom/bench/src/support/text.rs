@@ -27,6 +27,40 @@ pub fn shortened(text: &str, chars_max: usize) -> String {
     }
 }
 
+/// Returns whether a log line only repeats a message that a node sent or received. Maelstrom's libraries log every
+/// message, which would crowd the author's own lines out of an excerpt. An error that quotes a message does not count.
+pub fn repeats_message(line: &str) -> bool {
+    const VERBS: [&str; 7] = [
+        "received",
+        "receiving",
+        "recv",
+        "got",
+        "sent",
+        "sending",
+        "send",
+    ];
+    let Some((prefix, message)) = line.split_once('{') else {
+        return false;
+    };
+    let prefix = prefix.to_lowercase();
+    let last_word = prefix
+        .rsplit(|c: char| !c.is_alphabetic())
+        .find(|word| !["", "message", "msg"].contains(word));
+    let is_announced = last_word.is_none_or(|word| VERBS.contains(&word))
+        && !["error", "fail", "panic"]
+            .iter()
+            .any(|word| prefix.contains(word));
+    let has_envelope = ["src", "dest", "body"]
+        .iter()
+        .all(|field| message.contains(field));
+    // Go prints a struct without the names of its fields: `{c1 n0 {"type":"read"}}`.
+    let is_go_struct = message
+        .splitn(3, ' ')
+        .nth(2)
+        .is_some_and(|body| body.starts_with("{\""));
+    is_announced && (has_envelope || is_go_struct)
+}
+
 /// Returns the beginning of a line, and an ellipsis after a space if there is more.
 pub fn cut_off(line: &str, chars_max: usize) -> String {
     let start = first_chars(line, chars_max);

@@ -33,6 +33,10 @@ pub use availability::Availability;
 pub use contradiction::{Contradiction, Flaw};
 pub use references::cite;
 
+/// A key in the results of a workload whose verdict is unknown only because Maelstrom's checker crashes on the history. Its
+/// value is whether Eddy's checker, which can finish, found the history valid.
+pub const VALID_IN_EDDY: &str = "valid-in-eddy?";
+
 /// What a checker thinks of a run. The order is the order of severity, so that the verdict of
 /// several checkers is their [`max`](Ord::max): invalid beats unknown, unknown beats valid.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]

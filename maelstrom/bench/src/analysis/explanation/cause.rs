@@ -143,6 +143,8 @@ pub(super) enum Cause {
     Interleaved { node: String },
     /// Identifiers are the time, in this unit.
     ClockIds { unit: &'static str },
+    /// Identifiers are too large for doubles, and have been rounded to them.
+    RoundedIds,
     /// Two nodes hand out the same sequence of identifiers, which starts with these.
     SameIdSequence { start: Vec<Value> },
     /// The run fails only if this message is dropped. Only a replay can show that.
@@ -256,6 +258,7 @@ impl Cause {
             Cause::LocalAnswer { .. } => "local-answer",
             Cause::Interleaved { .. } => "interleaved",
             Cause::ClockIds { .. } => "clock-ids",
+            Cause::RoundedIds => "rounded-ids",
             Cause::SameIdSequence { .. } => "same-id-sequence",
             Cause::NeededDrop { .. } => "needed-drop",
             Cause::NeededFault { .. } => "needed-fault",

@@ -7,7 +7,7 @@ use crate::check::references::{Part, parts};
 use crate::check::stats::NEVER_OK;
 use crate::check::{Results, Verdict};
 use crate::history::{History, Kind, Operation, Process};
-use crate::text::cut_off;
+use crate::text::{cut_off, repeats_message};
 use crate::trace::{Log, LogLine};
 
 /// The most nodes that are quoted. With [`LINES_PER_NODE`], the excerpt fits on one screen with the explanation.
@@ -123,15 +123,6 @@ impl Results {
     }
 }
 
-/// Returns whether a line is a copy of a message. Maelstrom's libraries log every message, which would crowd out the
-/// lines that the node's author wrote.
-fn repeats_message(line: &str) -> bool {
-    line.contains('{')
-        && ["src", "dest", "body"]
-            .iter()
-            .all(|field| line.contains(field))
-}
-
 #[cfg(test)]
 mod tests {
     use eddy_judge::notation::history;
@@ -167,6 +158,11 @@ mod tests {
         let lines = [
             (5, "n0", "stored 7"),
             (6, "n0", r#"Sent {"src":"n0","dest":"c1","body":{}}"#),
+            (
+                6,
+                "n0",
+                r#"2026/01/02 15:04:05 Received {c1 n0 {"type":"add"}}"#,
+            ),
             (7, "n2", "not involved"),
             (15, "n0", "after its part"),
             (25, "n1", "nothing to show"),

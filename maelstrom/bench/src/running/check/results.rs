@@ -268,7 +268,7 @@ impl Results {
         (!parts.is_empty()).then(|| parts.join("\n"))
     }
 
-    /// What the checkers say, one after the other, the workload's first. Clients are named with the nodes that they
+    /// What the checkers say, one after the other, the likeliest cause first. Clients are named with the nodes that they
     /// talk to.
     #[doc(hidden)]
     pub fn reasons(&self) -> Option<String> {
@@ -288,9 +288,14 @@ impl Results {
     /// The same without a word about an interruption, for a run that goes on.
     #[doc(hidden)]
     pub fn reasons_so_far(&self) -> Option<String> {
-        let sections = self.sections().into_iter();
-        let sections = sections.filter(|(_, analysis)| self.counts(*analysis));
+        let mut sections = self.sections();
+        // If one kind of request never succeeded, that is the cause of whatever the workload's checker misses.
+        if !self.workload.proves_anomaly() && self.explained.is_none() {
+            sections.sort_by_key(|(key, _)| *key != "stats");
+        }
         let parts = sections
+            .into_iter()
+            .filter(|(_, analysis)| self.counts(*analysis))
             .filter_map(|(key, analysis)| Some(format!("{key}: {}", analysis.explanation()?)));
         // Whoever asks for the model's verdict must not take that of the statistics for it.
         let is_other = |(_, analysis): &(_, &dyn Analysis)| analysis.verdict() != Verdict::Valid;

@@ -9,9 +9,6 @@ use crate::edn::json_text;
 use crate::host::RecentOutput;
 use crate::workload::Fields;
 
-/// The number of last lines of a stream that are shown.
-const LINES_SHOWN: usize = 8;
-
 impl Run<'_> {
     /// Fails unless a node answered `init` well. As upstream, only the reply's type counts.
     pub(super) fn check_init(&self, node: usize, answer: Answer) -> Result<()> {
@@ -89,7 +86,7 @@ impl Run<'_> {
         }
         if !stderr.is_empty() {
             text += "\nIts last lines on stderr:";
-            for line in &stderr[stderr.len().saturating_sub(LINES_SHOWN)..] {
+            for line in &stderr {
                 text += &format!("\n  {}", excerpt(line));
             }
         }

@@ -5,6 +5,7 @@ use std::fmt;
 use serde_json::{Map, Value as Json};
 
 use crate::edn::{Value, is_json_integer};
+use crate::names::similar;
 
 /// A reply that does not have the form that the protocol demands.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -48,9 +49,15 @@ impl<'a> Fields<'a> {
     /// The field called `name`.
     pub fn take(&mut self, name: &'static str) -> Result<&'a Json, Malformed> {
         self.seen.push(name);
-        self.body
-            .get(name)
-            .ok_or_else(|| Malformed(format!("field {name} is missing in {}", json(self.body))))
+        self.body.get(name).ok_or_else(|| {
+            let others = self.body.keys().map(String::as_str);
+            let others = others.filter(|key| !self.seen.contains(key));
+            let reply = json(self.body);
+            Malformed(match similar(name, others).first() {
+                Some(wrong) => format!("field {wrong} must be called {name} in {reply}"),
+                None => format!("field {name} is missing in {reply}"),
+            })
+        })
     }
 
     /// The field called `name`, as a value for the history.
@@ -127,4 +134,27 @@ impl<'a> Fields<'a> {
 
 fn json(body: &Map<String, Json>) -> String {
     Json::Object(body.clone()).to_string()
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn misspelled_field_is_named_with_its_correct_name() {
+        for (field, expected) in [
+            ("message", "field message must be called messages in"),
+            ("Messages", "field Messages must be called messages in"),
+            ("values", "field messages is missing in"),
+        ] {
+            let reply = json!({"type": "read_ok", "msg_id": 1, field: []});
+            let Malformed(text) = Fields::of(&reply, "read_ok")
+                .unwrap()
+                .take("messages")
+                .unwrap_err();
+            assert!(text.starts_with(expected), "{text}");
+        }
+    }
 }

@@ -1,10 +1,12 @@
 //! Whether what was sent, and only that, was delivered: phantoms, aborted reads, lost writes, and
 //! messages that no poll had returned at the end.
 
+use std::collections::BTreeSet;
+
+use super::Undecided;
 use super::anomaly::{Anomaly, ErrorType, Findings, What};
 use super::order::VersionOrder;
-use super::parsed::{Key, KeyFacts, Message, ParsedHistory, Step};
-use super::{Rules, Undecided};
+use super::parsed::{Key, KeyFacts, Logs, Message, ParsedHistory, Record, Step};
 use crate::edn::Value;
 use crate::history::Kind;
 
@@ -15,6 +17,8 @@ pub(super) struct Phantom<'h> {
     key: &'h Value,
     message: &'h Value,
     offset: Option<i64>,
+    /// Whether the polls list `[message, offset]`.
+    is_reversed: bool,
 }
 
 impl Phantom<'_> {
@@ -23,6 +27,12 @@ impl Phantom<'_> {
             poll, key, message, ..
         } = self;
         let offset = Value::from(self.offset);
+        if self.is_reversed {
+            return format!(
+                "polls list their pairs in the wrong order: expected [offset, message], but the poll in operation {poll} \
+                 returned [{offset}, {message}] for key {key}, whose message {offset} has offset {message}"
+            );
+        }
         format!(
             "no-writer-of-value: the poll in operation {poll} returned message {message} of key {key} at offset {offset}, \
              which nobody sent"
@@ -30,7 +40,10 @@ impl Phantom<'_> {
     }
 
     pub fn undecided(&self) -> Undecided {
-        let text = self.text() + ", so the history cannot be checked";
+        let mut text = self.text();
+        if !self.is_reversed {
+            text += ", so the history cannot be checked";
+        }
         let details = [
             ("key", self.key.clone()),
             ("value", self.message.clone()),
@@ -52,8 +65,56 @@ pub(super) fn phantom<'h>(parsed: &ParsedHistory<'h>) -> Option<Phantom<'h>> {
                 key: parsed.key(key),
                 message: parsed.message(key, record.message),
                 offset: record.offset,
+                is_reversed: are_pairs_reversed(parsed, key, record),
             })
         })
+    })
+}
+
+/// Returns whether a polled pair is an acknowledged send when it is read backwards, and so are nearly all others. The
+/// sends of the rest may have timed out, or the log may have other bugs too.
+fn are_pairs_reversed(parsed: &ParsedHistory<'_>, key: Key, example: &Record) -> bool {
+    let pairs = |logs: for<'s> fn(&'s Step<'_>) -> &'s Logs| {
+        parsed
+            .steps
+            .iter()
+            .flat_map(logs)
+            .flat_map(|(key, records)| records.iter().map(|record| (*key, record)))
+    };
+    let numbers = |key: Key, record: &Record| {
+        Some([
+            record.offset?,
+            parsed.message(key, record.message).as_int()?,
+        ])
+    };
+    let sent: BTreeSet<(Key, [i64; 2])> = pairs(|step| &step.sends)
+        .filter_map(|(key, record)| Some((key, numbers(key, record)?)))
+        .collect();
+    let is_reversed = |key: Key, record: &Record| {
+        numbers(key, record).is_some_and(|[first, second]| sent.contains(&(key, [second, first])))
+    };
+    let polled = || pairs(|step| &step.polls);
+    let reversed = polled()
+        .filter(|(key, record)| is_reversed(*key, record))
+        .count();
+    is_reversed(key, example) && 10 * reversed >= 9 * polled().count()
+}
+
+/// Finds a key that a poll listed without messages, and of which no message was ever read. Jepsen's checker crashes on
+/// that, because it looks for the highest message read at index -1.
+pub(super) fn never_read_key(parsed: &ParsedHistory) -> Option<Undecided> {
+    parsed.keys.iter().enumerate().find_map(|(key, facts)| {
+        let poll = facts.polled?;
+        if facts.messages.iter().any(|message| message.read.is_some()) {
+            return None;
+        }
+        let (op, key) = (parsed.steps[poll].completion.index, parsed.key(key));
+        let text = format!(
+            "the poll in operation {op} lists key {key} without messages, and no poll ever returned any for that key. \
+             The protocol allows this, but Maelstrom's checker crashes on it, so leave out keys without messages"
+        );
+        let details = [("key", key.clone()), ("index", op.into())];
+        Some(Undecided::new("index-out-of-bounds", details, text))
     })
 }
 
@@ -94,36 +155,19 @@ fn own_message(step: &Step) -> Option<(Key, Message)> {
 /// The highest index read bounds what must have been read. A message that was seen at several
 /// indices counts with its first one as a bound, and with its last one as something to be read, so
 /// that a duplicate alone makes nothing else look lost.
-///
-/// # Errors
-///
-/// Under Jepsen's rules, if an ok poll lists a key of which no message was ever read.
 pub(super) fn find_lost_writes(
     parsed: &ParsedHistory,
     orders: &[VersionOrder],
     findings: &mut Findings,
-) -> Result<(), Undecided> {
+) {
     for (key, (facts, order)) in parsed.keys.iter().zip(orders).enumerate() {
-        let Some(polled) = facts.polled else {
-            continue;
-        };
         let read = facts.messages.iter().zip(&order.first);
         let max_read = read
             .filter(|(m, _)| m.read.is_some())
             .filter_map(|(_, first)| *first)
             .max();
         let Some(max_read) = max_read else {
-            if parsed.rules == Rules::Definition {
-                continue;
-            }
-            // Jepsen looks for the highest message read, at index -1.
-            let (op, key) = (parsed.steps[polled].completion.index, parsed.key(key));
-            let text = format!(
-                "the poll in operation {op} lists key {key} without messages, and no poll ever returned \
-                 a message of it. Maelstrom's checker crashes on that; a node should leave out keys without messages"
-            );
-            let details = [("key", key.clone()), ("index", op.into())];
-            return Err(Undecided::new("index-out-of-bounds", details, text));
+            continue;
         };
         let mut readers = order.seen[max_read].iter();
         let reader = readers.find_map(|&message| facts.messages[message].read);
@@ -142,7 +186,6 @@ pub(super) fn find_lost_writes(
             }
         }
     }
-    Ok(())
 }
 
 /// Finds what no ok poll had returned at the end of the run.

@@ -36,7 +36,7 @@ use self::anomaly::Findings;
 use self::delivery::Phantom;
 use self::parsed::ParsedHistory;
 use self::report::{Explained, Report};
-use super::{Analysis, Contradiction, Finding, Verdict};
+use super::{Analysis, Contradiction, Finding, VALID_IN_EDDY, Verdict};
 use crate::chart::Chart;
 use crate::edn::Value;
 use crate::history::{History, Kind};
@@ -78,7 +78,7 @@ impl LogAnalysis {
     }
 
     /// How many errors of each type there are. Of [`ErrorType::Unseen`] it is the number of unseen
-    /// messages. Empty if the verdict is unknown.
+    /// messages. Empty if the history could not be checked.
     pub fn errors(&self) -> &BTreeMap<ErrorType, usize> {
         &self.errors
     }
@@ -152,7 +152,7 @@ impl Undecided {
 /// Checks a history of `send`, `poll`, `assign` and `crash`.
 ///
 /// The verdict is unknown, as upstream's is, if a poll returned a message that was never sent, or if a poll
-/// listed without messages a key that is never read with any. It is also unknown if clients sent the same message twice, and
+/// listed without messages a key that is never read with any; see [`VALID_IN_EDDY`] for the latter. It is also unknown if clients sent the same message twice, and
 /// that looks like a fault of the log.
 pub fn check(history: &History) -> LogAnalysis {
     check_by(history, Rules::Jepsen)
@@ -214,7 +214,7 @@ fn judge(history: &History, rules: Rules) -> Result<LogAnalysis, Undecided> {
     let mut findings = Findings::default();
     order::find_conflicts(parsed, orders, &mut findings);
     delivery::find_dirty_reads(parsed, &mut findings);
-    delivery::find_lost_writes(parsed, orders, &mut findings)?;
+    delivery::find_lost_writes(parsed, orders, &mut findings);
     progress::find_jumps(parsed, orders, &mut findings);
     cycle::find_cycles(parsed, &mut findings);
     delivery::find_unseen(parsed, &mut findings);
@@ -234,7 +234,11 @@ fn judge(history: &History, rules: Rules) -> Result<LogAnalysis, Undecided> {
         return Err(Undecided { error, text });
     }
     let invalid = errors.keys().any(|error| error.invalidates());
-    let verdict = Verdict::from_valid(!invalid);
+    let crash = delivery::never_read_key(parsed).filter(|_| rules == Rules::Jepsen);
+    let verdict = match crash {
+        Some(_) => Verdict::Unknown,
+        None => Verdict::from_valid(!invalid),
+    };
     let report = Report { parsed, orders };
     let mut results = vec![
         ("valid?", verdict.to_edn()),
@@ -245,9 +249,14 @@ fn judge(history: &History, rules: Rules) -> Result<LogAnalysis, Undecided> {
     ];
     results.extend(report.entries(&findings));
     let explained = report.explain(&findings);
+    let mut lines = Vec::from_iter(invalid.then(|| report::text(&explained)));
+    if let Some(Undecided { error, text }) = crash {
+        results.extend([("error", error), (VALID_IN_EDDY, (!invalid).into())]);
+        lines.push(text);
+    }
     Ok(LogAnalysis {
         verdict,
-        explanation: invalid.then(|| report::text(&explained)),
+        explanation: (!lines.is_empty()).then(|| lines.join("\n")),
         counterexample: explained
             .first()
             .and_then(|first| first.counterexample.clone()),

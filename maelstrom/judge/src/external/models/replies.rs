@@ -152,6 +152,11 @@ impl Replies {
                 replies.choices.extend(answers.choices(transcript));
             }
             notes.extend(answers.note().filter(|_| !may_find_nil));
+            notes.extend(
+                answers
+                    .error_note(transcript)
+                    .filter(|note| !notes.contains(note)),
+            );
         }
         replies.read(transcript, &questions, &written, notes);
         // A map is read by its parts.

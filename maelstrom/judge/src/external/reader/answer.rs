@@ -47,11 +47,11 @@ const ANSWERS: [(AnswerKind, &str); 4] = [
     (
         AnswerKind::No,
         "no false fail failed failure notacquired notgranted notdone notok notstored unsuccessful held \
-         taken wouldblock eagain ebusy 0 f",
+         taken wouldblock eagain ebusy errversion 0 f",
     ),
     (
         AnswerKind::Open,
-        "info error err maybe pending lost invoke invoked started running",
+        "info error err maybe errmaybe pending lost invoke invoked started running",
     ),
     (
         AnswerKind::Empty,
@@ -63,11 +63,7 @@ const ANSWERS: [(AnswerKind, &str); 4] = [
 /// Words that are an answer on their own. Inside a longer text they decide nothing, because `no conflict` and `already
 /// committed` are not refusals. There they only show that the text may be a message.
 const WORDS: [(AnswerKind, &str); 4] = [
-    (
-        AnswerKind::Open,
-        "timeout timedout timed deadline unknown indeterminate unavailable reset broken eof crash crashed \
-         cancelled canceled deadlineexceeded",
-    ),
+    (AnswerKind::Open, INDETERMINATE),
     (
         AnswerKind::No,
         "refused denied rejected reject busy conflict mismatch abort aborted full already precondition \
@@ -76,6 +72,10 @@ const WORDS: [(AnswerKind, &str); 4] = [
     (AnswerKind::Open, "error err exception"),
     (AnswerKind::Yes, "ok"),
 ];
+
+/// Words for the errors after which nobody knows whether the operation took effect.
+const INDETERMINATE: &str = "timeout timedout timed deadline unknown indeterminate unavailable reset broken eof crash \
+                             crashed cancelled canceled deadlineexceeded";
 
 /// The longest text that may be a message, in bytes.
 const MESSAGE_MAX: usize = 300;
@@ -113,6 +113,22 @@ impl Signal {
             _ => false,
         };
         signals.into_iter().find(is_unknown).map(|(_, value)| value)
+    }
+
+    /// Returns the first error among these fields that makes its operation indeterminate only because it is not known. An
+    /// error that mentions a timeout or the like is left out, because it is indeterminate anyway.
+    pub fn unknown_error(signals: impl Iterator<Item = (Signal, Value)> + Clone) -> Option<Value> {
+        let is_refused = signals
+            .clone()
+            .any(|(signal, _)| signal == Signal::Status(AnswerKind::No));
+        let is_indeterminate = |text: &str| mentions_any(text, INDETERMINATE);
+        signals
+            .into_iter()
+            .filter(|(signal, _)| *signal == Signal::UnknownError && !is_refused)
+            .map(|(_, error)| error)
+            .find(|error| {
+                *error != Value::Bool(true) && !error.as_name().is_some_and(is_indeterminate)
+            })
     }
 
     /// Returns what several fields say together.
@@ -276,12 +292,18 @@ fn kind_of_words(text: &str) -> Option<AnswerKind> {
 
 /// Returns what a word inside a text suggests. That is a reason to ask the user, and never decides an outcome.
 pub(crate) fn mentions_outcome(text: &str) -> Option<AnswerKind> {
-    let words = words(text.get(..MESSAGE_MAX).unwrap_or(text));
-    let is_mentioned = |known: &str| words.iter().any(|word| word == known);
-    let found = WORDS
+    WORDS
         .iter()
-        .find(|(_, known)| known.split(' ').any(is_mentioned));
-    found.map(|(answer_kind, _)| *answer_kind)
+        .find(|(_, known)| mentions_any(text, known))
+        .map(|(answer_kind, _)| *answer_kind)
+}
+
+/// Returns whether a text has one of the words in `known`, which are separated by spaces.
+fn mentions_any(text: &str, known: &str) -> bool {
+    let words = words(text.get(..MESSAGE_MAX).unwrap_or(text));
+    known
+        .split(' ')
+        .any(|known| words.iter().any(|word| word == known))
 }
 
 /// What a number says if it is a status code.

@@ -297,19 +297,30 @@ impl<'a> Subject<'a> {
         };
         let (sends, polls) = (of(true), of(false));
         // Where no operation of a kind is shown, the others stand for its nodes.
-        let sent = |did| records.who(if sends.is_empty() { &polls } else { &sends }, did);
+        let sent =
+            |did: [&str; 2]| records.who(if sends.is_empty() { &polls } else { &sends }, did);
         // Other polls are shown for comparison, and may be right.
         let last = records.operations(found.operations.last().copied().as_slice());
         let polled = |did| records.who(&last, did);
-        let message = format!("message {messages} of key {key}");
+        let (noun, pronoun) = if found.values.len() == 1 {
+            ("message", "it")
+        } else {
+            ("messages", "them")
+        };
+        let message = format!("{noun} {messages} of key {key}");
+        let acknowledged = || {
+            let had = sent([
+                &format!("had acknowledged {pronoun}"),
+                &format!("had {pronoun} acknowledged"),
+            ]);
+            let plural = if self.offsets.len() == 1 { "" } else { "s" };
+            format!("{had} at offset{plural} {offsets}")
+        };
         match &*found.anomaly {
-            "lost-write" => {
-                let had = sent(["had acknowledged it", "had it acknowledged"]);
-                (
-                    format!("no poll returned {message}"),
-                    format!("{had} at offset {offsets}, and polls returned later offsets"),
-                )
-            }
+            "lost-write" => (
+                format!("no poll returned {message}"),
+                format!("{}, and polls returned later offsets", acknowledged()),
+            ),
             "unreached" => {
                 let first = found.values.first().map(Value::words).unwrap_or_default();
                 let has_no = polled(["never returned", "never polled"]);
@@ -321,9 +332,7 @@ impl<'a> Subject<'a> {
                     true => ", and no poll returned the last message of any key",
                     false => "",
                 };
-                let had = sent(["had acknowledged it", "had it acknowledged"]);
-                let cause = format!("{had} at offset {offsets}{all}");
-                (format!("no poll returned {message}"), cause)
+                (format!("no poll returned {message}"), acknowledged() + all)
             }
             CLASH => {
                 let gave = sent(["assigned", "got"]);

@@ -1,5 +1,6 @@
 //! How nodes make identifiers, where that explains a duplicate.
 
+use std::collections::BTreeSet;
 use std::ops::Range;
 
 use super::handling::last_hop;
@@ -17,6 +18,9 @@ const DATES: Range<i128> = 978_307_200_000_000_000..4_102_444_800_000_000_000;
 
 /// The number of equal identifiers with which two nodes must start. Fewer may be equal by chance.
 const SEQUENCE_MIN: usize = 3;
+
+/// From this magnitude on, a double cannot hold every integer.
+const EXACT_MAX: f64 = (1_u64 << f64::MANTISSA_DIGITS) as f64;
 
 const UNITS: [(i128, &str); 4] = [
     (1_000_000_000, "seconds"),
@@ -49,6 +53,22 @@ pub(super) fn clock(records: &Records<'_>) -> Option<Cause> {
     Some(Cause::ClockIds { unit })
 }
 
+/// Checks whether a duplicate is too large for a double, and every large identifier is a double as Go and JavaScript
+/// print it: its shortest digits, followed by zeros.
+pub(super) fn rounded(records: &Records<'_>, duplicate: &Operation) -> Option<Cause> {
+    let large = |id: &Value| id.as_number().filter(|id| id.abs() >= EXACT_MAX);
+    large(&records.answer(duplicate)?.value)?;
+    let ids: BTreeSet<&Value> = answers(records)
+        .map(|op| &op.value)
+        .filter(|id| large(id).is_some())
+        .collect();
+    let is_double = |id: &&Value| {
+        !id.is_integer() || large(id).is_some_and(|double| id.words() == double.to_string())
+    };
+    // A single large identifier may be a constant.
+    (ids.len() > 1 && ids.iter().all(is_double)).then_some(Cause::RoundedIds)
+}
+
 /// Finds a kill of the node that generated both identifiers, between the two. It does not matter whom the node
 /// consulted in between: what it recovered was not enough.
 pub(super) fn restarted(records: &Records<'_>, both: [&Operation; 2]) -> Option<Cause> {
@@ -78,4 +98,24 @@ pub(super) fn same_sequence(records: &Records<'_>, both: [&Operation; 2]) -> Opt
         start.len() == SEQUENCE_MIN && start.windows(2).all(|pair| pair[0] != pair[1]);
     (nodes[0] != nodes[1] && is_sequence && start == other)
         .then_some(Cause::SameIdSequence { start })
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::explanation::tests::tell;
+    use crate::workload::UniqueIds;
+
+    #[test]
+    fn large_duplicates_are_blamed_on_doubles_only_if_all_large_ids_are_rounded() {
+        for (other, cause) in [
+            ("7300000000000001000", Some("rounded-ids")),
+            ("7300000000000001001", None),
+            ("5", None),
+        ] {
+            let history: String = ["7300000000000000000", "7300000000000000000", other]
+                .map(|id| format!("0 invoke generate nil\n0 ok generate {id}\n"))
+                .concat();
+            assert_eq!(tell(&UniqueIds, &history, &[]).cause_name, cause, "{other}");
+        }
+    }
 }

@@ -103,6 +103,7 @@ fn explain(
                 service::lost_update(records, |found| found.is_between(records, both)),
                 ids::restarted(records, both),
                 ids::clock(records),
+                ids::rounded(records, both[0]),
                 ids::same_sequence(records, both),
             ];
             causes.extend(both.map(|operation| service::ignored_refusal(records, operation)));

@@ -189,6 +189,11 @@ fn tell(anomaly: &mut Anomaly<'_>, cause: &Cause) -> String {
         Cause::NoMessages => "the nodes sent each other no messages".to_owned(),
         Cause::Interleaved { node } => format!("{node} handled both requests at the same time"),
         Cause::ClockIds { unit } => format!("the ids are timestamps in {unit}"),
+        Cause::RoundedIds => {
+            "IDs above 2^53 are rounded to doubles on their way, as in the Reply of Maelstrom's Go \
+             library and in JavaScript, so send them as strings"
+                .to_owned()
+        }
         Cause::SameIdSequence { start } => {
             format!(
                 "both nodes hand out the same sequence, which starts with {}",

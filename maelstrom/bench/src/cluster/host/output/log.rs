@@ -9,7 +9,8 @@ use anyhow::{Context, Result};
 
 use super::traces::Traces;
 use crate::limits::NODE_LOG_BYTES;
-use crate::text::cut_off;
+use crate::text::{cut_off, repeats_message};
+use crate::trace::NodeState;
 
 /// The number of characters that are kept of each of the last lines.
 const LAST_LINE_CHARS: usize = 500;
@@ -24,7 +25,7 @@ pub(super) struct NodeLog {
     logged: u64,
     /// The number of bytes that did not fit.
     pub(super) dropped: u64,
-    /// The last lines of this incarnation, oldest first.
+    /// The last lines of this incarnation, oldest first, without states and copies of messages.
     pub(super) last: VecDeque<String>,
     /// The stack traces among all lines, those that did not fit included.
     pub(super) traces: Traces,
@@ -55,6 +56,11 @@ impl NodeLog {
         self.file.as_ref().map(|(path, _)| path.as_path())
     }
 
+    /// Returns whether the node has never written to stderr.
+    pub(super) fn is_empty(&self) -> bool {
+        self.logged + self.dropped == 0
+    }
+
     /// Forgets the last lines of the node's previous process.
     pub(super) fn begin(&mut self) {
         self.last.clear();
@@ -63,7 +69,9 @@ impl NodeLog {
 
     /// Appends lines until the log is full, and counts the bytes that do not fit.
     pub(super) fn append(&mut self, lines: &[String]) {
-        remember(&mut self.last, lines);
+        let is_own =
+            |line: &&String| NodeState::in_log_line(line).is_none() && !repeats_message(line);
+        remember(&mut self.last, lines.iter().filter(is_own));
         lines.iter().for_each(|line| self.traces.note(line));
         let mut fitting = 0;
         for line in lines {
@@ -102,16 +110,40 @@ impl Drop for NodeLog {
 }
 
 /// Keeps the beginnings of the last [`LAST_LINES`] lines.
-pub(super) fn remember(last: &mut VecDeque<String>, lines: &[String]) {
-    let new = &lines[lines.len().saturating_sub(LAST_LINES)..];
+pub(super) fn remember<'a>(
+    last: &mut VecDeque<String>,
+    lines: impl IntoIterator<Item = &'a String, IntoIter: DoubleEndedIterator>,
+) {
+    let new: Vec<&String> = lines.into_iter().rev().take(LAST_LINES).collect();
     let excess = (last.len() + new.len()).saturating_sub(LAST_LINES);
     last.drain(..excess);
-    last.extend(new.iter().map(|line| cut_off(line, LAST_LINE_CHARS)));
+    last.extend(new.iter().rev().map(|line| cut_off(line, LAST_LINE_CHARS)));
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn copies_of_messages_and_states_do_not_push_out_the_last_lines() {
+        let own = [
+            "stored 7",
+            r#"2026/01/02 15:04:05 No handler for {"src":"c1","dest":"n0","body":{}}"#,
+            r#"failed to send {"src":"n0","dest":"n1","body":{}}"#,
+        ];
+        let noise = [
+            r#"2026/01/02 15:04:05 Received {c1 n0 {"type":"read","msg_id":1}}"#,
+            r#"2026/01/02 15:04:05 Sent {"src":"n0","dest":"c1","body":{}}"#,
+            r#"{"src":"n0","dest":"c1","body":{}}"#,
+            r#"state {"count":1}"#,
+        ];
+        let mut log = NodeLog::create(None).unwrap();
+        log.append(&own.map(str::to_owned));
+        for _ in 0..LAST_LINES {
+            log.append(&noise.map(str::to_owned));
+        }
+        assert_eq!(log.last, own);
+    }
 
     #[test]
     fn log_is_capped_and_states_how_much_was_left_out() {

@@ -7,6 +7,9 @@ use signal_hook::low_level::signal_name;
 
 use super::Output;
 
+/// The number of last lines of stdout that are shown. More messages would push the stack trace off the screen.
+const STDOUT_LINES: usize = 3;
+
 /// Describes how a node ended. The first line has the likely reason, because lists of runs show only that line.
 pub(super) fn exit_report(output: &Output, status: ExitStatus, hint: Option<&str>) -> String {
     let Output { name, log, .. } = output;
@@ -17,13 +20,23 @@ pub(super) fn exit_report(output: &Output, status: ExitStatus, hint: Option<&str
         report += &format!(" It last logged: {line}");
     }
     report.extend(hint.map(|hint| format!("\n{hint}")));
-    for (stream, lines) in [("stderr", &log.last), ("stdout", &output.last_stdout)] {
-        if lines.is_empty() {
-            report += &format!("\nIt wrote nothing to {stream}.");
+    if log.last.is_empty() {
+        report += if log.is_empty() {
+            "\nIt wrote nothing to stderr."
         } else {
-            report += &format!("\nIts last lines on {stream}:");
-            report.extend(lines.iter().map(|line| format!("\n  {line}")));
-        }
+            "\nIt logged only messages and states."
+        };
+    } else {
+        report += "\nIts last lines on stderr:";
+        report.extend(log.last.iter().map(|line| format!("\n  {line}")));
+    }
+    let stdout = &output.last_stdout;
+    if stdout.is_empty() {
+        report += "\nIt wrote nothing to stdout.";
+    } else {
+        report += "\nIts last lines on stdout:";
+        let last = stdout.range(stdout.len().saturating_sub(STDOUT_LINES)..);
+        report.extend(last.map(|line| format!("\n  {line}")));
     }
     if let Some(path) = log.path() {
         report += &format!("\nIts log is {}.", path.display());

@@ -1,6 +1,6 @@
 //! Stack traces on standard error: a node may go on after an exception that nobody handled, or that it only logged.
 
-use crate::text::first_chars;
+use crate::text::{first_chars, repeats_message};
 
 /// The longest line that is kept, in characters.
 const CHARS_MAX: usize = 200;
@@ -61,7 +61,11 @@ impl Traces {
         } else if !is_indented {
             self.is_in_stack = false;
         }
-        if !is_indented && !line.is_empty() && !line.starts_with("state {") {
+        if !is_indented
+            && !line.is_empty()
+            && !line.starts_with("state {")
+            && !repeats_message(line)
+        {
             self.last = shortened(line);
         }
     }

@@ -20,7 +20,9 @@ use super::output::Outputs;
 use super::process::{SHELL_HINT, raise_file_limit};
 use super::{Command, Event, Host, Interrupted, Interrupts, RecentOutput, StderrLine, file_names};
 use crate::limits::BACKLOG_BYTES;
+use crate::net::parse_line;
 use crate::seed::Seed;
+use crate::text::cut_off;
 use environment::{Machine, replayable_command};
 use process::{Process, start_time};
 use warm_up::warm_up;
@@ -168,7 +170,7 @@ impl SupervisedHost {
         if exit.is_some() {
             node.process = None;
         }
-        node.count_lines(lines.len(), now)?;
+        node.count_lines(&lines, now)?;
         self.messages += lines.len() as u64;
         if let Some(limit) = self.message_limit.filter(|limit| self.messages > *limit) {
             return Err(TooManyMessages { limit, at: now }.into());
@@ -200,19 +202,29 @@ fn exit_hint(command: &Command, guest: &Guest) -> Option<String> {
 
 impl Node {
     /// Counts lines of stdout, and fails if the node floods the network.
-    fn count_lines(&mut self, count: usize, now: Duration) -> Result<(), CannotSimulate> {
+    fn count_lines(&mut self, lines: &[String], now: Duration) -> Result<()> {
         if now.as_secs() != self.second {
             (self.second, self.lines_in_second) = (now.as_secs(), 0);
         }
-        self.lines_in_second += count as u64;
+        self.lines_in_second += lines.len() as u64;
         if self.lines_in_second <= LINES_PER_SECOND_MAX {
             return Ok(());
+        }
+        // A flood of other lines is a bug on any harness.
+        if let Some(line) = lines.first()
+            && let Err(problem) = parse_line(line)
+        {
+            bail!(
+                "Node {} floods stdout with lines that are not messages: {problem}. One of them is:\n  {}",
+                self.name,
+                cut_off(line, 200)
+            );
         }
         let cause = format!(
             "it wrote more than {LINES_PER_SECOND_MAX} messages in one virtual second. It may send in a loop, or \
              forward messages that it has already seen"
         );
-        Err(CannotSimulate::node(&self.name, cause))
+        Err(CannotSimulate::node(&self.name, cause).into())
     }
 }
 

@@ -279,7 +279,7 @@ fn partition_that_drops_nothing_is_reported_if_nodes_talk() {
     audit.sent(ms(9), Route::Peers { from: 0, to: 1 }, &"{}".into());
     let found = omissions(&audit, partition, ms(1), secs(1)).concat();
     assert!(
-        found.starts_with("untested-fault: no message was dropped by partition"),
+        found.starts_with("untested-fault: the partition at "),
         "{found}"
     );
 }

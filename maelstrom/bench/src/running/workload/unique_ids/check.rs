@@ -5,9 +5,10 @@
 //! integers, or objects) leave the whole check undecided, as upstream.
 
 use std::cmp::{Ordering, Reverse};
+use std::fmt;
 
 use crate::check::findings::indented;
-use crate::check::{Analysis, Contradiction, Finding, Flaw, Verdict, cite};
+use crate::check::{Analysis, Contradiction, Finding, Flaw, VALID_IN_EDDY, Verdict, cite};
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
 
@@ -102,11 +103,6 @@ fn order(a: &Value, b: &Value) -> Option<Ordering> {
 
 fn explain(unordered: Option<&Unordered>, repeated: &[&[&Operation]]) -> Option<String> {
     let mut lines = Vec::new();
-    if let Some(Unordered(a, b)) = unordered {
-        lines.push(format!(
-            "the ids {a} and {b} have no order, so there is no range of ids: use integers or strings"
-        ));
-    }
     let examples = repeated.iter().map(|ops| {
         let (id, times) = (&ops[0].value, ops.len());
         let cited: Vec<_> = ops.iter().take(3).map(|op| cite(op)).collect();
@@ -117,7 +113,32 @@ fn explain(unordered: Option<&Unordered>, repeated: &[&[&Operation]]) -> Option<
         let examples = indented(examples, EXPLAINED);
         lines.push(format!("ids handed out more than once: {count}{examples}"));
     }
+    if let Some(unordered) = unordered {
+        let finding = if repeated.is_empty() {
+            "the IDs are unique, but "
+        } else {
+            ""
+        };
+        lines.push(format!(
+            "{finding}{unordered}. Use only strings or only integers"
+        ));
+    }
     (!lines.is_empty()).then(|| lines.join("\n"))
+}
+
+impl fmt::Display for Unordered {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let [a, b] = [&self.0, &self.1].map(|id| id.to_json().to_string());
+        write!(
+            f,
+            "Maelstrom's checker sorts the IDs, and crashes because it cannot compare "
+        )?;
+        if a == b {
+            write!(f, "JSON objects such as {a}")
+        } else {
+            write!(f, "{a} with {b}")
+        }
+    }
 }
 
 impl Analysis for UniqueIdsAnalysis {
@@ -134,9 +155,12 @@ impl Analysis for UniqueIdsAnalysis {
 
     fn to_edn(&self) -> Value {
         let (least, greatest) = match &self.range {
-            Err(Unordered(a, b)) => {
-                let error = format!("the ids {a} and {b} have no order");
-                return Value::map([("valid?", self.verdict().to_edn()), ("error", error.into())]);
+            Err(unordered) => {
+                return Value::map([
+                    ("valid?", self.verdict().to_edn()),
+                    ("error", unordered.to_string().into()),
+                    (VALID_IN_EDDY, self.duplicated.is_empty().into()),
+                ]);
             }
             Ok(Some(range)) => range.clone(),
             Ok(None) => (Value::Nil, Value::Nil),
@@ -211,9 +235,16 @@ mod tests {
             let analysis = given(ids);
             assert_eq!(analysis.verdict(), Verdict::Unknown, "{ids:?}");
             assert!(analysis.to_edn().get("error").is_some());
+            assert_eq!(analysis.to_edn().get(VALID_IN_EDDY), Some(&true.into()));
         }
+        assert_eq!(
+            given(&["{\"n\" 1}", "{\"n\" 2}"]).explanation().unwrap(),
+            "the IDs are unique, but Maelstrom's checker sorts the IDs, and crashes because it cannot compare JSON \
+             objects such as {\"n\":1}. Use only strings or only integers"
+        );
         let repeated = given(&["\"a\"", "\"a\"", "1"]);
         assert_eq!(repeated.verdict(), Verdict::Unknown);
+        assert_eq!(repeated.to_edn().get(VALID_IN_EDDY), Some(&false.into()));
         assert!(
             repeated
                 .explanation()

@@ -148,6 +148,43 @@ fn what_cannot_be_judged_is_unknown_and_says_why() {
 }
 
 #[test]
+fn log_is_still_checked_where_only_maelstroms_checker_crashes() {
+    let send = r#"0 ok send [[:send "x" [0 7]]]"#;
+    for (polled, is_valid, start) in [("[0 7]", true, "the poll in"), ("", false, "unseen")] {
+        let poll = format!(r#"1 ok poll [[:poll {{"x" [{polled}] "y" []}}]]"#);
+        let analysis = analysis(&format!("{send}\n {poll}"));
+        assert_eq!(analysis.verdict(), Verdict::Unknown);
+        assert_eq!(
+            analysis.to_edn().get(crate::check::VALID_IN_EDDY),
+            Some(&is_valid.into())
+        );
+        let explanation = analysis.explanation().unwrap();
+        assert!(explanation.contains(start), "{explanation}");
+    }
+}
+
+#[test]
+fn reversed_pairs_are_named_only_if_they_match_the_sends() {
+    let sends = r#"0 ok send [[:send "x" [0 7]]]
+                   0 ok send [[:send "x" [1 8]]]"#;
+    for (pairs, is_reversed) in [
+        ("[7 0] [8 1]", true),
+        ("[7 0] [1 8]", false),
+        ("[0 9]", false),
+    ] {
+        let analysis = analysis(&format!(
+            "{sends}\n 1 ok poll [[:poll {{\"x\" [{pairs}]}}]]"
+        ));
+        let explanation = analysis.explanation().unwrap();
+        assert_eq!(
+            explanation.contains("expected [offset, message]"),
+            is_reversed,
+            "{explanation}"
+        );
+    }
+}
+
+#[test]
 fn an_empty_list_of_a_key_that_is_read_some_time_does_no_harm() {
     let history = r#"1 ok poll [[:poll {"x" []}]]
                      0 ok send [[:send "x" [0 7]]]

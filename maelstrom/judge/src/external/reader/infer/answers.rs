@@ -277,6 +277,15 @@ impl Answers {
         names.find(|name| transcript.meaning(name) == Field::Other)
     }
 
+    /// Returns a note on the first error inside an answer that was read as indeterminate because it is not known.
+    pub fn error_note(&self, transcript: &Transcript) -> Option<String> {
+        self.order.iter().find_map(|answer| {
+            let answer = transcript.cells.value(*answer);
+            let error = Signal::unknown_error(signals_in(&answer, transcript)?)?;
+            Some(error_note(&error))
+        })
+    }
+
     /// A note on answers that were read as a success although they do not say so.
     pub fn note(&self) -> Option<String> {
         let answer = match (self.besides, self.numbers) {
@@ -304,8 +313,25 @@ pub(super) fn doubt(scope: &str, answer: &Value, place: &str) -> String {
     )
 }
 
+/// Says how an unknown error was read, and how to read it as a refusal.
+pub(super) fn error_note(error: &Value) -> String {
+    format!(
+        "the error {} is not known, so its operation may have taken effect; if it is a refusal, say {}",
+        error.to_json(),
+        scoped_answer("", AnswerKind::No, error)
+    )
+}
+
 /// Returns a status, a flag or an error inside a map that decides the outcome and is not known.
 fn unknown_word_in(answer: &Value, transcript: &Transcript) -> Option<Value> {
+    Signal::unknown_word(signals_in(answer, transcript)?)
+}
+
+/// Returns what the fields of a map say about the outcome, each with its value.
+fn signals_in(
+    answer: &Value,
+    transcript: &Transcript,
+) -> Option<impl Iterator<Item = (Signal, Value)> + Clone> {
     let signals = answer.as_map()?.iter().filter_map(|(name, value)| {
         let name = name.as_name()?;
         let field = transcript.meaning(name);
@@ -316,7 +342,7 @@ fn unknown_word_in(answer: &Value, transcript: &Transcript) -> Option<Value> {
             value.clone(),
         ))
     });
-    Signal::unknown_word(signals)
+    Some(signals)
 }
 
 fn unknown_reading(answer: &Value, transcript: &Transcript) -> Reading {

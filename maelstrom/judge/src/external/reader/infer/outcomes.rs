@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use foldhash::HashMap;
 
-use super::answers::{Answers, Besides, doubt};
-use crate::edn::{Cell, plain};
+use super::answers::{Answers, Besides, doubt, error_note};
+use crate::edn::{Cell, Value, plain};
 use crate::external::reader::answer::{AnswerKind, Signal, mentions_outcome};
 use crate::external::reader::apply::outcome::Signals;
 use crate::external::reader::field::{Field, is_swap};
@@ -112,7 +112,16 @@ impl Transcript {
                 signals.set(entry, field, signal);
             }
         }
-        let mut first_doubt = self.doubt.take().or_else(|| self.word_doubt(&signals));
+        let word = self.find_in_signals(&signals, |found| {
+            Signal::unknown_word(found.iter().cloned())
+        });
+        let error = self.find_in_signals(&signals, |found| {
+            Signal::unknown_error(found.iter().cloned())
+        });
+        self.notes
+            .extend(error.filter(|_| word.is_none()).as_ref().map(error_note));
+        let word_doubt = word.map(|word| doubt("", &word, "in a flag or an error"));
+        let mut first_doubt = self.doubt.take().or(word_doubt);
         for Statuses { answers, .. } in statuses.values() {
             first_doubt = first_doubt.or_else(|| answers.doubt(self, false));
             choices.extend(answers.choices(self));
@@ -124,18 +133,21 @@ impl Transcript {
         signals
     }
 
-    /// Returns the first flag or error whose meaning is in doubt, with the options that give it one.
-    fn word_doubt(&self, signals: &Signals) -> Option<String> {
+    /// Returns the first value that `find` picks from the flags and errors of a completion, if any of them is not known.
+    fn find_in_signals(
+        &self,
+        signals: &Signals,
+        find: impl Fn(&[(Signal, Value)]) -> Option<Value>,
+    ) -> Option<Value> {
         if !signals.has_unknown_words() {
             return None;
         }
         let mut returned = self.entries.iter().filter(|entry| entry.has_returned());
-        let word = returned.find_map(|entry| {
+        returned.find_map(|entry| {
             let signal =
                 |field: &Further| Some((signals.of(entry, field)?, self.cells.value(field.value)));
-            Signal::unknown_word(self.further(entry).filter_map(signal))
-        })?;
-        Some(doubt("", &word, "in a flag or an error"))
+            find(&Vec::from_iter(self.further(entry).filter_map(signal)))
+        })
     }
 
     /// The fields for statuses, by the numbers of their names.

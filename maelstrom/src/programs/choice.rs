@@ -1,0 +1,143 @@
+//! Matches programs to challenges.
+
+use std::cmp::Reverse;
+
+use super::inspect::Kind;
+use super::names::Purpose;
+use super::search::Candidate;
+use super::{Programs, list};
+use crate::suite::Suite;
+
+/// One of Fly.io's challenges, or a part of one.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Challenge {
+    pub number: u8,
+    part: Option<char>,
+}
+
+impl Challenge {
+    pub fn of(suite: &Suite) -> Challenge {
+        let mut name = list::keys(suite)[0].chars();
+        let number = name.next().and_then(|digit| digit.to_digit(10));
+        Challenge {
+            number: number.expect("an official suite has a number") as u8,
+            part: name.next(),
+        }
+    }
+}
+
+/// How well an executable fits a challenge, the best first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Fit {
+    /// Its path names this part of the challenge.
+    Part,
+    /// Its path names the challenge but no part.
+    Challenge,
+    /// Its path names a later part, whose solution usually solves the earlier ones too.
+    LaterPart(char),
+    /// It answered the requests of the challenge.
+    Answered,
+}
+
+impl Programs {
+    pub(super) fn fit(&self, candidate: &Candidate, challenge: Challenge) -> Option<Fit> {
+        match candidate.purpose {
+            Purpose::Challenge { number, part } if number == challenge.number => match part {
+                None => Some(Fit::Challenge),
+                Some(_) if part == challenge.part => Some(Fit::Part),
+                Some(later) => (part > challenge.part).then_some(Fit::LaterPart(later)),
+            },
+            _ => {
+                let implemented = self.probed.get(&candidate.path)?.as_ref().ok()?;
+                implemented
+                    .contains(&challenge.number)
+                    .then_some(Fit::Answered)
+            }
+        }
+    }
+
+    fn of_kind(&self, kind: Kind) -> impl Iterator<Item = &Candidate> {
+        self.candidates.iter().filter(move |it| it.kind == kind)
+    }
+
+    /// Returns the files of the repository that may be nodes, and that `scorecard.toml` does not use.
+    pub(super) fn unconfirmed(&self) -> impl Iterator<Item = &Candidate> {
+        self.of_kind(Kind::Unconfirmed)
+            .filter(|file| !file.is_foreign && !self.is_listed(file))
+    }
+
+    /// Returns the nodes that fit a challenge best, the likeliest first. If there are several, the user has to choose.
+    pub(super) fn contenders(&self, suite: &Suite) -> Vec<&Candidate> {
+        let challenge = Challenge::of(suite);
+        let fit = |node: &Candidate| self.fit(node, challenge);
+        let Some(best) = self.of_kind(Kind::Node).filter_map(fit).min() else {
+            return Vec::new();
+        };
+        let mut contenders: Vec<&Candidate> = self
+            .of_kind(Kind::Node)
+            .filter(|node| fit(node) == Some(best))
+            .collect();
+        contenders.sort_by_key(|node| Reverse(node.modified));
+        if best == Fit::Challenge {
+            contenders.splice(..0, self.predecessor(challenge));
+        }
+        let mut distinct: Vec<&Candidate> = Vec::new();
+        for node in &contenders {
+            let is_hidden = contenders.iter().any(|other| other.name.hides(&node.name));
+            let is_older_build = distinct.iter().any(|newer| newer.name == node.name);
+            if !is_hidden && !is_older_build {
+                distinct.push(node);
+            }
+        }
+        distinct
+    }
+
+    /// Returns the node for the nearest earlier part, unless part a has a node of its own. With only `kafka` and
+    /// `kafka-5b`, the first is probably for 5a, and must not simply be taken for 5c.
+    fn predecessor(&self, challenge: Challenge) -> Option<&Candidate> {
+        let earlier = || {
+            self.of_kind(Kind::Node)
+                .filter_map(|node| match node.purpose {
+                    Purpose::Challenge { number, part }
+                        if number == challenge.number && part < challenge.part =>
+                    {
+                        Some((part?, node))
+                    }
+                    _ => None,
+                })
+        };
+        if earlier().any(|(part, _)| part == 'a') {
+            return None;
+        }
+        let (_, node) = earlier().max_by_key(|(part, node)| (*part, node.modified))?;
+        Some(node)
+    }
+
+    /// Returns the unconfirmed files that may be the program for a challenge, the likeliest first. If the challenge has
+    /// a node, only a file that fits as well and speaks the protocol is worth the user's attention.
+    pub(super) fn suspects(&self, suite: &Suite) -> Vec<&Candidate> {
+        let challenge = Challenge::of(suite);
+        let fit = |candidate: &Candidate| self.fit(candidate, challenge);
+        let best = self.of_kind(Kind::Node).filter_map(fit).min();
+        let is_mentioned = |file: &Candidate| file.mentioned.contains(&challenge.number);
+        let is_suspect = |file: &&Candidate| match (fit(file), best) {
+            (Some(fit), Some(best)) => fit <= best && is_mentioned(file) && !file.is_foreign,
+            (Some(_), None) => true,
+            (None, Some(_)) => false,
+            (None, None) => file.purpose == Purpose::Unknown && is_mentioned(file),
+        };
+        let mut suspects: Vec<&Candidate> = self
+            .of_kind(Kind::Unconfirmed)
+            .filter(|file| !self.is_listed(file))
+            .filter(is_suspect)
+            .collect();
+        suspects.sort_by_key(|file| {
+            (
+                !is_mentioned(file),
+                fit(file).unwrap_or(Fit::Answered),
+                Reverse(file.modified),
+            )
+        });
+        suspects
+    }
+}

@@ -1,0 +1,200 @@
+//! Decides, without starting a file, whether it is clearly a node.
+//!
+//! Starting the wrong file can destroy data, and a question costs the user a few seconds. So every doubt makes a file
+//! [`Kind::Unconfirmed`].
+
+use std::fs::{self, File};
+use std::io::Read;
+use std::path::Path;
+
+use memchr::memmem;
+
+use super::names::{Clarity, Name};
+use crate::suite::is_executable;
+
+/// Extensions of files that are not programs, even where a file system marks every file as executable.
+const IGNORED_EXTENSIONS: [&str; 21] = [
+    "go", "rs", "java", "c", "cpp", "h", "md", "toml", "json", "txt", "mod", "sum", "lock", "d",
+    "o", "a", "rlib", "so", "dylib", "dll", "class",
+];
+
+/// Extensions of scripts, which may lack their `#!` line.
+const SCRIPT_EXTENSIONS: [&str; 4] = ["py", "js", "rb", "sh"];
+
+/// The first bytes of ELF, Mach-O and Windows programs.
+const MAGIC_NUMBERS: [&[u8]; 4] = [b"\x7fELF", b"\xcf\xfa\xed\xfe", b"\xca\xfe\xba\xbe", b"MZ"];
+
+/// What linking leaves in a binary: of Maelstrom's Go library, of the crate `maelstrom-node`, and of our runtime and
+/// starters.
+const LINKED_LIBRARIES: [&str; 3] = [
+    "github.com/jepsen-io/maelstrom/demo/go",
+    "/maelstrom-node-0.",
+    STATE_VARIABLE,
+];
+
+/// The environment variable that our runtime and our starters read.
+const STATE_VARIABLE: &str = "EDDY_STATE";
+
+/// Words of which every node has at least one, even if it leaves the envelope to a module.
+#[rustfmt::skip]
+const PROTOCOL: [&str; 8] = [
+    "in_reply_to", "init_ok", "echo_ok", "generate_ok", "broadcast_ok", "add_ok", "send_ok", "txn_ok",
+];
+
+/// A word from the requests of each of the challenges 1 to 6.
+const REQUEST_WORDS: [&str; 6] = ["echo", "generate", "broadcast", "delta", "offsets", "txn"];
+
+/// Options of a test harness.
+const HARNESS_OPTIONS: [&str; 3] = ["--bin", "--node-count", "--time-limit"];
+
+/// What a file is, and so whether Eddy may start it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Kind {
+    /// It is clearly a node, or the user said so. No other file is ever started.
+    Node,
+    /// It may be a node.
+    Unconfirmed,
+    /// It builds or tests programs.
+    Tool,
+    /// It is a program or script without the permission to execute it.
+    NotExecutable,
+}
+
+/// What the name and the contents of a file show.
+#[derive(Clone, Debug)]
+pub(super) struct Inspection {
+    pub kind: Kind,
+    /// The challenges whose requests the file mentions beside the protocol. This is only good for suggestions.
+    pub mentioned: Vec<u8>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Format {
+    Binary,
+    Shell,
+    /// A script in another language.
+    Script,
+}
+
+/// Inspects a file. Returns `None` if it is not a program of any kind, or cannot be read.
+pub(super) fn inspect(file: &Path, name: &Name) -> Option<Inspection> {
+    let format = format(file, name)?;
+    if !is_executable(file) {
+        return Some(Inspection {
+            kind: Kind::NotExecutable,
+            mentioned: Vec::new(),
+        });
+    }
+    let contents = Contents {
+        bytes: fs::read(file).ok()?,
+        format,
+    };
+    let kind = if contents.is_tool(name) {
+        Kind::Tool
+    } else if contents.has_name_of_node(name) || contents.uses_library(name) {
+        Kind::Node
+    } else {
+        Kind::Unconfirmed
+    };
+    let mentioned = if contents.has_any(&PROTOCOL) {
+        (1..)
+            .zip(REQUEST_WORDS)
+            .filter(|(_, word)| contents.has_any(&[word]))
+            .map(|(number, _)| number)
+            .collect()
+    } else {
+        Vec::new()
+    };
+    Some(Inspection { kind, mentioned })
+}
+
+fn format(file: &Path, name: &Name) -> Option<Format> {
+    let extension = file.extension().map(|it| it.to_string_lossy());
+    if extension
+        .as_deref()
+        .is_some_and(|it| IGNORED_EXTENSIONS.contains(&it))
+    {
+        return None;
+    }
+    let mut head = Vec::new();
+    File::open(file)
+        .and_then(|file| file.take(256).read_to_end(&mut head))
+        .ok()?;
+    if MAGIC_NUMBERS.iter().any(|magic| head.starts_with(magic)) {
+        return Some(Format::Binary);
+    }
+    let head = String::from_utf8_lossy(&head);
+    let Some(interpreter) = head.lines().next().and_then(|line| line.strip_prefix("#!")) else {
+        // Without a `#!` line, a shell runs the file, whatever its language is.
+        let is_script = extension.is_none_or(|it| SCRIPT_EXTENSIONS.contains(&&*it));
+        return (is_script && name.clarity() > Clarity::Loose).then_some(Format::Shell);
+    };
+    if interpreter.split_whitespace().any(|it| it.ends_with("sh")) {
+        Some(Format::Shell)
+    } else {
+        Some(Format::Script)
+    }
+}
+
+struct Contents {
+    bytes: Vec<u8>,
+    format: Format,
+}
+
+impl Contents {
+    fn has_any(&self, texts: &[&str]) -> bool {
+        texts
+            .iter()
+            .any(|text| memmem::find(&self.bytes, text.as_bytes()).is_some())
+    }
+
+    /// Returns whether any line of a script passes a test. Comments with `#` are skipped.
+    fn has_line(&self, is_wanted: impl Fn(&str) -> bool) -> bool {
+        String::from_utf8_lossy(&self.bytes)
+            .lines()
+            .any(|line| !line.trim_start().starts_with('#') && is_wanted(line))
+    }
+
+    fn is_tool(&self, name: &Name) -> bool {
+        let runs_harness = match self.format {
+            Format::Binary => self.has_any(&["--node-count"]),
+            Format::Shell => self.has_line(|line| {
+                line.split([' ', '\t', '='])
+                    .any(|word| word == "test" || HARNESS_OPTIONS.contains(&word))
+            }),
+            // Many nodes state the command that tests them.
+            Format::Script => self.has_any(&HARNESS_OPTIONS) && !self.has_any(&PROTOCOL),
+        };
+        runs_harness
+            || name.has_word(&["test", "tests", "build", "gradlew", "mvnw"])
+            || name.is_below(&["test", "tests"])
+    }
+
+    /// Returns whether the name shows that the file is a node. A name such as `kafka` does so only if the program speaks
+    /// the protocol. That proves nothing about a shell script, which is more likely to send requests than to serve them.
+    fn has_name_of_node(&self, name: &Name) -> bool {
+        match name.clarity() {
+            Clarity::Certain if !name.is_below(&["script", "scripts", "tools", "ci"]) => true,
+            Clarity::Certain | Clarity::Plain => {
+                self.format != Format::Shell && self.has_any(&PROTOCOL)
+            }
+            Clarity::Loose => false,
+        }
+    }
+
+    fn uses_library(&self, name: &Name) -> bool {
+        match self.format {
+            Format::Binary => self.has_any(&LINKED_LIBRARIES) && self.has_any(&PROTOCOL),
+            Format::Script => {
+                let is_starter = name.is_called("node")
+                    && self.has_any(&[STATE_VARIABLE])
+                    && self.has_any(&PROTOCOL);
+                let imports_library = |line: &str| {
+                    line.starts_with("from maelstrom import ") || line == "import maelstrom"
+                };
+                is_starter || self.has_line(imports_library)
+            }
+            Format::Shell => false,
+        }
+    }
+}

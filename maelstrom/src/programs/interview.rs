@@ -1,0 +1,155 @@
+//! Asks the user about the open choices, and saves the answers in `scorecard.toml`.
+
+use std::collections::BTreeSet;
+use std::fs::File;
+use std::io::{self, BufRead, IsTerminal, Write};
+use std::path::PathBuf;
+
+use anyhow::{Context, Result, bail};
+use eddy_bench::terminal::escaped;
+
+use super::inspect::Kind;
+use super::search::Candidate;
+use super::{Program, Programs, list};
+use crate::suite::Suite;
+
+const HEADER: &str = "\
+# The programs that `eddy scorecard` cannot find by itself, in lines such as: 3b = \"bin/gossip --interval 100\"
+# Delete this file to be asked again.
+";
+
+/// Where questions are asked and answered.
+pub(crate) struct Terminal<'a> {
+    pub(super) input: Box<dyn BufRead + 'a>,
+    pub(super) output: Box<dyn Write + 'a>,
+}
+
+impl Terminal<'_> {
+    /// Returns stdin and stderr, if both are a terminal.
+    pub fn of_user() -> Option<Terminal<'static>> {
+        (io::stdin().is_terminal() && io::stderr().is_terminal()).then(|| Terminal {
+            input: Box::new(io::stdin().lock()),
+            output: Box::new(io::stderr()),
+        })
+    }
+
+    /// Lists files under a heading, and returns those that the user picks by number, at most `most`.
+    fn pick<'c>(
+        &mut self,
+        heading: &str,
+        files: &[&'c Candidate],
+        most: usize,
+    ) -> Result<Vec<&'c Candidate>> {
+        writeln!(self.output, "{heading}")?;
+        for (number, file) in (1..).zip(files) {
+            writeln!(self.output, "{number:>3}  {}", escaped(&file.shown))?;
+        }
+        let expected = if most == 1 { "a number" } else { "numbers" };
+        loop {
+            write!(self.output, "Type {expected}, or press Enter for none: ")?;
+            self.output.flush()?;
+            let mut line = String::new();
+            if self.input.read_line(&mut line)? == 0 {
+                bail!("the input ended before the question was answered");
+            }
+            let picked: Option<Vec<&Candidate>> = match line.trim().to_lowercase().as_str() {
+                "y" | "yes" if files.len() == 1 => Some(files.to_vec()),
+                "n" | "no" | "none" => Some(Vec::new()),
+                numbers => numbers
+                    .split([' ', ','])
+                    .filter(|word| !word.is_empty())
+                    .map(|word| {
+                        files
+                            .get(word.parse::<usize>().ok()?.checked_sub(1)?)
+                            .copied()
+                    })
+                    .collect(),
+            };
+            if let Some(picked) = picked.filter(|picked| picked.len() <= most) {
+                writeln!(self.output)?;
+                return Ok(picked);
+            }
+            writeln!(self.output, "Expected {expected} from the list.")?;
+        }
+    }
+}
+
+impl Programs {
+    /// Asks which of the doubtful files are nodes, and which program to use where several fit. If there was anything
+    /// to ask, it creates the file, so that the questions are asked only once.
+    ///
+    /// # Errors
+    ///
+    /// The terminal was closed.
+    pub(super) fn interview(&mut self, suites: &[Suite], mut terminal: Terminal<'_>) -> Result<()> {
+        let doubtful = self.doubtful(suites);
+        let has_tie = suites.iter().any(|it| self.contenders(it).len() > 1);
+        if doubtful.is_empty() && !has_tie {
+            return Ok(());
+        }
+        let mut confirmed = BTreeSet::new();
+        if !doubtful.is_empty() {
+            let heading = "Which of these files are your nodes? Eddy will start them many times.";
+            let picked = terminal.pick(heading, &doubtful, doubtful.len())?;
+            confirmed.extend(picked.into_iter().map(|file| file.path.clone()));
+        }
+        for file in &mut self.candidates {
+            if confirmed.contains(&file.path) {
+                file.kind = Kind::Node;
+            }
+        }
+        if !confirmed.is_empty() {
+            self.probe_unnamed_nodes();
+        }
+        let text = self.choose(suites, &confirmed, &mut terminal)?;
+        let file = self.file.display();
+        match File::create_new(&self.file).and_then(|mut it| it.write_all(text.as_bytes())) {
+            Ok(()) => writeln!(terminal.output, "Saved your answers in {file}."),
+            Err(error) => writeln!(
+                terminal.output,
+                "Cannot save your answers in {file}: {error}"
+            ),
+        }
+        .context("the terminal")
+    }
+
+    /// Returns the unconfirmed files that are worth a question. If no challenge has a node, that is all of them.
+    fn doubtful(&self, suites: &[Suite]) -> Vec<&Candidate> {
+        let mut doubtful: Vec<&Candidate> =
+            suites.iter().flat_map(|it| self.suspects(it)).collect();
+        if doubtful.is_empty() && suites.iter().all(|it| self.contenders(it).is_empty()) {
+            doubtful.extend(self.unconfirmed());
+        }
+        doubtful.sort_by_key(|file| &file.shown);
+        doubtful.dedup_by_key(|file| &file.shown);
+        doubtful
+    }
+
+    /// Asks about each selected challenge that several nodes fit. Lists every choice that Eddy would not make by itself,
+    /// also for the challenges that are not selected, and returns the text of the file.
+    fn choose(
+        &mut self,
+        selected: &[Suite],
+        confirmed: &BTreeSet<PathBuf>,
+        terminal: &mut Terminal<'_>,
+    ) -> Result<String> {
+        let mut text = HEADER.to_owned();
+        for suite in Suite::official() {
+            let key = list::keys(&suite)[0];
+            let chosen = match &self.contenders(&suite)[..] {
+                [only] if confirmed.contains(&only.path) => Some(*only),
+                several @ [_, _, ..] if selected.iter().any(|it| it.name == suite.name) => {
+                    let heading = format!("Which is your program for {key} {}?", suite.bin);
+                    terminal.pick(&heading, several, 1)?.pop()
+                }
+                _ => None,
+            };
+            if let Some(node) = chosen {
+                text += &format!("{}\n", self.entry(&suite, node));
+                let program = Program::from(node);
+                self.listed.insert(key.to_owned(), program);
+            }
+        }
+        Ok(text)
+    }
+}

@@ -1,0 +1,113 @@
+//! Tells the user which executables were not used, and how to settle the open choices.
+
+use std::collections::BTreeMap;
+use std::fmt::Write;
+
+use super::choice::Challenge;
+use super::inspect::Kind;
+use super::names::Purpose;
+use super::search::Candidate;
+use super::{Program, Programs, list};
+use crate::suite::Suite;
+
+impl Programs {
+    /// Returns the notes on a selection. `programs` has the program of each of `suites`.
+    pub(super) fn notes(&self, suites: &[Suite], programs: &[Option<Program>]) -> String {
+        let is_used = |candidate: &Candidate| {
+            self.is_listed(candidate)
+                || programs
+                    .iter()
+                    .flatten()
+                    .any(|it| it.path == candidate.path)
+        };
+        let mut by_reason: BTreeMap<String, Vec<&str>> = BTreeMap::new();
+        for candidate in self.candidates.iter().filter(|it| !is_used(it)) {
+            if let Some(reason) = self.reason(candidate, suites) {
+                by_reason.entry(reason).or_default().push(&candidate.shown);
+            }
+        }
+        let mut notes = String::new();
+        for (reason, names) in by_reason {
+            let _ = writeln!(notes, "Not used ({reason}): {}", names.join(", "));
+        }
+        let entries: Vec<String> = self
+            .unlisted(suites)
+            .filter_map(|suite| self.suggestion(suite))
+            .collect();
+        if !entries.is_empty() {
+            let action = if self.file.exists() {
+                "add them to"
+            } else {
+                "save them as"
+            };
+            let _ = writeln!(
+                notes,
+                "\nTo choose the programs, check these lines and {action} {}:\n\n  {}",
+                self.file.display(),
+                entries.join("\n  ")
+            );
+        } else if self.unconfirmed().next().is_some()
+            && let Some(suite) = self.unlisted(suites).find(|it| self.program(it).is_none())
+        {
+            let _ = writeln!(
+                notes,
+                "To use one of them, name it in {} with a line such as {}",
+                self.file.display(),
+                list::entry(suite, "./my-node")
+            );
+        }
+        notes
+    }
+
+    /// Returns why a candidate is not used; `None` if that is of no interest.
+    fn reason(&self, candidate: &Candidate, suites: &[Suite]) -> Option<String> {
+        let is_among = |others: Vec<&Candidate>| others.iter().any(|it| it.path == candidate.path);
+        let fits = |suite: &Suite| self.fit(candidate, Challenge::of(suite)).is_some();
+        let reason = match candidate.kind {
+            Kind::Tool => "a build or test script",
+            Kind::NotExecutable => "not executable; try chmod +x",
+            Kind::Unconfirmed if candidate.is_foreign => {
+                self.unlisted(suites)
+                    .find(|suite| is_among(self.suspects(suite)))?;
+                "its source is not here"
+            }
+            Kind::Unconfirmed => "not clearly a node, so it was not started",
+            Kind::Node
+                if self
+                    .unlisted(suites)
+                    .any(|it| is_among(self.contenders(it))) =>
+            {
+                "several programs fit the same challenge"
+            }
+            Kind::Node if suites.iter().any(fits) => "another program fits better or is newer",
+            Kind::Node => match (candidate.purpose, self.probed.get(&candidate.path)) {
+                (Purpose::OtherWorkload, _) => "for another workload",
+                (Purpose::Challenge { .. }, _) => "for a challenge that was not selected",
+                (_, Some(Ok(_))) => "did not answer the requests of any selected challenge",
+                (_, Some(Err(error))) => return Some(format!("{error:#}")),
+                (_, None) => "the path names no challenge",
+            },
+        };
+        Some(reason.to_owned())
+    }
+
+    /// Returns an entry with the likeliest program for a challenge and its alternatives, if the choice is open.
+    fn suggestion(&self, suite: &Suite) -> Option<String> {
+        let (contenders, suspects) = (self.contenders(suite), self.suspects(suite));
+        if contenders.len() <= 1 && suspects.is_empty() {
+            return None;
+        }
+        let options = [contenders, suspects].concat();
+        let (first, others) = options.split_first()?;
+        // Saving the lines unread must not start a script that has nothing but its name in common with a node.
+        let is_doubtful =
+            first.kind != Kind::Node && first.mentioned.is_empty() && !first.is_foreign;
+        let mut line = if is_doubtful { "# " } else { "" }.to_owned();
+        line += &self.entry(suite, first);
+        if !others.is_empty() {
+            let names: Vec<&str> = others.iter().map(|it| &*it.shown).collect();
+            let _ = write!(line, "  # or {}", names.join(", "));
+        }
+        Some(line)
+    }
+}
