@@ -212,6 +212,8 @@ mod serve;
 mod server;
 mod service;
 mod show;
+#[doc(hidden)]
+pub mod state_change;
 mod stdio;
 mod waiter;
 mod wire;

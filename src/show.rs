@@ -1,41 +1,84 @@
-//! The state that a node says about itself, for people who watch it: an election, a log, what is committed.
+//! The state that a node reports for Eddy's pages, such as its role or its log.
 
 use std::cell::{Cell, RefCell};
 
 use serde::Serialize;
 
 use crate::Context;
+use crate::state_change::LatestState;
 
 /// The environment variable that makes [`run`](crate::run) start a node whose state is watched.
 const WATCHED: &str = "EDDY_STATE";
 
-thread_local! {
-    static ON_THIS_THREAD: Cell<bool> = Cell::new(std::env::var_os(WATCHED).is_some());
+/// The environment variable by which Eddy announces that it understands `state += {…}` lines.
+const ACCEPTS_CHANGES: &str = "EDDY_STATE_CHANGES";
+
+/// How nodes report their state.
+#[derive(Clone, Copy, PartialEq)]
+enum Reporting {
+    Off,
+    Whole,
+    Changes,
 }
 
-/// Sets whether nodes that start on this thread from now on say their state; see [`Context::show`].
+thread_local! {
+    static ON_THIS_THREAD: Cell<Reporting> = Cell::new(
+        match (std::env::var_os(WATCHED), std::env::var_os(ACCEPTS_CHANGES)) {
+            (None, _) => Reporting::Off,
+            (Some(_), None) => Reporting::Whole,
+            (Some(_), Some(_)) => Reporting::Changes,
+        }
+    );
+}
+
+/// Sets whether nodes that start on this thread from now on report their whole state; see [`Context::show`].
 ///
 /// By default they do if the environment variable `EDDY_STATE` is set.
 pub fn watch_states(watched: bool) {
-    ON_THIS_THREAD.set(watched);
+    ON_THIS_THREAD.set(if watched {
+        Reporting::Whole
+    } else {
+        Reporting::Off
+    });
 }
 
-/// The last state that a watched node said.
-pub(crate) struct Shown(Option<RefCell<String>>);
+/// The last state that a node reported.
+pub(crate) struct Shown {
+    reporting: Reporting,
+    latest: RefCell<LatestState>,
+}
 
 impl Shown {
     pub(crate) fn on_this_thread() -> Self {
-        Self(ON_THIS_THREAD.get().then(RefCell::default))
+        Self {
+            reporting: ON_THIS_THREAD.get(),
+            latest: RefCell::default(),
+        }
+    }
+
+    /// Returns the log line that reports a state, or `None` if the state has not changed.
+    fn line(&self, state: String) -> Option<String> {
+        let mut latest = self.latest.borrow_mut();
+        if latest.as_str() == state {
+            return None;
+        }
+        if self.reporting != Reporting::Changes {
+            *latest = LatestState::new(state);
+        } else if let Some(change) = latest.replace(state) {
+            return Some(format!("state += {change}"));
+        }
+        Some(format!("state {}", latest.as_str()))
     }
 }
 
 impl Context {
     /// Returns whether people watch this node, so that its messages may say in a field `word` what they are about.
     pub fn is_watched(&self) -> bool {
-        self.shown().0.is_some()
+        self.shown().reporting != Reporting::Off
     }
 
-    /// Says what this node knows: `state` becomes the line `state {…}` of its log, if it has changed.
+    /// Reports what this node knows: `state` becomes the line `state {…}` of its log, if it has changed. Under Eddy,
+    /// a large state that has only grown becomes a line `state += {…}` with the new parts.
     ///
     /// Eddy records these lines and shows them. Where no one watches, `state` is not called.
     ///
@@ -46,12 +89,14 @@ impl Context {
     /// # }
     /// ```
     pub fn show<S: Serialize>(&self, state: impl FnOnce() -> S) {
-        let Some(last) = &self.shown().0 else { return };
+        if !self.is_watched() {
+            return;
+        }
         match serde_json::to_string(&state()) {
-            Ok(state) if *last.borrow() == state => {}
             Ok(state) => {
-                self.log(&format!("state {state}"));
-                last.replace(state);
+                if let Some(line) = self.shown().line(state) {
+                    self.log(&line);
+                }
             }
             Err(e) => self.log(&format!("the state cannot be serialized: {e}")),
         }

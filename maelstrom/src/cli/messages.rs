@@ -9,14 +9,12 @@ use clap::Args;
 use eddy_bench::stderr::say;
 use eddy_bench::terminal::print_lines;
 use eddy_bench::text::shortened;
-use eddy_bench::trace::{LogLine, NodeState};
+use eddy_bench::trace::{LogLine, StateLog};
 
 use super::console::stale_link;
 use super::usage;
 use crate::net::Fate;
-use crate::report::{
-    MESSAGES_FILE, MessageRow, MessageTable, RunDirectory, read_states, read_table,
-};
+use crate::report::{MESSAGES_FILE, MessageRow, MessageTable, RunDirectory, read_table};
 use crate::table::LINE_WIDTH;
 use crate::views::messages::{Entry, fate, seconds};
 
@@ -131,14 +129,18 @@ impl MessagesOptions {
         &'a self,
         table: &'a MessageTable,
         log: &'a [LogLine],
-        states: &'a [NodeState],
+        states: &'a StateLog,
     ) -> impl Iterator<Item = Entry<'a>> {
         let mut rows = table
             .rows
             .iter()
             .filter(|row| self.accepts(table, row))
             .peekable();
-        let (mut log, mut states) = (log.iter().peekable(), states.iter().peekable());
+        let mut log = log.iter().peekable();
+        let mut states = states
+            .states()
+            .filter(|state| self.is_chosen(&state.node, state.at_us))
+            .peekable();
         let mut remaining = self.limit.unwrap_or(usize::MAX);
         iter::from_fn(move || {
             if remaining == 0 {
@@ -219,15 +221,13 @@ impl MessagesOptions {
         Ok(log.lines)
     }
 
-    /// Returns the chosen states.
-    fn read_states(&self, directory: &Path) -> Result<Vec<NodeState>> {
-        let mut states = if self.states {
-            read_states(directory)?
+    /// Returns the state reports, if they are wanted.
+    fn read_states(&self, directory: &Path) -> Result<StateLog> {
+        if self.states {
+            RunDirectory::open(directory).states()
         } else {
-            Vec::new()
-        };
-        states.retain(|state| self.is_chosen(&state.node, state.at_us));
-        Ok(states)
+            Ok(StateLog::default())
+        }
     }
 
     /// Returns whether the options choose what this node wrote at this time.
@@ -326,11 +326,14 @@ mod tests {
             });
         let printed = |arguments: &str| -> Vec<String> {
             let options = CommandLine::parse_from(arguments.split(' ')).options;
-            let entries = options.entries(&table, &log, &[]).map(|entry| match entry {
-                Entry::Message(row) => row.id.to_string(),
-                Entry::Log(line) => line.text.clone(),
-                Entry::State(state) => state.state.clone(),
-            });
+            let states = StateLog::default();
+            let entries = options
+                .entries(&table, &log, &states)
+                .map(|entry| match entry {
+                    Entry::Message(row) => row.id.to_string(),
+                    Entry::Log(line) => line.text.clone(),
+                    Entry::State(state) => state.state.clone(),
+                });
             entries.collect()
         };
         assert_eq!(printed("messages"), ["1", "reading", "2", "sent"]);

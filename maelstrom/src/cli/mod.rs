@@ -5,6 +5,7 @@ mod check;
 mod compare;
 mod complete;
 mod demo;
+mod export;
 mod harness_options;
 mod help_pages;
 mod list;
@@ -42,7 +43,10 @@ const GROUPS: [(&str, &[&str]); 5] = [
         "Measure and compare",
         &["suite", "rank", "traffic", "compare"],
     ),
-    ("Look into runs", &["list", "messages", "analyze", "live"]),
+    (
+        "Look into runs",
+        &["list", "messages", "export", "analyze", "live"],
+    ),
     ("Check other systems", &["check"]),
     (
         "Reference",
@@ -91,6 +95,8 @@ enum Command {
     Serve(serve::ServeOptions),
     /// Prints and filters the messages of a stored run
     Messages(messages::MessagesOptions),
+    /// Prints the history or the states of a stored run as JSON lines
+    Export(export::ExportOptions),
     /// Tests a broken node, explains its bug, and then tests the fixed node
     Demo,
     /// Runs a node of the demonstration
@@ -188,6 +194,7 @@ fn execute(cli: Cli, bench: &Workbench) -> ExitCode {
         Command::List(options) => list::run(&options),
         Command::Serve(options) => serve::run(&options),
         Command::Messages(options) => messages::run(&options),
+        Command::Export(options) => export::run(&options),
         Command::Demo => demo::run(bench),
         Command::Node { name } => return demo::node(name),
         Command::Workloads { name } => help_pages::workloads(name.as_deref(), &bench.workloads),

@@ -4,7 +4,7 @@
 //! the bar of time, and the messages over time; it needs only a browser.
 
 use eddy_bench::recording::{Recording, Sources};
-use eddy_bench::trace::{Log, NodeState};
+use eddy_bench::trace::{Log, StateLog};
 use maud::{Markup, PreEscaped, html};
 
 use super::modules::{self, Module};
@@ -40,7 +40,7 @@ pub(crate) fn player_page(
 }
 
 /// Returns the page of a run's messages.
-pub(super) fn page(shown: &Sources<'_, '_>, states: &[NodeState], log: &Log) -> String {
+pub(super) fn page(shown: &Sources<'_, '_>, states: &StateLog, log: &Log) -> String {
     let [columns, bodies] = Recording::new(shown)
         .with_states(states)
         .with_log(log)

@@ -49,11 +49,10 @@ pub(crate) use browse::decoded;
 pub use compare::Comparison;
 use eddy_bench::explanation::{Explanation, paths};
 use eddy_bench::recording;
-use eddy_bench::store::STATES_FILE;
 pub use eddy_bench::store::{
     LineStream, MESSAGES_FILE, RunDirectory, RunRecord, RunResults, RunState, RunSummary,
 };
-use eddy_bench::trace::{FaultInterval, NodeState, fault_intervals};
+use eddy_bench::trace::{FaultInterval, fault_intervals};
 pub use eddy_bench::trace::{MessageRow, MessageTable};
 pub(crate) use messages::player_page;
 pub use runs::find_runs;
@@ -115,10 +114,12 @@ pub fn draw(
         links,
         anomalies: anomalies.unwrap_or_default(),
     };
-    let states = read_states(directory).unwrap_or_else(|error| {
-        warnings.push(format!("the nodes' states cannot be read: {error:#}"));
-        Vec::new()
-    });
+    let states = RunDirectory::open(directory)
+        .states()
+        .unwrap_or_else(|error| {
+            warnings.push(format!("the nodes' states cannot be read: {error:#}"));
+            Default::default()
+        });
     let log = RunDirectory::open(directory)
         .node_log()
         .unwrap_or_else(|error| {
@@ -208,7 +209,7 @@ pub fn explain(
         let whole = messages.as_ref().filter(|table| !table.is_truncated());
         results.explain(summary.history, whole);
         // Drawing warns if they cannot be read.
-        results.show_states(&read_states(directory).unwrap_or_default());
+        results.show_states(&RunDirectory::open(directory).states().unwrap_or_default());
         let log = RunDirectory::open(directory).node_log();
         results.quote_log(summary.history, &log.unwrap_or_default());
         // Without a cause, Eddy could not follow the values, or a replay refuted what their paths suggest.
@@ -234,20 +235,6 @@ pub fn read_table(log: &Path) -> Result<MessageTable> {
     let read = File::open(log).map_err(Into::into);
     let read = read.and_then(|file| MessageTable::read(BufReader::new(file)));
     read.with_context(|| format!("{}", log.display()))
-}
-
-/// Reads what nodes said of their state; nothing if there is no such file.
-///
-/// # Errors
-///
-/// It cannot be read.
-pub fn read_states(directory: &Path) -> Result<Vec<NodeState>> {
-    let path = directory.join(STATES_FILE);
-    if !path.is_file() {
-        return Ok(Vec::new());
-    }
-    let file = File::open(&path).with_context(|| format!("{}", path.display()))?;
-    NodeState::read_all(BufReader::new(file)).with_context(|| format!("{}", path.display()))
 }
 
 /// Returns the names of the nodes whose logs are in the directory.

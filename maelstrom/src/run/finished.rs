@@ -12,6 +12,10 @@ use eddy_bench::explanation::Replay;
 use eddy_bench::host::Interrupts;
 use eddy_bench::runner::{Warning, WarningKind};
 
+/// The number of messages above which an interrupted run does not read them back. Reading and drawing this many takes
+/// about half a second, and a node that floods the network sends twenty times as many.
+const MAX_MESSAGES_AFTER_INTERRUPT: u64 = 100_000;
+
 /// A run that was judged.
 pub struct Finished {
     /// What the checkers say.
@@ -63,8 +67,8 @@ impl Finished {
     }
 }
 
-/// A run whose verdict is known and in the store. What takes long in a large run is still to be written: the other
-/// forms of its history, and its pages.
+/// A run whose verdict is known and in the store. What takes long in a large run is still to be written: the text
+/// form of its history, and its pages.
 pub struct Judged {
     pub(super) finished: Finished,
     pub(super) directory: RunDirectory,
@@ -110,6 +114,7 @@ impl Judged {
     /// Looks for the cause in the messages if something is wrong, and completes what scripts read once they see the
     /// verdict: the results, the log and the links `latest`.
     pub fn explain(&mut self) {
+        let skips_messages = self.skips_messages();
         let Judged {
             finished,
             directory,
@@ -117,7 +122,7 @@ impl Judged {
             messages,
             ..
         } = self;
-        if finished.results.verdict() != Verdict::Valid {
+        if finished.results.verdict() != Verdict::Valid && !skips_messages {
             let summary = RunSummary {
                 journal: Some(journal),
                 ..RunSummary::of(&finished.record, &finished.history)
@@ -142,8 +147,16 @@ impl Judged {
         });
     }
 
+    /// Returns whether the messages are left unread, because the user waits for the end and there is no anomaly.
+    fn skips_messages(&self) -> bool {
+        self.finished.is_interrupted
+            && self.finished.results.verdict() == Verdict::Unknown
+            && self.journal.all().sent > MAX_MESSAGES_AFTER_INTERRUPT
+    }
+
     /// Writes all other files, on two threads.
     pub fn write_files(self) -> Finished {
+        let skips_messages = self.skips_messages();
         let Judged {
             mut finished,
             directory,
@@ -163,6 +176,13 @@ impl Judged {
             let writing = scope.spawn(|| directory.write_history(history));
             let (messages, mut missing) = match messages {
                 Some(_) => (messages, Vec::new()),
+                None if skips_messages => {
+                    let path = directory.path().display();
+                    let note = format!(
+                        "messages.html was skipped to end sooner; write it with: eddy analyze {path} --report {path}"
+                    );
+                    (None, vec![note])
+                }
                 None => report::explain(directory.path(), &summary, None),
             };
             missing.extend(report::draw(
@@ -170,7 +190,7 @@ impl Judged {
                 &summary,
                 messages.as_ref(),
                 Some(results),
-                &["history.jsonl", "history.txt"],
+                &["history.txt"],
             ));
             missing.extend(writing.join().expect("writing a history does not panic"));
             missing

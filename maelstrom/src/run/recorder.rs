@@ -14,7 +14,7 @@ use crate::report::{LineStream, MESSAGES_FILE, RunDirectory};
 use crate::spec::{TestSpec, Verbosity};
 use crate::steering::{Command, ScheduledCommand};
 use eddy_bench::runner::Observer;
-use eddy_bench::trace::{LogLine, NodeState};
+use eddy_bench::trace::{LogLine, NodeState, StateReport};
 
 /// The file in a run's directory with the commands that it followed.
 pub const SCHEDULE_FILE: &str = "schedule.jsonl";
@@ -40,8 +40,8 @@ pub struct Recorder {
     commands: Option<LineStream<ScheduledCommand>>,
     /// Where the run is.
     directory: PathBuf,
-    /// `None` until a node says its state.
-    states: Option<Result<LineStream<NodeState>>>,
+    /// `None` until a node reports its state.
+    states: Option<Result<LineStream<StateReport>>>,
     /// `None` until a node logs a line.
     node_log: Option<Result<LineStream<LogLine>>>,
     /// Tells those who watch the run.
@@ -122,12 +122,15 @@ impl Observer for Recorder {
     }
 
     fn state(&mut self, state: &NodeState) {
+        self.others().for_each(|other| other.state(state));
+    }
+
+    fn state_report(&mut self, report: StateReport) {
         let directory = &self.directory;
         let stream = || RunDirectory::open(directory).state_stream();
         if let Ok(states) = self.states.get_or_insert_with(stream) {
-            states.push(state.clone());
+            states.push(report);
         }
-        self.others().for_each(|other| other.state(state));
     }
 
     fn log_line(&mut self, line: &LogLine) {

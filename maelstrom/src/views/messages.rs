@@ -9,7 +9,7 @@ use crate::net::Fate;
 pub enum Entry<'a> {
     Message(&'a MessageRow),
     Log(&'a LogLine),
-    State(&'a NodeState),
+    State(NodeState),
 }
 
 impl Entry<'_> {

@@ -66,7 +66,7 @@ fn earlier_runs_are_analyzed_compared_and_listed() {
     eddy.run(&format!("analyze {a} -w kafka"))
         .expect(254, &["is a run of echo, not of kafka"]);
     eddy.run(&format!("analyze {a}/history.txt"))
-        .expect(254, &["pass the run's directory", "history.jsonl"]);
+        .expect(254, &["pass the run's directory", "history.edn"]);
     std::fs::copy(format!("{a}/history.edn"), eddy.path("loose.edn")).expect("a history is copied");
     eddy.run("analyze loose.edn")
         .expect(254, &["name it with -w, one of broadcast, echo"]);

@@ -21,5 +21,6 @@ mod serve;
 mod shards;
 mod simulated;
 mod starters;
+mod store;
 mod suites;
 mod swarm;

@@ -161,7 +161,6 @@ fn valid_run_leaves_everything_in_the_store() {
         "store/latest/results.edn",
         "store/echo/latest/history.edn",
         "store/latest/history.txt",
-        "store/latest/history.jsonl",
         "store/latest/node-logs/n1.log",
     ] {
         assert!(eddy.path(file).is_file(), "{file} is missing");
@@ -362,7 +361,7 @@ fn signal_running_eddy(signal: &str) -> Option<i32> {
 }
 
 /// Returns whether a process runs. One that has ended may still be listed, as a zombie.
-fn is_running(pid: &str) -> bool {
+pub(super) fn is_running(pid: &str) -> bool {
     let output = Command::new("ps").args(["-o", "stat=", "-p", pid]).output();
     let state = output.expect("ps runs").stdout;
     let state = String::from_utf8_lossy(&state);

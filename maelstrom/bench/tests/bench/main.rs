@@ -5,6 +5,7 @@ mod anomalies;
 mod explore;
 mod layers;
 mod recovery;
+mod side_channels;
 mod simulation;
 mod steering;
 mod warnings;

@@ -172,6 +172,8 @@ fn transactions(simulation: Simulation) -> Run {
 
 fn bugs(run: &Run) -> Vec<WarningKind> {
     let kinds = run.warnings().iter().map(|warning| warning.kind);
+    // These nodes share their kafka logs on purpose.
+    let kinds = kinds.filter(|&kind| kind != WarningKind::SideChannel);
     kinds.filter(|kind| kind.proves_bug()).collect()
 }
 

@@ -142,7 +142,7 @@ pub fn check_with_nodes(history: &History, add: &str, node_of: &NodeOf<'_>) -> S
             }
             (Kind::Ok, Some(invocation)) if op.f == "read" => {
                 reads.push(Read {
-                    listed: op.value.as_seq().unwrap_or_default(),
+                    listed: &op.value,
                     invocation: invocation.index,
                     completion: op.index,
                 });

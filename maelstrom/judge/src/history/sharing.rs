@@ -30,9 +30,13 @@ impl PartialEq for Recent {
 
 impl Recent {
     /// Replaces a value and all values that it contains by equal ones that came before, and remembers them.
+    /// It also packs long lists of integers.
     pub fn share(&mut self, value: &mut Value) {
         if self.is_off || !is_shareable(value) {
             return;
+        }
+        if let Value::List(items) | Value::Vector(items) = value {
+            items.pack();
         }
         if self.places.is_empty() {
             self.places = vec![Value::Nil; PLACES];

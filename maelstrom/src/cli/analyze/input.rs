@@ -46,7 +46,7 @@ impl Input {
         if run.is_none() && NOT_HISTORIES.contains(&&*name) {
             return Err(format!(
                 "{} is not a history that can be read back: pass the run's directory, {}, or its \
-                 history.jsonl or history.edn",
+                 history.edn",
                 path.display(),
                 directory_of(&path).display()
             ));
@@ -137,6 +137,11 @@ fn path(options: &AnalyzeOptions) -> Result<PathBuf, String> {
             found.cloned().ok_or_else(missing)?
         }
     };
+    // Runs used to have both files, and scripts may still name the one that is no longer written.
+    let edn = path.with_file_name("history.edn");
+    if path.ends_with("history.jsonl") && !path.exists() && edn.is_file() {
+        return Ok(edn);
+    }
     if !path.exists() {
         return Err(format!(
             "there is no file or directory {}: expected the directory of a run, such as store/latest, or a \

@@ -10,7 +10,7 @@ use eddy_bench::trace::fault_intervals;
 
 use crate::report::links::Links;
 use crate::report::{MESSAGES_FILE, RunDirectory, contradictions, messages, timeline};
-use crate::report::{modules, node_logs, read_states, read_table};
+use crate::report::{modules, node_logs, read_table};
 
 /// Returns the text that this version shows in place of a stored page; `None` if the page is of this
 /// version, or is not one that can be drawn again.
@@ -50,9 +50,5 @@ fn draw(run: &RunDirectory, name: &str) -> Result<String> {
         contradictions: &wrong,
         logs: &node_logs(run.path()),
     };
-    Ok(messages::page(
-        &shown,
-        &read_states(run.path())?,
-        &run.node_log()?,
-    ))
+    Ok(messages::page(&shown, &run.states()?, &run.node_log()?))
 }

@@ -200,7 +200,7 @@ pub(super) fn echoed(completion: &Operation) -> String {
 /// Returns the value of an operation as it follows the name of its function: `write` `4 to key 0`, `poll`
 /// `{k1: [[3, 7]]}`. It is empty for `nil`. Of lists in transactions the last `elements_max` elements are shown.
 pub fn value_in_words(workload: &str, f: &str, value: &Value, elements_max: usize) -> String {
-    let register = value.as_seq().filter(|_| workload == "lin-kv");
+    let register = (workload == "lin-kv").then(|| value.as_seq()).flatten();
     let after_f = |text: String| match text.strip_prefix(f) {
         Some(rest) if rest.starts_with(' ') || rest.is_empty() => rest.trim_start().to_owned(),
         _ => text,
@@ -228,9 +228,9 @@ fn steps(value: &Value) -> Option<String> {
 }
 
 fn all_steps(value: &Value, elements_max: usize) -> Option<String> {
-    let steps = value.as_seq().filter(|steps| !steps.is_empty())?;
+    let steps = value.items();
     let is_step = |step: &Value| Some(step.as_seq()?.first()?.as_keyword().is_some());
-    if !steps.iter().all(|step| is_step(step) == Some(true)) {
+    if steps.is_empty() || !steps.iter().all(|step| is_step(step) == Some(true)) {
         return None;
     }
     let words = steps.iter().map(|step| match step.as_seq() {

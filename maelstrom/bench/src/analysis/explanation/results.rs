@@ -3,7 +3,7 @@
 use super::{Explanation, Replay};
 use crate::check::Results;
 use crate::history::History;
-use crate::trace::{MessageTable, NodeState};
+use crate::trace::{MessageTable, StateLog};
 
 impl Results {
     /// Explains what went wrong from the records of the run. An interrupted run gets an explanation only if its
@@ -37,7 +37,7 @@ impl Results {
 
     /// Adds the states that nodes reported, in order of time, to the picture of the explanation.
     #[doc(hidden)]
-    pub fn show_states(&mut self, states: &[NodeState]) {
+    pub fn show_states(&mut self, states: &StateLog) {
         self.explained = self.explained.take().map(|it| it.with_states(states));
     }
 }

@@ -6,12 +6,12 @@ use std::time::Duration;
 use serde_json::Value as Json;
 
 use super::{Explanation, Picture, Shape, Timeline};
-use crate::trace::{LEADING, NodeState};
+use crate::trace::{LEADING, StateLog};
 
 impl Explanation {
     /// Adds to the picture what nodes said of themselves: whether a set has the value that is missing, or who led when
-    /// operations contradict each other. `states` are in the order of time.
-    pub fn with_states(mut self, states: &[NodeState]) -> Explanation {
+    /// operations contradict each other.
+    pub fn with_states(mut self, states: &StateLog) -> Explanation {
         if let Picture::Timeline(timeline) = &mut self.picture {
             match (timeline.value.clone(), timeline.clash) {
                 (Some(value), Some((_, wrong))) => add_membership(timeline, states, wrong, &value),
@@ -24,7 +24,7 @@ impl Explanation {
 }
 
 /// Adds to the operation of an event whether the set of its node has a value.
-fn add_membership(timeline: &mut Timeline, states: &[NodeState], event: usize, value: &str) {
+fn add_membership(timeline: &mut Timeline, states: &StateLog, event: usize, value: &str) {
     let marks = timeline.marks.iter_mut();
     for mark in marks.filter(|mark| mark.event == event && mark.shape == Shape::Operation) {
         let said = said_until(states, &timeline.lanes[mark.lanes[0]], mark.from);
@@ -36,7 +36,7 @@ fn add_membership(timeline: &mut Timeline, states: &[NodeState], event: usize, v
 
 /// Adds to the last operation of each node which role it had, unless the only leader gave the last answer: then roles
 /// explain nothing.
-fn add_roles(timeline: &mut Timeline, states: &[NodeState]) {
+fn add_roles(timeline: &mut Timeline, states: &StateLog) {
     let mut last: BTreeMap<usize, (Duration, usize)> = BTreeMap::new();
     for (number, mark) in timeline.marks.iter().enumerate() {
         if mark.shape == Shape::Operation {
@@ -60,11 +60,9 @@ fn add_roles(timeline: &mut Timeline, states: &[NodeState]) {
     }
 }
 
-/// Returns what a node said last before a time.
-fn said_until(states: &[NodeState], node: &str, at: Duration) -> Option<Json> {
-    let end = states.partition_point(|said| said.at_us <= at.as_micros() as i64);
-    let said = states[..end].iter().rfind(|said| said.node == node)?;
-    serde_json::from_str(&said.state).ok()
+/// Returns the last state that a node reported up to a time.
+fn said_until(states: &StateLog, node: &str, at: Duration) -> Option<Json> {
+    states.state_at(node, at.as_micros() as i64)
 }
 
 /// Says whether the set `has` of a state contains a value.
@@ -88,6 +86,7 @@ fn role(said: &Json) -> Option<String> {
 mod tests {
     use super::*;
     use crate::explanation::tests::{LOST, tell};
+    use crate::trace::NodeState;
     use crate::workload::{Broadcast, LinKv};
 
     /// Returns what the picture says that nodes said, each with its node.
@@ -97,7 +96,7 @@ mod tests {
             node: node.to_owned(),
             state: state.to_owned(),
         });
-        let explanation = explanation.with_states(&states.collect::<Vec<_>>());
+        let explanation = explanation.with_states(&StateLog::of(&states.collect::<Vec<_>>()));
         let Picture::Timeline(timeline) = explanation.picture else {
             panic!("the nodes of this explanation have lanes");
         };

@@ -18,7 +18,8 @@ use crate::explanation::{Event, Explanation};
 use crate::history::{History, Operation};
 use crate::text::floor_char_boundary;
 use crate::trace::{
-    FaultInterval, Log, LogLine, MessageRow, MessageTable, NodeState, fault_intervals, role,
+    FaultInterval, Log, LogLine, MessageRow, MessageTable, StateLog, StateReport, fault_intervals,
+    role,
 };
 use crate::values::ValueFields;
 
@@ -266,18 +267,19 @@ impl<'a> Recording<'a> {
         self
     }
 
-    /// Adds what nodes said of their state, up to the same size as the bodies.
-    pub fn with_states(mut self, states: &[NodeState]) -> Recording<'a> {
+    /// Adds the state reports as the rows of `states.jsonl`, up to the same size as the bodies.
+    pub fn with_states(mut self, states: &StateLog) -> Recording<'a> {
         let mut bytes = 0;
-        let fits = |said: &&NodeState| {
-            bytes += said.state.len();
+        let fits = |report: &&StateReport| {
+            bytes += report.update.json().len();
             bytes <= MAX_BODIES_BYTES
         };
-        let column = states.iter().take_while(fits).map(|said| {
-            // What a node says is a JSON object.
-            let state: Json = said.state.parse().unwrap_or_default();
-            let row = Json::Array(vec![said.at_us.into(), said.node.as_str().into(), state]);
-            RawValue::from_string(row.to_string()).expect("a value prints as JSON")
+        let column = states.reports.iter().take_while(fits).filter_map(|report| {
+            let mut line = String::new();
+            report.write_line(&mut line);
+            // This sorts the fields, so that the player shows them in the same order in every state.
+            let row: Json = line.parse().ok()?;
+            RawValue::from_string(row.to_string()).ok()
         });
         self.columns.states = Some(column.collect());
         self

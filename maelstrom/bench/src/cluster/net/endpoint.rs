@@ -4,6 +4,7 @@ use std::collections::BinaryHeap;
 use std::rc::Rc;
 use std::time::Duration;
 
+use super::CausalPast;
 use super::message::Message;
 
 /// What an endpoint is, which decides latency, faults and statistics.
@@ -25,6 +26,8 @@ pub(super) struct Endpoint {
     pub(super) counts_as_client: bool,
     pub(super) inbox: BinaryHeap<Envelope>,
     pub(super) pump: Pump,
+    /// It survives a kill, because a node may have a disk.
+    pub(super) past: CausalPast,
 }
 
 /// What receives the messages of an endpoint.

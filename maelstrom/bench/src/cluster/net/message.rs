@@ -8,6 +8,7 @@ use serde::{Deserialize, Deserializer};
 use serde_json::Value as Json;
 use serde_json::value::RawValue;
 
+use super::CausalPast;
 use crate::edn::{json_text, write_fields};
 
 /// An endpoint of the network. Nodes come first: node *i* of the run is endpoint *i*.
@@ -74,6 +75,21 @@ pub struct Message {
     pub dest: EndpointId,
     /// The content.
     pub body: Body,
+    /// The client operations that the sender could know of.
+    pub(super) past: CausalPast,
+}
+
+impl Message {
+    /// Creates a message that follows no client operation.
+    pub(crate) fn new(id: u64, src: EndpointId, dest: EndpointId, body: Body) -> Message {
+        Message {
+            id,
+            src,
+            dest,
+            body,
+            past: CausalPast::default(),
+        }
+    }
 }
 
 /// The message on a line that a node wrote.

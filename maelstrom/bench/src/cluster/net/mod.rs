@@ -14,6 +14,7 @@
 
 mod adopted;
 mod backlog;
+mod causal_past;
 mod dropped;
 mod endpoint;
 mod faults;
@@ -34,6 +35,7 @@ use std::collections::{BinaryHeap, VecDeque};
 use std::rc::Rc;
 use std::time::Duration;
 
+pub(crate) use causal_past::{CausalPast, Request};
 pub(crate) use dropped::DroppedMessage;
 pub use endpoint::Role;
 pub use faults::{Blocked, Cut, FaultCounts, FaultId, Faults, LinkFault};
@@ -140,6 +142,7 @@ impl Net {
             counts_as_client,
             inbox: BinaryHeap::new(),
             pump,
+            past: CausalPast::default(),
         });
         id
     }
@@ -172,6 +175,20 @@ impl Net {
     /// Returns an endpoint's role.
     pub fn role(&self, id: EndpointId) -> Role {
         self.endpoints[id.index()].role
+    }
+
+    /// Returns the client operations that an endpoint can know of.
+    pub(crate) fn past(&self, id: EndpointId) -> &CausalPast {
+        &self.endpoints[id.index()].past
+    }
+
+    /// Notes that `author` wrote the next message from `src`. A node that forwards a request may keep its sender, and
+    /// the message still carries what that node knows.
+    pub(crate) fn note_author(&mut self, author: EndpointId, src: EndpointId) {
+        if author != src {
+            let past = self.past(author).clone();
+            self.endpoints[src.index()].past.merge(&past);
+        }
     }
 
     /// Returns the faults in force; shared, so that a nemesis can change them during a run.
@@ -231,11 +248,14 @@ impl Net {
     ) -> u64 {
         self.unmeasured_bytes += backlog::queued_bytes(&body);
         let id = self.next_id;
+        let past = &mut self.endpoints[src.index()].past;
+        if let Some(operation) = operation {
+            let node = dest.index();
+            past.add(Request { node, operation });
+        }
         let message = Message {
-            id,
-            src,
-            dest,
-            body,
+            past: past.clone(),
+            ..Message::new(id, src, dest, body)
         };
         self.next_id += 1;
         let traffic = self.traffic(&message);
@@ -457,6 +477,7 @@ impl Net {
         let traffic = self.traffic(&message);
         self.journal
             .record(EventKind::Receive, now, &message, traffic);
+        self.endpoints[id.index()].past.merge(&message.past);
         self.arrived.push_back((id, message));
     }
 }

@@ -19,4 +19,4 @@ pub(crate) use messages::scalars;
 pub use messages::{EndpointRole, MessageRow, MessageTable, role};
 pub use moves::{AdversaryMove, adversary_moves};
 pub(crate) use states::LEADING;
-pub use states::NodeState;
+pub use states::{NodeState, StateLog, StateReport, StateUpdate};

@@ -1,29 +1,37 @@
-//! What nodes said of their state while a run went on, as `states.jsonl` keeps it.
+//! The states that nodes reported during a run, as `states.jsonl` stores them.
 //!
 //! ```text
-//! {"version":1}
-//! [1204,"n1",{"role":"leader","term":2}]
+//! {"version":2}
+//! [1204,"n1",{"role":"leader","has":[1,2]}]
+//! [1311,"n1","+=",{"has":[3]}]
 //! ```
 //!
-//! After the version each line has a time in microseconds since the history began, a node, and what it said.
+//! After the version, each line has a time in microseconds since the history began, a node, and either its whole state
+//! or `"+="` and a [change](glomers::state_change) to its previous state. Version 1 has only whole states.
 
+use std::collections::BTreeMap;
 use std::io::BufRead;
 
 use anyhow::Result;
+use glomers::state_change::LatestState;
 use serde::Deserialize;
-use serde::de::IgnoredAny;
+use serde::de::Error as _;
+use serde_json::Value as Json;
 use serde_json::value::RawValue;
 
 use super::versioned;
 use crate::limits::Quota;
 
 /// The version of the format that this file writes.
-const VERSION: u64 = 1;
+const VERSION: u64 = 2;
+
+/// What precedes a change, on stderr and in the file.
+const CHANGE_MARK: &str = "+=";
 
 /// The roles of a node that leads; see `docs/live.md`.
 pub(crate) const LEADING: [&str; 3] = ["leader", "primary", "coordinator"];
 
-/// What a node said of its state: a line `state {…}` on its standard error. It holds until the next one.
+/// The whole state of a node, which holds until its next report.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeState {
     /// The time, in microseconds since the history began.
@@ -34,80 +42,278 @@ pub struct NodeState {
     pub state: String,
 }
 
-#[derive(Deserialize)]
-struct Line<'a>(i64, String, #[serde(borrow)] &'a RawValue);
-
 impl NodeState {
-    /// Returns the state that a line of a node's log says; `None` for any other line.
-    pub fn in_log_line(line: &str) -> Option<&str> {
-        let state = line.strip_prefix("state ")?.trim();
-        let is_object = state.starts_with('{') && serde_json::from_str::<IgnoredAny>(state).is_ok();
-        is_object.then_some(state)
+    /// Reads `states.jsonl` and returns every state whole, which can take far more memory than the file.
+    ///
+    /// # Errors
+    ///
+    /// Those of [`StateLog::read`].
+    pub fn read_all(file: impl BufRead) -> Result<Vec<NodeState>> {
+        Ok(StateLog::read(file)?.states().collect())
+    }
+}
+
+/// The content of a report. Both forms are JSON objects.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum StateUpdate {
+    /// The whole state.
+    Whole(String),
+    /// A change to the node's previous state.
+    Change(String),
+}
+
+impl StateUpdate {
+    /// Parses a line `state {…}` or `state += {…}` of a node's stderr. Returns `None` for any other line.
+    pub fn in_log_line(line: &str) -> Option<StateUpdate> {
+        let object = |text: &str| {
+            let text = text.trim();
+            let is_object =
+                text.starts_with('{') && serde_json::from_str::<&RawValue>(text).is_ok();
+            is_object.then(|| text.to_owned())
+        };
+        let rest = line.strip_prefix("state ")?;
+        match rest.trim_start().strip_prefix(CHANGE_MARK) {
+            Some(change) => object(change).map(StateUpdate::Change),
+            None => object(rest).map(StateUpdate::Whole),
+        }
     }
 
+    /// Returns the JSON object of either form.
+    pub fn json(&self) -> &str {
+        let (StateUpdate::Whole(json) | StateUpdate::Change(json)) = self;
+        json
+    }
+
+    /// Applies the update to a node's state, and returns the form in which to store it. Whatever the node wrote, its
+    /// first state is stored whole, and a large state that only grew is stored as a change.
+    pub(crate) fn compact(self, latest: &mut LatestState) -> StateUpdate {
+        let is_first = latest.as_str().is_empty();
+        let change = match self {
+            StateUpdate::Whole(state) => latest.replace(state),
+            StateUpdate::Change(change) => {
+                latest.apply(&change);
+                (!is_first).then_some(change)
+            }
+        };
+        change.map_or_else(
+            || StateUpdate::Whole(latest.as_str().to_owned()),
+            StateUpdate::Change,
+        )
+    }
+
+    fn apply_to(&self, latest: &mut LatestState) {
+        match self {
+            StateUpdate::Whole(state) => *latest = LatestState::new(state.clone()),
+            StateUpdate::Change(change) => latest.apply(change),
+        }
+    }
+}
+
+/// A line of `states.jsonl`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct StateReport {
+    /// The time, in microseconds since the history began.
+    pub at_us: i64,
+    /// The name of the node.
+    pub node: String,
+    /// Its new state.
+    pub update: StateUpdate,
+}
+
+#[derive(Deserialize)]
+struct Line<'a>(
+    i64,
+    String,
+    #[serde(borrow)] &'a RawValue,
+    #[serde(borrow, default)] Option<&'a RawValue>,
+);
+
+impl StateReport {
     /// Returns the first line of the file.
     pub fn header() -> String {
         versioned::header(VERSION)
     }
 
-    /// Appends the line of this state, without the line break.
+    /// Appends the line of this report, without the line break.
     pub fn write_line(&self, line: &mut String) {
-        let node = serde_json::Value::from(self.node.as_str());
-        *line += &format!("[{},{node},{}]", self.at_us, self.state);
+        let (at_us, node) = (self.at_us, Json::from(self.node.as_str()));
+        *line += &match &self.update {
+            StateUpdate::Whole(state) => format!("[{at_us},{node},{state}]"),
+            StateUpdate::Change(change) => format!("[{at_us},{node},\"{CHANGE_MARK}\",{change}]"),
+        };
     }
 
-    /// Reads the states of a run, in the order of time. An incomplete last line, as a killed run leaves it, is
-    /// ignored, and so are states beyond the limits of the file.
+    fn parse(line: &str) -> serde_json::Result<StateReport> {
+        let Line(at_us, node, third, fourth) = serde_json::from_str(line)?;
+        let update = match fourth {
+            None => StateUpdate::Whole(third.get().to_owned()),
+            Some(change) if third.get().trim_matches('"') == CHANGE_MARK => {
+                StateUpdate::Change(change.get().to_owned())
+            }
+            Some(_) => {
+                let problem = format!("expected \"{CHANGE_MARK}\" before a change, not {third}");
+                return Err(serde_json::Error::custom(problem));
+            }
+        };
+        Ok(StateReport {
+            at_us,
+            node,
+            update,
+        })
+    }
+}
+
+impl From<NodeState> for StateReport {
+    fn from(NodeState { at_us, node, state }: NodeState) -> StateReport {
+        StateReport {
+            at_us,
+            node,
+            update: StateUpdate::Whole(state),
+        }
+    }
+}
+
+/// The state reports of all nodes of a run.
+#[derive(Clone, Debug, Default)]
+pub struct StateLog {
+    /// The reports in order of time.
+    pub reports: Vec<StateReport>,
+}
+
+impl StateLog {
+    /// Returns the log of these whole states, with changes in place of the large ones that only grew.
+    pub fn of(states: &[NodeState]) -> StateLog {
+        let mut latest: BTreeMap<&str, LatestState> = BTreeMap::new();
+        let reports = states
+            .iter()
+            .map(|NodeState { at_us, node, state }| StateReport {
+                at_us: *at_us,
+                node: node.clone(),
+                update: StateUpdate::Whole(state.clone()).compact(latest.entry(node).or_default()),
+            });
+        StateLog {
+            reports: reports.collect(),
+        }
+    }
+
+    /// Reads `states.jsonl`. An incomplete last line, as a killed run leaves it, is ignored, and so are reports beyond
+    /// the limits of the file.
     ///
     /// # Errors
     ///
-    /// The file cannot be read, or it has the format of a later version.
-    pub fn read_all(file: impl BufRead) -> Result<Vec<NodeState>> {
-        let mut states = Vec::new();
+    /// The file cannot be read, a line is malformed, or the file has the format of a later version.
+    pub fn read(file: impl BufRead) -> Result<StateLog> {
+        let mut reports = Vec::new();
         versioned::read(file, "states", VERSION, Quota::STATES, |line| {
-            let Line(at_us, node, state) = serde_json::from_str(line)?;
-            states.push(NodeState {
-                at_us,
-                node,
-                state: state.get().to_owned(),
-            });
-            Ok(state.get().len())
+            let report = StateReport::parse(line)?;
+            let bytes = report.update.json().len();
+            reports.push(report);
+            Ok(bytes)
         })?;
-        Ok(states)
+        Ok(StateLog { reports })
+    }
+
+    /// Returns the whole state after each report.
+    pub fn states(&self) -> impl Iterator<Item = NodeState> {
+        let mut latest: BTreeMap<&str, LatestState> = BTreeMap::new();
+        self.reports.iter().map(move |report| {
+            let state = latest.entry(&report.node).or_default();
+            report.update.apply_to(state);
+            NodeState {
+                at_us: report.at_us,
+                node: report.node.clone(),
+                state: state.as_str().to_owned(),
+            }
+        })
+    }
+
+    /// Returns the state of a node at a time, or `None` if the node had not reported one yet.
+    pub fn state_at(&self, node: &str, at_us: i64) -> Option<Json> {
+        let end = self.reports.partition_point(|report| report.at_us <= at_us);
+        let earlier = &self.reports[..end];
+        let last_whole = earlier.iter().rposition(|report| {
+            report.node == node && matches!(report.update, StateUpdate::Whole(_))
+        })?;
+        let mut state = LatestState::default();
+        for report in earlier[last_whole..].iter().filter(|it| it.node == node) {
+            report.update.apply_to(&mut state);
+        }
+        state.as_str().parse().ok()
+    }
+
+    /// Returns the lines of `states.jsonl` in version 1 of the format, in which every state is whole.
+    pub fn version_1_lines(&self) -> impl Iterator<Item = String> {
+        let lines = self.states().map(|state| {
+            let mut line = String::new();
+            StateReport::from(state).write_line(&mut line);
+            line
+        });
+        std::iter::once(versioned::header(1)).chain(lines)
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
 
     #[test]
-    fn only_a_line_with_an_object_says_a_state() {
-        let cases = [
-            ("state {\"term\": 2}", Some("{\"term\": 2}")),
+    fn only_a_line_with_an_object_reports_a_state() {
+        let whole = |json: &str| Some(StateUpdate::Whole(json.to_owned()));
+        let change = |json: &str| Some(StateUpdate::Change(json.to_owned()));
+        for (line, update) in [
+            (r#"state {"term": 2}"#, whole(r#"{"term": 2}"#)),
+            (r#"state += {"has":[2]}"#, change(r#"{"has":[2]}"#)),
+            ("state += 1", None),
             ("state of the art", None),
             ("state {not json}", None),
             ("state 7", None),
             ("the state {}", None),
-        ];
-        for (line, state) in cases {
-            assert_eq!(NodeState::in_log_line(line), state, "{line}");
+        ] {
+            assert_eq!(StateUpdate::in_log_line(line), update, "{line}");
         }
     }
 
     #[test]
-    fn written_states_are_read_up_to_an_incomplete_line() {
-        let said = NodeState {
-            at_us: -5,
-            node: "n\"1".to_owned(),
-            state: r#"{"term":2}"#.to_owned(),
-        };
-        let mut text = NodeState::header() + "\n";
-        said.write_line(&mut text);
-        let read = NodeState::read_all(format!("{text}\n[7,\"n0\",{{\"te").as_bytes());
-        assert_eq!(read.unwrap(), [said]);
-        let later = NodeState::read_all(&b"{\"version\":2}\n"[..]).unwrap_err();
-        assert!(later.to_string().contains("version is 2"), "{later}");
+    fn growing_sets_are_stored_in_linear_space_and_read_back_whole() {
+        let states: Vec<NodeState> = (0..2000)
+            .map(|step| NodeState {
+                at_us: step - 5,
+                node: format!("n\"{}", step % 2),
+                state: json!({ "has": Vec::from_iter(0..step), "size": step }).to_string(),
+            })
+            .collect();
+        let mut text = StateReport::header() + "\n";
+        for report in StateLog::of(&states).reports {
+            report.write_line(&mut text);
+            text.push('\n');
+        }
+        assert!(text.len() < 60 * states.len(), "{} bytes", text.len());
+
+        let log = StateLog::read(format!("{text}[7,\"n0\",{{\"te").as_bytes()).unwrap();
+        assert!(log.states().eq(states));
+        assert_eq!(log.state_at("n\"1", -5), None);
+        let state = json!({ "has": Vec::from_iter(0..999), "size": 999 });
+        assert_eq!(log.state_at("n\"1", 995), Some(state));
+    }
+
+    #[test]
+    fn version_1_is_read_and_exported_unchanged() {
+        let text = "{\"version\":1}\n[-5,\"n0\",{\"term\": 2}]\n[7,\"n1\",{}]";
+        let log = StateLog::read(text.as_bytes()).unwrap();
+        assert!(log.version_1_lines().eq(text.lines()));
         assert_eq!(NodeState::read_all(&b""[..]).unwrap(), []);
+    }
+
+    #[test]
+    fn later_version_and_unknown_operator_are_errors() {
+        for (text, problem) in [
+            ("{\"version\":3}\n", "version is 3"),
+            ("{\"version\":2}\n[1,\"n0\",\"-=\",{}]\n", "not \"-=\""),
+        ] {
+            let error = format!("{:#}", StateLog::read(text.as_bytes()).unwrap_err());
+            assert!(error.contains(problem), "{error}");
+        }
     }
 }

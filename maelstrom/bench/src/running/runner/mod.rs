@@ -186,6 +186,11 @@ impl<'a> Run<'a> {
             .collect();
         let concurrency = plan.settings.concurrency;
         let node_count = plan.settings.nodes.len();
+        let mut audit = Audit::new(&plan.settings);
+        // A person can carry a value from one node to another, and a resumed run lacks its earlier messages.
+        if plan.steering.is_none() && plan.prefix.is_none() {
+            audit.look_for_side_channels(plan.workload.name());
+        }
         Run {
             net,
             services,
@@ -206,7 +211,7 @@ impl<'a> Run<'a> {
             origin: Duration::ZERO,
             next_client: 0,
             warnings: Warnings::default(),
-            audit: Audit::new(&plan.settings),
+            audit,
             node_ids: None,
             problems: vec![Vec::new(); node_count],
             last_delivered: vec![None; node_count],
@@ -471,15 +476,9 @@ impl<'a> Run<'a> {
             if let (Some(attack), Route::Peers { from, to }) = (&mut self.attack, route)
                 && from != to
             {
-                let (id, body) = (self.net.next_id(), body.clone());
                 attack.sent(
                     at,
-                    &Message {
-                        id,
-                        src,
-                        dest,
-                        body,
-                    },
+                    &Message::new(self.net.next_id(), src, dest, body.clone()),
                 );
             }
         }

@@ -192,6 +192,7 @@ impl Run<'_> {
         let (kind, problem) = match (src, dest) {
             (Ok(src), Ok(dest)) => {
                 self.note_before_init(node, dest, line);
+                self.net.note_author(EndpointId::of_node(node), src);
                 self.send(src, dest, parsed.body.into());
                 return;
             }
@@ -280,6 +281,7 @@ impl Run<'_> {
             }
             Action::Restart(node) if self.down[node] => {
                 self.down[node] = false;
+                self.forget_state(node);
                 self.host.start(node)?;
                 let now = self.host.now();
                 self.net.bring_up(now, EndpointId::of_node(node));

@@ -13,7 +13,7 @@ use crate::net::{Faults, InFlight, Latency, MessageLog, Recording};
 use crate::seed::Seed;
 use crate::service::ServiceOptions;
 use crate::steering::{Command, Steering};
-use crate::trace::{LogLine, NodeState};
+use crate::trace::{LogLine, NodeState, StateReport};
 use crate::workload::{AnyWorkload, Settings};
 
 /// What to do in a run.
@@ -119,8 +119,11 @@ pub trait Observer {
     /// A command was followed, this long after the history began.
     fn command(&mut self, _at: Duration, _command: &Command) {}
 
-    /// A node said its state.
+    /// A node reported its state, which is given whole.
     fn state(&mut self, _state: &NodeState) {}
+
+    /// The same report in the form in which it is stored, which may be a change.
+    fn state_report(&mut self, _report: StateReport) {}
 
     /// A node wrote any other line to stderr.
     fn log_line(&mut self, _line: &LogLine) {}

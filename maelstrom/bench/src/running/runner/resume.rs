@@ -168,12 +168,7 @@ impl Run<'_> {
                         let sets = self.plan.workload.sets();
                         Answers::note(&mut answers.then, sets, src.index(), &dest, body);
                     }
-                    let message = Message {
-                        id,
-                        src,
-                        dest: to,
-                        body: body.into(),
-                    };
+                    let message = Message::new(id, src, to, body.into());
                     self.net.adopt_sent(at, &message, operation);
                     in_flight.insert(id, message);
                 }

@@ -1,10 +1,14 @@
 //! Records what nodes write to stderr: their states and their log lines.
 
+use std::collections::BTreeMap;
+
+use glomers::state_change::LatestState;
+
 use super::Run;
 use crate::host::StderrLine;
 use crate::limits::{Quota, RECORDED_LOG_LINE_CHARS};
 use crate::text::cut_off;
-use crate::trace::{Log, LogLine, NodeState};
+use crate::trace::{Log, LogLine, NodeState, StateReport, StateUpdate};
 
 /// The part of a run's record that comes from stderr.
 pub(super) struct Stderr {
@@ -13,6 +17,8 @@ pub(super) struct Stderr {
     /// The number of states that did not fit into the quota.
     pub omitted_states: u64,
     state_quota: Quota,
+    /// The state of each running node, to which its changes apply.
+    latest: BTreeMap<usize, LatestState>,
     /// The log lines, if the plan keeps them.
     pub log: Log,
     log_quota: Quota,
@@ -28,6 +34,7 @@ impl Default for Stderr {
             states: Vec::new(),
             omitted_states: 0,
             state_quota: Quota::STATES,
+            latest: BTreeMap::new(),
             log: Log::default(),
             log_quota: Quota::LOG,
             early: Vec::new(),
@@ -52,26 +59,46 @@ impl Run<'_> {
             return early.extend(lines.filter(|(line, _)| early_quota.admit(line.text.len())));
         }
         for (line, next_message) in std::mem::take(early).into_iter().chain(lines) {
-            match NodeState::in_log_line(&line.text) {
-                Some(state) => self.record_state(&line, state),
+            match StateUpdate::in_log_line(&line.text) {
+                Some(update) => self.record_state(&line, update),
                 None => self.record_log_line(&line, next_message),
             }
         }
     }
 
-    fn record_state(&mut self, line: &StderrLine, state: &str) {
+    /// Forgets the state of a node that restarts, so that no change of its new process extends the old state.
+    pub(super) fn forget_state(&mut self, node: usize) {
+        self.take_stderr(self.is_under_way);
+        self.stderr.latest.remove(&node);
+    }
+
+    fn record_state(&mut self, line: &StderrLine, update: StateUpdate) {
+        let latest = self.stderr.latest.entry(line.node).or_default();
+        let update = update.compact(latest);
+        let state = latest.as_str().to_owned();
         self.audit
-            .state(line.at.saturating_sub(self.origin), line.node, state);
-        if !self.stderr.state_quota.admit(state.len()) {
+            .state(line.at.saturating_sub(self.origin), line.node, &state);
+        // The outcome holds whole states, and the file holds updates.
+        let kept = if self.plan.keeps_states {
+            &state
+        } else {
+            update.json()
+        };
+        if !self.stderr.state_quota.admit(kept.len()) {
             self.stderr.omitted_states += 1;
             return;
         }
         let state = NodeState {
             at_us: self.micros(line),
             node: self.plan.settings.nodes[line.node].clone(),
-            state: state.to_owned(),
+            state,
         };
         self.observer.state(&state);
+        self.observer.state_report(StateReport {
+            at_us: state.at_us,
+            node: state.node.clone(),
+            update,
+        });
         if self.plan.keeps_states {
             self.stderr.states.push(state);
         }

@@ -87,6 +87,8 @@ pub enum WarningKind {
     UnavailableMajority,
     /// Traffic that keeps growing without a request or a fault.
     GrowingTraffic,
+    /// A read that returned a value although no chain of messages led from its write to the reader.
+    SideChannel,
 }
 
 impl WarningKind {
@@ -126,6 +128,7 @@ impl WarningKind {
         WarningKind::TruncatedRecord,
         WarningKind::UnwrittenValue,
         WarningKind::OwnWriteMissed,
+        WarningKind::SideChannel,
         WarningKind::DivergedReplicas,
         WarningKind::UnreplicatedOffset,
         WarningKind::Stuck,
@@ -289,6 +292,11 @@ impl WarningKind {
                 "read that missed its own transaction's write",
                 "reads that missed their own transaction's write",
             ),
+            SideChannel => (
+                "side-channel",
+                "read of a value that no message carried",
+                "reads of values that no message carried",
+            ),
             DivergedReplicas => (
                 "diverged-replicas",
                 "key whose replicas never converged",
@@ -346,6 +354,7 @@ impl WarningKind {
                     | WarningKind::Deadlock
                     | WarningKind::UnwrittenValue
                     | WarningKind::OwnWriteMissed
+                    | WarningKind::SideChannel
             )
     }
 

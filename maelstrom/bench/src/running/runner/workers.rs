@@ -95,6 +95,7 @@ impl Run<'_> {
             ..entry(self.process(thread), Kind::Invoke, invocation.f.clone())
         });
         self.workers[thread].invoked_at = self.history.len() - 1;
+        self.audit.invoked(self.workers[thread].node, &self.history);
         if self.workers[thread].connection.is_none() {
             let endpoint = self.open_client();
             let client = self.plan.workload.client(&self.plan.settings);
@@ -200,6 +201,10 @@ impl Run<'_> {
     fn complete(&mut self, thread: usize, completion: Completion) -> Result<()> {
         let worker = &mut self.workers[thread];
         let invocation = worker.invocation.take().expect("an operation ends once");
+        let (node, client) = (
+            worker.node,
+            worker.connection.as_ref().map(|it| it.endpoint),
+        );
         let crashed = completion.kind == Kind::Info;
         let gives_up = crashed && !self.rules.reusable;
         if gives_up && let Some(connection) = worker.connection.take() {
@@ -222,6 +227,10 @@ impl Run<'_> {
             Some(_) => {}
         }
         self.record(operation);
+        if let Some(client) = client {
+            self.audit
+                .completed(node, &self.history, self.net.past(client));
+        }
         match self.workers[thread].probe.take() {
             Some(probe) => self.end_probe_operation(thread, probe),
             None => Ok(()),

@@ -31,7 +31,7 @@ use jiff::ZonedDateTime;
 
 use crate::check::Results;
 use crate::history::{History, Operation};
-use crate::trace::{LogLine, NodeState};
+use crate::trace::{LogLine, StateReport};
 
 pub use links::is_copied_link;
 pub(crate) use lookup::anomalies;
@@ -61,9 +61,9 @@ const FAILURE: &str = "failure.txt";
 /// | `eddy.log`, also called `jepsen.log` | what happened, and at the end the results | during the run |
 /// | `history.edn` | every operation | during the run |
 /// | `messages.jsonl` | every message | during the run |
-/// | `states.jsonl` | what nodes said of their state, if any did | during the run |
+/// | `states.jsonl` | the states that nodes reported, if any | during the run |
 /// | `logs.jsonl` | the other lines on stderr with their times, if there are any | during the run |
-/// | `history.jsonl`, `history.txt` | the same in other forms | after the run |
+/// | `history.txt` | the operations as text, as Maelstrom writes them | after the run |
 /// | `failure.txt` | why the run aborted | after a run that aborted |
 /// | `results.edn`, `results.json` | the verdict and everything behind it | after the analysis |
 #[derive(Debug)]
@@ -192,13 +192,13 @@ impl RunDirectory {
         LineStream::create(&self.file("history.edn"), Operation::write_edn)
     }
 
-    /// Returns a stream that writes what nodes say of their state to `states.jsonl`.
+    /// Returns a stream that writes the state reports of nodes to `states.jsonl`.
     ///
     /// # Errors
     ///
     /// The file cannot be created.
-    pub fn state_stream(&self) -> Result<LineStream<NodeState>> {
-        self.versioned_stream(STATES_FILE, NodeState::header(), NodeState::write_line)
+    pub fn state_stream(&self) -> Result<LineStream<StateReport>> {
+        self.versioned_stream(STATES_FILE, StateReport::header(), StateReport::write_line)
     }
 
     /// Returns a stream that writes the log lines of nodes to `logs.jsonl`.
@@ -237,15 +237,12 @@ impl RunDirectory {
         Ok(log)
     }
 
-    /// Writes the history of a run that is over as `history.jsonl` and `history.txt`, and as
+    /// Writes the history of a run that is over as `history.txt`, and as
     /// `history.edn` unless a [stream](Self::history_stream) wrote it; and points the links
     /// `latest` of the store here. Returns a warning for each file that could not be written.
     pub fn write_history(&self, history: &History) -> Vec<String> {
         let mut warnings = self.link_latest();
-        let mut written = Vec::from([
-            self.write_lines("history.txt", history, Operation::write_text),
-            self.write_lines("history.jsonl", history, Operation::write_json),
-        ]);
+        let mut written = vec![self.write_lines("history.txt", history, Operation::write_text)];
         if !self.file("history.edn").exists() {
             written.push(self.write_lines("history.edn", history, Operation::write_edn));
         }

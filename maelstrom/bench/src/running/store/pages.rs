@@ -13,8 +13,7 @@ use crate::runner::Warning;
 /// The name of the file to which a run writes its messages.
 pub const MESSAGES_FILE: &str = "messages.jsonl";
 
-/// The name of the file to which a run writes what its nodes say of their state; see
-/// [`NodeState`](crate::trace::NodeState).
+/// The name of the file to which a run writes the [state reports](crate::trace::StateLog) of its nodes.
 pub const STATES_FILE: &str = "states.jsonl";
 
 /// The name of the file to which a run writes the [log lines](crate::trace::LogLine) of its nodes, with their times.

@@ -7,14 +7,14 @@ use std::path::Path;
 use anyhow::{Context, Result, bail};
 
 use super::{
-    FAILURE, LOG, LOG_UPSTREAM, LOGS_FILE, RECORD, RunDirectory, RunRecord, RunState, files,
-    upstream, value_at,
+    FAILURE, LOG, LOG_UPSTREAM, LOGS_FILE, RECORD, RunDirectory, RunRecord, RunState, STATES_FILE,
+    files, upstream, value_at,
 };
 use crate::edn::{self, Value};
 use crate::history::{self, History};
 use crate::limits::STORED_FILE_BYTES;
 use crate::runner::{Warning, WarningKind};
-use crate::trace::Log;
+use crate::trace::{Log, StateLog};
 
 /// The files that may hold the history.
 const HISTORIES: [&str; 3] = ["history.edn", "history.edn.gz", "history.jsonl"];
@@ -71,13 +71,30 @@ impl RunDirectory {
     ///
     /// `logs.jsonl` exists and cannot be read; the error names it.
     pub fn node_log(&self) -> Result<Log> {
-        let path = self.file(LOGS_FILE);
+        self.read_optional(LOGS_FILE, Log::read)
+    }
+
+    /// Returns the states that the nodes reported. The log is empty for a run without `states.jsonl`.
+    ///
+    /// # Errors
+    ///
+    /// `states.jsonl` exists and cannot be read; the error names it.
+    pub fn states(&self) -> Result<StateLog> {
+        self.read_optional(STATES_FILE, StateLog::read)
+    }
+
+    fn read_optional<T: Default>(
+        &self,
+        name: &str,
+        read: fn(BufReader<File>) -> Result<T>,
+    ) -> Result<T> {
+        let path = self.file(name);
         if !path.is_file() {
-            return Ok(Log::default());
+            return Ok(T::default());
         }
         File::open(&path)
             .map_err(Into::into)
-            .and_then(|file| Log::read(BufReader::new(file)))
+            .and_then(|file| read(BufReader::new(file)))
             .with_context(|| path.display().to_string())
     }
 
@@ -151,11 +168,11 @@ impl RunDirectory {
         }
     }
 
-    /// Returns whether both forms of the history have the same number of lines. `history.jsonl` is written after the
+    /// Returns whether both forms of the history have the same number of lines. `history.txt` is written after the
     /// last operation, and a full disk would not end both files at the same one.
     fn histories_agree(&self) -> bool {
         let [streamed, written] =
-            ["history.edn", "history.jsonl"].map(|name| count_lines(&self.file(name)).ok());
+            ["history.edn", "history.txt"].map(|name| count_lines(&self.file(name)).ok());
         streamed.is_some_and(|lines| lines > 0) && streamed == written
     }
 

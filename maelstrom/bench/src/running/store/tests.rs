@@ -144,7 +144,7 @@ fn links_point_to_the_newest_run() {
     for link in ["latest", "echo/latest"] {
         assert_eq!(store.join(link).canonicalize().unwrap(), target, "{link}");
     }
-    for name in ["history.edn", "history.txt", "history.jsonl"] {
+    for name in ["history.edn", "history.txt"] {
         assert!(run.file(name).is_file(), "{name}");
     }
 }
@@ -153,10 +153,10 @@ fn links_point_to_the_newest_run() {
 #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux for /dev/full")]
 fn files_that_cannot_be_written_are_returned_with_the_reason() {
     let (_place, run) = directory();
-    std::os::unix::fs::symlink("/dev/full", run.file("history.jsonl")).unwrap();
+    std::os::unix::fs::symlink("/dev/full", run.file("history.txt")).unwrap();
     let problems = run.write_history(&history(ECHO));
     assert_eq!(problems.len(), 1);
-    assert!(problems[0].contains("history.jsonl: No space left"));
+    assert!(problems[0].contains("history.txt: No space left"));
 }
 
 #[test]
@@ -305,7 +305,7 @@ fn history_is_cut_off_if_a_full_disk_left_no_results() {
     let (_place, mut run) = directory();
     run.begin(&record()).unwrap();
     run.write_history(&history(ECHO));
-    for name in ["history.jsonl", "results.edn", "results.json"] {
+    for name in ["history.txt", "results.edn", "results.json"] {
         fs::write(run.file(name), "").unwrap();
     }
     assert!(run.is_cut_off());

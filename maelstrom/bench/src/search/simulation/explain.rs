@@ -3,7 +3,7 @@
 use super::{Reduction, Run, reduced_run};
 use crate::explanation::Explanation;
 use crate::recording::Recording;
-use crate::trace::MessageTable;
+use crate::trace::{MessageTable, StateLog};
 
 pub use crate::explanation::EVENTS_MAX;
 
@@ -66,6 +66,6 @@ impl<'a> Recording<'a> {
             table,
             explanation,
         )
-        .with_states(run.states())
+        .with_states(&StateLog::of(run.states()))
     }
 }

@@ -15,7 +15,7 @@ use crate::net::{FaultCounts, Journal, MessageLog};
 use crate::runner::{self, NoopObserver, Outcome, Plan, Recovery, Warning};
 use crate::seed::Seed;
 use crate::store::{self, RunDirectory, RunRecord, RunResults, RunSummary};
-use crate::trace::{MessageTable, NodeState};
+use crate::trace::{MessageTable, NodeState, StateLog};
 use crate::workload::{AnyWorkload, Settings};
 
 /// The outcome of a simulated run, with its verdict.
@@ -332,8 +332,9 @@ impl Run {
         if let Some(TextLog(messages)) = &self.messages {
             std::fs::write(directory.file(store::MESSAGES_FILE), &*messages.borrow())?;
         }
-        if !self.states().is_empty() {
-            directory.state_stream()?.write_all(self.states())?;
+        let states = StateLog::of(self.states());
+        if !states.reports.is_empty() {
+            directory.state_stream()?.write_all(&states.reports)?;
         }
         if !self.outcome.log.lines.is_empty() {
             directory
@@ -353,7 +354,7 @@ impl Run {
             directory.file("index.html")
         } else {
             results.explain(history, Some(&self.message_table()));
-            results.show_states(self.states());
+            results.show_states(&states);
             results.quote_log(history, &self.outcome.log);
             directory.file("results.json")
         };

@@ -35,8 +35,8 @@ impl Element<'_> {
 
 /// A read that completed.
 pub(super) struct Read<'h> {
-    /// The values that it listed.
-    pub listed: &'h [Value],
+    /// The list that it returned.
+    pub listed: &'h Value,
     /// The index of its invocation.
     pub invocation: usize,
     /// The index of its completion.
@@ -103,7 +103,7 @@ impl<'h> Elements<'h> {
 
     /// Takes note of the elements that a read lists. Values whose add has not begun are passed over.
     fn list(&mut self, read: &Read<'_>) {
-        for value in read.listed {
+        for value in read.listed.items().iter() {
             let Some(place) = self.places.get(value) else {
                 continue;
             };

@@ -36,6 +36,14 @@ const FORMED = ['role', 'term', 'log', 'before', 'committed', 'has'];
 /** The number of colours `--type-N` in the style sheet. */
 const COLOURS = 5;
 
+/** A report that is merged into the node's previous state. */
+class Change {
+  /** @param {unknown} fields */
+  constructor(fields) {
+    this.fields = fields;
+  }
+}
+
 export class States {
   constructor() {
     /** @type {Map<string, Course>} */
@@ -57,13 +65,14 @@ export class States {
    * @param {number} at
    * @param {string} node
    * @param {unknown} said
+   * @param {boolean} [isChange]  whether `said` is a change to the previous state instead of a whole state
    */
-  add(at, node, said) {
+  add(at, node, said, isChange = false) {
     let course = this.courses.get(node);
     if (!course) this.courses.set(node, course = { times: [], said: [] });
     const place = firstIndex(course.times.length, (i) => /** @type {Course} */ (course).times[i] > at);
     course.times.splice(place, 0, at);
-    course.said.splice(place, 0, said);
+    course.said.splice(place, 0, isChange ? new Change(said) : said);
     this.hasForms ||= typeof said === 'object' && said !== null && ('role' in said || 'log' in said);
     const { log } = Object(said);
     for (const entry of Array.isArray(log) ? log : []) {
@@ -89,10 +98,12 @@ export class States {
    */
   at(node, now) {
     const course = this.courses.get(node);
-    const said = course?.said[firstIndex(course.times.length, (i) => course.times[i] > now) - 1];
+    if (!course) return undefined;
+    const index = firstIndex(course.times.length, (i) => course.times[i] > now) - 1;
+    const said = course.said[index];
     if (said === undefined) return undefined;
     let read = this.read.get(node);
-    if (read?.of !== said) this.read.set(node, read = { of: said, state: stateOf(said) });
+    if (read?.of !== said) this.read.set(node, read = { of: said, state: stateOf(wholeAt(course.said, index)) });
     return read?.state;
   }
 
@@ -129,12 +140,61 @@ export class States {
    */
   forget(time) {
     for (const course of this.courses.values()) {
-      const old = firstIndex(course.times.length, (i) => course.times[i] > time) - 1;
+      const old = lastWhole(course.said, firstIndex(course.times.length, (i) => course.times[i] > time) - 1);
       if (old < 100) continue;
       course.times.splice(0, old);
       course.said.splice(0, old);
     }
   }
+}
+
+/**
+ * Returns the index of the last whole state up to an index.
+ * @param {unknown[]} reports
+ * @param {number} index
+ */
+function lastWhole(reports, index) {
+  while (index > 0 && reports[index] instanceof Change) index--;
+  return index;
+}
+
+/**
+ * Returns the whole state after a report.
+ * @param {unknown[]} reports
+ * @param {number} index
+ */
+function wholeAt(reports, index) {
+  const first = lastWhole(reports, index);
+  if (first === index) return reports[index];
+  const changes = /** @type {Change[]} */ (reports.slice(first + 1, index + 1));
+  return changes.reduce((state, { fields }) => merged(state, fields), structuredClone(reports[first]));
+}
+
+/**
+ * Merges a change into a value, which it may modify: objects field by field, and lists by appending. Any other change
+ * replaces the value.
+ * @param {unknown} value
+ * @param {unknown} change
+ * @returns {unknown}
+ */
+function merged(value, change) {
+  if (Array.isArray(value) && Array.isArray(change)) {
+    for (const item of change) value.push(item);
+    return value;
+  }
+  if (!isObject(value) || !isObject(change)) return structuredClone(change);
+  for (const [name, field] of Object.entries(change)) {
+    value[name] = merged(Object.hasOwn(value, name) ? value[name] : undefined, field);
+  }
+  return value;
+}
+
+/**
+ * @param {unknown} value
+ * @returns {value is Record<string, unknown>}
+ */
+function isObject(value) {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 /**
@@ -185,10 +245,9 @@ function entryOf(entry, index, committed) {
  */
 function tableOf(name, value) {
   const entries = Object.entries(value).sort(([a], [b]) => byName(a, b));
-  const isWide = (/** @type {unknown} */ row) => typeof row === 'object' && row !== null && !Array.isArray(row);
-  const columns = [...new Set(entries.flatMap(([, row]) => (isWide(row) ? Object.keys(row) : [])))];
+  const columns = [...new Set(entries.flatMap(([, row]) => (isObject(row) ? Object.keys(row) : [])))];
   return { name, columns: columns.map((column) => column.replaceAll('_', ' ')), rows: entries.map(([key, row]) =>
-    [key, ...(isWide(row) ? columns.map((column) => (column in row ? text(row[column]) : '')) : [text(row)])]) };
+    [key, ...(isObject(row) ? columns.map((column) => (column in row ? text(row[column]) : '')) : [text(row)])]) };
 }
 
 /**

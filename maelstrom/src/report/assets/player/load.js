@@ -66,7 +66,7 @@ import { sums } from './unpack.js';
  * @property {{ name: string, from: number, to: number, where: string, nodes: string[], blocked?: Record<string, string[]> }[]} faults
  * @property {Finding[]} findings
  * @property {number} end
- * @property {[number, string, unknown][]} [states]  what nodes say of themselves: when, who and what; runs of earlier versions have none
+ * @property {[number, string, unknown, unknown?][]} [states]  the rows of `states.jsonl`; runs of earlier versions have none
  * @property {[number, number, string, string][]} [lines]  what nodes logged; see `log.js`
  * @property {boolean} [hasMoreLines]  whether nodes logged more than the page holds
  * @property {string[]} logs  the nodes with a log beside the page
@@ -91,7 +91,9 @@ export function recordingOf(data) {
     faults: data.faults.map(({ where, ...fault }) => ({ ...fault, place: where })),
     messages: messages(data),
   });
-  for (const [at, node, said] of data.states ?? []) recording.states.add(at, node, said);
+  for (const [at, node, state, change] of data.states ?? []) {
+    recording.states.add(at, node, change ?? state, change !== undefined);
+  }
   recording.valueFields = new Set(data.valueFields);
   recording.reach(data.end);
   return recording;

@@ -33,3 +33,15 @@ test('nodes that say their sets show the share that they have', () => {
   states.add(0, 'n1', { has: [2, 4] });
   assert.deepEqual(states.knowledge(5).get('n1'), { has: 0.5, lacks: 0, text: '2 of 4' });
 });
+
+test('changes extend the last whole state, whichever way time moves', () => {
+  const states = new States();
+  states.add(0, 'n0', { has: [1], logs: { a: [1] } });
+  states.add(1, 'n0', { has: [2], logs: { b: [7] } }, true);
+  states.add(2, 'n0', { has: [3], logs: { b: [8] }, role: 'leader' }, true);
+  states.add(3, 'n0', { has: [] });
+  states.add(4, 'n0', { has: [9] }, true);
+  assert.deepEqual([2, 1, 0, 4, 2].map((now) => states.at('n0', now)?.has?.join('')), ['123', '12', '1', '9', '123']);
+  assert.deepEqual(states.at('n0', 2)?.tables[0].rows, [['a', '1'], ['b', '7, 8']]);
+  assert.equal(states.at('n0', 2)?.role, 'leader');
+});

@@ -10,7 +10,7 @@ use anyhow::{Context, Result};
 use super::traces::Traces;
 use crate::limits::NODE_LOG_BYTES;
 use crate::text::{cut_off, repeats_message};
-use crate::trace::NodeState;
+use crate::trace::StateUpdate;
 
 /// The number of characters that are kept of each of the last lines.
 const LAST_LINE_CHARS: usize = 500;
@@ -70,7 +70,7 @@ impl NodeLog {
     /// Appends lines until the log is full, and counts the bytes that do not fit.
     pub(super) fn append(&mut self, lines: &[String]) {
         let is_own =
-            |line: &&String| NodeState::in_log_line(line).is_none() && !repeats_message(line);
+            |line: &&String| StateUpdate::in_log_line(line).is_none() && !repeats_message(line);
         remember(&mut self.last, lines.iter().filter(is_own));
         lines.iter().for_each(|line| self.traces.note(line));
         let mut fitting = 0;

@@ -61,11 +61,8 @@ impl Traces {
         } else if !is_indented {
             self.is_in_stack = false;
         }
-        if !is_indented
-            && !line.is_empty()
-            && !line.starts_with("state {")
-            && !repeats_message(line)
-        {
+        let is_state = line.starts_with("state {") || line.starts_with("state += {");
+        if !is_indented && !line.is_empty() && !is_state && !repeats_message(line) {
             self.last = shortened(line);
         }
     }

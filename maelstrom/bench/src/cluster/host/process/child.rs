@@ -1,5 +1,6 @@
 //! One node process and its pipes.
 
+use std::fs;
 use std::io::{ErrorKind, Read, Write};
 use std::os::fd::AsFd;
 use std::os::unix::process::CommandExt;
@@ -11,6 +12,7 @@ use rustix::event::{PollFd, PollFlags};
 use rustix::process::{Pid, Signal};
 
 use super::command::{Command, SHELL, SHELL_HINT, node_command};
+use super::guard::{Guard, MARKER};
 
 /// A pipe of a process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -41,9 +43,15 @@ impl Process {
     /// # Errors
     ///
     /// The program cannot be run.
-    pub(super) fn spawn(command: &Command, data: &Path, is_watched: bool) -> Result<Process> {
+    pub(super) fn spawn(
+        command: &Command,
+        data: &Path,
+        is_watched: bool,
+        guard: Option<&Guard>,
+    ) -> Result<Process> {
         let start = |program: &Path, first: Option<&Path>| {
             node_command(program, data, is_watched)
+                .envs(guard.map(|guard| (MARKER, guard.run_id())))
                 .args(first)
                 .args(&command.arguments)
                 .stdin(Stdio::piped())
@@ -104,9 +112,17 @@ impl Process {
 
     /// Sends SIGKILL to the process and its child processes, and does not wait for their end.
     pub(super) fn kill(&mut self) {
+        // The id of a process that has been reaped may belong to another process by now.
+        let descendants = match self.child.try_wait() {
+            Ok(None) => descendants(self.group()),
+            _ => Vec::new(),
+        };
         // Kill the whole group: a node may be a script that started the real program.
         let _ = rustix::process::kill_process_group(self.group(), Signal::KILL);
         let _ = self.child.kill();
+        for descendant in descendants {
+            let _ = rustix::process::kill_process(descendant, Signal::KILL);
+        }
     }
 
     /// Appends a line to the node's input.
@@ -154,6 +170,25 @@ impl Process {
     pub(super) fn exit_hint(&self) -> Option<&'static str> {
         self.in_shell.then_some(SHELL_HINT)
     }
+}
+
+/// Returns the descendants of a process, including those that left its group. Only Linux lists them. Elsewhere, the
+/// [`Guard`] finds them when the run ends.
+fn descendants(root: Pid) -> Vec<Pid> {
+    let mut found = Vec::new();
+    let mut unvisited = vec![root];
+    while let Some(parent) = unvisited.pop() {
+        let threads = fs::read_dir(format!("/proc/{}/task", parent.as_raw_nonzero()));
+        for thread in threads.into_iter().flatten().flatten() {
+            let list = fs::read_to_string(thread.path().join("children")).unwrap_or_default();
+            let children = list
+                .split_whitespace()
+                .filter_map(|child| Pid::from_raw(child.parse().ok()?));
+            found.extend(children.clone());
+            unvisited.extend(children);
+        }
+    }
+    found
 }
 
 /// The result of one read from a pipe.

@@ -23,8 +23,12 @@ pub(in crate::cluster::host) const SHELL_HINT: &str = "Its program has no #! lin
 /// (Upstream has no data directories, and kills no nodes.)
 const DATA_DIR: &str = "EDDY_DATA_DIR";
 
-/// The environment variable that asks a node to say its state; see [`NodeState`](crate::trace::NodeState).
+/// The environment variable that asks a node to report its state; see [`NodeState`](crate::trace::NodeState).
 const STATE: &str = "EDDY_STATE";
+
+/// The environment variable that tells a node that it may report changes instead of whole states. It is always set,
+/// because users may set [`STATE`] themselves.
+const STATE_CHANGES: &str = "EDDY_STATE_CHANGES";
 
 /// The program that runs as a node, with its arguments.
 #[derive(Clone, Debug)]
@@ -119,6 +123,7 @@ pub(in crate::cluster::host) fn node_command(
     let mut command = std::process::Command::new(program);
     command
         .env(DATA_DIR, data)
+        .env(STATE_CHANGES, "1")
         .envs(is_watched.then_some((STATE, "1")));
     command
 }

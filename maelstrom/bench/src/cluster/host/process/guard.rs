@@ -1,9 +1,11 @@
-//! Ends the nodes when this process is killed.
+//! Ends every process that the nodes started, however this process ends.
 //!
-//! Nodes run in process groups of their own, so a SIGKILL of this process (by the kernel when
-//! memory runs out, say) does not reach them. A small shell script kills them: it reads the list of
-//! groups from a pipe, and when the pipe closes, which happens at any end of this process, it kills
-//! those that are left.
+//! Nodes run in process groups of their own, so a SIGKILL of this process (by the kernel when memory runs out, say) does
+//! not reach them. A small shell script reads the list of groups from a pipe. When the pipe closes, which happens at any
+//! end of this process, the script kills the groups that are left.
+//!
+//! A child that calls `setsid` leaves its node's group, and a daemon also leaves the node's process tree. Both keep the
+//! environment, so the script also kills every process that has inherited the run's [`MARKER`].
 
 use std::io::Write;
 use std::os::unix::process::CommandExt;
@@ -11,11 +13,17 @@ use std::process::{Child, ChildStdin, Command, Stdio};
 
 use rustix::process::Pid;
 
-/// Reads `+ GROUP` and `- GROUP`, and at the end of its input kills the groups that were not
-/// removed.
+use crate::seed::Seed;
+
+/// The environment variable whose value identifies the processes of one run.
+pub(super) const MARKER: &str = "EDDY_RUN_ID";
+
+/// Reads `+ GROUP` and `- GROUP`. At the end of its input, it kills the groups that were not removed, and the processes
+/// whose variable `$1` has the value `$2`. On Linux, only processes that are younger than the script are examined.
+/// A marked process may fork while it is being killed, so the search is repeated.
 const SCRIPT: &str = r#"
 trap '' INT TERM HUP
-groups=' '
+name=$1 value=$2 groups=' '
 while read -r change group; do
     case $change in
         +) groups="$groups$group " ;;
@@ -23,6 +31,21 @@ while read -r change group; do
     esac
 done
 for group in $groups; do kill -s KILL -- "-$group"; done
+
+marked() {
+    if [ -r "/proc/$$/environ" ]; then
+        cat "/proc/$$/stat" /proc/[0-9]*/stat |
+            awk '{ pid = $1; sub(/.*\) /, "") } NR == 1 { born = $20 } $20 >= born { print "/proc/" pid "/environ" }' |
+            xargs grep -lsF "$name=$value" | cut -d/ -f3
+    else
+        ps -AEww -o pid= -o command= | awk -v name="$name" -v value="$value" 'index($0, name "=" value) { print $1 }'
+    fi
+}
+for attempt in 1 2 3 4 5; do
+    pids=$(marked)
+    [ -n "$pids" ] || break
+    kill -s KILL $pids
+done
 "#;
 
 /// The running script.
@@ -30,13 +53,16 @@ pub(super) struct Guard {
     child: Child,
     /// The pipe to the script; `None` once it is closed.
     changes: Option<ChildStdin>,
+    run_id: String,
 }
 
 impl Guard {
     /// Starts the script. Returns `None`, and does not guard nodes, if there is no shell.
     pub(super) fn start() -> Option<Guard> {
+        let [high, low] = [Seed::from_entropy().0, Seed::from_entropy().0];
+        let run_id = format!("{}-{high:08x}{low:08x}", std::process::id());
         let mut child = Command::new(super::command::SHELL)
-            .args(["-c", SCRIPT])
+            .args(["-c", SCRIPT, "eddy-guard", MARKER, &run_id])
             .stdin(Stdio::piped())
             .stdout(Stdio::null())
             .stderr(Stdio::null())
@@ -45,7 +71,16 @@ impl Guard {
             .spawn()
             .ok()?;
         let changes = child.stdin.take();
-        Some(Guard { child, changes })
+        Some(Guard {
+            child,
+            changes,
+            run_id,
+        })
+    }
+
+    /// Returns the value that [`MARKER`] must have in the environment of each node.
+    pub(super) fn run_id(&self) -> &str {
+        &self.run_id
     }
 
     /// Adds a process group.

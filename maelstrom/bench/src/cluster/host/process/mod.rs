@@ -236,9 +236,6 @@ impl ProcessHost {
             wakes.clear();
             self.events.push_back(Event::Woken);
         }
-        if self.interrupts.arrived() {
-            return Err(Interrupted.into());
-        }
         Ok(())
     }
 
@@ -359,7 +356,12 @@ impl Host for ProcessHost {
         self.outputs.begin(node);
         let node = &mut self.nodes[node];
         assert!(node.process.is_none(), "{} runs already", node.name);
-        let process = Process::spawn(&self.command, &node.data, self.watches_states)?;
+        let process = Process::spawn(
+            &self.command,
+            &node.data,
+            self.watches_states,
+            self.guard.as_ref(),
+        )?;
         if let Some(guard) = &mut self.guard {
             guard.add(process.group());
         }
@@ -381,6 +383,10 @@ impl Host for ProcessHost {
     fn wait(&mut self, until: Option<Duration>) -> Result<Event> {
         self.check_backlog()?;
         loop {
+            // One poll can queue tens of thousands of lines from each node, which take seconds to handle.
+            if self.interrupts.arrived() {
+                return Err(Interrupted.into());
+            }
             if self.events.is_empty() || self.events_since_flush >= EVENTS_PER_FLUSH {
                 self.flush();
             }

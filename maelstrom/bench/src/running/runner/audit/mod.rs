@@ -9,6 +9,7 @@ mod faults;
 mod offsets;
 mod reads;
 mod retries;
+mod side_channel;
 pub(super) mod txn;
 mod writes;
 
@@ -23,7 +24,7 @@ use memchr::memmem::Finder;
 use super::warnings::Warnings;
 use super::{Warning, WarningKind};
 use crate::history::History;
-use crate::net::{Body, EndpointId, FaultCounts, Net, Role, is_reply};
+use crate::net::{Body, CausalPast, EndpointId, FaultCounts, Net, Role, is_reply};
 use crate::trace::{FaultInterval, fault_intervals};
 use crate::workload::Settings;
 
@@ -106,6 +107,7 @@ pub(super) struct Audit {
     consensus: consensus::Consensus,
     offsets: offsets::Offsets,
     retries: retries::Retries,
+    side_channels: side_channel::SideChannels,
     waits: deadlock::Waits,
     /// Whether any node sent a message to another node.
     has_peer_traffic: bool,
@@ -117,8 +119,29 @@ impl Audit {
             consensus: consensus::Consensus::default(),
             offsets: offsets::Offsets::new(settings),
             retries: retries::Retries::default(),
+            side_channels: side_channel::SideChannels::default(),
             waits: deadlock::Waits::default(),
             has_peer_traffic: false,
+        }
+    }
+
+    /// Enables the search for values that no message carried, if the workload of this name allows it.
+    pub fn look_for_side_channels(&mut self, workload: &str) {
+        self.side_channels = side_channel::SideChannels::new(workload);
+    }
+
+    /// Sees the last entry of the history, which invokes an operation on `node`.
+    pub fn invoked(&mut self, node: usize, history: &History) {
+        if let Some(invocation) = history.iter().next_back() {
+            self.side_channels.invoked(node, invocation);
+        }
+    }
+
+    /// Sees the last entry of the history, which completes an operation on `node`, and the causal past of its client.
+    pub fn completed(&mut self, node: usize, history: &History, past: &CausalPast) {
+        if let Some(completion) = history.iter().next_back() {
+            self.side_channels
+                .completed(node, completion, past, history);
         }
     }
 
@@ -184,6 +207,7 @@ impl Audit {
             .findings(&settings.nodes)
             .chain(self.offsets.findings(&settings.nodes, &faults))
             .chain(reads::findings(workload, history, settings))
+            .chain(self.side_channels.finding(history, &settings.nodes))
             .collect()
     }
 

@@ -1,0 +1,104 @@
+//! Which client operations an endpoint can know of: Lamport's happened-before relation over delivered messages.
+
+use std::rc::Rc;
+
+/// The maximum length of a [`CausalPast`]. Larger clusters share entries among nodes, which bounds the cost per message.
+const MAX_ENTRIES: usize = 64;
+
+/// A vector clock that holds, for each node, how far into the history its client requests may be known.
+///
+/// It ignores the content of messages, and it errs in one direction only: an operation that it does not
+/// [include](CausalPast::includes) was followed by no chain of delivered messages to the owner of the clock.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct CausalPast(Option<Rc<[usize]>>);
+
+/// The request of a client operation.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Request {
+    /// The node to which it was sent.
+    pub node: usize,
+    /// The index of the invocation in the history.
+    pub operation: usize,
+}
+
+impl Request {
+    /// Returns the entry of the clock that tracks this request. Of two requests with the same entry, a past that includes
+    /// the later one includes the earlier one.
+    pub fn entry(self) -> usize {
+        self.node % MAX_ENTRIES
+    }
+}
+
+impl CausalPast {
+    /// Returns whether information about a request can have arrived.
+    pub fn includes(&self, request: Request) -> bool {
+        let end = self.ends().get(request.entry());
+        end.is_some_and(|&end| request.operation < end)
+    }
+
+    /// Adds a request, and with it all earlier requests to the same node.
+    pub(super) fn add(&mut self, request: Request) {
+        let mut ends = [0; MAX_ENTRIES];
+        ends[request.entry()] = request.operation + 1;
+        self.extend(&ends[..=request.entry()]);
+    }
+
+    /// Adds everything that another past includes.
+    pub(super) fn merge(&mut self, other: &CausalPast) {
+        self.extend(other.ends());
+    }
+
+    fn extend(&mut self, other: &[usize]) {
+        let own = self.ends();
+        // Most messages bring no news, and then the messages in flight keep sharing one allocation.
+        if own.len() >= other.len() && own.iter().zip(other).all(|(own, other)| own >= other) {
+            return;
+        }
+        let end = |ends: &[usize], entry: usize| ends.get(entry).copied().unwrap_or(0);
+        let merged = (0..own.len().max(other.len()))
+            .map(|entry| end(own, entry).max(end(other, entry)))
+            .collect();
+        self.0 = Some(merged);
+    }
+
+    fn ends(&self) -> &[usize] {
+        self.0.as_deref().unwrap_or_default()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+    use crate::net::{EndpointId, Latency, Net, Recording, Role};
+    use crate::seed::Seed;
+
+    #[test]
+    fn request_is_known_after_a_chain_of_deliveries_even_if_a_sender_is_forged() {
+        let now = Duration::ZERO;
+        let mut net = Net::new(Latency::constant(now), Seed(1), Recording::First(0));
+        let nodes: Vec<EndpointId> = (0..MAX_ENTRIES + 3)
+            .map(|node| net.register(&format!("n{node}"), Role::Node))
+            .collect();
+        let client = net.register("c1", Role::Client);
+        let request = |operation| Request {
+            node: MAX_ENTRIES + 2,
+            operation,
+        };
+        let asked = nodes[MAX_ENTRIES + 2];
+
+        net.send_for(None, now, asked, nodes[0], "{}".into());
+        net.send_for(Some(7), now, client, asked, "{}".into());
+        assert!(net.past(asked).includes(request(7)));
+        assert!(!net.past(asked).includes(request(8)));
+        assert!(
+            !net.past(nodes[0]).includes(request(7)),
+            "it was sent too early"
+        );
+
+        net.note_author(asked, nodes[1]);
+        net.send_for(None, now, nodes[1], nodes[0], "{}".into());
+        assert!(net.past(nodes[0]).includes(request(7)));
+    }
+}

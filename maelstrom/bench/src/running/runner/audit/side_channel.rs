@@ -1,0 +1,248 @@
+//! Values that reached a node although no message could have carried them, for example through a shared file.
+//!
+//! The proof uses only the [causal past](CausalPast) of a reply and never the content of messages, so it holds for any
+//! encoding. It follows that nodes which exchange messages often enough can share state unnoticed.
+
+use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
+
+use super::txn::{returned, steps};
+use super::{Finding, WarningKind, quoted, seconds};
+use crate::edn::Value;
+use crate::history::{History, Kind, Operation};
+use crate::net::{CausalPast, Request};
+
+/// How the operations of a workload write and return values.
+#[derive(Clone, Copy, PartialEq)]
+enum Model {
+    Set,
+    Counter,
+    Log,
+    Register,
+    Transactions,
+}
+
+/// Compares what each operation returned with the writes that its client can know of.
+#[derive(Default)]
+pub(super) struct SideChannels {
+    /// `None` if nothing can be proved in this run.
+    model: Option<Model>,
+    /// The requests that wrote each value, by key and value. Sets have the key `nil`.
+    writers: foldhash::HashMap<Value, foldhash::HashMap<Value, Vec<Request>>>,
+    /// The requests that added to a counter.
+    additions: Vec<Request>,
+    /// The entries of the causal past whose first final read of a counter was checked. Each check scans all additions.
+    checked: BTreeSet<usize>,
+    count: u64,
+    first: Option<Leak>,
+}
+
+/// A read that depends on a write outside of its causal past.
+struct Leak {
+    node: usize,
+    /// The index of the read's completion in the history.
+    read: usize,
+    /// What the read returned, such as `value 7 of key 2`.
+    returned: String,
+    write: Request,
+}
+
+impl SideChannels {
+    /// Creates a check for the workload of this name. It finds nothing in workloads that store no values.
+    pub fn new(workload: &str) -> SideChannels {
+        let model = match workload {
+            "broadcast" | "g-set" => Some(Model::Set),
+            "g-counter" | "pn-counter" => Some(Model::Counter),
+            "kafka" => Some(Model::Log),
+            "lin-kv" => Some(Model::Register),
+            "txn-rw-register" | "txn-list-append" => Some(Model::Transactions),
+            _ => None,
+        };
+        SideChannels {
+            model,
+            ..SideChannels::default()
+        }
+    }
+
+    /// Records the writes of an operation that a client sends to `node`.
+    pub fn invoked(&mut self, node: usize, invocation: &Operation) {
+        let request = Request {
+            node,
+            operation: invocation.index,
+        };
+        let value = &invocation.value;
+        match (self.model, &*invocation.f) {
+            (None, _) | (_, "read") => {}
+            (Some(Model::Set), _) => self.add_writer(&Value::Nil, value, request),
+            (Some(Model::Counter), _) => self.additions.push(request),
+            (Some(Model::Register), f) => match (f, pair(value)) {
+                ("cas", Some((key, change))) => {
+                    let to = pair(change).map_or(change, |(_, to)| to);
+                    self.add_writer(key, to, request);
+                }
+                (_, Some((key, value))) => self.add_writer(key, value, request),
+                (_, None) => {}
+            },
+            (Some(Model::Log | Model::Transactions), _) => {
+                for write in steps(invocation).filter(|step| !step.is_read) {
+                    self.add_writer(write.key, write.value, request);
+                }
+            }
+        }
+    }
+
+    fn add_writer(&mut self, key: &Value, value: &Value, request: Request) {
+        // Many languages return 0 for a missing entry, so reading it does not suggest a side channel.
+        if value.as_int() == Some(0) {
+            return;
+        }
+        let of_key = self.writers.entry(key.clone()).or_default();
+        let writers = of_key.entry(value.clone()).or_default();
+        // Whoever knows of a later write to a node also knows of the first one.
+        if writers.iter().all(|first| first.entry() != request.entry()) {
+            writers.push(request);
+        }
+    }
+
+    /// Checks the result of an operation on `node`. `past` is the causal past of its client, including the reply.
+    pub fn completed(&mut self, node: usize, op: &Operation, past: &CausalPast, history: &History) {
+        let Some(model) = self.model.filter(|_| op.kind == Kind::Ok) else {
+            return;
+        };
+        let found = match (model, &*op.f) {
+            (Model::Set, "read") => self.unknown_value(&Value::Nil, op.value.items().iter(), past),
+            (Model::Counter, "read") if op.is_final() => self.unknown_sum(node, op, past, history),
+            (Model::Register, "read") => {
+                pair(&op.value).and_then(|(key, value)| self.unknown_value(key, [value], past))
+            }
+            (Model::Log, "poll") => polled(op).find_map(|(key, records)| {
+                let messages = records.iter().filter_map(|record| Some(pair(record)?.1));
+                self.unknown_value(key, messages, past)
+            }),
+            (Model::Transactions, _) => steps(op)
+                .filter(|step| step.is_read)
+                .find_map(|read| self.unknown_value(read.key, returned(read.value), past)),
+            _ => None,
+        };
+        if let Some((returned, write)) = found {
+            self.count += 1;
+            self.first.get_or_insert(Leak {
+                node,
+                read: op.index,
+                returned,
+                write,
+            });
+        }
+    }
+
+    /// Returns the first of `values` whose writes are all outside of `past`, with one of these writes. A value that
+    /// nobody has written is a different bug.
+    fn unknown_value<'a>(
+        &self,
+        key: &Value,
+        values: impl IntoIterator<Item = &'a Value>,
+        past: &CausalPast,
+    ) -> Option<(String, Request)> {
+        let of_key = self.writers.get(key)?;
+        let (value, writers) = values
+            .into_iter()
+            .filter_map(|value| Some((value, of_key.get(value)?)))
+            .find(|(_, writers)| !writers.iter().any(|&writer| past.includes(writer)))?;
+        let mut words = format!("value {}", quoted(&value.words()));
+        if !key.is_nil() {
+            words += &format!(" of key {}", quoted(&key.words()));
+        }
+        Some((words, writers[0]))
+    }
+
+    /// Returns a final read of a counter that is correct although the additions in `past` cannot add up to it, with an
+    /// addition outside of `past`. Incorrect reads are the checker's business.
+    fn unknown_sum(
+        &mut self,
+        node: usize,
+        read: &Operation,
+        past: &CausalPast,
+        history: &History,
+    ) -> Option<(String, Request)> {
+        let reader = Request {
+            node,
+            operation: read.index,
+        };
+        if !self.checked.insert(reader.entry()) {
+            return None;
+        }
+        let (mut correct, mut knowable) = (0..=0, 0..=0);
+        let mut unknown = None;
+        for &addition in &self.additions {
+            let invocation = history.get(addition.operation)?;
+            let delta = i128::from(invocation.value.as_int()?);
+            let outcome = history.completion(invocation).map(|end| end.kind);
+            if outcome == Some(Kind::Fail) || delta == 0 {
+                continue;
+            }
+            let is_acknowledged = outcome == Some(Kind::Ok);
+            add(&mut correct, delta, is_acknowledged);
+            if past.includes(addition) {
+                // A chain of messages from another node need not have carried the addition.
+                add(
+                    &mut knowable,
+                    delta,
+                    is_acknowledged && addition.node == node,
+                );
+            } else {
+                unknown.get_or_insert(addition);
+            }
+        }
+        let sum = i128::from(read.value.as_int()?);
+        let write = unknown.filter(|_| correct.contains(&sum) && !knowable.contains(&sum))?;
+        Some((format!("the correct sum {sum}"), write))
+    }
+
+    pub fn finding(&self, history: &History, nodes: &[String]) -> Option<Finding> {
+        let leak = self.first.as_ref()?;
+        let (read, write) = (history.get(leak.read)?, history.get(leak.write.operation)?);
+        let (reader, writer) = (&nodes[leak.node], &nodes[leak.write.node]);
+        Some(Finding {
+            kind: WarningKind::SideChannel,
+            node: None,
+            count: self.count,
+            text: format!(
+                "operation {} on {reader} at {} returned {}, but no chain of messages led to {reader} from the {} on \
+                 {writer} at {} (operation {}). Unless {reader} guessed, the nodes share a file, a socket or \
+                 memory. They may communicate only by messages",
+                read.index,
+                seconds(read.time),
+                leak.returned,
+                write.f,
+                seconds(write.time),
+                write.index,
+            ),
+        })
+    }
+}
+
+/// Adds a delta to a range of possible sums. An uncertain delta may also be left out.
+fn add(sums: &mut RangeInclusive<i128>, delta: i128, is_certain: bool) {
+    let (low, high) = if is_certain {
+        (delta, delta)
+    } else {
+        (delta.min(0), delta.max(0))
+    };
+    *sums = sums.start() + low..=sums.end() + high;
+}
+
+fn pair(value: &Value) -> Option<(&Value, &Value)> {
+    match value.as_seq()? {
+        [first, second] => Some((first, second)),
+        _ => None,
+    }
+}
+
+/// Returns each key of a poll with its records, which are pairs of an offset and a message.
+fn polled(poll: &Operation) -> impl Iterator<Item = (&Value, &[Value])> {
+    let steps = poll.value.as_seq().unwrap_or_default().iter();
+    steps
+        .filter_map(|step| pair(step)?.1.as_map())
+        .flat_map(|logs| logs.iter())
+        .filter_map(|(key, records)| Some((key, records.as_seq()?)))
+}

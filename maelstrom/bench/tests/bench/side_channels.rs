@@ -1,0 +1,247 @@
+//! Nodes that share memory must get the warning `side-channel`, and nodes that use only messages must not, however
+//! they encode and route their values.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
+
+use eddy_bench::check::Verdict;
+use eddy_bench::nemesis::{Fault, Partition};
+use eddy_bench::seed::Seed;
+use eddy_bench::simulation::{Load, Run, Simulation, WarningKind, secs};
+use eddy_bench::workload::{self, Workload};
+use glomers::prelude::*;
+
+/// A correct single-node implementation of every workload that stores values.
+#[derive(Default)]
+struct Database {
+    set: Vec<Value>,
+    sum: i64,
+    values: BTreeMap<String, Value>,
+}
+
+impl Database {
+    fn execute(&mut self, workload: &str, request: &Value) -> Value {
+        let kind = request["type"].as_str().unwrap();
+        let key = request["key"].to_string();
+        let mut reply = match (workload, kind) {
+            ("broadcast", "read") => json!({ "messages": self.set }),
+            ("g-set", "read") => json!({ "value": self.set }),
+            ("broadcast" | "g-set", "broadcast" | "add") => {
+                let value = request.get("message").unwrap_or(&request["element"]);
+                self.set.push(value.clone());
+                json!({})
+            }
+            (_, "add") => {
+                self.sum += request["delta"].as_i64().unwrap();
+                json!({})
+            }
+            ("lin-kv", "read") => json!({ "value": self.values.get(&key) }),
+            (_, "read") => json!({ "value": self.sum }),
+            (_, "cas") if self.values.get(&key) != Some(&request["from"]) => {
+                return json!({ "type": "error", "code": 22 });
+            }
+            (_, "write" | "cas") => {
+                let value = request.get("value").unwrap_or(&request["to"]);
+                self.values.insert(key, value.clone());
+                json!({})
+            }
+            (_, "txn") => {
+                let mut txn = request["txn"].clone();
+                for step in txn.as_array_mut().unwrap() {
+                    let key = step[1].to_string();
+                    match step[0].as_str().unwrap() {
+                        "r" => step[2] = json!(self.values.get(&key)),
+                        "w" => _ = self.values.insert(key, step[2].clone()),
+                        _ => self.list(key).push(step[2].clone()),
+                    }
+                }
+                json!({ "txn": txn })
+            }
+            (_, "send") => {
+                let log = self.list(key);
+                log.push(json!([log.len(), request["msg"]]));
+                json!({ "offset": log.len() - 1 })
+            }
+            (_, "poll") => {
+                let mut msgs = json!({});
+                for (key, from) in request["offsets"].as_object().unwrap() {
+                    let log = self.list(json!(key).to_string());
+                    let records = &log[from.as_u64().unwrap() as usize..];
+                    if !records.is_empty() {
+                        msgs[key] = json!(records);
+                    }
+                }
+                json!({ "msgs": msgs })
+            }
+            (_, "list_committed_offsets") => json!({ "offsets": {} }),
+            _ => json!({}),
+        };
+        reply["type"] = json!(format!("{kind}_ok"));
+        reply
+    }
+
+    fn list(&mut self, key: String) -> &mut Vec<Value> {
+        let list = self.values.entry(key).or_insert(json!([]));
+        list.as_array_mut().unwrap()
+    }
+}
+
+/// How a node reaches the database.
+#[derive(Clone, Copy, PartialEq)]
+enum Access {
+    /// Directly, which is cheating.
+    SharedMemory,
+    /// By forwarding each request to the next node, until it reaches the last one.
+    Forwarding,
+}
+
+struct Frontend {
+    workload: String,
+    access: Access,
+    database: Rc<RefCell<Database>>,
+}
+
+impl Node for Frontend {
+    type Request = Value;
+    type Reply = Value;
+
+    async fn handle(&self, request: Value, cx: &Context) -> Result<Value> {
+        let next = cx.nodes().iter().skip_while(|node| *node != cx.id()).nth(1);
+        match next.filter(|_| self.access == Access::Forwarding) {
+            Some(next) => cx.call(next, &request).await,
+            None => Ok(self.database.borrow_mut().execute(&self.workload, &request)),
+        }
+    }
+}
+
+fn side_channel(run: &Run) -> Option<String> {
+    let warnings = run.warnings();
+    let found = warnings
+        .iter()
+        .find(|it| it.kind == WarningKind::SideChannel)?;
+    assert!(found.kind.proves_bug());
+    Some(found.first.clone())
+}
+
+/// Asserts that only the nodes with shared memory get the warning, although both clusters return the same values.
+fn assert_only_shared_memory_is_reported(workload: impl Workload + Copy + 'static) {
+    let name = workload.name();
+    for access in [Access::SharedMemory, Access::Forwarding] {
+        let (database, owned_name) = (Rc::default(), name.to_owned());
+        let run = Simulation::new(Seed(1))
+            .nodes(3, move |_: &Context| Frontend {
+                workload: owned_name.clone(),
+                access,
+                database: Rc::clone(&database),
+            })
+            .run(Load::of(workload).rate(50.0).time_limit(secs(2)));
+        assert_eq!(run.verdict(), Verdict::Valid, "{name}");
+        let warning = side_channel(&run);
+        assert_eq!(
+            warning.is_some(),
+            access == Access::SharedMemory,
+            "{name}: {warning:?}"
+        );
+    }
+}
+
+#[test]
+fn shared_memory_is_reported_in_every_workload_that_stores_values() {
+    assert_only_shared_memory_is_reported(workload::Broadcast);
+    assert_only_shared_memory_is_reported(workload::GSet);
+    assert_only_shared_memory_is_reported(workload::GCounter);
+    assert_only_shared_memory_is_reported(workload::PnCounter);
+    assert_only_shared_memory_is_reported(workload::Kafka);
+    assert_only_shared_memory_is_reported(workload::LinKv);
+    assert_only_shared_memory_is_reported(workload::TxnRwRegister);
+    assert_only_shared_memory_is_reported(workload::TxnListAppend);
+}
+
+/// How a node of a set tells the others about its elements.
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Channel {
+    /// In a bitmap, in which no element appears as a number.
+    Bitmap,
+    /// In a bitmap in `lin-kv`.
+    Service,
+    /// In shared memory, while the nodes exchange heartbeats.
+    SharedMemory,
+}
+
+struct Set {
+    channel: Channel,
+    elements: Rc<RefCell<BTreeSet<usize>>>,
+}
+
+impl Set {
+    fn bitmap(&self) -> String {
+        let elements = self.elements.borrow();
+        let end = elements.last().map_or(0, |last| last + 1);
+        (0..end)
+            .map(|n| if elements.contains(&n) { 'x' } else { '.' })
+            .collect()
+    }
+
+    fn merge(&self, bitmap: &str) {
+        let elements = bitmap.match_indices('x').map(|(n, _)| n);
+        self.elements.borrow_mut().extend(elements);
+    }
+}
+
+impl Node for Set {
+    type Request = Value;
+    type Reply = Value;
+
+    async fn handle(&self, request: Value, _: &Context) -> Result<Value> {
+        if let Some(element) = request["element"].as_u64() {
+            self.elements.borrow_mut().insert(element as usize);
+            return Ok(json!({ "type": "add_ok" }));
+        }
+        self.merge(request["bitmap"].as_str().unwrap_or_default());
+        Ok(json!({ "type": "read_ok", "value": *self.elements.borrow() }))
+    }
+
+    async fn background(&self, cx: &Context) {
+        loop {
+            cx.sleep(Duration::from_millis(300)).await;
+            for peer in cx.peers() {
+                match self.channel {
+                    Channel::Bitmap => {
+                        cx.send(peer, &json!({ "type": "gossip", "bitmap": self.bitmap() }))
+                    }
+                    Channel::SharedMemory => cx.send(peer, &json!({ "type": "heartbeat" })),
+                    Channel::Service => {
+                        let store = cx.lin_kv();
+                        store.write(cx.id(), &self.bitmap()).await.unwrap();
+                        let bitmap: Option<String> = store.read(peer).await.unwrap();
+                        self.merge(&bitmap.unwrap_or_default());
+                    }
+                }
+            }
+        }
+    }
+}
+
+#[test]
+fn encoded_gossip_and_services_are_not_side_channels_but_heartbeats_do_not_hide_one() {
+    for channel in [Channel::Bitmap, Channel::Service, Channel::SharedMemory] {
+        let shared = Rc::default();
+        let run = Simulation::new(Seed(1))
+            .nodes(3, move |_: &Context| Set {
+                channel,
+                elements: match channel {
+                    Channel::SharedMemory => Rc::clone(&shared),
+                    _ => Rc::default(),
+                },
+            })
+            .nemesis(Partition::one().between(secs(1), secs(2)))
+            .run(Load::of(workload::GSet).rate(50.0).time_limit(secs(3)));
+        assert_eq!(run.verdict(), Verdict::Valid, "{channel:?}");
+        let warning = side_channel(&run);
+        assert_eq!(
+            warning.is_some(),
+            channel == Channel::SharedMemory,
+            "{channel:?}: {warning:?}"
+        );
+    }
+}

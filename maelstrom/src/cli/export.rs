@@ -1,0 +1,50 @@
+//! `eddy export`: the records of a stored run in formats that are too large to store with every run.
+
+use std::path::PathBuf;
+
+use anyhow::Result;
+use clap::{Args, ValueEnum};
+use eddy_bench::stderr::say;
+use eddy_bench::terminal::print_lines;
+
+use super::console::stale_link;
+
+use super::usage;
+use crate::history::Operation;
+use crate::report::RunDirectory;
+
+#[derive(Args)]
+pub(super) struct ExportOptions {
+    /// What to print
+    record: Record,
+
+    /// The directory of the run
+    #[arg(default_value = "store/latest")]
+    run: PathBuf,
+}
+
+#[derive(Clone, Copy, ValueEnum)]
+enum Record {
+    /// Every operation, in the format of history.jsonl
+    History,
+    /// Every reported state in full, in version 1 of the format of states.jsonl
+    States,
+}
+
+pub(super) fn run(options: &ExportOptions) -> Result<u8> {
+    let run = RunDirectory::open(&options.run);
+    if !run.has_history() {
+        return Err(usage(format_args!(
+            "{} has no history: expected the directory of a run, such as store/latest; `eddy list` shows the runs",
+            options.run.display()
+        )));
+    }
+    if let Some(warning) = stale_link(&options.run) {
+        say(format_args!("warning: {warning}"));
+    }
+    match options.record {
+        Record::History => print_lines(run.history()?.iter().map(Operation::json_line)),
+        Record::States => print_lines(run.states()?.version_1_lines()),
+    }
+    Ok(0)
+}

@@ -1,0 +1,133 @@
+//! The files of a run, runs of earlier releases, and what a run leaves behind.
+
+use std::fs::{self, Permissions};
+use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
+
+use serde_json::{Value as Json, json};
+
+use crate::limited::{find, skipped};
+use crate::processes::{Eddy, Running, is_running, wait_for};
+
+/// Writes a shell script that runs `prologue` and then becomes a correct node.
+fn write_node(eddy: &Eddy, prologue: &str) {
+    let node = crate::processes::node();
+    let script = format!("#!/bin/sh\n{prologue}\nexec '{}'\n", node.display());
+    fs::write(eddy.path("node.sh"), script).unwrap();
+    fs::set_permissions(eddy.path("node.sh"), Permissions::from_mode(0o755)).unwrap();
+}
+
+const ECHO: &str = "test -w echo --bin ./node.sh --node-count 1 --time-limit 1 --rate 10";
+
+#[test]
+fn whole_states_and_changes_are_stored_as_changes_and_exported_whole() {
+    let eddy = Eddy::new();
+    let whole = |end: u64| json!({ "has": Vec::from_iter(0..end) });
+    let lines = [
+        format!("state {}", whole(100)),
+        format!("state {}", whole(101)),
+        r#"state += {"has":[101]}"#.to_owned(),
+    ];
+    write_node(&eddy, &format!("echo '{}' >&2", lines.join("\n")));
+    eddy.run(ECHO).expect(0, &[]);
+
+    let stored = fs::read_to_string(eddy.path("store/latest/states.jsonl")).unwrap();
+    let changes = stored
+        .lines()
+        .filter_map(|line| line.split_once(r#""+=","#));
+    let changes: Vec<&str> = changes.map(|(_, change)| change).collect();
+    assert_eq!(changes, [r#"{"has":[100]}]"#, r#"{"has":[101]}]"#]);
+
+    let exported = eddy.run("export states").text;
+    let rows: Vec<Json> = exported.lines().map(|line| line.parse().unwrap()).collect();
+    assert_eq!(rows[0], json!({ "version": 1 }));
+    let states: Vec<Json> = rows[1..].iter().map(|row| row[2].clone()).collect();
+    assert_eq!(states, [100, 101, 102].map(whole));
+    eddy.run("messages store/latest --states")
+        .expect(0, &[&whole(102).to_string()]);
+    assert!(!eddy.path("store/latest/history.jsonl").exists());
+}
+
+#[test]
+fn run_of_release_0_1_opens_whole_and_exports_its_own_files() {
+    let stored = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/stored/with-states");
+    let eddy = Eddy::new();
+    let run = "store/broadcast/20261227T000000.000+0000";
+    fs::create_dir_all(eddy.path(run)).unwrap();
+    for file in fs::read_dir(&stored).unwrap() {
+        let file = file.unwrap();
+        fs::copy(file.path(), eddy.path(run).join(file.file_name())).unwrap();
+    }
+    let read = |name: &str| fs::read_to_string(stored.join(name)).unwrap();
+
+    eddy.run("list").expect(0, &["broadcast"]);
+    assert_eq!(
+        eddy.run(&format!("export history {run}")).text,
+        read("history.jsonl")
+    );
+    assert_eq!(
+        eddy.run(&format!("export states {run}")).text,
+        read("states.jsonl")
+    );
+    let printed = eddy.run(&format!("messages {run} --states --json")).text;
+    let states = printed.lines().filter(|line| line.contains(r#""state":"#));
+    assert_eq!(states.count(), read("states.jsonl").lines().count() - 1);
+    for input in [run.to_owned(), format!("{run}/history.jsonl")] {
+        let analysis = eddy.run(&format!("analyze {input} --report report"));
+        analysis.expect(0, &["Everything looks good!"]);
+        assert!(
+            !analysis.text.contains("cannot be read"),
+            "{}",
+            analysis.text
+        );
+    }
+    assert!(eddy.path("report/messages.html").is_file());
+
+    // A run that died during its analysis has a complete history.
+    for name in ["results.edn", "results.json"] {
+        fs::remove_file(eddy.path(run).join(name)).unwrap();
+    }
+    eddy.run(&format!("analyze {run}")).expect(0, &[]);
+}
+
+#[test]
+fn export_of_a_directory_that_is_not_a_run_says_what_was_expected() {
+    let export = Eddy::new().run("export history");
+    export.expect(254, &["store/latest has no history", "eddy list"]);
+}
+
+/// Starts a run whose node has a child in a session of its own, ends the run with a signal, and waits for the end of the
+/// child. `launch` is a shell command that runs `$detach` in the background.
+fn assert_detached_child_ends(launch: &str, signal: &str) {
+    // Unlike the program `setsid`, Perl is also part of macOS.
+    if find(&["perl"]).is_none() {
+        return skipped("a child that calls setsid needs perl");
+    }
+    let eddy = Eddy::new();
+    let detach =
+        r#"use POSIX; setsid; open my $f, ">", "pid"; print $f "$$\n"; close $f; sleep 300"#;
+    fs::write(eddy.path("detach.pl"), detach).unwrap();
+    write_node(&eddy, &format!("detach='perl detach.pl'\n{launch}"));
+    let mut running = Running::start(&eddy, &ECHO.replace("limit 1", "limit 600"));
+    let pid = wait_for("the child's process id", || {
+        let text = fs::read_to_string(eddy.path("pid")).ok()?;
+        text.strip_suffix('\n').map(str::to_owned)
+    });
+    assert!(is_running(&pid));
+    running.signal(signal);
+    running.wait();
+    wait_for("the end of the child", || (!is_running(&pid)).then_some(()));
+}
+
+#[test]
+fn daemon_of_a_node_ends_with_the_run_even_if_eddy_is_killed() {
+    for signal in ["-INT", "-KILL"] {
+        assert_detached_child_ends("($detach </dev/null >/dev/null 2>&1 &)", signal);
+    }
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn detached_child_without_the_environment_ends_with_its_node() {
+    assert_detached_child_ends(r#"env -i PATH="$PATH" $detach &"#, "-INT");
+}
