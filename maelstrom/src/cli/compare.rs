@@ -1,18 +1,19 @@
 //! `eddy compare`: stored runs side by side.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, bail};
 use clap::Args;
 
 use super::console::print;
 use super::usage;
-use crate::report::{Comparison, RunDirectory};
+use crate::report::{Comparison, RunDirectory, find_runs};
 
 #[derive(Args)]
 pub(super) struct CompareOptions {
-    /// The directories of two or more runs, such as store/latest. Changes are relative to the first
-    #[arg(value_name = "RUN", required = true)]
+    /// The directories of two or more runs, such as store/latest. Changes are relative to the first [default: the
+    /// newest run in ./store, and the run of the same workload before it]
+    #[arg(value_name = "RUN")]
     runs: Vec<PathBuf>,
 
     /// Also write the comparison as an HTML page
@@ -39,11 +40,12 @@ pub(super) fn run(options: &CompareOptions) -> Result<u8> {
             )));
         }
     }
-    let runs: Vec<RunDirectory> = options
-        .runs
-        .iter()
-        .map(|path| RunDirectory::open(path))
-        .collect();
+    let paths = if options.runs.is_empty() {
+        newest_pair(Path::new("store")).map_err(usage)?
+    } else {
+        options.runs.clone()
+    };
+    let runs: Vec<RunDirectory> = paths.iter().map(|path| RunDirectory::open(path)).collect();
     let comparison = Comparison::of(&runs.iter().collect::<Vec<_>>())?;
     if let Some(path) = &options.html {
         std::fs::write(path, comparison.to_page())
@@ -54,4 +56,23 @@ pub(super) fn run(options: &CompareOptions) -> Result<u8> {
         false => print(comparison.to_text().trim_end()),
     }
     Ok(0)
+}
+
+/// Returns the newest run of a store after the previous run of the same workload.
+fn newest_pair(store: &Path) -> Result<Vec<PathBuf>> {
+    let runs = find_runs(store);
+    let Some((newest, older)) = runs.split_first() else {
+        bail!(
+            "there are no runs in {}: name two runs to compare",
+            store.display()
+        );
+    };
+    let workload = |run: &Path| Some(run.parent()?.file_name()?.to_owned());
+    let Some(previous) = older.iter().find(|run| workload(run) == workload(newest)) else {
+        bail!(
+            "{} is the only run of its workload: name two runs to compare; `eddy list` shows them",
+            newest.display()
+        );
+    };
+    Ok(vec![previous.clone(), newest.clone()])
 }

@@ -14,7 +14,9 @@ use eddy_bench::trace::{LogLine, StateLog};
 use super::console::stale_link;
 use super::usage;
 use crate::net::Fate;
-use crate::report::{MESSAGES_FILE, MessageRow, MessageTable, RunDirectory, read_table};
+use crate::report::{
+    MESSAGES_FILE, MessageRow, MessageTable, RunDirectory, read_messages, read_table,
+};
 use crate::table::LINE_WIDTH;
 use crate::views::messages::{Entry, fate, seconds};
 
@@ -75,28 +77,33 @@ pub(super) struct MessagesOptions {
 }
 
 pub(super) fn run(options: &MessagesOptions) -> Result<u8> {
-    let path = match options.run.is_dir() {
-        true => options.run.join(MESSAGES_FILE),
-        false => options.run.clone(),
+    let path = options.run.as_path();
+    let (directory, table) = if path.is_file() {
+        (
+            path.parent().unwrap_or(Path::new("")),
+            Some(read_table(path)?),
+        )
+    } else {
+        // Only Maelstrom's journal needs the history, which a run that aborted early lacks.
+        let run = RunDirectory::open(path);
+        let history = run.is_maelstroms().then(|| run.history().ok()).flatten();
+        (path, read_messages(path, &history.unwrap_or_default())?)
     };
-    if !path.is_file() {
+    let Some(table) = table else {
         return Err(usage(format_args!(
-            "there is no {}: expected the directory of a run of Eddy, such as store/latest; `eddy list` \
-             shows the runs",
-            path.display()
+            "there is no {}: expected the directory of a run, such as store/latest; `eddy list` shows the runs",
+            path.join(MESSAGES_FILE).display()
         )));
-    }
+    };
     if let Some(warning) = stale_link(&options.run) {
         say(format_args!("warning: {warning}"));
     }
-    let table = read_table(&path)?;
     if table.is_truncated() {
         let path = path.display();
         say(format_args!(
-            "warning: {path} is truncated, so later messages are missing"
+            "warning: the log of messages in {path} is truncated, so later messages are missing"
         ));
     }
-    let directory = path.parent().unwrap_or(Path::new(""));
     let options = &MessagesOptions {
         operation: options.operation.map(|index| invocation(directory, index)),
         ..options.clone()

@@ -107,7 +107,11 @@ fn tasks(
         .filter(|_| options.bench != Some(Bench::Maelstrom));
     let tasks = challenges.iter().filter_map(|(suite, program)| {
         let (program, args) = program.as_ref()?.started_in(start.as_deref());
-        Some(Task::new(suite.for_program_with(&args), &program, workbench))
+        Some(Task::new(
+            suite.for_program_with(&args),
+            &program,
+            workbench,
+        ))
     });
     options.harness.apply(tasks.collect::<Result<_>>()?)
 }

@@ -1,15 +1,15 @@
 //! `eddy traffic`: where the messages of a stored run go.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
-use anyhow::{Result, bail};
+use anyhow::Result;
 use clap::Args;
-use eddy_bench::traffic::{NET_JOURNAL, Traffic, read_net_journal};
+use eddy_bench::traffic::{NET_JOURNAL, Traffic};
 
 use super::console::print;
 use super::usage;
 use crate::check::Verdict;
-use crate::report::{MESSAGES_FILE, MessageTable, RunDirectory, RunRecord, RunState, read_table};
+use crate::report::{MESSAGES_FILE, RunDirectory, RunState, read_messages};
 use crate::results::StoredRun;
 use crate::spec::challenges_of;
 use crate::views::traffic::Report;
@@ -39,8 +39,17 @@ pub(super) fn run(options: &TrafficOptions) -> Result<u8> {
             options.run.display()
         )));
     };
-    let table = messages(&options.run, &record).map_err(usage)?;
-    let operations = directory.history()?.pairs().count();
+    if let (false, Some(problem)) = (directory.has_history(), problem(&directory)) {
+        return Err(usage(problem));
+    }
+    let history = directory.history()?;
+    let Some(table) = read_messages(&options.run, &history).map_err(usage)? else {
+        return Err(usage(format_args!(
+            "{} has no messages: expected Eddy's {MESSAGES_FILE} or Maelstrom's {NET_JOURNAL}",
+            options.run.display()
+        )));
+    };
+    let operations = history.pairs().count();
     let traffic = Traffic::of(&table, &record.workload, operations);
     let result = StoredRun::read(&directory).result;
     let report = Report {
@@ -73,19 +82,4 @@ fn problem(directory: &RunDirectory) -> Option<String> {
         .into_iter()
         .next()?;
     Some(format!("Fix this first. {}", ignored.first))
-}
-
-/// Reads the messages of a run of Eddy or of Maelstrom.
-fn messages(run: &Path, record: &RunRecord) -> Result<MessageTable> {
-    let (log, journal) = (run.join(MESSAGES_FILE), run.join(NET_JOURNAL));
-    if log.is_file() {
-        read_table(&log)
-    } else if journal.is_dir() {
-        read_net_journal(&journal, !record.faults.is_empty())
-    } else {
-        bail!(
-            "{} has no messages: expected Eddy's {MESSAGES_FILE} or Maelstrom's {NET_JOURNAL}",
-            run.display()
-        )
-    }
 }

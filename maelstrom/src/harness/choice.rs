@@ -1,12 +1,12 @@
 //! Chooses the test harness, for every command.
 
-use anyhow::{Result, bail, ensure};
+use anyhow::{Context, Result, bail};
 use eddy_bench::host::SupervisedHost;
 use eddy_bench::text::counted;
 
 use super::Task;
 use super::job::Job;
-use super::maelstrom::{self, Maelstrom};
+use super::maelstrom::{self, Maelstrom, Origin};
 use crate::Workbench;
 use crate::exit::usage;
 use crate::results::Bench;
@@ -90,10 +90,10 @@ impl Choice {
                     other.name()
                 );
             }
-            return Choice::named(&[Bench::Simulated]);
+            return Choice::named(&[Bench::Simulated], tasks);
         }
         if !request.benches.is_empty() {
-            return Choice::named(&request.benches);
+            return Choice::named(&request.benches, tasks);
         }
         if !request.prefers_maelstrom {
             return Ok(Choice::eddy(
@@ -103,22 +103,28 @@ impl Choice {
         if tasks.iter().any(|task| task.config.seeds.is_some()) {
             return Ok(Choice::eddy("--seeds asks for it"));
         }
-        let Some(maelstrom) = Maelstrom::set_up_by_user()? else {
+        let Some(maelstrom) = Maelstrom::find()? else {
             return Ok(Choice::eddy(
                 "Maelstrom is not installed (`make maelstrom` installs it)",
             ));
         };
+        // People keep Maelstrom on the PATH for other projects too, and it takes minutes where Eddy takes seconds.
+        if maelstrom.origin == Origin::Path {
+            return Ok(Choice::eddy(
+                "the Maelstrom on the PATH runs only with BENCH=maelstrom or --bench maelstrom",
+            ));
+        }
         let lacking: Vec<String> = tasks.iter().filter_map(lacks).collect();
         if let Some(first) = lacking.first().filter(|_| lacking.len() == tasks.len()) {
             return Ok(Choice::eddy(first));
         }
-        if !maelstrom.has_java() {
-            ensure!(!maelstrom.is_named, maelstrom::NO_JAVA);
-            return Ok(Choice::eddy(
-                "the installed Maelstrom needs java, which does not run here",
-            ));
+        if let Err(missing) = maelstrom.check_tools(workloads(tasks)) {
+            if maelstrom.origin == Origin::Named {
+                return Err(missing.to_error());
+            }
+            return Ok(Choice::eddy(&missing.cause()));
         }
-        let cause = if maelstrom.is_named {
+        let cause = if maelstrom.origin == Origin::Named {
             "MAELSTROM names it"
         } else {
             "`make maelstrom` installed it"
@@ -138,11 +144,13 @@ impl Choice {
     }
 
     /// Chooses the harnesses that the user asks for.
-    fn named(benches: &[Bench]) -> Result<Choice> {
+    fn named(benches: &[Bench], tasks: &[Task]) -> Result<Choice> {
         if benches.contains(&Bench::Simulated) {
             SupervisedHost::check_available()?;
         }
-        let maelstrom = benches.contains(&Bench::Maelstrom).then(Maelstrom::find);
+        let maelstrom = benches
+            .contains(&Bench::Maelstrom)
+            .then(|| required_maelstrom(tasks));
         let places: Vec<&str> = benches.iter().map(|bench| bench.phrase()).collect();
         Ok(Choice {
             benches: benches.to_vec(),
@@ -172,6 +180,24 @@ impl Choice {
             _ => self.benches.clone(),
         }
     }
+}
+
+/// Returns a Maelstrom that has the tools for these tasks. The error says how to get one.
+fn required_maelstrom(tasks: &[Task]) -> Result<Maelstrom> {
+    let maelstrom = Maelstrom::find()?.with_context(|| {
+        format!(
+            "there is no Maelstrom: none is installed here, and none is on the PATH. {}",
+            maelstrom::ADVICE
+        )
+    })?;
+    maelstrom
+        .check_tools(workloads(tasks))
+        .map_err(|missing| missing.to_error())?;
+    Ok(maelstrom)
+}
+
+fn workloads(tasks: &[Task]) -> impl Iterator<Item = &str> {
+    tasks.iter().map(|task| task.config.workload())
 }
 
 /// Returns why Maelstrom cannot run a task.

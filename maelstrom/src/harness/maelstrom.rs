@@ -1,32 +1,28 @@
 //! Maelstrom as a test harness.
 
-use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+mod installation;
 
-use anyhow::{Context, Result, bail, ensure};
+use std::path::Path;
+use std::process::{Command, Output, Stdio};
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::time::Duration;
+use std::{fs, thread};
+
+use anyhow::{Context, Result, anyhow, bail};
 use eddy_bench::host::{Interrupted, Interrupts};
-use eddy_bench::store::RunDirectory;
+use eddy_bench::stderr::say;
+use eddy_bench::store::{MAELSTROM_STORE, MaelstromFailure, RunDirectory};
+use rustix::process::{Pid, Signal, kill_process};
 
+use crate::history::History;
+use crate::report::{find_runs, write_for_maelstrom};
 use crate::results::{RunResult, StoredRun};
 use crate::spec::{TestConfig, TestSpec};
-use crate::suite::is_executable;
 
-/// The path at which `maelstrom/install-upstream` installs it, relative to the project's root.
-const INSTALLED: &str = "maelstrom/upstream/maelstrom/maelstrom";
+pub(super) use installation::{ADVICE, Maelstrom, Origin};
 
-/// The directory in which Maelstrom runs, so that its store is separate from Eddy's.
-const WORKING_DIRECTORY: &str = "store/upstream";
-
-/// The ways to continue without a Maelstrom.
-const ADVICE: &str = "Install it with `make maelstrom`, name its launcher or its maelstrom.jar with MAELSTROM=FILE, or \
-     use Eddy instead with BENCH=eddy or --bench eddy";
-
-/// The error of a Maelstrom without a JVM.
-pub(super) const NO_JAVA: &str = "Maelstrom needs java, which does not run here. Install a JDK of version 11 or later \
-     (Debian: apt-get install default-jdk-headless gnuplot graphviz), or use Eddy instead with BENCH=eddy or --bench eddy";
-
-/// The number of lines of Maelstrom's output that are shown if it leaves no results.
-const OUTPUT_LINES: usize = 20;
+/// The interval at which a running Maelstrom is checked for an interruption.
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The workloads that Maelstrom has.
 const WORKLOADS: [&str; 10] = [
@@ -45,142 +41,148 @@ const WORKLOADS: [&str; 10] = [
 /// The faults that Maelstrom has.
 const FAULTS: [&str; 1] = ["partition"];
 
-/// A Maelstrom that can be run.
-#[derive(Clone, Debug)]
-pub(super) struct Maelstrom {
-    /// A program, or a JAR file.
-    launcher: PathBuf,
-    /// Whether the variable `MAELSTROM` names it.
-    pub is_named: bool,
-    /// Whether it needs `java` on the `PATH`. A launcher of the user's may bring its own.
-    needs_java: bool,
-}
-
 impl Maelstrom {
-    /// Returns the Maelstrom that the variable `MAELSTROM` names, or else the installed one if there is one.
+    /// Runs a suite on a node program, writes the run's pages, and makes it the latest run of the store.
     ///
     /// # Errors
     ///
-    /// The variable names something that does not exist.
-    pub fn set_up_by_user() -> Result<Option<Maelstrom>> {
-        let named = std::env::var_os("MAELSTROM").filter(|name| !name.is_empty());
-        let Some(named) = named.map(PathBuf::from) else {
-            return Ok(Path::new(INSTALLED)
-                .canonicalize()
-                .ok()
-                .map(|launcher| Maelstrom {
-                    launcher,
-                    is_named: false,
-                    needs_java: true,
-                }));
-        };
-        let places = [
-            named.join("maelstrom"),
-            named.join("maelstrom.jar"),
-            named.clone(),
-        ];
-        let Some(launcher) = places.iter().find(|place| place.is_file()) else {
-            bail!("there is no Maelstrom at {}. {ADVICE}", named.display());
-        };
-        Ok(Some(Maelstrom {
-            launcher: launcher.canonicalize()?,
-            is_named: true,
-            needs_java: is_jar(launcher),
-        }))
-    }
-
-    /// Returns the Maelstrom that the user has set up, or else one on the `PATH`.
-    ///
-    /// # Errors
-    ///
-    /// There is none, or it lacks a JVM. The error says how to continue.
-    pub fn find() -> Result<Maelstrom> {
-        let on_path = || {
-            Some(Maelstrom {
-                launcher: maelstrom_on_path()?,
-                is_named: false,
-                needs_java: false,
-            })
-        };
-        let found = Maelstrom::set_up_by_user()?.or_else(on_path).with_context(|| {
-            format!("there is no Maelstrom: none is installed here, and none is on the PATH. {ADVICE}")
-        })?;
-        ensure!(found.has_java(), NO_JAVA);
-        Ok(found)
-    }
-
-    /// Returns whether this Maelstrom has the JVM that it needs.
-    pub fn has_java(&self) -> bool {
-        let runs = || Command::new("java").arg("-version").output();
-        !self.needs_java || runs().is_ok_and(|java| java.status.success())
-    }
-
-    /// Runs a test.
-    ///
-    /// # Errors
-    ///
-    /// The run left no results, or the user interrupted it.
+    /// Maelstrom itself failed, or the user interrupted it. A node that crashed is a result, not an error.
     pub fn run(&self, spec: &TestSpec) -> Result<RunResult> {
-        let program = std::path::absolute(spec.config.program())?;
+        let root = Path::new("store");
+        let store = root.join(MAELSTROM_STORE);
+        // Maelstrom always writes to `store` in its working directory.
+        let directory = store.parent().unwrap_or(root);
+        create_store(root, directory)?;
+        let earlier = find_runs(&store);
         let options = TestConfig {
             bin: None,
             node_args: Vec::new(),
             lww_kv: None,
             ..spec.config.clone()
         };
-        let directory = Path::new(WORKING_DIRECTORY);
-        std::fs::create_dir_all(directory).with_context(|| directory.display().to_string())?;
-        let latest = directory.join("store/latest");
-        let before = latest.canonicalize().ok();
-        let output = self
-            .command()
+        let mut command = self.command();
+        command
             .arg("test")
             .args(options.to_words())
             .arg("--bin")
-            .arg(program)
+            .arg(std::path::absolute(spec.config.program())?)
             .args((!spec.config.node_args.is_empty()).then_some("--"))
             .args(&spec.config.node_args)
-            .current_dir(directory)
-            .stdin(Stdio::null())
-            .output()
-            .with_context(|| format!("cannot run {}", self.launcher.display()))?;
-        if Interrupts::watch()?.arrived() {
-            return Err(Interrupted.into());
+            .current_dir(directory);
+        let output = self.output_of(command)?;
+        let text = [&output.stdout, &output.stderr]
+            .map(|bytes| String::from_utf8_lossy(bytes))
+            .concat();
+        // Another command may run Maelstrom at the same time, but the output names only this run.
+        let path = find_runs(&store)
+            .into_iter()
+            .filter(|run| !earlier.contains(run))
+            .max_by_key(|run| {
+                run.file_name()
+                    .is_some_and(|name| text.contains(&*name.to_string_lossy()))
+            });
+        let unfinished = || {
+            let failure = MaelstromFailure::of_output(if path.is_some() {
+                after_last_log_line(&text)
+            } else {
+                &text
+            });
+            anyhow!("{failure} ({})", output.status)
+        };
+        let Some(run) = path.as_deref().map(RunDirectory::open) else {
+            return Err(unfinished());
+        };
+        warn(&run, run.link_from(root, spec.workload.name()));
+        if let Some(MaelstromFailure::Harness(cause)) = run.maelstrom_failure() {
+            bail!("{cause}\nIts log is {}.", run.file("jepsen.log").display());
         }
-        let stored = latest
-            .canonicalize()
-            .ok()
-            .filter(|after| Some(after) != before.as_ref());
-        if let Some(run) = stored.as_deref().map(RunDirectory::open) {
-            let history = run.has_history().then(|| run.history()).transpose()?;
-            if let Some(result) = StoredRun::with_history(&run, &history.unwrap_or_default()).result
-            {
-                return Ok(result);
-            }
-        }
-        let text = [output.stdout, output.stderr].concat();
-        let text = String::from_utf8_lossy(&text);
-        let lines: Vec<&str> = text.lines().collect();
-        bail!(
-            "Maelstrom ended with {} and left no results:\n  {}",
-            output.status,
-            lines[lines.len().saturating_sub(OUTPUT_LINES)..].join("\n  ")
-        )
+        let history = if run.has_history() {
+            run.history()?
+        } else {
+            History::default()
+        };
+        let result = StoredRun::with_history(&run, &history)
+            .result
+            .ok_or_else(unfinished)?;
+        Ok(with_pages(result, &run, spec, &history))
     }
 
-    fn command(&self) -> Command {
-        if !is_jar(&self.launcher) {
-            return Command::new(&self.launcher);
+    /// Runs Maelstrom to its end. An interruption is passed on, since only Ctrl-C reaches Maelstrom by itself.
+    fn output_of(&self, mut command: Command) -> Result<Output> {
+        let interrupts = Interrupts::watch()?;
+        let child = command
+            .stdin(Stdio::null())
+            .stdout(Stdio::piped())
+            .stderr(Stdio::piped())
+            .spawn()
+            .with_context(|| format!("cannot run {}", self.launcher.display()))?;
+        let pid = Pid::from_child(&child);
+        let (sender, receiver) = mpsc::channel();
+        thread::spawn(move || sender.send(child.wait_with_output()));
+        loop {
+            match receiver.recv_timeout(POLL_INTERVAL) {
+                Err(RecvTimeoutError::Timeout) if interrupts.arrived() => {
+                    // It may have ended in the meantime.
+                    let _ = kill_process(pid, Signal::TERM);
+                    return Err(Interrupted.into());
+                }
+                Err(RecvTimeoutError::Timeout) => {}
+                _ if interrupts.arrived() => return Err(Interrupted.into()),
+                ended => return Ok(ended??),
+            }
         }
-        let mut java = Command::new("java");
-        java.args(["-Djava.awt.headless=true", "-jar"])
-            .arg(&self.launcher);
-        java
     }
 }
 
-fn is_jar(path: &Path) -> bool {
-    path.extension().is_some_and(|extension| extension == "jar")
+/// Creates Maelstrom's working directory in a store. A new store is hidden from Git, as it is for Eddy's runs.
+fn create_store(root: &Path, directory: &Path) -> Result<()> {
+    let is_new = !root.exists();
+    fs::create_dir_all(directory)
+        .with_context(|| format!("cannot create {}", directory.display()))?;
+    if is_new {
+        // The runs do not depend on it.
+        let _ = fs::write(root.join(".gitignore"), "*\n");
+    }
+    Ok(())
+}
+
+/// Returns the output that follows the progress of a test, in which a node's own exceptions may be quoted.
+fn after_last_log_line(output: &str) -> &str {
+    let last = output
+        .rfind("\nINFO [")
+        .map_or(output, |start| &output[start + 1..]);
+    last.split_once('\n').map_or(last, |(_, rest)| rest)
+}
+
+/// Writes the pages of a run. Returns its result with Eddy's explanation, if Eddy reaches the same verdict.
+fn with_pages(
+    result: RunResult,
+    run: &RunDirectory,
+    spec: &TestSpec,
+    history: &History,
+) -> RunResult {
+    let pages = match write_for_maelstrom(run, &*spec.workload, history, &result.warnings) {
+        Ok(pages) => pages,
+        Err(error) => {
+            warn(run, vec![format!("the report is missing: {error:#}")]);
+            return result;
+        }
+    };
+    warn(run, pages.problems);
+    match pages.results {
+        Some(results) if Some(results.verdict()) == result.verdict() => RunResult {
+            explanation: results.explanation(),
+            anomalies: results.failures(),
+            ..result
+        },
+        _ => result,
+    }
+}
+
+fn warn(run: &RunDirectory, problems: Vec<String>) {
+    for problem in problems {
+        say(format_args!("{}: {problem}", run.path().display()));
+    }
 }
 
 /// Returns the workload and the faults of a test that Maelstrom lacks, in words such as `Maelstrom has no kill`.
@@ -206,14 +208,6 @@ pub(super) fn lacks_option(options: &TestConfig) -> Option<String> {
     ];
     let (name, _) = only_eddy.iter().find(|(_, is_given)| *is_given)?;
     Some(format!("Maelstrom has no {name}"))
-}
-
-/// Returns the first `maelstrom` on the `PATH` that is not a link to Eddy itself.
-fn maelstrom_on_path() -> Option<PathBuf> {
-    let eddy = std::env::current_exe().and_then(std::fs::canonicalize).ok();
-    std::env::split_paths(&std::env::var_os("PATH")?)
-        .filter_map(|directory| directory.join("maelstrom").canonicalize().ok())
-        .find(|file| Some(file) != eddy.as_ref() && is_executable(file))
 }
 
 #[cfg(test)]

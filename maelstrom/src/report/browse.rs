@@ -13,6 +13,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
+use eddy_bench::store::MAELSTROM_STORE;
 use maud::{Markup, html};
 
 use self::run::Runs;
@@ -50,8 +51,8 @@ impl Browser {
         place.starts_with(&self.root).then_some(place)
     }
 
-    /// Returns the files of a directory, and the pictures among them. Of a run of Maelstrom, which has no page, it
-    /// also says what was run and how it ended.
+    /// Returns the files of a directory, and the pictures among them. For a run without a page, such as one that
+    /// Maelstrom performed without Eddy, it also says what was run and how it ended.
     fn directory(&self, place: &Path, relative: &str) -> Result<Response> {
         let mut names = Vec::new();
         for entry in fs::read_dir(place)? {
@@ -130,7 +131,8 @@ impl Site for Browser {
         let Some(place) = self.locate(relative) else {
             return Response::refusal(404, "There is no such page.");
         };
-        if place == self.root {
+        // A run's page links to the list as `../../`.
+        if place == self.root || place == self.root.join(MAELSTROM_STORE) {
             return page_of("Runs", list::STYLE, &html! {}, &list::content(&runs()));
         }
         let read = if !place.is_dir() {

@@ -29,7 +29,7 @@ const STYLE: &str = "#tip { position: fixed; z-index: 3; margin: 0; padding: .2r
 const MAX_FURTHER: usize = 5;
 
 /// The files that may be in the directory, with their descriptions.
-const FILES: [(&str, &str); 11] = [
+const FILES: [(&str, &str); 16] = [
     (
         MESSAGES_FILE,
         "every message, as lines of JSON; eddy messages prints and filters them",
@@ -40,6 +40,11 @@ const FILES: [(&str, &str); 11] = [
     ("history.edn", "every operation, as Jepsen writes it"),
     ("history.jsonl", "every operation, as lines of JSON"),
     ("eddy.log", "the log of the run"),
+    ("jepsen.log", "the log of the run, under Maelstrom's name"),
+    ("latency-raw.png", "Maelstrom's plot of the latencies"),
+    ("rate.png", "Maelstrom's plot of the throughput"),
+    ("maelstrom-timeline.html", "Maelstrom's timeline"),
+    ("maelstrom-messages.svg", "Maelstrom's Lamport diagram"),
     ("node-logs", "what each node wrote to stderr"),
     (LOGS_FILE, "the same lines with their times, as JSON"),
     ("independent", "history and results of each key"),

@@ -28,6 +28,7 @@ mod index;
 mod lamport;
 mod latency;
 mod links;
+mod maelstrom;
 mod messages;
 pub(crate) mod modules;
 pub(crate) mod page;
@@ -54,6 +55,8 @@ pub use eddy_bench::store::{
 };
 use eddy_bench::trace::{FaultInterval, fault_intervals};
 pub use eddy_bench::trace::{MessageRow, MessageTable};
+use eddy_bench::traffic::{NET_JOURNAL, read_net_journal};
+pub use maelstrom::write_for_maelstrom;
 pub(crate) use messages::player_page;
 pub use runs::find_runs;
 
@@ -61,6 +64,7 @@ use self::latency::Timings;
 use self::links::Links;
 use crate::check::Results;
 use crate::edn::Value;
+use crate::history::History;
 
 /// The data from which all pages of a run are drawn.
 struct Sources<'a> {
@@ -103,6 +107,8 @@ pub fn draw(
     files_to_come: &[&str],
 ) -> Vec<String> {
     let mut warnings = Vec::new();
+    // Maelstrom writes the results and their details itself.
+    let is_maelstroms = directory.join(NET_JOURNAL).is_dir();
     let links = Links::new(summary.history, messages);
     let wrong = results
         .as_deref()
@@ -172,14 +178,15 @@ pub fn draw(
     ));
     if let Some(results) = results.as_deref_mut() {
         attach_reports(results, raw.or(quantiles), rate, timeline);
-        let written = details::write(directory, history, results);
-        note(&mut warnings, written);
+        if !is_maelstroms {
+            note(&mut warnings, details::write(directory, history, results));
+        }
     }
     let page = file_names(directory).and_then(|mut files| {
         files.extend(files_to_come.iter().map(|&name| name.to_owned()));
         files.sort_unstable();
         files.dedup();
-        if results.is_some() {
+        if results.is_some() && !is_maelstroms {
             // Write them last, when they record all other reports.
             files.extend(["results.edn", "results.json"].map(str::to_owned));
         }
@@ -198,11 +205,12 @@ pub fn explain(
     results: Option<&mut Results>,
 ) -> (Option<MessageTable>, Vec<String>) {
     let mut warnings = Vec::new();
-    let path = directory.join(MESSAGES_FILE);
-    let warn = |error| warnings.push(format!("the messages cannot be read: {error:#}"));
-    let messages = match path.is_file() {
-        true => read_table(&path).map_err(warn).ok(),
-        false => summary.journal.map(MessageTable::of_journal),
+    let messages = match read_messages(directory, summary.history) {
+        Ok(messages) => messages.or_else(|| summary.journal.map(MessageTable::of_journal)),
+        Err(error) => {
+            warnings.push(format!("the messages cannot be read: {error:#}"));
+            None
+        }
     };
     if let Some(results) = results {
         // A cause such as "it was never sent again" cannot be read from a part of the messages.
@@ -224,6 +232,24 @@ pub fn explain(
         }
     }
     (messages, warnings)
+}
+
+/// Reads the messages of a run of Eddy or of Maelstrom with this history. Returns `None` if the run stored none.
+///
+/// # Errors
+///
+/// They cannot be read, or have another format.
+pub fn read_messages(directory: &Path, history: &History) -> Result<Option<MessageTable>> {
+    let (log, journal) = (directory.join(MESSAGES_FILE), directory.join(NET_JOURNAL));
+    if log.is_file() {
+        read_table(&log).map(Some)
+    } else if journal.is_dir() {
+        let record = RunDirectory::open(directory).record()?;
+        let has_partitions = record.is_some_and(|record| !record.faults.is_empty());
+        read_net_journal(&journal, history, has_partitions).map(Some)
+    } else {
+        Ok(None)
+    }
 }
 
 /// Reads a log of messages.

@@ -3,19 +3,20 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use eddy_bench::store::is_copied_link;
+use eddy_bench::store::{MAELSTROM_STORE, is_copied_link};
 
 use super::RunDirectory;
 
-/// Returns the directories of all runs in a store, the newest first. A run has none in it, although the results of
-/// single keys look like runs.
+/// Returns the directories of all runs in a store, Maelstrom's included, the newest first. A run has none in it,
+/// although the results of single keys look like runs.
 pub fn find_runs(store: &Path) -> Vec<PathBuf> {
     if is_run(store) {
         return Vec::new();
     }
-    let mut runs: Vec<PathBuf> = directories(store)
-        .iter()
-        .flat_map(|workload| directories(workload))
+    let mut runs: Vec<PathBuf> = [store, &store.join(MAELSTROM_STORE)]
+        .into_iter()
+        .flat_map(directories)
+        .flat_map(|workload| directories(&workload))
         .filter(|run| is_run(run))
         .collect();
     // Sort by name, which is the time of the run.

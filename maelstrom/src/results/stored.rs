@@ -3,7 +3,9 @@
 use std::path::Path;
 
 use eddy_bench::runner::{Warning, audit_history};
-use eddy_bench::store::{RunDirectory, RunRecord, RunState, failed_checkers, value_at};
+use eddy_bench::store::{
+    MAELSTROM_STORE, RunDirectory, RunRecord, RunState, failed_checkers, value_at,
+};
 
 use super::{Metric, Metrics, RunResult, first_statement};
 use crate::check::Verdict;
@@ -116,7 +118,8 @@ pub fn exported_status(status: &str) -> &str {
 fn explanation(directory: &RunDirectory, results: &Value) -> Option<String> {
     let json = directory.results_json().unwrap_or_default();
     let text = json["explanation"]["text"].as_str().map(str::to_owned);
-    text.or_else(|| failed_checkers(results))
+    text.or_else(|| Some(directory.maelstrom_failure()?.to_string()))
+        .or_else(|| failed_checkers(results))
 }
 
 /// Returns the warnings of a run. Maelstrom stores none about its history, so they are derived from it here.
@@ -157,7 +160,11 @@ fn workload_of(run: &Path) -> String {
 fn program_of(command: &[String], run: &Path) -> String {
     // The run is in STORE/WORKLOAD/TIME.
     let run = run.canonicalize().unwrap_or_else(|_| run.to_owned());
-    let place = run.ancestors().nth(3).unwrap_or(Path::new("/"));
+    let mut store = run.ancestors().nth(2).unwrap_or(Path::new("/"));
+    if store.ends_with(MAELSTROM_STORE) {
+        store = store.ancestors().nth(2).unwrap_or(store);
+    }
+    let place = store.parent().unwrap_or(store);
     let words = command.iter().map(|word| {
         let path = Path::new(word);
         let in_place = path.strip_prefix(place).unwrap_or(path);

@@ -109,6 +109,7 @@ pub(crate) fn eddy(place: &TempDir, arguments: &str, code: i32) -> String {
         .args(arguments.split(' '))
         .current_dir(place.path())
         .env("MAELSTROM", place.path().join("maelstrom"))
+        .env("MAELSTROM_SKIP_CHECKS", "1")
         .output()
         .unwrap();
     let [stdout, stderr] = [output.stdout, output.stderr].map(|it| String::from_utf8(it).unwrap());

@@ -12,6 +12,7 @@ mod interruption;
 mod limited;
 mod limits;
 mod live;
+mod maelstrom;
 mod maelstrom_scripts;
 mod processes;
 mod reference;

@@ -33,6 +33,7 @@ fn eddy(directory: &Path, arguments: &str) -> (Option<i32>, String) {
         .args(arguments.split_whitespace())
         .current_dir(directory)
         .env("MAELSTROM", directory.join("maelstrom"))
+        .env("MAELSTROM_SKIP_CHECKS", "1")
         .output()
         .expect("eddy can be run");
     let text = [output.stdout, output.stderr].concat();
@@ -143,6 +144,7 @@ fn maelstrom_that_the_user_names_is_the_default_and_may_be_a_jar() {
         .current_dir(place.path())
         .env("PATH", path)
         .env("MAELSTROM", "maelstrom.jar")
+        .env("MAELSTROM_SKIP_CHECKS", "1")
         .output()
         .unwrap();
     assert!(output.status.success(), "{output:?}");
@@ -163,6 +165,7 @@ fn maelstrom_on_the_path_is_found_before_anything_is_compiled() {
         .current_dir(place.path())
         .env("PATH", &path)
         .env_remove("MAELSTROM")
+        .env("MAELSTROM_SKIP_CHECKS", "1")
         .output()
         .expect("eddy can be run");
     let text = String::from_utf8_lossy(&output.stdout);
@@ -172,6 +175,7 @@ fn maelstrom_on_the_path_is_found_before_anything_is_compiled() {
     let check = |path: &str, named: &str| {
         let mut check = Command::new(&script);
         check.arg("maelstrom").env("PATH", path);
+        check.env("MAELSTROM_SKIP_CHECKS", "1");
         check.env("MAELSTROM", named).output().unwrap()
     };
     assert!(check(&path, "").status.success());

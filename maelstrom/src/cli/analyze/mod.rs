@@ -99,19 +99,20 @@ pub(super) fn run(options: &AnalyzeOptions, bench: &Workbench) -> Result<u8> {
         .as_deref()
         .map(RunDirectory::at)
         .transpose()?;
-    let mut problems = match &reports {
-        Some(reports) => {
-            let mut problems = copy_records(input.run.as_ref(), reports);
-            let written = report::write(reports.path(), &summary, Some(&mut results));
-            problems.extend(written);
-            problems
-        }
-        // What went wrong is told from the run's own messages, if it has any.
-        None => {
-            let directory = directory.unwrap_or(Path::new(""));
-            report::explain(directory, &summary, Some(&mut results)).1
-        }
-    };
+    // The explanation comes from the run's own messages, if it has any.
+    let source = directory.unwrap_or(Path::new(""));
+    let (messages, mut problems) = report::explain(source, &summary, Some(&mut results));
+    if let Some(reports) = &reports {
+        problems.extend(copy_records(input.run.as_ref(), reports));
+        let (messages, results) = (messages.as_ref(), Some(&mut results));
+        problems.extend(report::draw(
+            reports.path(),
+            &summary,
+            messages,
+            results,
+            &[],
+        ));
+    }
     let page = reports.as_ref().map(|reports| reports.file("index.html"));
     let json = || {
         let whole = RunResults {
@@ -138,7 +139,10 @@ pub(super) fn run(options: &AnalyzeOptions, bench: &Workbench) -> Result<u8> {
         results: &results,
         warnings: &warnings,
         problems: &problems,
-        page: page.clone(),
+        page: page.clone().or_else(|| {
+            let stored = directory?.join("index.html");
+            stored.is_file().then_some(stored)
+        }),
         directory,
     };
     printed.print(Output::of(options.json, options.verbose), json);

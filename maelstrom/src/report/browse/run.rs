@@ -8,6 +8,8 @@ use std::time::SystemTime;
 
 use jiff::civil::DateTime;
 
+use eddy_bench::store::MAELSTROM_STORE;
+
 use crate::report::RunDirectory;
 use crate::report::runs::{find_runs, is_run};
 use crate::results::StoredRun;
@@ -15,7 +17,7 @@ use crate::results::StoredRun;
 /// A stored run with its address.
 #[derive(Clone, Debug)]
 pub(super) struct ListedRun {
-    /// Its directory in the store, `WORKLOAD/TIME`.
+    /// Its directory in the store, `WORKLOAD/TIME`, which may be below [`MAELSTROM_STORE`].
     pub path: String,
     /// What was run, and how it ended.
     pub stored: StoredRun,
@@ -25,7 +27,8 @@ impl ListedRun {
     /// Reads the run in a directory of the store; `None` if there is none.
     pub fn read(root: &Path, place: &Path) -> Option<ListedRun> {
         let path = place.strip_prefix(root).ok()?;
-        if path.iter().count() != 2 || !is_run(place) {
+        let in_its_store = path.strip_prefix(MAELSTROM_STORE).unwrap_or(path);
+        if in_its_store.iter().count() != 2 || !is_run(place) {
             return None;
         }
         Some(ListedRun {

@@ -25,6 +25,28 @@ impl RunDirectory {
         ])
     }
 
+    /// Points the links of the store at `root` at this run, which Maelstrom wrote to a subdirectory of that store.
+    /// Returns a warning for each link that cannot be updated.
+    pub fn link_from(&self, root: &Path, workload: &str) -> Vec<String> {
+        let Ok(relative) = self.path.strip_prefix(root) else {
+            return Vec::new();
+        };
+        let of_workload = || {
+            let directory = root.join(workload);
+            fs::create_dir_all(&directory).with_context(|| directory.display().to_string())?;
+            let link = directory.join("latest");
+            refuse_directory(&link)?;
+            replace(&link, |new| {
+                files::link(&Path::new("..").join(relative), new)
+            })
+        };
+        problems([
+            self.link(&root.join("latest")),
+            self.link(&root.join("current")),
+            of_workload(),
+        ])
+    }
+
     /// Points a link at this run, relative to the link's own directory. A reader finds the old or the new link at any
     /// moment.
     pub(super) fn link(&self, link: &Path) -> Result<()> {

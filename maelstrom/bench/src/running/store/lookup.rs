@@ -1,7 +1,12 @@
 //! Looks up values in a results map, of Eddy or of Maelstrom.
 
+use super::upstream::exceptions;
 use crate::check::Verdict;
 use crate::edn::Value;
+use crate::text::cut_off;
+
+/// The number of characters that are quoted of a checker's exception.
+const EXCEPTION_CHARS_MAX: usize = 300;
 
 /// Returns the value of a results map at a path, such as `stats count`.
 pub fn value_at<'a>(results: &'a Value, path: &str) -> Option<&'a Value> {
@@ -35,7 +40,13 @@ pub fn failed_checkers(results: &Value) -> Option<String> {
         let lost = section.get("lost-count").and_then(Value::as_int);
         let lost = lost.filter(|count| *count > 0);
         let lost = lost.map(|count| format!("{count} values lost"));
-        let anomalies: Vec<String> = anomalies(section).chain(lost).collect();
+        let exception = exceptions(section).into_iter().next().map(|exception| {
+            format!(
+                "the checker threw {}",
+                cut_off(&exception, EXCEPTION_CHARS_MAX)
+            )
+        });
+        let anomalies: Vec<String> = anomalies(section).chain(lost).chain(exception).collect();
         Some(if anomalies.is_empty() {
             key.to_owned()
         } else {

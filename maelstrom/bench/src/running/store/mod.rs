@@ -40,6 +40,7 @@ pub use pages::{DrawPages, LOGS_FILE, MESSAGES_FILE, RunSummary, STATES_FILE};
 pub use record::RunRecord;
 pub use results::RunResults;
 pub use stream::LineStream;
+pub use upstream::{MAELSTROM_STORE, MaelstromFailure};
 
 /// The file with the [`RunRecord`].
 const RECORD: &str = "test.json";

@@ -137,8 +137,8 @@ impl RunDirectory {
         if let Ok(reason) = self.read(FAILURE) {
             return RunState::BrokeOff(reason.trim_end().to_owned());
         }
-        if let Some(reason) = upstream::failure(&self.file(LOG_UPSTREAM)) {
-            return RunState::BrokeOff(reason);
+        if let Some(failure) = self.maelstrom_failure() {
+            return RunState::BrokeOff(failure.to_string());
         }
         let is_running = match File::open(self.file(RECORD)) {
             Ok(record) => files::is_locked(&record),

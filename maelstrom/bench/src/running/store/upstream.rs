@@ -3,16 +3,25 @@
 //! Upstream keeps the options in a binary file, and prints them at the beginning of `jepsen.log`: after
 //! `Running test:` follows a map with one entry per line or more, of which only the simple ones can be read back.
 
+mod failure;
+
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{BufRead, BufReader, Read, Seek, SeekFrom};
 use std::path::Path;
 use std::time::Duration;
 
-use super::RunRecord;
+use self::failure::without_class;
+use super::{LOG_UPSTREAM, RunDirectory, RunRecord};
 use crate::edn::{self, Value};
 use crate::runner::{Warning, WarningKind};
 use crate::text::{counted, cut_off};
+
+pub use failure::MaelstromFailure;
+pub(super) use failure::exceptions;
+
+/// The directory of a store in which Eddy has Maelstrom store its runs. It has the layout of a store itself.
+pub const MAELSTROM_STORE: &str = "upstream/store";
 
 /// The part of a log that is searched for the options, and the part that is searched for a failure. Operations fill
 /// the rest.
@@ -73,16 +82,23 @@ pub(super) fn record(log: &Path) -> Option<RunRecord> {
     Some(record)
 }
 
-/// Returns why the run with this log aborted; `None` if the log does not say so.
-pub(super) fn failure(log: &Path) -> Option<String> {
-    let text = part(log, SeekFrom::End(-(SEARCHED_BYTES as i64)))?;
-    let (_, failure) = text.rsplit_once("Test crashed!")?;
-    let lines = failure.lines().skip_while(|line| line.trim().is_empty());
-    let is_reason = |line: &&str| !line.trim_start().starts_with("at ");
-    let reason: Vec<&str> = lines.take_while(is_reason).collect();
-    let reason = reason.join("\n");
-    let text = without_class(&reason);
-    Some(text.trim_end().to_owned()).filter(|text| !text.is_empty())
+impl RunDirectory {
+    /// Returns why this run of Maelstrom aborted, or why Maelstrom could not check it. Returns `None` if neither
+    /// happened, and for a run of Eddy.
+    pub fn maelstrom_failure(&self) -> Option<MaelstromFailure> {
+        if !self.is_maelstroms() {
+            return None;
+        }
+        if let Some(results) = self.results_edn() {
+            return MaelstromFailure::of_results(&results);
+        }
+        let end_of = |file: &Path| part(file, SeekFrom::End(-(SEARCHED_BYTES as i64)));
+        let log = end_of(&self.file(LOG_UPSTREAM))?;
+        let (_, trace) = log.rsplit_once("jepsen.core: Test crashed!")?;
+        MaelstromFailure::of_crash(trace, |node| {
+            end_of(&self.file(&format!("node-logs/{node}.log")))
+        })
+    }
 }
 
 /// Returns a warning for each node that Maelstrom stopped reading, which it does after one bad line on stdout.
@@ -127,14 +143,6 @@ fn ignored_nodes(lines: impl Iterator<Item = String>) -> Vec<Warning> {
         previous = line;
     }
     warnings
-}
-
-/// Returns the text of a Java exception without the class that begins it.
-fn without_class(exception: &str) -> &str {
-    match exception.split_once(": ") {
-        Some((class, text)) if class.contains('.') && !class.contains(' ') => text,
-        _ => exception,
-    }
 }
 
 /// Returns whether Maelstrom has recently written to this log.

@@ -3,6 +3,7 @@
 //! The directory has one file for each thread that sent or received. A file is a sequence of events, each with its
 //! number, its time in nanoseconds, `send` or `recv`, and the message: its number, sender, receiver and body.
 
+mod alignment;
 mod fressian;
 
 use std::fs;
@@ -12,8 +13,10 @@ use anyhow::{Context, Result};
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
+use crate::history::History;
 use crate::net::Fate;
-use crate::trace::MessageTable;
+use crate::trace::{EndpointRole, MessageTable, role};
+use alignment::{Alignment, Request};
 use fressian::{Reader, Truncated};
 
 /// The name of the directory in a run.
@@ -22,6 +25,9 @@ pub const NET_JOURNAL: &str = "net-journal";
 /// Maelstrom does not record drops. In a run with partitions, a message that has not arrived after this time counts as
 /// dropped, and a younger one as still in flight when the run ended.
 const IN_FLIGHT_MAX_US: i64 = 2_000_000;
+
+/// The types of the requests that set up the nodes before the history begins.
+const SET_UP: [&str; 2] = ["init", "topology"];
 
 #[derive(Deserialize)]
 struct Event {
@@ -48,10 +54,17 @@ struct Message {
 
 /// Reads the journal in a directory. An incomplete last event, as a killed run leaves it, is ignored.
 ///
+/// Times are relative to the beginning of the run's history, and requests refer to its operations. Both are estimates,
+/// because Maelstrom records neither.
+///
 /// # Errors
 ///
 /// A file cannot be read or has another format. The error names it.
-pub fn read_net_journal(directory: &Path, has_partitions: bool) -> Result<MessageTable> {
+pub fn read_net_journal(
+    directory: &Path,
+    history: &History,
+    has_partitions: bool,
+) -> Result<MessageTable> {
     let mut events = Vec::new();
     for entry in fs::read_dir(directory).with_context(|| directory.display().to_string())? {
         let file = entry?.path();
@@ -65,7 +78,7 @@ pub fn read_net_journal(directory: &Path, has_partitions: bool) -> Result<Messag
             events.extend(read.with_context(|| format!("Maelstrom's journal {}", file.display()))?);
         }
     }
-    table_of(events, has_partitions)
+    table_of(events, history, has_partitions)
 }
 
 fn read_events(bytes: &[u8]) -> Result<Vec<Event>> {
@@ -81,8 +94,17 @@ fn read_events(bytes: &[u8]) -> Result<Vec<Event>> {
 }
 
 /// Translates events into the lines of Eddy's message log, in which messages are numbered in the order of sending.
-fn table_of(mut events: Vec<Event>, has_partitions: bool) -> Result<MessageTable> {
+fn table_of(
+    mut events: Vec<Event>,
+    history: &History,
+    has_partitions: bool,
+) -> Result<MessageTable> {
     events.sort_by_key(|event| event.id);
+    let alignment = Alignment::of(&requests(&events), history);
+    let origin_us = alignment
+        .origin_us
+        .or(events.first().map(|event| event.time_ns / 1000))
+        .unwrap_or_default();
     let mut table = MessageTable::default();
     let mut numbers = foldhash::HashMap::default();
     let mut end_us = 0;
@@ -93,7 +115,7 @@ fn table_of(mut events: Vec<Event>, has_partitions: bool) -> Result<MessageTable
         ..
     } in events
     {
-        end_us = time_ns / 1000;
+        end_us = time_ns / 1000 - origin_us;
         let line = match (kind, numbers.get(&message.id)) {
             (Kind::Send, _) => {
                 let number = table.rows.len();
@@ -103,7 +125,7 @@ fn table_of(mut events: Vec<Event>, has_partitions: bool) -> Result<MessageTable
                     number,
                     message.src,
                     message.dest,
-                    null,
+                    alignment.operations.get(&message.id),
                     message.body
                 ])
             }
@@ -121,6 +143,25 @@ fn table_of(mut events: Vec<Event>, has_partitions: bool) -> Result<MessageTable
     Ok(table)
 }
 
+/// Returns the requests that clients sent for their operations.
+fn requests(events: &[Event]) -> Vec<Request<'_>> {
+    events
+        .iter()
+        .filter(|event| matches!(event.kind, Kind::Send))
+        .filter(|event| role(&event.message.src) == EndpointRole::Client)
+        .filter(|event| {
+            !SET_UP
+                .iter()
+                .any(|name| event.message.body["type"] == *name)
+        })
+        .map(|event| Request {
+            id: event.message.id,
+            client: &event.message.src,
+            sent_us: event.time_ns / 1000,
+        })
+        .collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -130,15 +171,12 @@ mod tests {
 
     #[test]
     fn journal_becomes_a_table_with_bodies_replies_and_drops() {
-        let table = table_of(read_events(JOURNAL).unwrap(), true).unwrap();
+        let table = table_of(read_events(JOURNAL).unwrap(), &History::default(), true).unwrap();
         let [request, dropped, reply] = &table.rows[..] else {
             panic!("{:?}", table.rows);
         };
         assert_eq!(table.ends(request), ["n0", "n1"]);
-        assert_eq!(
-            (request.sent_us, request.received_us),
-            (1000, Some(101_000))
-        );
+        assert_eq!((request.sent_us, request.received_us), (0, Some(100_000)));
         assert_eq!(
             (request.answer, reply.fate),
             (Some(2), Some(Fate::Received))
@@ -153,7 +191,7 @@ mod tests {
 
     #[test]
     fn run_without_partitions_drops_nothing() {
-        let table = table_of(read_events(JOURNAL).unwrap(), false).unwrap();
+        let table = table_of(read_events(JOURNAL).unwrap(), &History::default(), false).unwrap();
         assert_eq!(table.rows[1].fate, None);
     }
 

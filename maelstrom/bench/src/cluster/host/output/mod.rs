@@ -23,6 +23,7 @@ use crate::stderr::say;
 use crate::text::cut_off;
 use lines::Lines;
 use log::{NodeLog, remember};
+pub(crate) use report::cause_in_log;
 
 /// The number of characters that an error shows of a line that is too long.
 const EXCERPT_CHARS: usize = 60;

@@ -6,6 +6,7 @@ use std::process::ExitStatus;
 use signal_hook::low_level::signal_name;
 
 use super::Output;
+use super::traces::Traces;
 
 /// The number of last lines of stdout that are shown. More messages would push the stack trace off the screen.
 const STDOUT_LINES: usize = 3;
@@ -14,11 +15,7 @@ const STDOUT_LINES: usize = 3;
 pub(super) fn exit_report(output: &Output, status: ExitStatus, hint: Option<&str>) -> String {
     let Output { name, log, .. } = output;
     let mut report = format!("Node {name} {} before the test was over.", how(status));
-    if let Some(trace) = log.traces.latest() {
-        report += &format!(" Its last error: {trace}");
-    } else if let Some(line) = log.traces.last_unindented() {
-        report += &format!(" It last logged: {line}");
-    }
+    report.extend(cause(&log.traces).map(|cause| format!(" {cause}")));
     report.extend(hint.map(|hint| format!("\n{hint}")));
     if log.last.is_empty() {
         report += if log.is_empty() {
@@ -42,6 +39,20 @@ pub(super) fn exit_report(output: &Output, status: ExitStatus, hint: Option<&str
         report += &format!("\nIts log is {}.", path.display());
     }
     report
+}
+
+/// Returns a sentence with the likely cause of a crash, from what the node wrote to stderr.
+pub(crate) fn cause_in_log(log: &str) -> Option<String> {
+    let mut traces = Traces::default();
+    log.lines().for_each(|line| traces.note(line));
+    cause(&traces)
+}
+
+fn cause(traces: &Traces) -> Option<String> {
+    match traces.latest() {
+        Some(trace) => Some(format!("Its last error: {trace}")),
+        None => Some(format!("It last logged: {}", traces.last_unindented()?)),
+    }
 }
 
 fn how(status: ExitStatus) -> String {

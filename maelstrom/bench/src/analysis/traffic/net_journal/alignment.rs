@@ -1,0 +1,155 @@
+//! Relates Maelstrom's journal to its history. The journal has a clock of its own, and does not say which operation a
+//! request belongs to.
+
+use std::collections::BTreeMap;
+
+use crate::history::{History, Process};
+
+/// A request that a client sent during the test.
+pub(super) struct Request<'a> {
+    /// The number of the message.
+    pub id: u64,
+    pub client: &'a str,
+    /// The time on the journal's clock, in microseconds.
+    pub sent_us: i64,
+}
+
+/// The relation between a journal and a history.
+#[derive(Debug, Default, PartialEq)]
+pub(super) struct Alignment {
+    /// The time at which the history began, on the journal's clock.
+    pub origin_us: Option<i64>,
+    /// The index of the invocation that caused each request, by the number of the message.
+    pub operations: BTreeMap<u64, usize>,
+}
+
+/// An operation, on the history's clock.
+struct Span {
+    index: usize,
+    invoked_us: i64,
+    completed_us: i64,
+}
+
+impl Alignment {
+    /// Aligns requests, which are in the order of sending, with the operations of a history.
+    pub fn of(requests: &[Request<'_>], history: &History) -> Alignment {
+        let processes = spans_by_process(history);
+        let Some(origin_us) = origin(requests, &processes) else {
+            return Alignment::default();
+        };
+        let mut clients: BTreeMap<&str, Vec<&Request<'_>>> = BTreeMap::new();
+        for request in requests {
+            clients.entry(request.client).or_default().push(request);
+        }
+        let mut operations = BTreeMap::new();
+        for requests in clients.values() {
+            // A client serves one process. That process has an open operation whenever the client sends, and has
+            // usually just invoked it.
+            let fit = |spans: &&Vec<Span>| {
+                let (mut misses, mut delay_us) = (0, 0);
+                for request in requests {
+                    let at_us = request.sent_us - origin_us;
+                    match open_at(spans, at_us) {
+                        Some(span) => delay_us += at_us - span.invoked_us,
+                        None => misses += 1,
+                    }
+                }
+                (misses, delay_us)
+            };
+            let Some(spans) = processes.values().min_by_key(fit) else {
+                continue;
+            };
+            operations.extend(requests.iter().filter_map(|request| {
+                Some((
+                    request.id,
+                    open_at(spans, request.sent_us - origin_us)?.index,
+                ))
+            }));
+        }
+        Alignment {
+            origin_us: Some(origin_us),
+            operations,
+        }
+    }
+}
+
+fn spans_by_process(history: &History) -> BTreeMap<u64, Vec<Span>> {
+    let mut processes: BTreeMap<u64, Vec<Span>> = BTreeMap::new();
+    for (invocation, completion) in history.pairs() {
+        if let Process::Client(process) = invocation.process {
+            processes.entry(process).or_default().push(Span {
+                index: invocation.index,
+                invoked_us: invocation.time.as_micros() as i64,
+                completed_us: completion.map_or(i64::MAX, |it| it.time.as_micros() as i64),
+            });
+        }
+    }
+    processes
+}
+
+/// Returns the time on the journal's clock at which the history began.
+///
+/// A request follows its invocation after a short delay. If each operation has one request, the shortest difference
+/// between the two clocks is therefore the best estimate. Otherwise only the first request has a known invocation.
+fn origin(requests: &[Request<'_>], processes: &BTreeMap<u64, Vec<Span>>) -> Option<i64> {
+    let mut invocations: Vec<i64> = processes
+        .values()
+        .flatten()
+        .map(|span| span.invoked_us)
+        .collect();
+    invocations.sort_unstable();
+    if invocations.len() != requests.len() {
+        invocations.truncate(1);
+    }
+    requests
+        .iter()
+        .zip(invocations)
+        .map(|(request, invoked_us)| request.sent_us - invoked_us)
+        .min()
+}
+
+/// Returns the operation of a process that is open at a time.
+fn open_at(spans: &[Span], at_us: i64) -> Option<&Span> {
+    let begun = spans.partition_point(|span| span.invoked_us <= at_us);
+    spans[..begun]
+        .last()
+        .filter(|span| at_us <= span.completed_us)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::history::read_edn;
+
+    #[test]
+    fn request_belongs_to_the_process_of_its_client_even_while_others_are_open() {
+        let history = read_edn(
+            "{:index 0, :time 1000000, :type :invoke, :process 0, :f :read}
+             {:index 1, :time 2000000, :type :invoke, :process 1, :f :read}
+             {:index 2, :time 6000000, :type :ok, :process 1, :f :read}
+             {:index 3, :time 7000000, :type :invoke, :process 1, :f :read}
+             {:index 4, :time 8000000, :type :ok, :process 1, :f :read}
+             {:index 5, :time 9000000, :type :ok, :process 0, :f :read}",
+        )
+        .unwrap();
+        let requests = [
+            (10, "c4", 501_900),
+            (11, "c5", 502_300),
+            (12, "c5", 507_000),
+        ]
+        .map(|(id, client, sent_us)| Request {
+            id,
+            client,
+            sent_us,
+        });
+        let expected = Alignment {
+            origin_us: Some(500_000),
+            operations: [(10, 0), (11, 1), (12, 3)].into(),
+        };
+        assert_eq!(Alignment::of(&requests, &history), expected);
+        assert_eq!(
+            Alignment::of(&requests, &History::default()),
+            Alignment::default()
+        );
+    }
+}

@@ -1,0 +1,315 @@
+//! Why a run of Maelstrom has no verdict, and whether that is the fault of a node or of Maelstrom.
+
+use std::fmt;
+
+use crate::check::Verdict;
+use crate::edn::Value;
+use crate::text::cut_off;
+
+/// The number of characters that are quoted of an exception's message, which may contain a whole history.
+const MESSAGE_CHARS_MAX: usize = 300;
+
+/// The number of last lines that are shown of output without an exception.
+const OUTPUT_LINES: usize = 5;
+
+/// The checkers that only draw pictures, so that no node can fail them.
+const PICTURES: [&str; 2] = ["perf", "timeline"];
+
+/// The reason why a run of Maelstrom has no verdict. The first line of the text names the cause.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum MaelstromFailure {
+    /// A node crashed, did not start, or did not answer a request that sets it up.
+    Node(String),
+    /// Maelstrom itself failed, or lacks a program that it runs.
+    Harness(String),
+}
+
+impl MaelstromFailure {
+    /// Reads the exception that follows `Test crashed!` in `jepsen.log`. `node_log` returns what a node wrote to stderr.
+    pub(super) fn of_crash(
+        trace: &str,
+        node_log: impl FnOnce(&str) -> Option<String>,
+    ) -> Option<MaelstromFailure> {
+        let exception = trace.trim_start().lines().next()?;
+        if let Some(crash) = Crash::parse(without_class(trace.trim_start())) {
+            let log = node_log(crash.node);
+            return Some(MaelstromFailure::Node(crash.describe(log.as_deref())));
+        }
+        // Maelstrom throws this class on purpose, when a node does not follow the protocol. And only nodes are started
+        // in a directory of their own.
+        let is_nodes = exception.starts_with("clojure.lang.ExceptionInfo")
+            || exception.contains("(in directory ")
+            || without_class(exception) == exception;
+        if !is_nodes {
+            return Some(MaelstromFailure::of_exception(exception));
+        }
+        let lines: Vec<&str> = without_class(trace.trim_start())
+            .lines()
+            .take_while(|line| !line.starts_with("\tat "))
+            .collect();
+        Some(MaelstromFailure::Node(
+            lines.join("\n").trim_end().to_owned(),
+        ))
+    }
+
+    /// Returns the error of a checker that made the verdict in a results map unknown, unless a node may have caused it.
+    pub(super) fn of_results(results: &Value) -> Option<MaelstromFailure> {
+        if Verdict::of_results(results) != Verdict::Unknown {
+            return None;
+        }
+        let failed: Vec<(&str, &Value)> = results
+            .as_map()?
+            .iter()
+            .filter_map(|(key, section)| Some((key.as_keyword()?, section)))
+            .filter(|(_, section)| section.as_map().is_some())
+            .filter(|(_, section)| Verdict::of_results(section) != Verdict::Valid)
+            .collect();
+        let exceptions: Vec<String> = failed
+            .iter()
+            .flat_map(|(_, section)| exceptions(section))
+            .collect();
+        let is_environment = |exception: &&String| {
+            missing_program(exception).is_some() || exception.contains("OutOfMemoryError")
+        };
+        let only_pictures = failed.iter().all(|(name, _)| PICTURES.contains(name));
+        let exception = exceptions
+            .iter()
+            .find(is_environment)
+            .or(exceptions.first().filter(|_| only_pictures))?;
+        Some(MaelstromFailure::of_exception(exception))
+    }
+
+    /// Finds the cause in the output of a Maelstrom that ended before it began a test, or without finishing its log.
+    pub fn of_output(output: &str) -> MaelstromFailure {
+        let is_exception = |line: &&str| {
+            line.starts_with("Caused by: ")
+                || line.starts_with("Exception in thread ")
+                || line.starts_with("java.")
+        };
+        // The last exception of a chain is its cause, but the system's error code no longer names the program.
+        let exceptions: Vec<&str> = output.lines().filter(is_exception).collect();
+        let exception = exceptions
+            .iter()
+            .find(|exception| missing_program(exception).is_some())
+            .or(exceptions.last());
+        if let Some(exception) = exception {
+            return MaelstromFailure::of_exception(exception.trim_start_matches("Caused by: "));
+        }
+        let lines: Vec<&str> = output
+            .lines()
+            .map(str::trim)
+            .filter(|line| !line.is_empty())
+            .collect();
+        let last = &lines[lines.len().saturating_sub(OUTPUT_LINES)..];
+        MaelstromFailure::Harness(match last {
+            [] => "Maelstrom failed without any output".to_owned(),
+            _ => format!("Maelstrom failed: {}", last.join("\n  ")),
+        })
+    }
+
+    fn of_exception(exception: &str) -> MaelstromFailure {
+        MaelstromFailure::Harness(match missing_program(exception) {
+            Some(program) => format!("Maelstrom cannot run {program}: install it and try again"),
+            None => format!(
+                "Maelstrom failed: {}",
+                cut_off(exception.trim_end_matches([':', ' ']), MESSAGE_CHARS_MAX)
+            ),
+        })
+    }
+}
+
+impl fmt::Display for MaelstromFailure {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (MaelstromFailure::Node(text) | MaelstromFailure::Harness(text)) = self;
+        f.write_str(text)
+    }
+}
+
+/// Maelstrom's report of a node that exited.
+struct Crash<'a> {
+    node: &'a str,
+    status: &'a str,
+    /// The last 32 lines, which may lack the beginning of a long stack trace.
+    stderr: &'a str,
+    log_path: &'a str,
+}
+
+impl<'a> Crash<'a> {
+    fn parse(text: &'a str) -> Option<Crash<'a>> {
+        let (node, rest) = text
+            .strip_prefix("Node ")?
+            .split_once(" crashed with exit status ")?;
+        let (status, rest) = rest.split_once(". Before crashing")?;
+        let (_, rest) = rest.split_once("And to STDERR:")?;
+        let (stderr, rest) = rest.split_once("Full STDERR logs are available in ")?;
+        Some(Crash {
+            node,
+            status,
+            stderr: stderr.trim_matches('\n'),
+            log_path: rest.lines().next()?,
+        })
+    }
+
+    fn describe(&self, log: Option<&str>) -> String {
+        let mut text = format!(
+            "Node {} crashed with exit status {}.",
+            self.node, self.status
+        );
+        text.extend(cause_in_log(log.unwrap_or(self.stderr)).map(|cause| format!(" {cause}")));
+        if self.stderr.is_empty() {
+            text += "\nIt wrote nothing to stderr.";
+        } else {
+            text += "\nIts last lines on stderr:";
+            text.extend(self.stderr.lines().map(|line| format!("\n  {line}")));
+        }
+        format!("{text}\nIts log is {}.", self.log_path)
+    }
+}
+
+#[cfg(unix)]
+use crate::host::cause_in_log;
+
+/// In WebAssembly no run is stored.
+#[cfg(not(unix))]
+fn cause_in_log(_: &str) -> Option<String> {
+    None
+}
+
+/// Returns the exceptions of the checkers in a section of a results map, each as `class: message`.
+pub fn exceptions(section: &Value) -> Vec<String> {
+    let Some(error) = section.get("error") else {
+        let parts = section.as_map().into_iter().flatten();
+        return parts.flat_map(|(_, part)| exceptions(part)).collect();
+    };
+    // In older versions of Jepsen, the error is the text of a stack trace.
+    if let Some(trace) = error.as_str() {
+        let heads = trace
+            .lines()
+            .filter(|line| !line.trim_start().starts_with("at "));
+        return heads.map(str::to_owned).collect();
+    }
+    let chain = error
+        .get("via")
+        .and_then(Value::as_seq)
+        .into_iter()
+        .flatten();
+    chain
+        .filter_map(|exception| {
+            let message = exception.get("message").and_then(Value::as_str);
+            let lines: Vec<&str> = message.unwrap_or_default().lines().map(str::trim).collect();
+            Some(format!("{}: {}", exception.get("type")?, lines.join(" ")))
+        })
+        .collect()
+}
+
+/// Returns the name of the program that Java could not start.
+fn missing_program(exception: &str) -> Option<&str> {
+    let (_, rest) = exception.split_once("Cannot run program \"")?;
+    Some(rest.split_once('"')?.0)
+}
+
+/// Returns the text of a Java exception without the class that begins it.
+pub(super) fn without_class(exception: &str) -> &str {
+    match exception.split_once(": ") {
+        Some((class, text)) if class.contains('.') && !class.contains(char::is_whitespace) => text,
+        _ => exception,
+    }
+}
+
+/// The inputs are excerpts of the logs of Maelstrom 0.2.4.
+#[cfg(test)]
+mod tests {
+    use expect_test::expect;
+
+    use super::*;
+    use crate::edn;
+
+    fn crash(log: &str, node_log: Option<&str>) -> MaelstromFailure {
+        let (_, trace) = log.split_once("Test crashed!").unwrap();
+        MaelstromFailure::of_crash(trace, |_| node_log.map(str::to_owned)).unwrap()
+    }
+
+    fn harness(text: &str) -> MaelstromFailure {
+        MaelstromFailure::Harness(text.to_owned())
+    }
+
+    #[test]
+    fn crash_of_a_node_begins_with_its_error_and_keeps_its_stderr() {
+        let MaelstromFailure::Node(text) = crash(include_str!("logs/crash.txt"), None) else {
+            panic!("the node is at fault");
+        };
+        expect![[r#""#]].assert_eq(&text);
+    }
+
+    #[test]
+    fn error_before_the_last_lines_is_taken_from_the_log_of_the_node() {
+        let log = format!(
+            "panic: nil map\n\n{}",
+            "main.handle()\n\t/n.go:9\n".repeat(40)
+        );
+        let text = crash(include_str!("logs/crash.txt"), Some(&log)).to_string();
+        let first_line = text.lines().next().unwrap();
+        assert!(first_line.ends_with("panic: nil map"), "{text}");
+    }
+
+    #[test]
+    fn node_that_is_silent_or_cannot_be_started_is_at_fault() {
+        for (log, cause) in [
+            (
+                include_str!("logs/silent.txt"),
+                "Expected node n0 to respond to an init",
+            ),
+            (
+                include_str!("logs/no-interpreter.txt"),
+                "Cannot run program \"/home/ann/noint.py\"",
+            ),
+        ] {
+            let failure = crash(log, None);
+            assert!(
+                matches!(&failure, MaelstromFailure::Node(text) if text.starts_with(cause)),
+                "{failure:?}"
+            );
+        }
+    }
+
+    #[test]
+    fn missing_git_is_named_and_is_not_the_fault_of_a_node() {
+        let log = include_str!("logs/no-git.txt");
+        let expected = harness("Maelstrom cannot run git: install it and try again");
+        assert_eq!(crash(log, None), expected);
+        assert_eq!(MaelstromFailure::of_output(log), expected);
+    }
+
+    #[test]
+    fn missing_gnuplot_is_named_unless_the_run_is_invalid_anyway() {
+        let results = include_str!("logs/no-gnuplot.edn");
+        let failure = |text: &str| MaelstromFailure::of_results(&edn::parse(text).unwrap());
+        let expected = harness("Maelstrom cannot run gnuplot: install it and try again");
+        assert_eq!(failure(results), Some(expected));
+        let invalid = results.replace("\n :valid? :unknown}", "\n :valid? false}");
+        assert_eq!(failure(&invalid), None);
+    }
+
+    #[test]
+    fn error_of_the_workloads_checker_may_be_the_fault_of_a_node() {
+        let results = r#"{:perf {:valid? true}, :valid? :unknown,
+            :workload {:valid? :unknown, :error {:via [{:type java.lang.ClassCastException, :message "no order"}]}}}"#;
+        let failure = |text: &str| MaelstromFailure::of_results(&edn::parse(text).unwrap());
+        assert_eq!(failure(results), None);
+        assert!(failure(&results.replace("ClassCastException", "OutOfMemoryError")).is_some());
+    }
+
+    #[test]
+    fn output_is_reduced_to_the_cause_of_its_exception_or_to_its_last_lines() {
+        for (output, expected) in [
+            (
+                include_str!("logs/no-display.txt"),
+                "Maelstrom failed: java.awt.HeadlessException",
+            ),
+            ("Can't be negative\n", "Maelstrom failed: Can't be negative"),
+            ("", "Maelstrom failed without any output"),
+        ] {
+            assert_eq!(MaelstromFailure::of_output(output), harness(expected));
+        }
+    }
+}

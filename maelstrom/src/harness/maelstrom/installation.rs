@@ -1,0 +1,208 @@
+//! Finds Maelstrom, and checks that the programs that it runs are installed.
+
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use anyhow::{Result, bail};
+use eddy_bench::text::list;
+
+use crate::suite::is_executable;
+
+/// The path at which `maelstrom/install-upstream` installs it, relative to the project's root.
+const INSTALLED: &str = "maelstrom/upstream/maelstrom/maelstrom";
+
+/// The ways to continue without a Maelstrom.
+pub const ADVICE: &str = "Install it with `make maelstrom`, name its launcher or its maelstrom.jar with MAELSTROM=FILE, \
+     or use Eddy instead with BENCH=eddy or --bench eddy";
+
+/// The variable that turns the check for tools off, for a launcher that brings its own, such as a container.
+const SKIP_CHECKS: &str = "MAELSTROM_SKIP_CHECKS";
+
+/// A program that Maelstrom runs.
+#[derive(Debug)]
+pub struct Tool {
+    program: &'static str,
+    /// The argument with which it only prints its version. macOS has stubs for java and git that exist but fail.
+    version_flag: &'static str,
+    debian: &'static str,
+    homebrew: &'static str,
+}
+
+const JAVA: Tool = Tool {
+    program: "java",
+    version_flag: "-version",
+    debian: "default-jdk-headless",
+    homebrew: "openjdk",
+};
+
+/// Jepsen logs the Git version of the working directory before each test.
+const GIT: Tool = Tool {
+    program: "git",
+    version_flag: "--version",
+    debian: "git",
+    homebrew: "git",
+};
+
+/// Without its plots, Maelstrom calls every verdict unknown.
+const GNUPLOT: Tool = Tool {
+    program: "gnuplot",
+    version_flag: "--version",
+    debian: "gnuplot",
+    homebrew: "gnuplot",
+};
+
+/// Elle draws each cycle that it finds. Without the picture, an invalid run is called unknown.
+const DOT: Tool = Tool {
+    program: "dot",
+    version_flag: "-V",
+    debian: "graphviz",
+    homebrew: "graphviz",
+};
+
+/// The workloads that Elle checks.
+const CHECKED_BY_ELLE: [&str; 3] = ["kafka", "txn-list-append", "txn-rw-register"];
+
+impl Tool {
+    fn runs(&self) -> bool {
+        let output = Command::new(self.program).arg(self.version_flag).output();
+        output.is_ok_and(|output| output.status.success())
+    }
+}
+
+/// The tools that Maelstrom needs and that do not run here. There is at least one.
+#[derive(Debug)]
+pub struct MissingTools(Vec<&'static Tool>);
+
+impl MissingTools {
+    /// Returns the cause as part of a sentence.
+    pub fn cause(&self) -> String {
+        let programs = list(self.0.iter().map(|tool| tool.program.to_owned()));
+        let verb = if self.0.len() == 1 { "does" } else { "do" };
+        format!("Maelstrom needs {programs}, which {verb} not run here")
+    }
+
+    /// Returns the cause with the ways to continue.
+    pub fn to_error(&self) -> anyhow::Error {
+        let debian: Vec<&str> = self.0.iter().map(|tool| tool.debian).collect();
+        let homebrew: Vec<&str> = self.0.iter().map(|tool| tool.homebrew).collect();
+        anyhow::anyhow!(
+            "{}.\n  Debian:   apt-get install {}\n  Homebrew: brew install {}\n\
+             Or use Eddy instead with BENCH=eddy or --bench eddy. If your launcher brings its own tools, set \
+             {SKIP_CHECKS}=1.",
+            self.cause(),
+            debian.join(" "),
+            homebrew.join(" ")
+        )
+    }
+}
+
+/// How a Maelstrom was found.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Origin {
+    /// The variable `MAELSTROM` names it.
+    Named,
+    /// `make maelstrom` installed it.
+    Installed,
+    /// It is on the `PATH`.
+    Path,
+}
+
+/// An installed Maelstrom.
+#[derive(Clone, Debug)]
+pub struct Maelstrom {
+    /// A program, or a JAR file.
+    pub(super) launcher: PathBuf,
+    pub origin: Origin,
+}
+
+impl Maelstrom {
+    /// Returns the Maelstrom that the variable `MAELSTROM` names, or else the installed one, or else one on the `PATH`.
+    ///
+    /// # Errors
+    ///
+    /// The variable names something that does not exist.
+    pub fn find() -> Result<Option<Maelstrom>> {
+        let found = |launcher: Option<PathBuf>, origin| {
+            Some(Maelstrom {
+                launcher: launcher?,
+                origin,
+            })
+        };
+        let named = std::env::var_os("MAELSTROM").filter(|name| !name.is_empty());
+        let Some(named) = named.map(PathBuf::from) else {
+            let installed = Path::new(INSTALLED).canonicalize().ok();
+            return Ok(
+                found(installed, Origin::Installed).or_else(|| found(on_path(), Origin::Path))
+            );
+        };
+        let places = [
+            named.join("maelstrom"),
+            named.join("maelstrom.jar"),
+            named.clone(),
+        ];
+        let Some(launcher) = places.iter().find(|place| place.is_file()) else {
+            bail!("there is no Maelstrom at {}. {ADVICE}", named.display());
+        };
+        Ok(found(Some(launcher.canonicalize()?), Origin::Named))
+    }
+
+    /// Checks that the tools which Maelstrom needs for these workloads run here.
+    ///
+    /// # Errors
+    ///
+    /// Some do not.
+    pub fn check_tools<'a>(
+        &self,
+        workloads: impl IntoIterator<Item = &'a str>,
+    ) -> Result<(), MissingTools> {
+        if std::env::var_os(SKIP_CHECKS).is_some_and(|value| !value.is_empty()) {
+            return Ok(());
+        }
+        // The launcher of a release runs the java on the PATH. Any other launcher may have a JVM of its own.
+        let is_release = self.launcher.with_file_name("lib/maelstrom.jar").is_file();
+        let needs_java = self.is_jar() || is_release || self.origin == Origin::Installed;
+        let needs_dot = workloads
+            .into_iter()
+            .any(|name| CHECKED_BY_ELLE.contains(&name));
+        let missing: Vec<&Tool> = [
+            (&JAVA, needs_java),
+            (&GIT, true),
+            (&GNUPLOT, true),
+            (&DOT, needs_dot),
+        ]
+        .into_iter()
+        .filter(|(tool, is_needed)| *is_needed && !tool.runs())
+        .map(|(tool, _)| tool)
+        .collect();
+        if missing.is_empty() {
+            Ok(())
+        } else {
+            Err(MissingTools(missing))
+        }
+    }
+
+    /// Returns the command that starts Maelstrom, without arguments.
+    pub(super) fn command(&self) -> Command {
+        if !self.is_jar() {
+            return Command::new(&self.launcher);
+        }
+        let mut java = Command::new("java");
+        java.args(["-Djava.awt.headless=true", "-jar"])
+            .arg(&self.launcher);
+        java
+    }
+
+    fn is_jar(&self) -> bool {
+        self.launcher
+            .extension()
+            .is_some_and(|extension| extension == "jar")
+    }
+}
+
+/// Returns the first `maelstrom` on the `PATH` that is not a link to Eddy.
+fn on_path() -> Option<PathBuf> {
+    let eddy = std::env::current_exe().and_then(std::fs::canonicalize).ok();
+    std::env::split_paths(&std::env::var_os("PATH")?)
+        .filter_map(|directory| directory.join("maelstrom").canonicalize().ok())
+        .find(|file| Some(file) != eddy.as_ref() && !file.ends_with("eddy") && is_executable(file))
+}

@@ -1,0 +1,168 @@
+//! Runs on Maelstrom. A stand-in stores what Maelstrom 0.2.4 stored in real runs.
+
+use std::fs;
+use std::os::unix::fs::{PermissionsExt, symlink};
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use tempfile::TempDir;
+
+use super::limited::find;
+
+/// Stores the directory `recorded` as a new run. Its name sorts after those of the earlier runs.
+const STAND_IN: &str = r#"#!/bin/sh
+echo run >> ../../started
+run=store/broadcast/20260101T00000$(($(wc -l < ../../started))).000Z
+mkdir -p store/broadcast
+cp -R ../../recorded $run
+echo "Wrote $run/results.edn"
+"#;
+
+/// A directory with a node, a stand-in for Maelstrom, and all programs on the `PATH`.
+struct Workplace(TempDir);
+
+impl Workplace {
+    /// Creates a workplace whose Maelstrom stores an invalid run of two nodes that do not gossip.
+    fn new() -> Workplace {
+        let place = Workplace(tempfile::tempdir().unwrap());
+        fs::create_dir(place.path("bin")).unwrap();
+        for name in ["bash", "cat", "cp", "dirname", "mkdir", "wc"] {
+            symlink(find(&[name]).unwrap(), place.path("bin").join(name)).unwrap();
+        }
+        for name in ["node", "bin/java", "bin/git", "bin/gnuplot", "bin/dot"] {
+            place.script(name, "#!/bin/sh\n");
+        }
+        place.script("maelstrom", STAND_IN);
+        let copied = Command::new("cp")
+            .arg("-R")
+            .arg(source("tests/stored/maelstrom/lost-values"))
+            .arg(place.path("recorded"))
+            .status();
+        assert!(copied.unwrap().success());
+        place
+    }
+
+    /// Creates a workplace whose Maelstrom stores only this excerpt of a real file, under this name.
+    fn with_excerpt(excerpt: &str, name: &str) -> Workplace {
+        let place = Workplace::new();
+        fs::remove_file(place.path("recorded/results.edn")).unwrap();
+        let logs = source("bench/src/running/store/upstream/logs");
+        fs::copy(logs.join(excerpt), place.path("recorded").join(name)).unwrap();
+        place
+    }
+
+    fn path(&self, name: &str) -> PathBuf {
+        self.0.path().join(name)
+    }
+
+    fn script(&self, name: &str, text: &str) {
+        fs::write(self.path(name), text).unwrap();
+        fs::set_permissions(self.path(name), fs::Permissions::from_mode(0o755)).unwrap();
+    }
+
+    /// Returns the exit code and the output of a program, with single spaces between its words.
+    fn run(&self, program: &Path, arguments: &str) -> (i32, String) {
+        let output = Command::new(program)
+            .args(arguments.split_whitespace())
+            .current_dir(self.0.path())
+            .env("PATH", self.path("bin"))
+            .env("MAELSTROM", self.path("maelstrom"))
+            .env_remove("MAELSTROM_SKIP_CHECKS")
+            .output()
+            .unwrap();
+        let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+        let words: Vec<&str> = text.split_whitespace().collect();
+        (output.status.code().unwrap(), words.join(" "))
+    }
+
+    fn eddy(&self, arguments: &str) -> (i32, String) {
+        self.run(Path::new(env!("CARGO_BIN_EXE_eddy")), arguments)
+    }
+}
+
+fn source(path: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join(path)
+}
+
+#[track_caller]
+fn assert_output((code, text): (i32, String), expected_code: i32, parts: &[&str]) {
+    assert_eq!(code, expected_code, "{text}");
+    for part in parts {
+        assert!(text.contains(part), "{part:?} is missing in {text}");
+    }
+}
+
+#[test]
+fn run_has_a_report_and_every_command_finds_it_without_a_path() {
+    let place = Workplace::new();
+    fs::write(place.path("recorded/timeline.html"), "Maelstrom's").unwrap();
+    let (first, second) = ("20260101T000001.000Z", "20260101T000002.000Z");
+    let report = format!("Report: store/upstream/store/broadcast/{first}/index.html");
+    let explanation = "n0 had it, and did not pass it on to n1";
+    assert_output(
+        place.eddy("suite 3b --bin ./node"),
+        1,
+        &[&report, explanation],
+    );
+    let read = |path: &str| fs::read_to_string(place.path(path)).unwrap();
+    assert!(read("store/latest/index.html").contains(explanation));
+    assert!(place.path("store/broadcast/latest/messages.html").is_file());
+    assert_eq!(read("store/latest/maelstrom-timeline.html"), "Maelstrom's");
+    assert_eq!(
+        read("store/latest/results.edn"),
+        read("recorded/results.edn")
+    );
+
+    assert_output(
+        place.eddy("compare"),
+        254,
+        &["the only run of its workload"],
+    );
+    place.eddy("suite 3b --bin ./node");
+    assert_output(place.eddy("list"), 0, &[first, second, "4 values lost"]);
+    assert_output(place.eddy("analyze"), 1, &[second, explanation]);
+    assert_output(place.eddy("traffic"), 0, &["Maelstrom: broadcast, 2 nodes"]);
+    assert_output(place.eddy("compare"), 0, &[first, second]);
+    assert_output(place.eddy("messages --operation 2"), 0, &["n1", "read_ok"]);
+}
+
+#[test]
+fn crashed_node_is_reported_with_its_error_and_has_a_report() {
+    let place = Workplace::with_excerpt("crash.txt", "jepsen.log");
+    let cause = "Node n0 crashed with exit status 1. Its last error: Traceback (most recent call last): \
+                 KeyError: 'mesage'";
+    assert_output(
+        place.eddy("suite 3b --bin ./node"),
+        255,
+        &[cause, "index.html"],
+    );
+    assert_output(place.eddy("list"), 0, &[cause]);
+}
+
+#[test]
+fn missing_tool_is_found_before_the_first_run() {
+    for (tool, package, suite) in [
+        ("git", "git", "3"),
+        ("gnuplot", "gnuplot", "3"),
+        ("dot", "graphviz", "6"),
+    ] {
+        let place = Workplace::new();
+        fs::remove_file(place.path("bin").join(tool)).unwrap();
+        let needs = format!("Maelstrom needs {tool}, which does not run here");
+        let (apt, brew) = (
+            format!("apt-get install {package}"),
+            format!("brew install {package}"),
+        );
+        let parts = [&*needs, &apt, &brew];
+        assert_output(
+            place.eddy(&format!("suite {suite} --bin ./node")),
+            254,
+            &parts,
+        );
+        assert!(!place.path("started").exists());
+        assert_output(place.run(&source("install-upstream"), ""), 1, &parts[1..]);
+        if tool != "dot" {
+            assert_output(place.run(&source("../scripts/check-bench"), ""), 2, &parts);
+        }
+    }
+}
