@@ -139,7 +139,10 @@ mod tests {
             let files = starter(Path::new("my-node"), &source).files;
             let (_, manifest) = files.last().expect("the manifest is the last file");
             let manifest: toml::Table = toml::from_str(manifest).unwrap();
-            let crates = [("dependencies", "glomers"), ("dev-dependencies", "eddy")];
+            let crates = [
+                ("dependencies", "glomers"),
+                ("dev-dependencies", "eddy-bench"),
+            ];
             let found = crates.map(|(group, name)| manifest[group][name][key].as_str());
             assert_eq!(found, places.map(Some));
         }
