@@ -106,7 +106,11 @@ impl Node for Frontend {
     type Reply = Value;
 
     async fn handle(&self, request: Value, cx: &Context) -> Result<Value> {
-        let next = cx.nodes().iter().skip_while(|node| *node != cx.id()).nth(1);
+        let next = cx
+            .nodes()
+            .iter()
+            .skip_while(|node| node.as_ref() != cx.id())
+            .nth(1);
         match next.filter(|_| self.access == Access::Forwarding) {
             Some(next) => cx.call(next, &request).await,
             None => Ok(self.database.borrow_mut().execute(&self.workload, &request)),
