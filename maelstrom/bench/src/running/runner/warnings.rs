@@ -87,6 +87,8 @@ pub enum WarningKind {
     UnavailableMajority,
     /// Traffic that keeps growing without a request or a fault.
     GrowingTraffic,
+    /// A node that crashed or sent a malformed reply after the run, so that its recovery is not known.
+    AbortedCheck,
     /// A read that returned a value although no chain of messages led from its write to the reader.
     SideChannel,
 }
@@ -138,6 +140,7 @@ impl WarningKind {
         WarningKind::SlowRecovery,
         WarningKind::UnavailableMajority,
         WarningKind::GrowingTraffic,
+        WarningKind::AbortedCheck,
     ];
 
     /// Returns every kind.
@@ -329,6 +332,11 @@ impl WarningKind {
                 "growing-traffic",
                 "quiet period with growing traffic",
                 "quiet periods with growing traffic",
+            ),
+            AbortedCheck => (
+                "aborted-check",
+                "recovery check that aborted",
+                "recovery checks that aborted",
             ),
         };
         Labels {

@@ -122,6 +122,20 @@ fn attack_is_a_function_of_the_seed_and_delivers_no_message_twice() {
 }
 
 #[test]
+fn every_stall_delivers_what_it_held_back() {
+    let mut stalls = 0;
+    for seed in 0..6 {
+        let run = attack(seed, None);
+        let moves = adversary_moves(run.history());
+        let count = |words: &str| moves.iter().filter(|it| it.text.contains(words)).count();
+        let begun = count("Began to hold back");
+        assert_eq!(begun, count("that were held back"), "seed {seed}");
+        stalls += begun;
+    }
+    assert!(stalls > 0);
+}
+
+#[test]
 fn only_an_adversary_with_kills_kills() {
     let kills = |adversary: Adversary| {
         Simulation::new(1)

@@ -22,14 +22,16 @@ mod wait;
 mod writes;
 
 use std::collections::BTreeMap;
+use std::fmt;
 use std::time::Duration;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, bail, ensure};
 
 use super::phases::RECOVERY;
 use super::warnings::Warnings;
 use super::{NoopObserver, Outcome, Run, Warning, WarningKind};
 use crate::history::{History, Kind, Operation, Process};
+use crate::host::{Interrupted, TooManyMessages};
 use crate::trace::fault_intervals;
 use crate::workload::Settings;
 use ledger::Ledger;
@@ -92,6 +94,18 @@ impl Phase {
     }
 }
 
+/// The error of a check that ends early because it can add nothing to what the run has shown.
+#[derive(Debug)]
+struct Moot(&'static str);
+
+impl fmt::Display for Moot {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.0)
+    }
+}
+
+impl std::error::Error for Moot {}
+
 impl Run<'_> {
     /// Checks whether the cluster recovers, and adds the result and its warnings to the outcome.
     pub(super) async fn check_convergence(&mut self, outcome: &mut Outcome) {
@@ -103,6 +117,12 @@ impl Run<'_> {
             }
         };
         let result = check.perform(outcome).await;
+        if let Err(error) = &result
+            && !(error.is::<Moot>() || error.is::<Interrupted>() || error.is::<TooManyMessages>())
+        {
+            let text = format!("after the run, {error:#}");
+            check.report(WarningKind::AbortedCheck, 1, &text);
+        }
         let Check {
             recovery, warnings, ..
         } = check;
@@ -133,8 +153,11 @@ impl<'h, 'a> Check<'h, 'a> {
         let is_real_time = run.host.is_real_time();
         // Registers that the run never read may only be late.
         let can_refute = store == Store::Registers && !is_real_time;
-        let is_open = |kind: WarningKind| {
-            !kind.proves_bug() || (kind == WarningKind::UnreadableWrites && can_refute)
+        let is_open = |kind: WarningKind| match kind {
+            WarningKind::UnreadableWrites => can_refute,
+            // Nodes that share their state can still stop serving.
+            WarningKind::SideChannel => true,
+            _ => !kind.proves_bug(),
         };
         ensure!(
             outcome.warnings.iter().all(|it| is_open(it.kind)),
@@ -250,16 +273,20 @@ impl<'h, 'a> Check<'h, 'a> {
         let mut queries = self.ledger.queries(0);
         if final_wait.is_some() {
             self.recall_final_reads(&mut queries);
-            let is_behind = self.lacks_values(&queries);
-            ensure!(
-                !(is_behind && self.run.host.is_real_time()),
-                "the final reads lack values, which the verdict shows"
-            );
-            if is_behind && !self.was_idle(outcome) {
-                return self.await_late_values(&phase, queries).await;
+            if self.lacks_values(&queries) {
+                let moot = Moot("the final reads lack values, which the verdict shows");
+                ensure!(!self.run.host.is_real_time(), moot);
+                if !self.has_stale_reads(outcome) {
+                    return self.await_late_values(&phase, queries).await;
+                }
+                let ending @ Ending::Failed(..) = self.await_values(queries).await? else {
+                    bail!(moot);
+                };
+                self.conclude(&phase, ending);
+                return Ok(());
             }
         } else if has_warning(outcome, WarningKind::UnreadableWrites) {
-            ensure!(!queries.is_empty(), "a warning already proves a bug");
+            ensure!(!queries.is_empty(), Moot("a warning already proves a bug"));
             return self.await_late_values(&phase, queries).await;
         }
         self.recover(&phase, queries).await
@@ -286,18 +313,19 @@ impl<'h, 'a> Check<'h, 'a> {
         })
     }
 
-    /// Returns whether the cluster had nothing to catch up on before the final reads. If these were stale all the same, as
-    /// reads from seq-kv can be, then more time was not what they needed.
-    fn was_idle(&self, outcome: &Outcome) -> bool {
+    /// Returns whether the cluster had nothing to catch up on, and fetched the values of its final reads. If those were
+    /// stale all the same, as reads from seq-kv can be, then a later read may be right although nothing was late.
+    fn has_stale_reads(&self, outcome: &Outcome) -> bool {
         let Some(began) = self.run.final_wait_began else {
             return false;
         };
-        let first_second = (began + RECOVERY).as_secs() - IDLE_SECONDS;
+        let (activity, second_of_reads) = (&self.run.activity, (began + RECOVERY).as_secs());
         let final_reads = || self.history.clients().filter(|it| it.is_final());
         self.store != Store::Logs
             && final_reads().all(|it| matches!(it.kind, Kind::Invoke | Kind::Ok))
             && outcome.fault_counts.dropped + outcome.fault_counts.lost == 0
-            && self.run.activity.count(first_second, IDLE_SECONDS) == 0
+            && activity.count(second_of_reads - IDLE_SECONDS, IDLE_SECONDS) == 0
+            && activity.count(second_of_reads, u64::MAX) > 0
     }
 
     /// Waits for values that the run's own reads lacked, and notes if they were only late.
@@ -356,6 +384,10 @@ impl<'h, 'a> Check<'h, 'a> {
             return Ok(());
         }
 
+        // Nobody should have to wait in real time for a second round of gossip.
+        if self.run.host.is_real_time() && matches!(self.store, Store::Set(_) | Store::Counter) {
+            return Ok(());
+        }
         let mut queries = self.ledger.queries(first_key);
         let is_replicated = self.nodes.len() > 1;
         if is_replicated && self.store == Store::Logs && self.run.kills == 0 {

@@ -11,7 +11,7 @@ use rand::seq::IndexedRandom;
 
 use super::store::Store;
 use super::wait::Ending;
-use super::{Check, Failover, Phase};
+use super::{Check, Failover, PATIENCE, Phase};
 use crate::nemesis::Action;
 use crate::net::{Blocked, Cut, EndpointId};
 use crate::runner::WarningKind;
@@ -191,6 +191,8 @@ impl Check<'_, '_> {
         self.run.idle_until(began + length).await?;
         drop(cut);
         let now = self.run.now();
+        // As after the faults of the run, a retry with exponential backoff can be this far away.
+        self.patience = self.patience.max(PATIENCE + (now - began));
         let when = format!(
             "after a partition in which {} for {} s",
             outage.describe(&self.names_of(minority)),

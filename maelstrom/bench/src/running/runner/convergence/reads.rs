@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 
-use super::Check;
 use super::query::{Gap, Query};
 use super::wait::{Done, Ending, Exchange, Failure, Wait};
+use super::{Check, Moot};
 
 /// A query, and how the nodes have answered it.
 struct Reading {
@@ -153,7 +153,7 @@ impl Check<'_, '_> {
         }
         let count = gaps.iter().map(|gap| gap.count).sum();
         let first = gaps.into_iter().next();
-        let first = first.context("the nodes agree on a wrong value")?;
+        let first = first.ok_or(Moot("the nodes agree on a wrong value"))?;
         Ok(Failure::Behind(Gap { count, ..first }))
     }
 }

@@ -17,6 +17,10 @@ use crate::runner::phases::RECOVERY;
 /// the part of a run that counts.
 const REQUESTS_MIN: u64 = 8;
 
+/// The fewest requests per node from which a history alone proves refusals. A cluster that redirects is then expected to
+/// serve this many, and serves fewer than half of them by chance in about one run in 2,000.
+const REQUESTS_FOR_PROOF: u64 = 32;
+
 /// The shortest part of a history that proves refusals by itself. The runs of a swarm are shorter, so admission control
 /// under their load and latency does not count.
 const WINDOW_MIN: Duration = Duration::from_secs(8);
@@ -73,11 +77,26 @@ impl Tally {
             ));
         }
         // Clients do not follow redirects, so a single leader serves one request in n. Half of that is too few.
-        let failed: u64 = self.0.values().map(|share| share.failed).sum();
-        let total: u64 = self.0.values().map(|share| share.total).sum();
+        let Share { failed, total } = self.share_of(|_| true);
         let count = names.len() as u64;
         let is_too_few = total >= REQUESTS_MIN * count && 2 * count * (total - failed) < total;
-        is_too_few.then(|| format!("the cluster refused or ignored {failed} of {total} requests"))
+        // A leader that takes its time gets fewer requests than the followers, which refuse at once.
+        let has_leader = (0..names.len()).any(|leader| {
+            let share = self.share_of(|node| node == leader);
+            2 * share.failed < share.total
+        });
+        (is_too_few && !has_leader)
+            .then(|| format!("the cluster refused or ignored {failed} of {total} requests"))
+    }
+
+    /// Adds up the requests to the nodes that `includes` selects.
+    fn share_of(&self, includes: impl Fn(usize) -> bool) -> Share {
+        let mut sum = Share::default();
+        for (_, share) in self.0.iter().filter(|((node, _), _)| includes(*node)) {
+            sum.failed += share.failed;
+            sum.total += share.total;
+        }
+        sum
     }
 }
 
@@ -126,6 +145,10 @@ impl<'h> Check<'h, '_> {
             return None;
         }
         let tally = self.tally_from(RECOVERY, |it| !has_late_replies || is_answered(it));
+        let needed = REQUESTS_FOR_PROOF * self.names().len() as u64;
+        if self.store.allows_redirects() && tally.share_of(|_| true).total < needed {
+            return None;
+        }
         let excess = tally.excess(self.store, self.names())?;
         Some(format!(
             "{excess} after the first {} s of a run without faults",

@@ -31,8 +31,8 @@ const TIMEOUT_MAX: Duration = Duration::from_secs(30);
 /// How many times its patience a wait lasts at most, even if the cluster keeps making progress.
 const PATIENCES_MAX: u32 = 5;
 
-/// After this long without progress, the network's latency drops to [`LOW_LATENCY`]. A program whose timeouts are too
-/// short for the latency of a run is slow there, not stuck.
+/// After this long without progress, or half of a shorter patience, the network's latency drops to [`LOW_LATENCY`]. A
+/// program whose timeouts are too short for the latency of a run is slow there, not stuck.
 const LOWER_LATENCY_AFTER: Duration = Duration::from_secs(30);
 
 /// Zero would let two nodes that answer each other at once stop the clock.
@@ -217,7 +217,8 @@ impl Check<'_, '_> {
     pub(super) async fn pause(&mut self, wait: &Wait) -> Result<()> {
         let now = self.run.now();
         let stalled = now - wait.progress_at;
-        if stalled >= LOWER_LATENCY_AFTER && wait.stalled_for(now).is_none() {
+        if stalled >= LOWER_LATENCY_AFTER.min(self.patience / 2) && wait.stalled_for(now).is_none()
+        {
             self.lower_latency();
         }
         let pause = (stalled / 4).clamp(PAUSE_MIN, PAUSE_MAX);
