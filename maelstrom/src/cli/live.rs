@@ -207,7 +207,9 @@ pub(super) fn adapt(command: clap::Command) -> clap::Command {
         .mut_arg("bin", |bin| {
             bin.required(false).required_unless_present_any(["from", "words", "node_args"])
         })
-        .mut_arg("words", |words| words.help("A built-in solution, and optionally a step of its lesson"))
+        .mut_arg("words", |words| {
+            words.value_name("SOLUTION").help("A built-in solution, and optionally a step of its lesson")
+        })
         .mut_arg("workload", |workload| workload.help("The workload"))
 }
 

@@ -304,6 +304,11 @@ mod tests {
     use super::*;
 
     #[test]
+    fn every_command_has_consistent_arguments() {
+        command(&Workbench::new()).debug_assert();
+    }
+
+    #[test]
     fn help_lists_every_command_once() {
         let mut grouped: Vec<&str> = GROUPS
             .iter()

@@ -145,6 +145,12 @@ impl RunResult {
         BTreeSet::from([kind.to_owned()])
     }
 
+    /// Returns whether a checker found more than that too few operations succeeded.
+    pub fn has_anomaly(&self) -> bool {
+        let is_anomaly = |name: &String| !LACK_OF_EVIDENCE.contains(&name.as_str());
+        self.anomalies.iter().any(is_anomaly)
+    }
+
     /// Returns the first warning that proves a bug.
     pub fn bug(&self) -> Option<&Warning> {
         self.warnings.iter().find(|it| it.kind.proves_bug())
@@ -185,11 +191,7 @@ impl RunResult {
             (Verdict::Unknown, ..) => ("Unknown verdict", explanation),
             (Verdict::Invalid, ..) => ("Invalid", explanation),
         };
-        let lacks_evidence = verdict != Verdict::Valid
-            && self
-                .anomalies
-                .iter()
-                .all(|name| LACK_OF_EVIDENCE.contains(&name.as_str()));
+        let lacks_evidence = verdict != Verdict::Valid && !self.has_anomaly();
         if self.may_lack_verdict && lacks_evidence && bug.is_none() {
             Outcome::Inconclusive(reason(what, why))
         } else {

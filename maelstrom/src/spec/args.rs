@@ -15,7 +15,7 @@ use crate::workload::{OptionSpec, Workloads};
 #[derive(Args)]
 pub struct TestArgs {
     /// A challenge from 1 to 6c, a group such as 3, or a suite such as lin-kv-partition
-    #[arg(value_name = "CHALLENGE")]
+    #[arg(index = 1, value_name = "CHALLENGE")]
     pub words: Vec<String>,
 
     #[command(flatten)]

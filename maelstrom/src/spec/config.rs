@@ -160,7 +160,7 @@ pub struct TestConfig {
     pub log_stderr: bool,
 
     /// Arguments for the node program
-    #[arg(last = true, value_name = "ARGS")]
+    #[arg(index = 2, last = true, value_name = "ARGS")]
     pub node_args: Vec<String>,
 
     /// The options of workloads, by name.

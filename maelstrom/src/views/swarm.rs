@@ -217,7 +217,7 @@ impl SwarmScreen<'_> {
         if let Some(run) = self.witness() {
             links.extend(run.replay.clone().map(|replay| ("replay:", replay)));
             links.extend(run.report().map(|it| ("report:", it.display().to_string())));
-            if !self.is_shrunk && run.may_lack_verdict && !run.anomalies.is_empty() {
+            if !self.is_shrunk && run.may_lack_verdict && run.has_anomaly() {
                 let shrink = command("--swarm --shrink", run.seed, None);
                 links.push(("next:", format!("{shrink}  # the smallest run that fails")));
             }

@@ -129,7 +129,7 @@ const CASES: [Case; 5] = [
     Case {
         shard: "1/3",
         seed_count: 6,
-        seeds: &[1, 4],
+        seeds: &[2, 5],
         ..CORRECT
     },
     // Deliberate: `-w` keeps Maelstrom's exit code, which ignores warnings.

@@ -87,7 +87,7 @@ fn program_that_serves_no_request_does_not_survive() {
     let screen = eddy(&place, command, 1);
     assert!(
         screen.contains("NOT SOLVED")
-            && screen.contains("In 2 runs")
+            && screen.contains("no poll succeeded")
             && !screen.contains("--shrink"),
         "{screen}"
     );
