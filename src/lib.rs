@@ -231,6 +231,9 @@ pub use serve::serve;
 pub use service::{Kv, Tso};
 pub use show::watch_states;
 pub use stdio::run;
+/// Channels, locks and notifications, with which one task of a node waits for another.
+#[doc(no_inline)]
+pub use tokio::sync;
 
 /// The imports that nearly every node needs: `use glomers::prelude::*`.
 pub mod prelude {
