@@ -156,6 +156,8 @@ fn replay_prints_responses_metrics_and_the_verdict() {
     }
     let fixed = replay(&folder, "copies", Some("primary")).unwrap();
     assert!(fixed.contains("Verdict: valid"), "{fixed}");
+    let by_alias = replay(&folder, "small-raft", None).unwrap();
+    assert!(by_alias.contains("step simple"), "{by_alias}");
     let unknown = replay(&folder, "paxos", None).unwrap_err();
     assert!(unknown.contains("it has copies, "), "{unknown}");
 }
@@ -185,7 +187,7 @@ fn page_replays_the_shrunk_attack_against_any_step() {
     assert_eq!(flawed["verdict"], "invalid");
     assert_eq!(flawed["figures"][0]["name"], "operations");
     assert!(flawed["figures"][0]["value"].as_f64().unwrap() <= 12.0);
-    for step in ["small-raft", "raft"] {
+    for step in ["simple", "small-raft", "raft"] {
         assert_eq!(ask(step, token)["verdict"], "valid", "{step}");
     }
     let error = ask("raft", "0,x")["error"].to_string();

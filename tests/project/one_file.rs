@@ -1,9 +1,10 @@
-//! Copies each one-file solution into a crate of its own, adds the `main` that its comment gives, and runs it.
+//! Copies each one-file solution into a crate of its own as its `main.rs`, and runs it.
 
 use std::fs;
-use std::io::Write;
+use std::io::{BufRead, BufReader, Write};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
+use std::time::Duration;
 
 use serde_json::{Value, json};
 
@@ -50,15 +51,9 @@ fn dependency_arguments() -> Vec<String> {
 /// Compiles a challenge's one-file solution as a program, and returns its path.
 fn compile(challenge: &str, dependencies: &[String]) -> PathBuf {
     let file = root().join(format!("challenges/{challenge}/src/simple.rs"));
-    let source = fs::read_to_string(file).unwrap();
-    let main = source
-        .lines()
-        .filter_map(|line| line.strip_prefix("//! `")?.strip_suffix('`'))
-        .find(|code| code.starts_with("fn main"))
-        .expect("the comment gives a main function");
     let directory = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("one-file/{challenge}"));
     fs::create_dir_all(&directory).unwrap();
-    fs::write(directory.join("main.rs"), format!("{source}\n{main}\n")).unwrap();
+    fs::copy(file, directory.join("main.rs")).unwrap();
 
     let output = Command::new(std::env::var_os("RUSTC").unwrap_or("rustc".into()))
         .args(["main.rs", "--edition=2024", "--deny=warnings", "-o", "node"])
@@ -71,31 +66,45 @@ fn compile(challenge: &str, dependencies: &[String]) -> PathBuf {
     directory.join("node")
 }
 
-/// Sends requests to a single node, and returns its reply to the last one.
+/// Sends requests to a single node, one at a time, and returns its reply to the last one.
 fn last_reply(program: &Path, requests: &[Value]) -> Value {
     let mut node = Command::new(program)
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
-        .stderr(Stdio::piped())
         .spawn()
         .unwrap();
     let mut input = node.stdin.take().unwrap();
-    let init = json!({"type": "init", "node_id": "n0", "node_ids": ["n0"]});
-    for (id, request) in [&init].into_iter().chain(requests).enumerate() {
+    let mut output = BufReader::new(node.stdout.take().unwrap()).lines();
+    let mut ask = |request: &Value| {
         let mut message = json!({"src": "c1", "dest": "n0", "body": request});
-        message["body"]["msg_id"] = id.into();
+        message["body"]["msg_id"] = 1.into();
         writeln!(input, "{message}").unwrap();
+        loop {
+            let line = output.next().expect("the node replies").unwrap();
+            let mut sent: Value = serde_json::from_str(&line).unwrap();
+            if sent["dest"] == "c1" {
+                return sent["body"].take();
+            }
+            // The services have no keys.
+            let body = json!({"type": "error", "code": 20, "in_reply_to": sent["body"]["msg_id"]});
+            let error = json!({"src": sent["dest"], "dest": "n0", "body": body});
+            writeln!(input, "{error}").unwrap();
+        }
+    };
+    let mut reply = ask(&json!({"type": "init", "node_id": "n0", "node_ids": ["n0"]}));
+    for request in requests {
+        // Raft is unavailable until it has elected a leader.
+        for _ in 0..300 {
+            reply = ask(request);
+            if reply["code"] != 11 {
+                break;
+            }
+            std::thread::sleep(Duration::from_millis(100));
+        }
     }
     drop(input);
-
-    let output = node.wait_with_output().unwrap();
-    assert!(output.status.success(), "{output:?}");
-    String::from_utf8(output.stdout)
-        .unwrap()
-        .lines()
-        .map(|line| serde_json::from_str::<Value>(line).unwrap()["body"].take())
-        .find(|body| body["in_reply_to"] == requests.len())
-        .expect("the node replies")
+    assert!(node.wait().unwrap().success());
+    reply
 }
 
 #[test]
@@ -104,6 +113,25 @@ fn each_solution_runs_in_a_crate_of_its_own() {
     let ask =
         |challenge, requests: &[Value]| last_reply(&compile(challenge, &dependencies), requests);
     let read = json!({"type": "read"});
+
+    let reply = ask("echo", &[json!({"type": "echo", "echo": 7})]);
+    assert_eq!(reply["echo"], 7);
+
+    let reply = ask("unique-ids", &[json!({"type": "generate"})]);
+    assert_eq!(reply["id"], "n0-1");
+
+    let add = json!({"type": "add", "element": 7});
+    assert_eq!(ask("g-set", &[add, read.clone()])["value"], json!([7]));
+
+    let add = json!({"type": "add", "delta": -7});
+    assert_eq!(ask("pn-counter", &[add, read.clone()])["value"], -7);
+
+    let write = json!({"type": "write", "key": 1, "value": 7});
+    let reply = ask("lin-kv", &[write, json!({"type": "read", "key": 1})]);
+    assert_eq!(reply["value"], 7);
+
+    let txn = json!({"type": "txn", "txn": [["r", 1, null]]});
+    assert_eq!(ask("txn-list-append", &[txn])["type"], "txn_ok");
 
     let broadcast = json!({"type": "broadcast", "message": 7});
     let reply = ask("broadcast", &[broadcast, read.clone()]);

@@ -154,6 +154,7 @@ fn steps_on_disks<S: ValueEnum + Copy + 'static>(
         on_disks(&name, &summary, setting, move |cx, disk| {
             node(strategy, cx, disk)
         })
+        .with_aliases_of(strategy)
     });
     steps.collect()
 }
@@ -174,21 +175,20 @@ fn replicated_register() -> Step {
 }
 
 fn registers() -> Vec<Step> {
-    use lin_kv::node::StepNode;
-    use lin_kv::steps::small_raft::SmallRaft;
+    use lin_kv::steps::watched::Watched;
     use lin_kv::{REQUEST_TIMEOUT, Strategy};
 
     let mut steps = steps_on_disks(THREE, |step: Strategy, cx, disk| {
         let options = Options::with_request_timeout(REQUEST_TIMEOUT);
         step.node(cx, || Ok(disk), options)
     });
-    // It opens a disk like the other steps, so it gets the same random numbers as `small-raft` and runs alike up to
+    // It opens a disk like the other steps, so it gets the same random numbers as `simple` and runs alike up to
     // the wrong commit.
     let flawed = on_disks(
         "no-term-check",
-        "The small Raft without the term check. Wrong: a committed entry can be overwritten",
+        "The one-file Raft without the term check. Wrong: a committed entry can be overwritten",
         THREE,
-        |cx, _disk| any(StepNode(SmallRaft::without_term_check(cx))),
+        |cx, _disk| any(Watched::without_term_check(cx)),
     );
     // The solution stays the last step.
     steps.insert(steps.len() - 1, flawed);

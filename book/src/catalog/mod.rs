@@ -5,6 +5,7 @@ mod challenges;
 use std::rc::Rc;
 
 use clap::ValueEnum;
+use clap::builder::PossibleValue;
 use eddy_bench::workload::{AnyWorkload, RequestSpec};
 use glomers::{AnyNode, Context, Result};
 use serde::Serialize;
@@ -36,6 +37,9 @@ pub struct Challenge {
 pub struct Step {
     /// The name, as `--strategy` takes it.
     pub name: String,
+    /// The other names that `--strategy` takes for it.
+    #[serde(skip)]
+    aliases: Vec<String>,
     /// What the program does, in a line.
     pub summary: String,
     /// The run in which the lesson shows it.
@@ -84,7 +88,7 @@ impl Challenge {
     pub(crate) fn take_step(&mut self, name: Option<&str>) -> Result<Step, String> {
         let place = match name {
             None => self.steps.len().checked_sub(1),
-            Some(name) => self.steps.iter().position(|step| step.name == name),
+            Some(name) => self.steps.iter().position(|step| step.is_called(name)),
         };
         place
             .map(|place| self.steps.swap_remove(place))
@@ -121,11 +125,26 @@ impl Step {
     ) -> Step {
         Step {
             name: name.to_owned(),
+            aliases: Vec::new(),
             summary: summary.to_owned(),
             setting,
             commands: String::new(),
             cluster: Rc::new(cluster),
         }
+    }
+
+    /// Adds the other names of a value of `--strategy`.
+    fn with_aliases_of(self, strategy: impl ValueEnum) -> Step {
+        let value = strategy.to_possible_value();
+        let names = value.iter().flat_map(PossibleValue::get_name_and_aliases);
+        Step {
+            aliases: names.skip(1).map(str::to_owned).collect(),
+            ..self
+        }
+    }
+
+    fn is_called(&self, name: &str) -> bool {
+        self.name == name || self.aliases.iter().any(|alias| alias == name)
     }
 
     /// Returns what makes the nodes of a new cluster.
@@ -140,7 +159,7 @@ fn steps<S: ValueEnum + Copy + 'static>(
     node: impl Fn(S, &Context) -> Result<AnyNode> + Copy + 'static,
 ) -> Vec<Step> {
     let steps = named::<S>().map(|(strategy, name, summary)| {
-        Step::new(&name, &summary, setting, move |cx| node(strategy, cx))
+        Step::new(&name, &summary, setting, move |cx| node(strategy, cx)).with_aliases_of(strategy)
     });
     steps.collect()
 }

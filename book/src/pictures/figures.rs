@@ -26,7 +26,7 @@ pub(super) fn line(step: &str, figures: &Figures) -> String {
 }
 
 /// Writes figures into the sentence of a text that quotes them. In `sentence` their names stand in braces; the text may
-/// break its lines anywhere.
+/// break its lines anywhere. A name that begins with `~` is rounded to one decimal.
 ///
 /// # Errors
 ///
@@ -39,13 +39,19 @@ pub(super) fn fill(text: &str, sentence: &str, figures: &Figures) -> Result<Stri
     let mut filled = String::with_capacity(text.len());
     let mut end = 0;
     for (range, name) in found.into_iter().zip(names) {
+        let is_approximate = name.starts_with('~');
+        let name = name.trim_start_matches('~');
         let found = figures.iter().find(|(known, _)| known == name);
         let (_, figure) = found.ok_or_else(|| {
             let known: Vec<&str> = figures.iter().map(|(known, _)| &**known).collect();
             format!("the run has no metric {name}; it has {}", known.join(", "))
         })?;
         filled.push_str(&text[end..range.start]);
-        filled.push_str(&rounded(*figure));
+        if is_approximate {
+            filled.push_str(&format!("{figure:.1}"));
+        } else {
+            filled.push_str(&rounded(*figure));
+        }
         end = range.end;
     }
     filled.push_str(&text[end..]);
@@ -122,6 +128,12 @@ mod tests {
             fill(text, sentence, &figures).unwrap(),
             "It loses 12 of\n84 values, and costs 54.3 messages."
         );
+        let approximate = fill(
+            text,
+            "costs {~msgs/op} messages",
+            &[("msgs/op".to_owned(), 1.21)],
+        );
+        assert!(approximate.unwrap().ends_with("costs 1.2 messages."));
         let missing = fill(text, "loses {lost} values", &figures).unwrap_err();
         assert!(missing.contains("does not say"), "{missing}");
         let unknown = fill(text, "loses {found} of", &figures).unwrap_err();

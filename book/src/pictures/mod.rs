@@ -18,7 +18,7 @@
 //! {"at": 5, "do": "cut", "groups": [["n0", "n1"], ["n2", "n3", "n4"]]}
 //! {"at": 10, "do": "heal"}
 //! '''
-//! # Sentences of the README. The names stand for metrics of the run.
+//! # Sentences of the README. The names stand for metrics of the run, and `{~msgs/op}` rounds one to a decimal.
 //! says = ["lose {lost-count} of {attempt-count} values"]
 //! # Texts that the replay must print, in this order, such as the responses that the README quotes.
 //! prints = ["heal"]

@@ -11,6 +11,7 @@ use serde_json::{Map, Value as Json};
 use super::figures;
 use super::overwrite::Overwrite;
 use super::spec::{LessonRun, Spec};
+use crate::catalog;
 use crate::network::Network;
 
 /// The width of an explanation, in characters. Lessons quote it, and rustfmt gives their code the same width.
@@ -41,7 +42,11 @@ pub fn list_runs(folder: &Path) -> Result<String, String> {
 pub fn replay(folder: &Path, name: &str, step: Option<&str>) -> Result<String, String> {
     let spec = Spec::read(folder)?;
     let challenge = folder.file_name().unwrap_or_default().to_string_lossy();
-    let lesson_run = spec.run(name)?;
+    // A run that is named after its step also has the step's aliases.
+    let lesson_run = spec.run(name).or_else(|unknown| {
+        let step = catalog::challenge(&challenge)?.take_step(Some(name));
+        step.and_then(|step| spec.run(&step.name)).or(Err(unknown))
+    })?;
     let step = step.unwrap_or(&lesson_run.step);
     let run = lesson_run.simulate(&challenge, step)?;
     Ok(Report::of(&challenge, lesson_run, step, &run).to_string())

@@ -10,7 +10,7 @@ use crate::Variant;
 /// The steps of the lesson and the hardened solution. [`Variant`] has these and the one-file solution.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Strategy {
-    /// Send each value to all neighbours once. Wrong: a lost message loses the value.
+    /// Send each value to all neighbors once. Wrong: a lost message loses the value.
     Flood,
     /// Retry each message until it is acknowledged.
     Retry,

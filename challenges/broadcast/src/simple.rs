@@ -10,9 +10,6 @@
 //!
 //! This survives partitions and lost, duplicated or reordered messages. It does not survive a crash,
 //! because values are only in memory. While the hub is unreachable, values wait at their leaves.
-//!
-//! To run this file as a program, depend on `glomers` and `serde`, and add:
-//! `fn main() -> std::process::ExitCode { run(|_| Broadcast::default()) }`
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -55,14 +52,14 @@ pub struct Batch {
     ack: usize,
 }
 
-/// What a node knows about its exchange with one neighbour.
+/// What a node knows about its exchange with one neighbor.
 #[derive(Default)]
 struct Link {
-    /// How many values of our log the neighbour has acknowledged.
+    /// How many values of our log the neighbor has acknowledged.
     acked: usize,
-    /// How many values of the neighbour's log we have.
+    /// How many values of the neighbor's log we have.
     received: usize,
-    /// Whether the neighbour has sent values since our last batch.
+    /// Whether the neighbor has sent values since our last batch.
     owes_ack: bool,
 }
 
@@ -121,25 +118,25 @@ impl Broadcast {
         }
     }
 
-    /// Sends a batch to each neighbour that may be missing values or an acknowledgement.
+    /// Sends a batch to each neighbor that may be missing values or an acknowledgement.
     fn flush(&self, cx: &Context) {
         let log = self.log.borrow();
         let mut links = self.links.borrow_mut();
-        for neighbour in neighbours(cx) {
-            let link = links.entry(neighbour.clone()).or_default();
+        for neighbor in neighbors(cx) {
+            let link = links.entry(neighbor.clone()).or_default();
             if link.acked < log.len() || link.owes_ack {
                 let batch = Batch {
                     values: log.iter().skip(link.acked).copied().collect(),
                     end: log.len(),
                     ack: link.received,
                 };
-                cx.send(neighbour, &batch);
+                cx.send(neighbor, &batch);
                 link.owes_ack = false;
             }
         }
     }
 
-    /// Stores a neighbour's values, and records its acknowledgement.
+    /// Stores a neighbor's values, and records its acknowledgement.
     fn receive(&self, batch: Batch, cx: &Context) {
         let mut links = self.links.borrow_mut();
         let link = links.entry(cx.sender().into()).or_default();
@@ -164,10 +161,14 @@ fn is_hub(cx: &Context) -> bool {
 }
 
 /// Returns all leaves for the hub, and the hub for a leaf.
-fn neighbours(cx: &Context) -> &[NodeId] {
+fn neighbors(cx: &Context) -> &[NodeId] {
     if is_hub(cx) {
         cx.peers()
     } else {
         &cx.nodes()[..1]
     }
+}
+
+fn main() -> std::process::ExitCode {
+    run(|_| Broadcast::default())
 }

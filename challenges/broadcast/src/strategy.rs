@@ -23,7 +23,7 @@ const BATCH_WINDOW: Duration = Duration::from_millis(200);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 #[non_exhaustive]
 pub enum Variant {
-    /// Send each value to all neighbours once. Wrong: a lost message loses the value.
+    /// Send each value to all neighbors once. Wrong: a lost message loses the value.
     Flood,
     /// Retry each message until it is acknowledged.
     Retry,

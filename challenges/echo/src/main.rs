@@ -22,7 +22,8 @@ struct Args {
 enum Strategy {
     /// Read and write JSON lines by hand. Wrong: requests of other types get no reply.
     ByHand,
-    /// Use the glomers runtime.
+    /// The one-file solution, which uses the glomers runtime. `simple` is another name.
+    #[value(alias = "simple")]
     Runtime,
 }
 

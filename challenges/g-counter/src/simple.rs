@@ -12,9 +12,6 @@
 //! every acknowledged add. It does not survive an outage of seq-kv, during which adds fail. Nor does
 //! it survive a network that duplicates requests: if the copy's failure is reported first, the add
 //! is retried and counts twice. Many concurrent adds at one node are correct but slow.
-//!
-//! To run this file as a program, depend on `glomers` and `serde`, and add:
-//! `fn main() -> std::process::ExitCode { run(|_| Counter::default()) }`
 
 use std::collections::BTreeMap;
 
@@ -132,4 +129,8 @@ impl Counter {
     fn cached(&self, node: &str) -> u128 {
         self.totals.borrow().get(node).copied().unwrap_or(0)
     }
+}
+
+fn main() -> std::process::ExitCode {
+    run(|_| Counter::default())
 }

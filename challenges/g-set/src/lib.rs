@@ -1,16 +1,15 @@
 //! A grow-only set without coordination.
 //!
-//! The solution is built in steps, each of which fixes a failure of the previous one. The README explains them. Read
-//! the code in the same order:
-//!
-//! 1. [`node`], which holds the set and answers clients;
-//! 2. [`steps`], which decide how elements reach the other nodes: `once`, `retry`, `whole`, `rounds`.
-//!
-//! The last step is the solution, [`GSet`]. The crate [`dissemination`] delivers its elements.
+//! - `simple.rs` is a complete solution in one file. Read it first.
+//! - [`steps`] has the other steps of the lesson: `once` and `retry`.
+//! - [`hardened`] has [`GSet`], the default solution, which builds on [`dissemination`].
 
 pub mod hardened;
 pub mod steps;
 
+mod compat;
+#[allow(dead_code, reason = "its `main` is for a crate of its own")]
+mod simple;
 mod strategy;
 
 pub use hardened::{GSet, ROUND};

@@ -7,8 +7,7 @@ use glomers::{AnyNode, Context};
 use crate::steps::node::StepNode;
 use crate::steps::once::Once;
 use crate::steps::retry::Retry;
-use crate::steps::whole::Whole;
-use crate::{GSet, ROUND};
+use crate::{GSet, ROUND, simple};
 
 /// How elements reach the other nodes: the steps of the lesson, in its order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -17,19 +16,24 @@ pub enum Strategy {
     Once,
     /// Retry each element until it is acknowledged.
     Retry,
-    /// Gossip the whole set periodically.
-    Whole,
+    /// The one-file solution: gossip the whole set periodically.
+    #[value(alias = "whole")]
+    Simple,
     /// Gossip in rounds, and send only the elements that the receiver lacks.
     Rounds,
 }
 
 impl Strategy {
+    /// Another name of [`Simple`](Self::Simple).
+    #[allow(non_upper_case_globals, reason = "it stands in for a variant")]
+    pub const Whole: Self = Self::Simple;
+
     /// Creates a node that follows this strategy.
     pub fn node(self, cx: &Context) -> AnyNode {
         match self {
             Self::Once => AnyNode::new(StepNode::from(Once)),
             Self::Retry => AnyNode::new(StepNode::from(Retry)),
-            Self::Whole => AnyNode::new(StepNode::from(Whole)),
+            Self::Simple => AnyNode::new(simple::GSet::default()),
             Self::Rounds => AnyNode::new(GSet::new(cx, Windows::every(ROUND))),
         }
     }

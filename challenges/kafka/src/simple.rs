@@ -13,9 +13,6 @@
 //! lag by up to one round and one hop, or until a partition heals. It does not survive a crash: a
 //! restarted leader has lost its logs, and assigns the same offsets again. Nor does it survive a
 //! network that duplicates requests, because the leader would append a forwarded send twice.
-//!
-//! To run this file as a program, depend on `glomers` and `serde`, and add:
-//! `fn main() -> std::process::ExitCode { run(|_| Kafka::default()) }`
 
 use std::collections::BTreeMap;
 
@@ -216,4 +213,8 @@ fn merge(known: &mut Offsets, offsets: &Offsets) {
         let greatest = known.entry(key.clone()).or_default();
         *greatest = offset.max(*greatest);
     }
+}
+
+fn main() -> std::process::ExitCode {
+    run(|_| Kafka::default())
 }

@@ -1,16 +1,15 @@
 //! A linearizable key-value store: clients cannot distinguish its replicas from a single register per key.
 //!
-//! The solution is built in steps, each of which fixes a failure of the previous one. The README explains them. Read
-//! the code in the same order:
-//!
-//! 1. [`registers`], a store on one machine, and [`node`], which answers clients;
-//! 2. [`steps`], which decide which node executes an operation, and when it may reply: `copies`, `primary`, `successor`,
-//!    `majority`, `small_raft`;
-//! 3. [`LinKv`], the solution, whose hard part is the crate [`raft`].
+//! - `simple.rs` is a complete solution in one file. Read it first.
+//! - [`steps`] has the other steps of the lesson: `copies`, `primary` and `successor`.
+//! - [`hardened`] has [`LinKv`], the default solution, which builds on [`raft`].
 
 pub mod hardened;
 pub mod steps;
 
+mod compat;
+#[allow(dead_code, reason = "its `main` is for a crate of its own")]
+mod simple;
 mod strategy;
 
 pub use hardened::registers;

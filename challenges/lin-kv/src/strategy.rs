@@ -8,8 +8,8 @@ use crate::LinKv;
 use crate::steps::copies::Copies;
 use crate::steps::node::StepNode;
 use crate::steps::primary::Primary;
-use crate::steps::small_raft::SmallRaft;
 use crate::steps::successor::Successor;
+use crate::steps::watched::Watched;
 
 /// How the store is replicated: the steps of the lesson, in order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -22,13 +22,18 @@ pub enum Strategy {
     Successor,
     /// The next node takes over, and every operation needs a quorum.
     Majority,
-    /// A minimal Raft that keeps its log in memory.
-    SmallRaft,
+    /// The one-file solution: Raft, with its log in memory.
+    #[value(alias = "small-raft")]
+    Simple,
     /// The raft package, which persists its log on disk.
     Raft,
 }
 
 impl Strategy {
+    /// Another name of [`Simple`](Self::Simple).
+    #[allow(non_upper_case_globals, reason = "it stands in for a variant")]
+    pub const SmallRaft: Self = Self::Simple;
+
     /// Creates a node that follows this strategy. Only the last one opens its disk.
     pub fn node<D: Disk>(
         self,
@@ -41,7 +46,7 @@ impl Strategy {
             Self::Primary => AnyNode::new(StepNode(Primary::default())),
             Self::Successor => AnyNode::new(StepNode(Successor::alone())),
             Self::Majority => AnyNode::new(StepNode(Successor::with_majority(cx))),
-            Self::SmallRaft => AnyNode::new(StepNode(SmallRaft::new(cx))),
+            Self::Simple => AnyNode::new(Watched::new(cx)),
             Self::Raft => AnyNode::new(LinKv::new(cx, disk()?, options)?),
         })
     }

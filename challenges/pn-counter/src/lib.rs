@@ -1,16 +1,15 @@
 //! A counter that goes up and down without coordination.
 //!
-//! The solution is built in steps, each of which fixes a failure of the previous one. The README explains them. Read
-//! the code in the same order:
-//!
-//! 1. [`node`], which answers clients;
-//! 2. [`steps`], which decide what nodes send each other: `changes`, `retry`, `totals`, `merge`, `rounds`.
-//!
-//! The last step is the solution, [`PnCounter`]. The crate [`dissemination`] delivers its totals.
+//! - `simple.rs` is a complete solution in one file. Read it first.
+//! - [`steps`] has the other steps of the lesson: `changes`, `retry` and `totals`.
+//! - [`hardened`] has [`PnCounter`], the default solution, which builds on [`dissemination`].
 
 pub mod hardened;
 pub mod steps;
 
+mod compat;
+#[allow(dead_code, reason = "its `main` is for a crate of its own")]
+mod simple;
 mod strategy;
 
 pub use hardened::{PnCounter, ROUND, Total};

@@ -4,8 +4,8 @@ use clap::ValueEnum;
 use dissemination::Windows;
 use glomers::{AnyNode, Context};
 
+use crate::simple::Counter;
 use crate::steps::changes::Changes;
-use crate::steps::merge::Merge;
 use crate::steps::node::StepNode;
 use crate::steps::retry::Retry;
 use crate::steps::totals::Totals;
@@ -20,20 +20,25 @@ pub enum Strategy {
     Retry,
     /// Gossip each node's own total. Wrong: a restarted node loses its old total.
     Totals,
-    /// Keep one total per incarnation of a node, and gossip all totals.
-    Merge,
+    /// The one-file solution: keep one total per incarnation of a node, and gossip all totals.
+    #[value(alias = "merge")]
+    Simple,
     /// Gossip in rounds, and send only the totals that the receiver lacks.
     Rounds,
 }
 
 impl Strategy {
+    /// Another name of [`Simple`](Self::Simple).
+    #[allow(non_upper_case_globals, reason = "it stands in for a variant")]
+    pub const Merge: Self = Self::Simple;
+
     /// Creates a node that follows this strategy.
     pub fn node(self, cx: &Context) -> AnyNode {
         match self {
             Self::Changes => AnyNode::new(StepNode(Changes::default())),
             Self::Retry => AnyNode::new(StepNode(Retry::default())),
             Self::Totals => AnyNode::new(StepNode(Totals::default())),
-            Self::Merge => AnyNode::new(StepNode(Merge::new(cx))),
+            Self::Simple => AnyNode::new(Counter::new(cx)),
             Self::Rounds => AnyNode::new(PnCounter::new(cx, Windows::every(ROUND))),
         }
     }

@@ -16,13 +16,18 @@ pub enum Strategy {
     Keys,
     /// Store all lists under one key in lin-kv, and update it with compare-and-set.
     Whole,
-    /// Store an immutable tree in lin-kv, and swap its root with compare-and-set.
-    Root,
+    /// The one-file solution: store an immutable tree in lin-kv, and swap its root with compare-and-set.
+    #[value(alias = "root")]
+    Simple,
     /// Replicate a log of transactions with Raft.
     Raft,
 }
 
 impl Strategy {
+    /// Another name of [`Simple`](Self::Simple).
+    #[allow(non_upper_case_globals, reason = "it stands in for a variant")]
+    pub const Root: Self = Self::Simple;
+
     /// Creates a node that follows this strategy. Only the last one opens its disk.
     pub fn node<D: Disk>(
         self,
@@ -33,7 +38,7 @@ impl Strategy {
         Ok(match self {
             Self::Keys => AnyNode::new(StepNode(Keys)),
             Self::Whole => AnyNode::new(StepNode(Whole)),
-            Self::Root => AnyNode::new(OnRoot::default()),
+            Self::Simple => AnyNode::new(OnRoot::default()),
             Self::Raft => AnyNode::new(OnLog::new(cx, disk()?, options)?),
         })
     }

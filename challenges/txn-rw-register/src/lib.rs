@@ -9,6 +9,7 @@ pub mod hardened;
 pub mod steps;
 
 mod compat;
+#[allow(dead_code, reason = "its `main` is for a crate of its own")]
 mod simple;
 mod strategy;
 

@@ -12,9 +12,6 @@
 //! This survives partitions and lost, duplicated or reordered messages. It does not survive a crash:
 //! a restarted node is empty, and nobody sends it the earlier writes again. Like every totally
 //! available store, it allows stale reads and lost updates.
-//!
-//! To run this file as a program, depend on `glomers` and `serde`, and add:
-//! `fn main() -> std::process::ExitCode { run(|_| Registers::default()) }`
 
 use std::collections::BTreeMap;
 
@@ -162,4 +159,8 @@ impl Registers {
             }
         }
     }
+}
+
+fn main() -> std::process::ExitCode {
+    run(|_| Registers::default())
 }

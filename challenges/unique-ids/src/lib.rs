@@ -1,15 +1,15 @@
 //! Challenge 2: IDs that are unique without coordination.
 //!
-//! The solution is built in steps, each of which fixes a failure of the previous one. The README explains them. Read
-//! the code in the same order:
-//!
-//! 1. [`node`], which answers clients;
-//! 2. [`steps`], which build the IDs: `count`, `node_count`, `clock`, `timestamp`;
-//! 3. [`UniqueIds`], the solution.
+//! - `simple.rs` is a complete solution in one file. Read it first.
+//! - [`steps`] has the other steps of the lesson: `count`, `clock` and `timestamp`.
+//! - [`hardened`] has [`UniqueIds`], the default solution.
 
 pub mod hardened;
 pub mod steps;
 
+mod compat;
+#[allow(dead_code, reason = "its `main` is for a crate of its own")]
+mod simple;
 mod strategy;
 
 pub use hardened::UniqueIds;

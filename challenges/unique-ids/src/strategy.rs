@@ -4,10 +4,10 @@ use clap::ValueEnum;
 use glomers::{AnyNode, Context, Result};
 
 use crate::UniqueIds;
+use crate::simple::Generator;
 use crate::steps::clock::Clock;
 use crate::steps::count::Count;
 use crate::steps::node::StepNode;
-use crate::steps::node_count::NodeCount;
 use crate::steps::timestamp::Timestamp;
 
 /// How IDs are built: the steps of the lesson, in order.
@@ -15,8 +15,9 @@ use crate::steps::timestamp::Timestamp;
 pub enum Strategy {
     /// A counter. Wrong: all nodes generate the same ids.
     Count,
-    /// The node id and a counter. Wrong: a restarted node repeats its ids.
-    NodeCount,
+    /// The one-file solution: the node id and a counter. A restarted node repeats its ids.
+    #[value(alias = "node-count")]
+    Simple,
     /// The node id and the time. Wrong: requests in the same millisecond get the same id.
     Clock,
     /// The node id and a monotonic timestamp. Wrong: the clock can go back across a restart.
@@ -26,6 +27,10 @@ pub enum Strategy {
 }
 
 impl Strategy {
+    /// Another name of [`Simple`](Self::Simple).
+    #[allow(non_upper_case_globals, reason = "it stands in for a variant")]
+    pub const NodeCount: Self = Self::Simple;
+
     /// Creates a node that follows this strategy.
     ///
     /// # Errors
@@ -34,7 +39,7 @@ impl Strategy {
     pub fn node(self, cx: &Context) -> Result<AnyNode> {
         Ok(match self {
             Self::Count => AnyNode::new(StepNode(Count::default())),
-            Self::NodeCount => AnyNode::new(StepNode(NodeCount::default())),
+            Self::Simple => AnyNode::new(Generator::default()),
             Self::Clock => AnyNode::new(StepNode(Clock)),
             Self::Timestamp => AnyNode::new(StepNode(Timestamp::default())),
             Self::Incarnation => AnyNode::new(UniqueIds::new(cx)?),

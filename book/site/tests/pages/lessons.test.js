@@ -110,7 +110,7 @@ test('a button that is pressed before the simulator has loaded runs when it has'
     async (page) => {
       await page.locator('html[data-shown]').waitFor();
       assert.equal(await page.locator('html').getAttribute('data-pressed-early'), 'true');
-      assert.equal(await page.locator('#steps [aria-current]').textContent(), 'node-count');
+      assert.equal(await page.locator('#steps [aria-current]').textContent(), 'simple');
       assert.match(await page.locator('#summary').textContent(), /Scenario “restart”/);
     },
     {

@@ -31,8 +31,8 @@ impl Step for Batches {
         star(cx)
     }
 
-    fn pass_on(&self, value: i64, neighbour: &NodeId, _cx: &Context) {
-        self.waiting.add(value, neighbour);
+    fn pass_on(&self, value: i64, neighbor: &NodeId, _cx: &Context) {
+        self.waiting.add(value, neighbor);
     }
 
     async fn background(&self, cx: &Context) {
@@ -43,20 +43,20 @@ impl Step for Batches {
     }
 }
 
-/// The values that wait for the next batch to each neighbour.
+/// The values that wait for the next batch to each neighbor.
 #[derive(Default)]
 pub(super) struct Waiting(RefCell<BTreeMap<NodeId, Vec<i64>>>);
 
 impl Waiting {
-    pub(super) fn add(&self, value: i64, neighbour: &NodeId) {
+    pub(super) fn add(&self, value: i64, neighbor: &NodeId) {
         let mut batches = self.0.borrow_mut();
-        batches.entry(neighbour.clone()).or_default().push(value);
+        batches.entry(neighbor.clone()).or_default().push(value);
     }
 
-    /// Sends each neighbour its batch, and retries until the batch is acknowledged.
+    /// Sends each neighbor its batch, and retries until the batch is acknowledged.
     pub(super) fn deliver(&self, cx: &Context) {
-        for (neighbour, values) in self.0.take() {
-            cx.deliver(&neighbour, Forward { values });
+        for (neighbor, values) in self.0.take() {
+            cx.deliver(&neighbor, Forward { values });
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Step 1: flooding. Send every new value to all neighbours, once.
+//! Step 1: flooding. Send every new value to all neighbors, once.
 //!
 //! **Wrong**: a partition drops messages, and their values never arrive.
 
@@ -10,8 +10,8 @@ use crate::steps::node::{Forward, Step};
 pub struct Flood;
 
 impl Step for Flood {
-    fn pass_on(&self, value: i64, neighbour: &NodeId, cx: &Context) {
+    fn pass_on(&self, value: i64, neighbor: &NodeId, cx: &Context) {
         let values = vec![value];
-        cx.send(neighbour, &Forward { values });
+        cx.send(neighbor, &Forward { values });
     }
 }

@@ -15,14 +15,14 @@ use crate::hardened::values::Values;
     reason = "nodes are single-threaded, so no bound is missing"
 )]
 pub trait Step: 'static {
-    /// Returns the nodes to which this one forwards values. `grid` lists its neighbours in the grid that
+    /// Returns the nodes to which this one forwards values. `grid` lists its neighbors in the grid that
     /// Maelstrom suggests.
     fn neighbours(&self, grid: &[NodeId], _cx: &Context) -> Vec<NodeId> {
         grid.to_vec()
     }
 
-    /// Forwards a value to a neighbour, now or later.
-    fn pass_on(&self, value: i64, neighbour: &NodeId, cx: &Context);
+    /// Forwards a value to a neighbor, now or later.
+    fn pass_on(&self, value: i64, neighbor: &NodeId, cx: &Context);
 
     /// Is called when values arrive from another node.
     fn received(&self, _cx: &Context) {}
@@ -89,9 +89,9 @@ impl<S: Step> StepNode<S> {
         if !self.values.borrow_mut().insert(value) {
             return;
         }
-        for neighbour in self.step.neighbours(&self.grid.borrow(), cx) {
-            if *neighbour != *cx.sender() {
-                self.step.pass_on(value, &neighbour, cx);
+        for neighbor in self.step.neighbours(&self.grid.borrow(), cx) {
+            if *neighbor != *cx.sender() {
+                self.step.pass_on(value, &neighbor, cx);
             }
         }
     }

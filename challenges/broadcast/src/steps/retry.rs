@@ -10,8 +10,8 @@ use crate::steps::node::{Forward, Step};
 pub struct Retry;
 
 impl Step for Retry {
-    fn pass_on(&self, value: i64, neighbour: &NodeId, cx: &Context) {
+    fn pass_on(&self, value: i64, neighbor: &NodeId, cx: &Context) {
         let values = vec![value];
-        cx.deliver(neighbour, Forward { values });
+        cx.deliver(neighbor, Forward { values });
     }
 }

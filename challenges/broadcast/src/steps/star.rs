@@ -15,8 +15,8 @@ impl Step for Star {
         star(cx)
     }
 
-    fn pass_on(&self, value: i64, neighbour: &NodeId, cx: &Context) {
-        Retry.pass_on(value, neighbour, cx);
+    fn pass_on(&self, value: i64, neighbor: &NodeId, cx: &Context) {
+        Retry.pass_on(value, neighbor, cx);
     }
 }
 

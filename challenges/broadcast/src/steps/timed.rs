@@ -43,8 +43,8 @@ impl Step for Timed {
         star(cx)
     }
 
-    fn pass_on(&self, value: i64, neighbour: &NodeId, _cx: &Context) {
-        self.waiting.add(value, neighbour);
+    fn pass_on(&self, value: i64, neighbor: &NodeId, _cx: &Context) {
+        self.waiting.add(value, neighbor);
     }
 
     fn received(&self, cx: &Context) {

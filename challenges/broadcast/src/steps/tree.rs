@@ -1,6 +1,6 @@
 //! A variant of step 4: a tree with four children per node.
 //!
-//! It sends as many messages as the star. No node has more than five neighbours, but a value takes
+//! It sends as many messages as the star. No node has more than five neighbors, but a value takes
 //! more hops.
 
 use glomers::prelude::*;
@@ -28,7 +28,7 @@ impl Step for Tree {
             .collect()
     }
 
-    fn pass_on(&self, value: i64, neighbour: &NodeId, cx: &Context) {
-        Retry.pass_on(value, neighbour, cx);
+    fn pass_on(&self, value: i64, neighbor: &NodeId, cx: &Context) {
+        Retry.pass_on(value, neighbor, cx);
     }
 }

@@ -3,7 +3,9 @@
 pub mod node;
 pub mod once;
 pub mod retry;
-pub mod whole;
 
 #[doc(hidden)]
 pub use crate::hardened as rounds;
+
+#[doc(hidden)]
+pub use crate::compat::whole;

@@ -30,8 +30,8 @@ fn rounds_lose_no_element() {
 }
 
 #[test]
-fn whole_loses_no_element() {
-    assert_step_survives(Strategy::Whole);
+fn simple_loses_no_element() {
+    assert_step_survives(Strategy::Simple);
 }
 
 #[test]

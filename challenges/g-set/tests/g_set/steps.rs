@@ -28,7 +28,7 @@ fn once_loses_elements_in_a_partition_and_later_steps_do_not() {
     for_seeds(3, |seed| {
         let verdict = partitioned(seed, Strategy::Once).verdict();
         assert_eq!(verdict, Verdict::Invalid);
-        for step in [Strategy::Retry, Strategy::Whole, Strategy::Rounds] {
+        for step in [Strategy::Retry, Strategy::Simple, Strategy::Rounds] {
             partitioned(seed, step).assert_valid();
         }
     });
@@ -44,11 +44,12 @@ fn longest(run: &Run) -> usize {
 
 #[test]
 fn whole_saves_messages_but_they_grow_and_rounds_save_both() {
-    let [retry, whole, rounds] = [Strategy::Retry, Strategy::Whole, Strategy::Rounds].map(|step| {
-        let run = cluster(Seed(1), step).record_all_messages().run(load());
-        run.assert_valid();
-        run
-    });
+    let [retry, whole, rounds] =
+        [Strategy::Retry, Strategy::Simple, Strategy::Rounds].map(|step| {
+            let run = cluster(Seed(1), step).record_all_messages().run(load());
+            run.assert_valid();
+            run
+        });
     assert!(retry.messages_per_op() > 3.5);
     assert!(whole.messages_per_op() < 1.0);
     assert!(rounds.messages_per_op() < 0.25);

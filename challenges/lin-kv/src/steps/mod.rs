@@ -4,8 +4,10 @@ pub mod copies;
 pub mod node;
 pub mod primary;
 pub mod successor;
-
-pub mod small_raft;
+pub mod watched;
 
 #[doc(hidden)]
 pub use crate::hardened as replicated;
+
+#[doc(hidden)]
+pub use crate::compat::small_raft;

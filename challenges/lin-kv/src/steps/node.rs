@@ -1,4 +1,4 @@
-//! The node that the first five steps share. It parses requests, and passes operations and peer messages to its step.
+//! The node that the first four steps share. It parses requests, and passes operations and peer messages to its step.
 
 use glomers::Call;
 use glomers::prelude::*;

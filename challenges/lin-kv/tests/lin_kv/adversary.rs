@@ -20,11 +20,6 @@ fn raft_stays_linearizable_despite_kills() {
 }
 
 #[test]
-fn small_raft_stays_linearizable() {
-    assert_step_survives(Strategy::SmallRaft);
-}
-
-#[test]
 fn majority_stays_linearizable() {
     assert_step_survives(Strategy::Majority);
 }

@@ -12,6 +12,7 @@ mod faults;
 mod invariants;
 mod official;
 mod process;
+mod simple;
 mod steps;
 #[path = "../../../raft/tests/support/mod.rs"]
 mod support;

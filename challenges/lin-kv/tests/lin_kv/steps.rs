@@ -97,8 +97,8 @@ fn successor_survives_a_death_and_not_a_partition() {
 }
 
 #[test]
-fn majority_and_small_raft_survive_a_death_and_a_partition() {
-    for strategy in [Strategy::Majority, Strategy::SmallRaft] {
+fn majority_and_one_file_raft_survive_a_death_and_a_partition() {
+    for strategy in [Strategy::Majority, Strategy::Simple] {
         for_seeds(1, |seed| {
             for commands in [DEATH, PARTITION] {
                 let run = run(strategy, seed, LATENCY, commands);
@@ -113,14 +113,9 @@ fn majority_and_small_raft_survive_a_death_and_a_partition() {
 }
 
 #[test]
-fn small_raft_forgets_what_raft_keeps_when_a_majority_restarts() {
+fn one_file_raft_forgets_what_raft_keeps_when_a_majority_restarts() {
     for_seeds(1, |seed| {
-        assert_wrong(&run(
-            Strategy::SmallRaft,
-            seed,
-            LATENCY,
-            DEATH_OF_A_MAJORITY,
-        ));
+        assert_wrong(&run(Strategy::Simple, seed, LATENCY, DEATH_OF_A_MAJORITY));
         run(Strategy::Raft, seed, LATENCY, DEATH_OF_A_MAJORITY).assert_valid();
     });
 }

@@ -10,7 +10,7 @@ use glomers::prelude::*;
 use crate::steps::node::{Step, sum};
 
 /// The time between two messages to the same node.
-pub(super) const PERIOD: Duration = Duration::from_millis(400);
+const PERIOD: Duration = Duration::from_millis(400);
 
 /// The message that carries the total of its sender.
 #[derive(Deserialize, Serialize)]

@@ -30,8 +30,8 @@ fn rounds_keep_the_sum() {
 }
 
 #[test]
-fn merge_keeps_the_sum() {
-    assert_step_survives(Strategy::Merge);
+fn simple_keeps_the_sum() {
+    assert_step_survives(Strategy::Simple);
 }
 
 #[test]

@@ -47,7 +47,7 @@ fn changes_lose_a_lost_message_and_retry_counts_twice_without_its_reply() {
     assert_eq!(values(&without_message, Strategy::Changes), [0, 3]);
     assert_eq!(values(&without_message, Strategy::Retry), [3]);
     assert_eq!(values(&without_reply, Strategy::Retry), [3, 6]);
-    for step in [Strategy::Totals, Strategy::Merge, Strategy::Rounds] {
+    for step in [Strategy::Totals, Strategy::Simple, Strategy::Rounds] {
         assert_eq!(values(&without_message, step), [3], "{step:?}");
         assert_eq!(values(&without_reply, step), [3], "{step:?}");
     }
@@ -63,7 +63,7 @@ fn totals_forget_what_a_killed_node_had_counted_and_later_steps_do_not() {
     "#;
     let values = |strategy| Vec::from_iter(values_after(commands, strategy));
     assert_eq!(values(Strategy::Totals), [4]);
-    assert_eq!(values(Strategy::Merge), [7]);
+    assert_eq!(values(Strategy::Simple), [7]);
     assert_eq!(values(Strategy::Rounds), [7]);
 }
 
@@ -82,7 +82,7 @@ fn partitions_change_the_sum_of_the_first_two_steps_only() {
             let verdict = partitioned(seed, step).verdict();
             assert_eq!(verdict, Verdict::Invalid, "{step:?}");
         }
-        for step in [Strategy::Totals, Strategy::Merge, Strategy::Rounds] {
+        for step in [Strategy::Totals, Strategy::Simple, Strategy::Rounds] {
             partitioned(seed, step).assert_valid();
         }
     });
@@ -94,7 +94,7 @@ fn totals_save_most_messages_of_retry_and_rounds_most_of_theirs() {
         (Strategy::Changes, 1.8..2.2),
         (Strategy::Retry, 3.6..4.4),
         (Strategy::Totals, 0.7..0.9),
-        (Strategy::Merge, 0.7..0.9),
+        (Strategy::Simple, 0.45..0.6),
         (Strategy::Rounds, 0.15..0.25),
     ];
     for (step, expected) in steps {

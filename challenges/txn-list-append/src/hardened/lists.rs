@@ -38,11 +38,6 @@ impl Lists {
         txn.iter().map(|op| self.read(op)).collect()
     }
 
-    /// Returns the lists with the JSON text of their keys.
-    pub(crate) fn iter(&self) -> impl Iterator<Item = (&String, &Vec<ExactJson>)> {
-        self.0.iter()
-    }
-
     fn read(&self, MicroOp(f, key, _): &MicroOp) -> MicroOp {
         let list = self.0.get(key.as_str());
         let list = list.map_or_else(ExactJson::null, |list| ExactJson::array(list));

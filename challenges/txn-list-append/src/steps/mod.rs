@@ -2,8 +2,12 @@
 
 pub mod keys;
 pub mod node;
-pub mod root;
 pub mod whole;
 
 #[doc(hidden)]
 pub use crate::hardened as replicated;
+
+#[doc(hidden)]
+pub mod root {
+    pub use crate::OnRoot;
+}

@@ -18,8 +18,8 @@ fn raft_stays_serializable_despite_kills() {
 }
 
 #[test]
-fn root_stays_serializable_despite_kills() {
-    assert_step_survives(Strategy::Root);
+fn simple_stays_serializable_despite_kills() {
+    assert_step_survives(Strategy::Simple);
 }
 
 #[test]

@@ -38,7 +38,7 @@ fn keys_show_transactions_that_are_half_done() {
 #[test]
 fn whole_database_under_one_key_is_correct_but_costs_more_messages_than_a_root() {
     for_seeds(1, |seed| {
-        let [whole, root] = [Strategy::Whole, Strategy::Root].map(|step| {
+        let [whole, root] = [Strategy::Whole, Strategy::Simple].map(|step| {
             let run = run(step, seed);
             run.assert_valid();
             run.messages_per_op()
@@ -50,7 +50,7 @@ fn whole_database_under_one_key_is_correct_but_costs_more_messages_than_a_root()
 #[test]
 fn log_answers_sooner_than_nodes_that_compete_for_a_root() {
     for_seeds(1, |seed| {
-        let [root, log] = [Strategy::Root, Strategy::Raft].map(|step| {
+        let [root, log] = [Strategy::Simple, Strategy::Raft].map(|step| {
             let run = run(step, seed);
             run.assert_valid();
             run.latency_of("txn", 0.5)

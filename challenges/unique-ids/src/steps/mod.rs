@@ -3,8 +3,10 @@
 pub mod clock;
 pub mod count;
 pub mod node;
-pub mod node_count;
 pub mod timestamp;
 
 #[doc(hidden)]
 pub use crate::hardened as incarnation;
+
+#[doc(hidden)]
+pub use crate::compat::node_count;

@@ -30,6 +30,6 @@ fn timestamp_repeats_no_id() {
 }
 
 #[test]
-fn node_count_repeats_no_id() {
-    assert_step_survives(Strategy::NodeCount, &[FaultKind::Kill]);
+fn simple_repeats_no_id() {
+    assert_step_survives(Strategy::Simple, &[FaultKind::Kill]);
 }

@@ -43,8 +43,8 @@ fn run(strategy: Strategy, circumstances: Circumstances, seed: Seed) -> Run {
 #[test]
 fn each_step_repeats_ids_where_a_later_one_does_not() {
     let steps: [(Strategy, Circumstances, Strategy); 4] = [
-        (Strategy::Count, nothing, Strategy::NodeCount),
-        (Strategy::NodeCount, restart, Strategy::Timestamp),
+        (Strategy::Count, nothing, Strategy::Simple),
+        (Strategy::Simple, restart, Strategy::Timestamp),
         (Strategy::Clock, nothing, Strategy::Timestamp),
         (
             Strategy::Timestamp,

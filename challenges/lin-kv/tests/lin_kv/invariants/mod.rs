@@ -100,13 +100,13 @@ fn assert_invariants_hold(strategy: Strategy, depth: usize) {
 }
 
 #[test]
-fn small_raft_keeps_the_invariants_in_every_sequence_of_turns() {
-    assert_invariants_hold(Strategy::SmallRaft, 4);
+fn one_file_raft_keeps_the_invariants_in_every_sequence_of_turns() {
+    assert_invariants_hold(Strategy::Simple, 4);
 }
 
 #[test]
 fn raft_package_keeps_the_invariants_in_every_sequence_of_turns() {
-    // Four turns of the package take three times as long as those of the small Raft, so they are left to `make sim`.
+    // Four turns of the package take three times as long as those of the one-file Raft, so they are left to `make sim`.
     let in_sim = std::env::var_os("EDDY_SIM_REPORT").is_some();
     assert_invariants_hold(Strategy::Raft, if in_sim { 4 } else { 3 });
 }

@@ -1,0 +1,81 @@
+//! A grow-only set in one file: a state-based CRDT.
+//!
+//! Every node has a replica of the set, and answers its clients from that replica at once. At a
+//! fixed interval, it sends the whole replica to all other nodes, which merge it into their own.
+//!
+//! The merge is set union, which is commutative, associative and idempotent. Replicas therefore
+//! converge however often and in whatever order the messages arrive. Nothing is acknowledged or
+//! retried, because each message contains all earlier ones.
+//!
+//! This survives partitions and lost, duplicated or reordered messages, and a restarted node gets
+//! the set back from the others. It does not survive the crash of a node before any other node has
+//! its newest elements. Messages grow with the set, and elements must be integers.
+
+use std::collections::BTreeSet;
+
+use glomers::prelude::*;
+
+/// The time between two messages to the same node. An element reaches all nodes within one interval
+/// and one hop, so a longer interval saves messages but makes reads staler.
+const GOSSIP_INTERVAL: Duration = Duration::from_millis(600);
+
+#[derive(Serialize, Deserialize)]
+#[serde(tag = "type", rename_all = "snake_case")]
+pub enum Request {
+    Add { element: i64 },
+    Read,
+    Gossip { elements: BTreeSet<i64> },
+}
+
+#[derive(Serialize)]
+#[serde(tag = "type", rename_all = "snake_case")]
+pub enum Reply {
+    AddOk,
+    ReadOk { value: BTreeSet<i64> },
+}
+
+#[derive(Default)]
+pub struct GSet {
+    /// This node's replica.
+    elements: RefCell<BTreeSet<i64>>,
+}
+
+impl Node for GSet {
+    type Request = Request;
+    type Reply = Option<Reply>;
+
+    async fn handle(&self, request: Request, cx: &Context) -> Result<Option<Reply>> {
+        let mut ours = self.elements.borrow_mut();
+        let reply = match request {
+            Request::Add { element } => {
+                ours.insert(element);
+                Some(Reply::AddOk)
+            }
+            Request::Read => Some(Reply::ReadOk {
+                value: ours.clone(),
+            }),
+            // The merge. Gossip gets no reply.
+            Request::Gossip { elements } => {
+                ours.extend(elements);
+                None
+            }
+        };
+        cx.show(|| json!({ "count": ours.len() }));
+        Ok(reply)
+    }
+
+    async fn background(&self, cx: &Context) {
+        loop {
+            cx.sleep(GOSSIP_INTERVAL).await;
+            let elements = self.elements.borrow().clone();
+            let gossip = Request::Gossip { elements };
+            for peer in cx.peers() {
+                cx.send(peer, &gossip);
+            }
+        }
+    }
+}
+
+fn main() -> std::process::ExitCode {
+    run(|_| GSet::default())
+}

@@ -1,0 +1,493 @@
+//! A linearizable key-value store in one file: Raft.
+//!
+//! The servers elect a *leader*, which appends every operation to a *log* and replicates the log to
+//! its *followers*. An entry is *committed* once a quorum has it. Every server applies the committed
+//! entries in order, and the leader then replies to the client. Reads go through the log too, so a
+//! deposed leader cannot return a stale value: it cannot commit the read.
+//!
+//! Names and order follow Figure 2 of Ongaro and Ousterhout, *In Search of an Understandable
+//! Consensus Algorithm*: the state, the two RPCs, and the rules for servers. § cites its sections.
+//!
+//! This survives partitions, pauses, the loss of a minority, and lost, duplicated or reordered
+//! messages between servers. It does not survive a restart, because terms, votes and logs are only
+//! in memory. A link that fails in one direction can stall it until the link heals. The log grows
+//! without bound, and the set of servers is fixed.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+
+use glomers::prelude::*;
+use glomers::sync::oneshot;
+
+/// How long a server waits for a leader before it starts an election. It must be well above a round
+/// trip. Each wait is random, so that one server usually times out before the others (§5.2).
+const ELECTION_TIMEOUT: Range<Duration> = Duration::from_millis(500)..Duration::from_millis(1000);
+
+/// The time between heartbeats. Several fit into an election timeout, so losing one is harmless.
+const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(100);
+
+/// The resolution of the timers. A longer tick would make more election timeouts coincide.
+const TICK: Duration = Duration::from_millis(10);
+
+type Term = u64;
+type Index = usize;
+
+// State
+
+#[derive(Default)]
+pub struct Server {
+    // The paper keeps the first three fields on disk.
+    pub current_term: Term,
+    voted_for: Option<NodeId>,
+    /// The first entry has index 1. Index 0 holds a placeholder of term 0, on which all logs agree.
+    pub log: Vec<Entry>,
+
+    pub commit_index: Index,
+    last_applied: Index,
+    /// The state machine: the value of each key, by the key's JSON text.
+    store: BTreeMap<String, Value>,
+    pub role: Role,
+    /// The leader of the current term, once it is known.
+    leader_id: Option<NodeId>,
+    /// The time left until a leader sends a heartbeat, or any other server starts an election.
+    timer: Duration,
+
+    /// On a candidate: the servers that have voted for it.
+    votes: BTreeSet<NodeId>,
+    /// On a leader: the next entry to send to each follower. This is a guess.
+    next_index: BTreeMap<NodeId, Index>,
+    /// On a leader: the highest index that each follower has acknowledged. This is a fact.
+    match_index: BTreeMap<NodeId, Index>,
+    /// On a leader: the clients that wait for a result, by the index of their entry.
+    clients: BTreeMap<Index, oneshot::Sender<Result<Reply>>>,
+}
+
+#[derive(Debug, Default, PartialEq)]
+pub enum Role {
+    #[default]
+    Follower,
+    Candidate,
+    Leader,
+}
+
+/// An operation, and the term in which a leader appended it.
+#[derive(Clone, Serialize, Deserialize)]
+pub struct Entry {
+    pub term: Term,
+    pub operation: Operation,
+}
+
+impl Server {
+    fn new(cx: &Context) -> Self {
+        let operation = Operation::Read { key: Value::Null };
+        Self {
+            log: vec![Entry { term: 0, operation }],
+            timer: election_timeout(cx),
+            ..Self::default()
+        }
+    }
+
+    fn last_log_index(&self) -> Index {
+        self.log.len() - 1
+    }
+
+    fn last_log_term(&self) -> Term {
+        self.log[self.last_log_index()].term
+    }
+}
+
+fn election_timeout(cx: &Context) -> Duration {
+    cx.rng().random_range(ELECTION_TIMEOUT)
+}
+
+/// Returns the size of a majority. Any two majorities have a server in common.
+fn quorum(cx: &Context) -> usize {
+    cx.nodes().len() / 2 + 1
+}
+
+// The RPCs. A reply is a message of its own, so no server ever waits for another.
+
+#[derive(Serialize, Deserialize)]
+pub struct RequestVote {
+    term: Term,
+    last_log_index: Index,
+    last_log_term: Term,
+}
+
+#[derive(Serialize, Deserialize)]
+pub struct RequestVoteReply {
+    term: Term,
+    vote_granted: bool,
+}
+
+#[derive(Serialize, Deserialize)]
+pub struct AppendEntries {
+    term: Term,
+    prev_log_index: Index,
+    prev_log_term: Term,
+    entries: Vec<Entry>,
+    leader_commit: Index,
+}
+
+#[derive(Serialize, Deserialize)]
+pub struct AppendEntriesReply {
+    term: Term,
+    success: bool,
+    /// An index up to which the follower's log is known to match the leader's.
+    match_index: Index,
+}
+
+impl Server {
+    /// Grants at most one vote per term (§5.2), and only to a candidate whose log is at least as up
+    /// to date as this one. A candidate that lacks a committed entry therefore loses (§5.4.1).
+    fn on_request_vote(&mut self, rpc: RequestVote, cx: &Context) {
+        self.observe_term(rpc.term, cx);
+        let candidate = NodeId::from(cx.sender());
+        let can_vote = self.voted_for.is_none() || self.voted_for.as_ref() == Some(&candidate);
+        let theirs = (rpc.last_log_term, rpc.last_log_index);
+        let ours = (self.last_log_term(), self.last_log_index());
+
+        let vote_granted = rpc.term == self.current_term && can_vote && theirs >= ours;
+        if vote_granted {
+            self.voted_for = Some(candidate);
+            self.timer = election_timeout(cx);
+        }
+        let term = self.current_term;
+        let reply = RequestVoteReply { term, vote_granted };
+        cx.send(cx.sender(), &Request::RequestVoteReply(reply));
+    }
+
+    /// Follows the leader of the current term, and accepts its entries if this log has the entry
+    /// that precedes them. The two logs are then identical up to the last new entry (§5.3).
+    fn on_append_entries(&mut self, rpc: AppendEntries, cx: &Context) {
+        self.observe_term(rpc.term, cx);
+        let is_from_leader = rpc.term == self.current_term;
+        if is_from_leader {
+            self.role = Role::Follower;
+            self.leader_id = Some(cx.sender().into());
+            self.timer = election_timeout(cx);
+        }
+
+        let prev_log_term = self.log.get(rpc.prev_log_index).map(|entry| entry.term);
+        let success = is_from_leader && prev_log_term == Some(rpc.prev_log_term);
+        let match_index = if success {
+            let last_new_index = rpc.prev_log_index + rpc.entries.len();
+            self.append_after(rpc.prev_log_index, rpc.entries);
+            // Entries beyond the new ones may be left over from an earlier leader.
+            self.commit(rpc.leader_commit.min(last_new_index));
+            last_new_index
+        } else {
+            // The paper goes back by one entry. Going back to the committed entries, which every
+            // leader has, repairs any log in one round trip.
+            self.commit_index.min(rpc.prev_log_index.saturating_sub(1))
+        };
+        let reply = AppendEntriesReply {
+            term: self.current_term,
+            success,
+            match_index,
+        };
+        cx.send(cx.sender(), &Request::AppendEntriesReply(reply));
+    }
+
+    /// Stores a leader's entries. It truncates the log only at a conflict, because a delayed
+    /// request must not remove the entries that a later one has brought.
+    fn append_after(&mut self, prev_log_index: Index, entries: Vec<Entry>) {
+        for (index, entry) in (prev_log_index + 1..).zip(entries) {
+            if self.log.get(index).map(|own| own.term) != Some(entry.term) {
+                self.log.truncate(index);
+                self.log.push(entry);
+            }
+        }
+    }
+
+    // Rules for all servers
+
+    /// Becomes a follower if a message shows that a later term has begun (§5.1).
+    fn observe_term(&mut self, term: Term, cx: &Context) {
+        if term <= self.current_term {
+            return;
+        }
+        if self.role == Role::Leader {
+            self.timer = election_timeout(cx);
+            self.clients.clear();
+        }
+        self.current_term = term;
+        self.voted_for = None;
+        self.leader_id = None;
+        self.role = Role::Follower;
+    }
+
+    /// Commits the entries up to `index`, applies them in order, and answers their clients (§5.3).
+    pub fn commit(&mut self, index: Index) {
+        self.commit_index = self.commit_index.max(index);
+        while self.last_applied < self.commit_index {
+            self.last_applied += 1;
+            let result = self.log[self.last_applied].operation.apply(&mut self.store);
+            if let Some(client) = self.clients.remove(&self.last_applied) {
+                let _ = client.send(result);
+            }
+        }
+    }
+
+    fn on_tick(&mut self, cx: &Context) {
+        self.timer = self.timer.saturating_sub(TICK);
+        if self.timer.is_zero() {
+            match self.role {
+                Role::Follower | Role::Candidate => self.start_election(cx),
+                Role::Leader => self.replicate(cx),
+            }
+        }
+    }
+
+    // Rules for candidates
+
+    /// Begins a new term, votes for itself, and asks all other servers for their votes (§5.2).
+    fn start_election(&mut self, cx: &Context) {
+        self.current_term += 1;
+        self.role = Role::Candidate;
+        self.voted_for = Some(cx.id().into());
+        self.leader_id = None;
+        self.timer = election_timeout(cx);
+        let request = Request::RequestVote(RequestVote {
+            term: self.current_term,
+            last_log_index: self.last_log_index(),
+            last_log_term: self.last_log_term(),
+        });
+        for peer in cx.peers() {
+            cx.send(peer, &request);
+        }
+        self.votes.clear();
+        self.count_vote(cx.id(), cx);
+    }
+
+    fn on_request_vote_reply(&mut self, reply: RequestVoteReply, cx: &Context) {
+        self.observe_term(reply.term, cx);
+        if self.role == Role::Candidate && reply.term == self.current_term && reply.vote_granted {
+            self.count_vote(cx.sender(), cx);
+        }
+    }
+
+    fn count_vote(&mut self, voter: &str, cx: &Context) {
+        self.votes.insert(voter.into());
+        if self.votes.len() >= quorum(cx) {
+            self.become_leader(cx);
+        }
+    }
+
+    // Rules for leaders
+
+    /// Assumes that every follower has the whole log, and announces itself with a heartbeat.
+    fn become_leader(&mut self, cx: &Context) {
+        self.role = Role::Leader;
+        self.leader_id = Some(cx.id().into());
+        for follower in cx.peers() {
+            self.next_index.insert(follower.clone(), self.log.len());
+            self.match_index.insert(follower.clone(), 0);
+        }
+        self.replicate(cx);
+    }
+
+    /// Appends a client's operation. The receiver gets its result once the entry is committed.
+    fn propose(&mut self, operation: Operation, cx: &Context) -> oneshot::Receiver<Result<Reply>> {
+        let term = self.current_term;
+        self.log.push(Entry { term, operation });
+        let (client, result) = oneshot::channel();
+        self.clients.insert(self.last_log_index(), client);
+        self.replicate(cx);
+        // In a cluster of one, the leader alone is a quorum.
+        self.advance_commit_index(cx);
+        result
+    }
+
+    /// Sends every follower its new entries, or a heartbeat if there are none.
+    fn replicate(&mut self, cx: &Context) {
+        for follower in cx.peers() {
+            self.send_append_entries(follower, cx);
+        }
+        self.timer = HEARTBEAT_INTERVAL;
+    }
+
+    /// Sends a follower the log from its `next_index` on, and assumes that the message arrives. If
+    /// it is lost, the follower rejects the next one, which moves `next_index` back.
+    fn send_append_entries(&mut self, follower: &str, cx: &Context) {
+        let next_index = self.next_index[follower];
+        let request = Request::AppendEntries(AppendEntries {
+            term: self.current_term,
+            prev_log_index: next_index - 1,
+            prev_log_term: self.log[next_index - 1].term,
+            entries: self.log[next_index..].to_vec(),
+            leader_commit: self.commit_index,
+        });
+        cx.send(follower, &request);
+        self.next_index.insert(follower.into(), self.log.len());
+    }
+
+    /// Records a follower's progress, or retries from an earlier entry (§5.3).
+    fn on_append_entries_reply(&mut self, reply: AppendEntriesReply, cx: &Context) {
+        self.observe_term(reply.term, cx);
+        // A reply from an earlier term describes a log that may have changed since.
+        if self.role != Role::Leader || reply.term != self.current_term {
+            return;
+        }
+        let follower = cx.sender();
+        if reply.success {
+            let match_index = self.match_index[follower].max(reply.match_index);
+            self.match_index.insert(follower.into(), match_index);
+            self.advance_commit_index(cx);
+        } else {
+            let next_index = self.next_index[follower].min(reply.match_index + 1);
+            self.next_index.insert(follower.into(), next_index);
+            self.send_append_entries(follower, cx);
+        }
+    }
+
+    /// Commits the last entry that a quorum has, if it is from the current term. An entry from an
+    /// earlier term can be on a quorum and still be overwritten (§5.4.2, Figure 8).
+    fn advance_commit_index(&mut self, cx: &Context) {
+        let index = self.quorum_index(cx);
+        if self.log[index].term == self.current_term {
+            self.commit(index);
+        }
+    }
+
+    /// Returns the highest index that a quorum has, counting this leader.
+    pub fn quorum_index(&self, cx: &Context) -> Index {
+        let mut indexes: Vec<Index> = self.match_index.values().copied().collect();
+        indexes.push(self.last_log_index());
+        indexes.sort_unstable();
+        indexes[indexes.len() - quorum(cx)]
+    }
+}
+
+// The state machine
+
+#[derive(Clone, Serialize, Deserialize)]
+#[serde(tag = "type", rename_all = "snake_case")]
+pub enum Operation {
+    Read { key: Value },
+    Write { key: Value, value: Value },
+    Cas { key: Value, from: Value, to: Value },
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(tag = "type", rename_all = "snake_case")]
+pub enum Reply {
+    ReadOk { value: Value },
+    WriteOk,
+    CasOk,
+}
+
+impl Operation {
+    /// Executes the operation. This is deterministic, so equal logs give equal stores.
+    fn apply(&self, store: &mut BTreeMap<String, Value>) -> Result<Reply> {
+        let (Self::Read { key } | Self::Write { key, .. } | Self::Cas { key, .. }) = self;
+        match (self, store.get(&key.to_string()).cloned()) {
+            (Self::Write { value, .. }, _) => {
+                store.insert(key.to_string(), value.clone());
+                Ok(Reply::WriteOk)
+            }
+            (_, None) => Err(Error::key_does_not_exist("this key was never written")),
+            (Self::Read { .. }, Some(value)) => Ok(Reply::ReadOk { value }),
+            (Self::Cas { from, to, .. }, Some(value)) if value == *from => {
+                store.insert(key.to_string(), to.clone());
+                Ok(Reply::CasOk)
+            }
+            (_, Some(value)) => Err(Error::precondition_failed(format!("the value is {value}"))),
+        }
+    }
+}
+
+// The node, which connects a server to its clients (§8), the network and the clock
+
+#[derive(Serialize, Deserialize)]
+#[serde(tag = "type", rename_all = "snake_case")]
+pub enum Request {
+    Read { key: Value },
+    Write { key: Value, value: Value },
+    Cas { key: Value, from: Value, to: Value },
+    Forward { id: u64, operation: Operation },
+    RequestVote(RequestVote),
+    RequestVoteReply(RequestVoteReply),
+    AppendEntries(AppendEntries),
+    AppendEntriesReply(AppendEntriesReply),
+}
+
+pub struct Raft {
+    pub server: RefCell<Server>,
+    /// The IDs of the operations that other nodes have forwarded to this one.
+    forwarded: RefCell<BTreeSet<u64>>,
+}
+
+impl Node for Raft {
+    type Request = Request;
+    type Reply = Option<Reply>;
+
+    async fn handle(&self, request: Request, cx: &Context) -> Result<Option<Reply>> {
+        let server = || self.server.borrow_mut();
+        match request {
+            Request::Read { key } => return self.submit(Operation::Read { key }, cx).await,
+            Request::Write { key, value } => {
+                return self.submit(Operation::Write { key, value }, cx).await;
+            }
+            Request::Cas { key, from, to } => {
+                return self.submit(Operation::Cas { key, from, to }, cx).await;
+            }
+            Request::Forward { id, operation } => {
+                // If the network duplicates a message, the operation must not be applied twice.
+                if self.forwarded.borrow_mut().insert(id) {
+                    return self.execute(operation, cx).await;
+                }
+            }
+            Request::RequestVote(rpc) => server().on_request_vote(rpc, cx),
+            Request::RequestVoteReply(reply) => server().on_request_vote_reply(reply, cx),
+            Request::AppendEntries(rpc) => server().on_append_entries(rpc, cx),
+            Request::AppendEntriesReply(reply) => server().on_append_entries_reply(reply, cx),
+        }
+        Ok(None)
+    }
+
+    async fn background(&self, cx: &Context) {
+        loop {
+            cx.sleep(TICK).await;
+            self.server.borrow_mut().on_tick(cx);
+        }
+    }
+}
+
+impl Raft {
+    pub fn new(cx: &Context) -> Self {
+        Self {
+            server: RefCell::new(Server::new(cx)),
+            forwarded: RefCell::default(),
+        }
+    }
+
+    /// Takes a client's operation to the leader. It is never retried: after a timeout the leader
+    /// may have appended it, so the client must be told that the outcome is unknown.
+    async fn submit(&self, operation: Operation, cx: &Context) -> Result<Option<Reply>> {
+        let leader_id = self.server.borrow().leader_id.clone();
+        match leader_id {
+            Some(leader) if *leader != *cx.id() => {
+                let id = cx.rng().random();
+                let request = Request::Forward { id, operation };
+                cx.call(&leader, &request).await.map(Some)
+            }
+            _ => self.execute(operation, cx).await,
+        }
+    }
+
+    /// Puts an operation through the log, if this node is the leader.
+    async fn execute(&self, operation: Operation, cx: &Context) -> Result<Option<Reply>> {
+        if self.server.borrow().role != Role::Leader {
+            return Err(Error::temporarily_unavailable("no leader is available"));
+        }
+        let result = self.server.borrow_mut().propose(operation, cx);
+        // A deposed leader drops its clients. The next leader may still commit their entries.
+        let deposed = |_| Error::crash("the leader changed, and the outcome is unknown");
+        result.await.map_err(deposed)?.map(Some)
+    }
+}
+
+fn main() -> std::process::ExitCode {
+    run(Raft::new)
+}

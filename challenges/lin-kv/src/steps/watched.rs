@@ -1,0 +1,90 @@
+//! Runs the one-file Raft for the lesson, which needs two things that a solution does not: the state of each node for
+//! its pictures, and a variant with the bug of Figure 8.
+
+use std::future::poll_fn;
+use std::pin::pin;
+
+use glomers::prelude::*;
+
+use crate::simple::{Entry, Operation, Raft, Reply, Request, Role};
+
+/// The number of entries, from the end of the log, that the player and the book display.
+const SHOWN_ENTRIES: usize = 12;
+
+/// A node of the one-file Raft that reports its state.
+pub struct Watched {
+    raft: Raft,
+    skips_term_check: bool,
+}
+
+impl Watched {
+    /// Creates a follower with an empty log.
+    pub fn new(cx: &Context) -> Self {
+        Self {
+            raft: Raft::new(cx),
+            skips_term_check: false,
+        }
+    }
+
+    /// Creates a follower that, as a leader, commits any entry that a quorum has, whatever its term. Such an entry can
+    /// be overwritten, as in Figure 8 of the paper.
+    pub fn without_term_check(cx: &Context) -> Self {
+        Self {
+            skips_term_check: true,
+            ..Self::new(cx)
+        }
+    }
+
+    /// Runs a task of the node, and inspects the server each time the task yields.
+    async fn watch<T>(&self, task: impl Future<Output = T>, cx: &Context) -> T {
+        let mut task = pin!(task);
+        poll_fn(|waker| {
+            let progress = task.as_mut().poll(waker);
+            self.inspect(cx);
+            progress
+        })
+        .await
+    }
+
+    fn inspect(&self, cx: &Context) {
+        let mut server = self.raft.server.borrow_mut();
+        if self.skips_term_check && server.role == Role::Leader {
+            let index = server.quorum_index(cx);
+            server.commit(index);
+        }
+        cx.show(|| {
+            let log = &server.log[1..];
+            let before = log.len().saturating_sub(SHOWN_ENTRIES);
+            json!({
+                "role": format!("{:?}", server.role).to_lowercase(),
+                "term": server.current_term,
+                "log": log[before..].iter().map(describe).collect::<Value>(),
+                "before": before,
+                "committed": server.commit_index,
+            })
+        });
+    }
+}
+
+impl Node for Watched {
+    type Request = Request;
+    type Reply = Option<Reply>;
+
+    async fn handle(&self, request: Request, cx: &Context) -> Result<Option<Reply>> {
+        self.watch(self.raft.handle(request, cx), cx).await
+    }
+
+    async fn background(&self, cx: &Context) {
+        self.watch(self.raft.background(cx), cx).await;
+    }
+}
+
+/// Returns an entry's term and a short label, such as `x=1`.
+fn describe(entry: &Entry) -> Value {
+    let label = match &entry.operation {
+        Operation::Read { key } => format!("{key}?"),
+        Operation::Write { key, value } => format!("{key}={value}"),
+        Operation::Cas { key, from, to } => format!("{key}={from}→{to}"),
+    };
+    json!({ "entry": label, "term": entry.term })
+}

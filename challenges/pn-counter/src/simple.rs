@@ -1,0 +1,119 @@
+//! A PN-Counter in one file: a state-based CRDT.
+//!
+//! Every node keeps the total of its own clients' adds, and the counter is the sum of all totals. At
+//! a fixed interval, a node sends every total that it knows to the other nodes. A total has a single
+//! writer, which numbers its *versions*, and a merge keeps the higher version. That is commutative,
+//! associative and idempotent, so the replicas converge however the messages arrive.
+//!
+//! This survives partitions and lost, duplicated or reordered messages. It survives restarts too,
+//! because each *incarnation* of a node counts under a new name. It does not survive the crash of a
+//! node before any other node has its newest total. The state grows with every restart.
+
+use std::collections::BTreeMap;
+
+use glomers::prelude::*;
+
+/// The time between two messages to the same node. An add reaches all nodes within one interval and
+/// one hop, so a longer interval saves messages but makes reads staler.
+const GOSSIP_INTERVAL: Duration = Duration::from_millis(600);
+
+#[derive(Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Request {
+    Add { delta: i64 },
+    Read,
+    Gossip(Gossip),
+}
+
+#[derive(Serialize)]
+#[serde(tag = "type", rename_all = "snake_case")]
+pub enum Reply {
+    AddOk,
+    ReadOk { value: i128 },
+}
+
+/// The message between nodes. It gets no reply.
+#[derive(Serialize, Deserialize)]
+#[serde(tag = "type", rename = "gossip")]
+pub struct Gossip {
+    totals: BTreeMap<String, Total>,
+}
+
+/// The number of adds at one incarnation, and their sum, which 64-bit adds cannot overflow.
+#[derive(Clone, Default, Serialize, Deserialize)]
+struct Total {
+    version: u64,
+    sum: i128,
+}
+
+pub struct Counter {
+    incarnation: String,
+    /// The latest known total of each incarnation of each node.
+    totals: RefCell<BTreeMap<String, Total>>,
+}
+
+impl Node for Counter {
+    type Request = Request;
+    type Reply = Option<Reply>;
+
+    async fn handle(&self, request: Request, _: &Context) -> Result<Option<Reply>> {
+        Ok(match request {
+            Request::Add { delta } => {
+                self.add(delta);
+                Some(Reply::AddOk)
+            }
+            Request::Read => Some(Reply::ReadOk { value: self.sum() }),
+            Request::Gossip(gossip) => {
+                self.merge(gossip);
+                None
+            }
+        })
+    }
+
+    async fn background(&self, cx: &Context) {
+        loop {
+            cx.sleep(GOSSIP_INTERVAL).await;
+            let totals = self.totals.borrow().clone();
+            let gossip = Gossip { totals };
+            for peer in cx.peers() {
+                cx.send(peer, &gossip);
+            }
+        }
+    }
+}
+
+impl Counter {
+    pub fn new(cx: &Context) -> Self {
+        Self {
+            incarnation: format!("{}-{:x}", cx.id(), cx.rng().random::<u64>()),
+            totals: RefCell::default(),
+        }
+    }
+
+    /// Adds to this incarnation's own total.
+    pub fn add(&self, delta: i64) {
+        let mut totals = self.totals.borrow_mut();
+        let own = totals.entry(self.incarnation.clone()).or_default();
+        own.version += 1;
+        own.sum += i128::from(delta);
+    }
+
+    /// Keeps the later version of each total.
+    pub fn merge(&self, gossip: Gossip) {
+        let mut totals = self.totals.borrow_mut();
+        for (incarnation, theirs) in gossip.totals {
+            let ours = totals.entry(incarnation).or_default();
+            if theirs.version > ours.version {
+                *ours = theirs;
+            }
+        }
+    }
+
+    pub fn sum(&self) -> i128 {
+        self.totals.borrow().values().map(|total| total.sum).sum()
+    }
+}
+
+fn main() -> std::process::ExitCode {
+    run(Counter::new)
+}
