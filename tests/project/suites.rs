@@ -41,12 +41,17 @@ fn maelstrom_commands_have_the_options_of_their_suites() {
             if !(pair[1].starts_with("maelstrom test") && pair[1].contains("target/release/")) {
                 continue;
             }
+            let (make, arguments) = match pair[0].split_once(" ARGS=") {
+                Some((make, arguments)) => (make, format!(" -- {}", arguments.trim_matches('\''))),
+                None => (pair[0], String::new()),
+            };
             let suite = suites
                 .iter()
-                .find(|suite| pair[0] == format!("make test-{}", suite.name))
+                .find(|suite| make == format!("make test-{}", suite.name))
                 .unwrap_or_else(|| panic!("{document:?}: no suite precedes {}", pair[1]));
             let Suite { bin, options, .. } = suite;
-            let official = format!("maelstrom test --bin target/release/{bin} {options}");
+            let official =
+                format!("maelstrom test --bin target/release/{bin} {options}{arguments}");
             assert_eq!(pair[1], official, "{document:?}");
             count += 1;
         }
