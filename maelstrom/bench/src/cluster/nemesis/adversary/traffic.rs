@@ -167,12 +167,8 @@ mod tests {
 
     fn broadcast(traffic: &mut Traffic, second: u64, from: usize, body: &str) -> Sign {
         let [first, second] = [1, 2].map(|offset| {
-            let message = Message {
-                id: 0,
-                src: EndpointId::of_node(from),
-                dest: EndpointId::of_node((from + offset) % 3),
-                body: body.into(),
-            };
+            let [src, dest] = [from, (from + offset) % 3].map(EndpointId::of_node);
+            let message = Message::new(0, src, dest, body.into());
             traffic.sent(Duration::from_secs(second), &message)
         });
         assert_eq!(first, Sign::Nothing);
