@@ -43,10 +43,10 @@ fn the_worst_verdict_is_the_verdict() {
     assert_eq!(invalid.verdict(), Verdict::Invalid);
     let text = invalid.explanation().unwrap();
     assert!(
-        text.starts_with("workload: no value became stable"),
+        text.contains("\nworkload: no value became stable"),
         "{text}"
     );
-    assert!(text.contains("\nstats: no add succeeded"), "{text}");
+    assert!(text.starts_with("stats: no add succeeded"), "{text}");
 
     let mut attached = check(ECHO, Echo);
     assert_eq!(attached.verdict(), Verdict::Valid);
@@ -63,7 +63,7 @@ fn history_that_is_not_well_formed_gets_no_verdict() {
     assert_eq!(results.findings()[0].operations, [1]);
     let text = results.explanation().unwrap();
     assert!(
-        text.starts_with("workload: the history is not well-formed: client 0"),
+        text.contains("workload: the history is not well-formed: client 0"),
         "{text}"
     );
 }

@@ -238,7 +238,19 @@ mod tests {
         let MaelstromFailure::Node(text) = crash(include_str!("logs/crash.txt"), None) else {
             panic!("the node is at fault");
         };
-        expect![[r#""#]].assert_eq(&text);
+        expect![[r#"
+            Node n0 crashed with exit status 1. Its last error: Traceback (most recent call last): KeyError: 'mesage'
+            Its last lines on stderr:
+              got init
+              got echo
+              got echo
+              Traceback (most recent call last):
+                File "/home/ann/node.py", line 11, in <module>
+                  if mode=='crash' and n==3: b['mesage']
+                                             ~^^^^^^^^^^
+              KeyError: 'mesage'
+            Its log is /home/ann/store/echo/20261227T004312.838Z/node-logs/n0.log."#]]
+        .assert_eq(&text);
     }
 
     #[test]
