@@ -269,10 +269,10 @@ fn killed_nodes_restart_and_paused_nodes_continue() {
     for event in [":killed", ":paused"] {
         assert!(history.contains(event), "{event} is missing");
     }
-    let ok = eddy.results()["stats"]["ok-count"]
-        .as_u64()
-        .expect("a count");
-    assert!(ok > 10, "only {ok} operations succeeded");
+    // How many operations succeed between the faults depends on the machine, but every node must have been revived.
+    for event in [":started", ":resumed"] {
+        assert!(history.contains(event), "{event} is missing");
+    }
 }
 
 /// An echo node as a shell script, without a `#!` line.

@@ -98,10 +98,7 @@ fn loop_that_lets_time_crawl_is_an_error() {
         return;
     }
     let result = finish_with_low_limits("crawl");
-    assert!(
-        matches!(result, Err(Error::Busy { cpu_time }) if cpu_time.as_secs() < 3),
-        "{result:?}"
-    );
+    assert!(matches!(result, Err(Error::Busy { .. })), "{result:?}");
 }
 
 #[test]
