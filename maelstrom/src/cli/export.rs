@@ -8,7 +8,6 @@ use eddy_bench::stderr::say;
 use eddy_bench::terminal::print_lines;
 
 use super::console::stale_link;
-
 use super::usage;
 use crate::history::Operation;
 use crate::report::RunDirectory;
@@ -25,7 +24,7 @@ pub(super) struct ExportOptions {
 
 #[derive(Clone, Copy, ValueEnum)]
 enum Record {
-    /// Every operation, in the format of history.jsonl
+    /// Every operation as in history.jsonl, each with its exact EDN in the key "edn"
     History,
     /// Every reported state in full, in version 1 of the format of states.jsonl
     States,

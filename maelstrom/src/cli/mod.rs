@@ -27,7 +27,7 @@ use clap_complete::Shell;
 
 use crate::Workbench;
 use crate::exit::{EXIT_CRASH, EXIT_USAGE, Usage, usage};
-use crate::run::{as_maelstrom, console};
+use crate::run::{as_maelstrom, console, housekeeping};
 use crate::spec::args::{given, with_options};
 use crate::table::aligned;
 use eddy_bench::stderr::say;
@@ -204,6 +204,7 @@ fn execute(cli: Cli, bench: &Workbench) -> ExitCode {
         Command::Completions { shell } => complete::completions(shell, command(bench)),
         Command::Man => complete::man(command(bench)),
     };
+    housekeeping::mention_large_store();
     match outcome {
         Ok(code) => ExitCode::from(code),
         Err(error) => {

@@ -17,6 +17,7 @@ use rustix::process::{Pid, Signal, kill_process};
 use crate::history::History;
 use crate::report::{find_runs, write_for_maelstrom};
 use crate::results::{RunResult, StoredRun};
+use crate::run::housekeeping;
 use crate::spec::{TestConfig, TestSpec};
 
 pub(super) use installation::{ADVICE, Maelstrom, Origin};
@@ -74,13 +75,14 @@ impl Maelstrom {
             .map(|bytes| String::from_utf8_lossy(bytes))
             .concat();
         // Another command may run Maelstrom at the same time, but the output names only this run.
+        let is_named = |run: &Path| {
+            run.file_name()
+                .is_some_and(|name| text.contains(&*name.to_string_lossy()))
+        };
         let path = find_runs(&store)
             .into_iter()
             .filter(|run| !earlier.contains(run))
-            .max_by_key(|run| {
-                run.file_name()
-                    .is_some_and(|name| text.contains(&*name.to_string_lossy()))
-            });
+            .max_by_key(|run| is_named(run));
         let unfinished = || {
             let failure = MaelstromFailure::of_output(if path.is_some() {
                 after_last_log_line(&text)
@@ -92,6 +94,9 @@ impl Maelstrom {
         let Some(run) = path.as_deref().map(RunDirectory::open) else {
             return Err(unfinished());
         };
+        if is_named(run.path()) {
+            housekeeping::note_run(run.path());
+        }
         warn(&run, run.link_from(root, spec.workload.name()));
         if let Some(MaelstromFailure::Harness(cause)) = run.maelstrom_failure() {
             bail!("{cause}\nIts log is {}.", run.file("jepsen.log").display());

@@ -67,8 +67,8 @@ impl Finished {
     }
 }
 
-/// A run whose verdict is known and in the store. What takes long in a large run is still to be written: the text
-/// form of its history, and its pages.
+/// A run whose verdict is known and in the store. What takes long in a large run is still to be written: the other
+/// forms of its history, and its pages.
 pub struct Judged {
     pub(super) finished: Finished,
     pub(super) directory: RunDirectory,
@@ -172,6 +172,8 @@ impl Judged {
             warnings: &finished.warnings,
             ..RunSummary::of(&finished.record, history)
         };
+        let mut histories = vec!["history.txt"];
+        histories.extend((!directory.omits_json_history()).then_some("history.jsonl"));
         let missing = thread::scope(|scope| {
             let writing = scope.spawn(|| directory.write_history(history));
             let (messages, mut missing) = match messages {
@@ -190,7 +192,7 @@ impl Judged {
                 &summary,
                 messages.as_ref(),
                 Some(results),
-                &["history.txt"],
+                &histories,
             ));
             missing.extend(writing.join().expect("writing a history does not panic"));
             missing

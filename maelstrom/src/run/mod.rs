@@ -4,6 +4,7 @@ pub mod as_maelstrom;
 mod changed_program;
 pub mod console;
 mod finished;
+pub mod housekeeping;
 mod perform;
 mod real_time_check;
 mod recorder;

@@ -1,13 +1,13 @@
 //! One run of a node program, in real or virtual time, from the store's directory to the verdict.
 
 use std::fmt;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use anyhow::{Context, Result};
 
 use super::recorder::{Recorder, SCHEDULE_FILE, note};
 use super::replay::note_replay;
-use super::{Finished, Judged, unchecked};
+use super::{Finished, Judged, housekeeping, unchecked};
 use crate::check::{self, Results, Verdict};
 use crate::live::Live;
 use crate::report::{self, RunDirectory, RunRecord, RunSummary};
@@ -96,8 +96,8 @@ pub fn judge_run(
     if spec.config.is_simulated() {
         SupervisedHost::check_available()?;
     }
-    let mut directory = RunDirectory::create(Path::new("store"), spec.workload.name())
-        .context("cannot store the run")?;
+    let mut directory =
+        housekeeping::create_run(spec.workload.name()).context("cannot store the run")?;
     let mut repeated = spec.clone();
     if audience.is_some() || spec.commands.is_some() && spec.config.schedule.is_none() {
         // What repeats the run is a test with the commands that were given.
@@ -127,6 +127,12 @@ pub fn judge_run(
         // The error that follows is printed in any case.
         let _ = directory.write_failure(&format!("{error:#}"));
     })?;
+    if directory.omits_json_history() {
+        let path = directory.path().display();
+        unwritten.push(format!(
+            "the history is too large to be stored as history.jsonl too; print it with: eddy export history {path}"
+        ));
+    }
     let failure = outcome.failure.take();
     let is_interrupted = failure
         .as_ref()

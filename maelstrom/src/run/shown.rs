@@ -6,7 +6,10 @@ use eddy_bench::stderr::say;
 
 use super::changed_program::variation_that_still_fails;
 use super::console::print;
-use super::{Crashed, Finished, Judged, failed_run, fails_only_in_simulation, judge_run, shrink};
+use super::{
+    Crashed, Finished, Judged, failed_run, fails_only_in_simulation, housekeeping, judge_run,
+    shrink,
+};
 use crate::Workbench;
 use crate::check::Verdict;
 use crate::results::{Ending, RunResult};
@@ -39,6 +42,8 @@ pub fn shown(
         judged => judged?,
     };
     mention_simulator(spec, seed, &judged.finished().to_result());
+    // The verdict must stay the last line.
+    housekeeping::mention_large_store();
     let finished = conclude(spec, seed, judged, reporting, workbench)?;
     let mut result = finished.to_result();
     if let Some(warnings) = &result.denied_warnings {

@@ -1,5 +1,6 @@
 //! The files of a run, runs of earlier releases, and what a run leaves behind.
 
+use std::collections::BTreeSet;
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
@@ -45,7 +46,24 @@ fn whole_states_and_changes_are_stored_as_changes_and_exported_whole() {
     assert_eq!(states, [100, 101, 102].map(whole));
     eddy.run("messages store/latest --states")
         .expect(0, &[&whole(102).to_string()]);
-    assert!(!eddy.path("store/latest/history.jsonl").exists());
+}
+
+#[test]
+fn stored_json_history_has_the_exported_keys_except_a_needless_edn() {
+    let eddy = Eddy::new();
+    eddy.run("test -w lin-kv --bin NODE --node-count 1 --concurrency 2 --time-limit 1 --rate 50");
+    let rows = |text: &str| -> Vec<Json> {
+        let mut rows: Vec<Json> = text.lines().map(|line| line.parse().unwrap()).collect();
+        for row in &mut rows {
+            row.as_object_mut().unwrap().remove("edn");
+        }
+        rows
+    };
+    let stored = fs::read_to_string(eddy.path("store/latest/history.jsonl")).unwrap();
+    assert!(!stored.lines().next().unwrap().contains("edn"), "{stored}");
+    assert_eq!(rows(&stored), rows(&eddy.run("export history").text));
+    let page = fs::read_to_string(eddy.path("store/latest/index.html")).unwrap();
+    assert!(page.contains("history.jsonl"));
 }
 
 #[test]
@@ -94,6 +112,59 @@ fn run_of_release_0_1_opens_whole_and_exports_its_own_files() {
 fn export_of_a_directory_that_is_not_a_run_says_what_was_expected() {
     let export = Eddy::new().run("export history");
     export.expect(254, &["store/latest has no history", "eddy list"]);
+}
+
+#[test]
+fn watch_replaces_only_its_own_previous_run() {
+    let eddy = Eddy::new();
+    let runs = || {
+        let entries = fs::read_dir(eddy.path("store/echo")).unwrap();
+        let paths = entries.map(|entry| entry.unwrap().path());
+        paths
+            .filter(|path| !path.is_symlink())
+            .collect::<BTreeSet<_>>()
+    };
+    let await_tests = |count: usize| {
+        wait_for("the end of a test", || {
+            let output = fs::read_to_string(eddy.path("output.txt")).ok()?;
+            (output.matches("Watching").count() == count).then_some(())
+        });
+    };
+    write_node(&eddy, "");
+    let mut watching = Running::start(&eddy, &format!("{ECHO} --watch"));
+    await_tests(1);
+    let first = runs();
+    eddy.run(ECHO).expect(0, &[]);
+    let foreign = &runs() - &first;
+
+    write_node(&eddy, "# changed");
+    await_tests(2);
+    let left = runs();
+    assert_eq!((first.len(), foreign.len(), left.len()), (1, 1, 2));
+    assert!(left.is_disjoint(&first) && left.is_superset(&foreign));
+    assert!(eddy.path("store/latest/index.html").is_file());
+    watching.signal("-INT");
+    watching.wait();
+    assert_eq!(runs(), left);
+}
+
+#[test]
+fn store_above_1_gb_is_mentioned_once_and_kept() {
+    let eddy = Eddy::new();
+    write_node(&eddy, "");
+    fs::create_dir_all(eddy.path("store/old/run")).unwrap();
+    // A sparse file takes no space.
+    let large = fs::File::create(eddy.path("store/old/run/history.edn")).unwrap();
+    for (bytes, mentions) in [(900_000_000, 0), (1_200_000_000, 1)] {
+        large.set_len(bytes).unwrap();
+        let output = Running::start(&eddy, &format!("{ECHO} --test-count 2"))
+            .wait()
+            .text;
+        assert_eq!(output.matches("rm -r store").count(), mentions, "{output}");
+        assert_eq!(output.matches("store/ holds 1.2 GB").count(), mentions);
+        assert!(!output.lines().last().unwrap().contains("store/ holds"));
+    }
+    assert!(eddy.path("store/old/run/history.edn").is_file());
 }
 
 /// Starts a run whose node has a child in a session of its own, ends the run with a signal, and waits for the end of the

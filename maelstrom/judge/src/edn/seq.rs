@@ -17,6 +17,15 @@ const MIN_PACKED_LENGTH: usize = 256;
 /// Every read of a set returns the whole set, so a long history consists almost entirely of lists of small integers.
 /// A [`History`](crate::history::History) packs such lists into 4 bytes per item instead of 24. Dereferencing a packed
 /// sequence unpacks it for good, so code that visits every read should call [`items`](Seq::items) instead.
+///
+/// ```
+/// use eddy_judge::edn::Value;
+///
+/// let value = Value::Vector(vec![Value::from(1), Value::Nil].into());
+/// let Value::Vector(items) = &value else { unreachable!() };
+/// assert!(matches!(items[..], [_, Value::Nil]));
+/// assert_eq!(Value::List(items.iter().cloned().collect()), value);
+/// ```
 #[derive(Clone)]
 pub struct Seq(Storage);
 

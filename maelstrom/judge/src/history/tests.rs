@@ -94,6 +94,37 @@ fn written_history_reads_back_the_same() {
 }
 
 #[test]
+fn compact_json_repeats_only_what_json_cannot_represent_and_reads_back_the_same() {
+    let plain = "0 invoke read nil\n0 ok read [1 2]\n1 invoke cas [0 [1 -2]]\n1 fail cas [0 [1 -2]]\n\
+                 1 invoke read [0 nil]\n1 ok read [0 nil]\n2 invoke add 3\n2 info add 3\n";
+    let others = r#"0 invoke txn [[:r 1 nil]]
+        0 ok txn [[:r 1 [2]]]
+        0 invoke read nil :final? true
+        0 fail read nil :error [:timeout "late"]
+        nemesis info stop-partition nil
+        1 invoke generate nil
+        1 ok generate 170141183460469231731687303715884105727
+        1 invoke echo "nil"
+        1 ok echo {"a" #{1}}
+    "#;
+    let others = format!("{}\n", others.trim());
+    for (text, copies) in [
+        (plain.to_owned(), 0),
+        (format!("{plain}{others}"), 8),
+        (format!("{others}{plain}"), 8),
+    ] {
+        let history = history(&text);
+        let json = history.to_lines(|operation| {
+            let mut line = String::new();
+            operation.write_compact_json(&mut line);
+            line
+        });
+        assert_eq!(json.matches(r#""edn":"#).count(), copies, "{json}");
+        assert_eq!(read_jsonl(&json).unwrap(), history);
+    }
+}
+
+#[test]
 fn exception_is_grouped_by_its_outermost_class() {
     let op = operation("0 info read nil :exception {:via [{:type a.B} {:type c.D}]}");
     assert_eq!(op.exception_class().as_deref(), Some("a.B"));

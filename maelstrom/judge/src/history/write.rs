@@ -86,15 +86,28 @@ impl Operation {
         write().expect("writing to a string cannot fail");
     }
 
-    /// Returns the operation as one line of `history.jsonl`: readable fields, and the exact EDN.
+    /// Returns the operation as one line of JSON: readable fields, and the exact EDN in the field `edn`.
     pub fn json_line(&self) -> String {
         let mut line = String::new();
         self.write_json(&mut line);
         line
     }
 
-    /// Appends the operation as one line of `history.jsonl`, without the line break.
+    /// Appends the [`json_line`](Operation::json_line), without the line break.
     pub fn write_json(&self, out: &mut String) {
+        self.write_json_object(true, out);
+    }
+
+    /// Appends the operation as one line of `history.jsonl`, without the line break. The line has the field `edn` only
+    /// if the other fields may not be enough to read the operation back exactly, since JSON has no keywords or sets.
+    pub fn write_compact_json(&self, out: &mut String) {
+        let is_exact = self.process != Process::Nemesis
+            && self.further().next().is_none()
+            && is_exact_in_json(&self.value);
+        self.write_json_object(!is_exact, out);
+    }
+
+    fn write_json_object(&self, has_edn: bool, out: &mut String) {
         let (index, time, kind) = (self.index, self.time.as_nanos(), self.kind.name());
         let head = format_args!("{{\"index\":{index},\"time\":{time},\"type\":\"{kind}\",\"f\":");
         out.write_fmt(head)
@@ -109,9 +122,19 @@ impl Operation {
         field("process", &self.process.to_edn());
         field("value", &self.value);
         self.further().for_each(|(name, value)| field(name, value));
-        out.push_str(",\"edn\":");
-        write_json_text(&self.edn_line(), out);
+        if has_edn {
+            out.push_str(",\"edn\":");
+            write_json_text(&self.edn_line(), out);
+        }
         out.push('}');
+    }
+}
+
+/// Returns whether a value consists only of `nil`, 64-bit integers and vectors, which JSON represents exactly.
+fn is_exact_in_json(value: &Value) -> bool {
+    match value {
+        Value::Vector(items) => items.items().iter().all(is_exact_in_json),
+        other => other.is_nil() || other.as_int().is_some(),
     }
 }
 

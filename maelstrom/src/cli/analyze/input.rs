@@ -137,7 +137,7 @@ fn path(options: &AnalyzeOptions) -> Result<PathBuf, String> {
             found.cloned().ok_or_else(missing)?
         }
     };
-    // Runs used to have both files, and scripts may still name the one that is no longer written.
+    // A large run has no `history.jsonl`, but a script may name it.
     let edn = path.with_file_name("history.edn");
     if path.ends_with("history.jsonl") && !path.exists() && edn.is_file() {
         return Ok(edn);

@@ -8,6 +8,7 @@ use eddy_bench::host::Interrupts;
 use eddy_bench::stderr::say;
 
 use crate::exit::EXIT_CRASH;
+use crate::run::housekeeping::{OwnRuns, mention_large_store};
 use crate::spec::{TestConfig, stamp};
 
 /// The interval at which the files are looked at. A change counts once they stay the same for this long, so that a
@@ -15,7 +16,7 @@ use crate::spec::{TestConfig, stamp};
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Runs a test, and again after each change of its program, until the user interrupts it. Returns the exit code of the
-/// last test.
+/// last test. The stored runs of each test that is not interrupted replace those of the previous one.
 ///
 /// # Errors
 ///
@@ -25,7 +26,10 @@ pub(super) fn repeat(config: &TestConfig, test: impl Fn() -> Result<u8>) -> Resu
     let program = config.program();
     let mut tested = stamp(config);
     let mut code = test()?;
+    let mut own_runs = OwnRuns::default();
     while !interrupts.arrived() {
+        own_runs.replace();
+        mention_large_store();
         say(format_args!(
             "\nWatching {} for changes. Ctrl-C ends.",
             program.display()

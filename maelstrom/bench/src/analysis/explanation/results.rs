@@ -38,6 +38,6 @@ impl Results {
     /// Adds the states that nodes reported, in order of time, to the picture of the explanation.
     #[doc(hidden)]
     pub fn show_states(&mut self, states: &StateLog) {
-        self.explained = self.explained.take().map(|it| it.with_states(states));
+        self.explained = self.explained.take().map(|it| it.with_state_log(states));
     }
 }

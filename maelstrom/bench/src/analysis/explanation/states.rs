@@ -6,12 +6,16 @@ use std::time::Duration;
 use serde_json::Value as Json;
 
 use super::{Explanation, Picture, Shape, Timeline};
-use crate::trace::{LEADING, StateLog};
+use crate::trace::{LEADING, NodeState, StateLog};
 
 impl Explanation {
     /// Adds to the picture what nodes said of themselves: whether a set has the value that is missing, or who led when
-    /// operations contradict each other.
-    pub fn with_states(mut self, states: &StateLog) -> Explanation {
+    /// operations contradict each other. `states` are in order of time.
+    pub fn with_states(self, states: &[NodeState]) -> Explanation {
+        self.with_state_log(&StateLog::of(states))
+    }
+
+    pub(crate) fn with_state_log(mut self, states: &StateLog) -> Explanation {
         if let Picture::Timeline(timeline) = &mut self.picture {
             match (timeline.value.clone(), timeline.clash) {
                 (Some(value), Some((_, wrong))) => add_membership(timeline, states, wrong, &value),
@@ -86,7 +90,6 @@ fn role(said: &Json) -> Option<String> {
 mod tests {
     use super::*;
     use crate::explanation::tests::{LOST, tell};
-    use crate::trace::NodeState;
     use crate::workload::{Broadcast, LinKv};
 
     /// Returns what the picture says that nodes said, each with its node.
@@ -96,7 +99,7 @@ mod tests {
             node: node.to_owned(),
             state: state.to_owned(),
         });
-        let explanation = explanation.with_states(&StateLog::of(&states.collect::<Vec<_>>()));
+        let explanation = explanation.with_states(&states.collect::<Vec<_>>());
         let Picture::Timeline(timeline) = explanation.picture else {
             panic!("the nodes of this explanation have lanes");
         };

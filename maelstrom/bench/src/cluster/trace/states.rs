@@ -43,6 +43,22 @@ pub struct NodeState {
 }
 
 impl NodeState {
+    /// Returns the JSON object of a line `state {…}` of a node's stderr, or `None` for any other line.
+    /// [`StateUpdate::in_log_line`] also recognizes changes.
+    pub fn in_log_line(line: &str) -> Option<&str> {
+        json_object(line.strip_prefix("state ")?)
+    }
+
+    /// Returns the first line of `states.jsonl` in version 1 of the format, in which every state is whole.
+    pub fn header() -> String {
+        versioned::header(1)
+    }
+
+    /// Appends the line of this state, without the line break.
+    pub fn write_line(&self, line: &mut String) {
+        StateReport::from(self.clone()).write_line(line);
+    }
+
     /// Reads `states.jsonl` and returns every state whole, which can take far more memory than the file.
     ///
     /// # Errors
@@ -51,6 +67,13 @@ impl NodeState {
     pub fn read_all(file: impl BufRead) -> Result<Vec<NodeState>> {
         Ok(StateLog::read(file)?.states().collect())
     }
+}
+
+/// Returns the trimmed text if it is a JSON object.
+fn json_object(text: &str) -> Option<&str> {
+    let text = text.trim();
+    let is_object = text.starts_with('{') && serde_json::from_str::<&RawValue>(text).is_ok();
+    is_object.then_some(text)
 }
 
 /// The content of a report. Both forms are JSON objects.
@@ -65,16 +88,10 @@ pub enum StateUpdate {
 impl StateUpdate {
     /// Parses a line `state {…}` or `state += {…}` of a node's stderr. Returns `None` for any other line.
     pub fn in_log_line(line: &str) -> Option<StateUpdate> {
-        let object = |text: &str| {
-            let text = text.trim();
-            let is_object =
-                text.starts_with('{') && serde_json::from_str::<&RawValue>(text).is_ok();
-            is_object.then(|| text.to_owned())
-        };
         let rest = line.strip_prefix("state ")?;
         match rest.trim_start().strip_prefix(CHANGE_MARK) {
-            Some(change) => object(change).map(StateUpdate::Change),
-            None => object(rest).map(StateUpdate::Whole),
+            Some(change) => Some(StateUpdate::Change(json_object(change)?.to_owned())),
+            None => Some(StateUpdate::Whole(NodeState::in_log_line(line)?.to_owned())),
         }
     }
 
@@ -245,10 +262,10 @@ impl StateLog {
     pub fn version_1_lines(&self) -> impl Iterator<Item = String> {
         let lines = self.states().map(|state| {
             let mut line = String::new();
-            StateReport::from(state).write_line(&mut line);
+            state.write_line(&mut line);
             line
         });
-        std::iter::once(versioned::header(1)).chain(lines)
+        std::iter::once(NodeState::header()).chain(lines)
     }
 }
 

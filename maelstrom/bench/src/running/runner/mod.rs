@@ -188,7 +188,7 @@ impl<'a> Run<'a> {
         let node_count = plan.settings.nodes.len();
         let mut audit = Audit::new(&plan.settings);
         // A person can carry a value from one node to another, and a resumed run lacks its earlier messages.
-        if plan.steering.is_none() && plan.prefix.is_none() {
+        if node_count > 1 && plan.steering.is_none() && plan.prefix.is_none() {
             audit.look_for_side_channels(plan.workload.name());
         }
         Run {

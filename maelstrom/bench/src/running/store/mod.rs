@@ -54,6 +54,9 @@ const LOG_UPSTREAM: &str = "jepsen.log";
 /// The file with the reason why a run aborted.
 const FAILURE: &str = "failure.txt";
 
+/// The size of `history.edn` in bytes above which a run has no `history.jsonl`.
+const JSON_HISTORY_MAX_BYTES: u64 = 20_000_000;
+
 /// The directory of one run: `store/<workload>/<time>/`, or any other directory.
 ///
 /// | file | content | written |
@@ -65,6 +68,7 @@ const FAILURE: &str = "failure.txt";
 /// | `states.jsonl` | the states that nodes reported, if any | during the run |
 /// | `logs.jsonl` | the other lines on stderr with their times, if there are any | during the run |
 /// | `history.txt` | the operations as text, as Maelstrom writes them | after the run |
+/// | `history.jsonl` | the operations as JSON, unless `history.edn` exceeds 20 MB | after the run |
 /// | `failure.txt` | why the run aborted | after a run that aborted |
 /// | `results.edn`, `results.json` | the verdict and everything behind it | after the analysis |
 #[derive(Debug)]
@@ -238,17 +242,25 @@ impl RunDirectory {
         Ok(log)
     }
 
-    /// Writes the history of a run that is over as `history.txt`, and as
-    /// `history.edn` unless a [stream](Self::history_stream) wrote it; and points the links
-    /// `latest` of the store here. Returns a warning for each file that could not be written.
+    /// Writes the history of a run that is over as `history.txt`, as `history.edn` unless a
+    /// [stream](Self::history_stream) wrote it, and as `history.jsonl` unless it is [too large](Self::omits_json_history).
+    /// Points the links `latest` of the store here. Returns a warning for each file that could not be written.
     pub fn write_history(&self, history: &History) -> Vec<String> {
         let mut warnings = self.link_latest();
         let mut written = vec![self.write_lines("history.txt", history, Operation::write_text)];
         if !self.file("history.edn").exists() {
             written.push(self.write_lines("history.edn", history, Operation::write_edn));
         }
+        if !self.omits_json_history() {
+            written.push(self.write_lines("history.jsonl", history, Operation::write_compact_json));
+        }
         warnings.extend(problems(written));
         warnings
+    }
+
+    /// Returns whether `history.edn` is so large that a copy as `history.jsonl` is not worth its space.
+    pub fn omits_json_history(&self) -> bool {
+        fs::metadata(self.file("history.edn")).is_ok_and(|file| file.len() > JSON_HISTORY_MAX_BYTES)
     }
 
     /// Records the reason why a run aborted.

@@ -144,7 +144,7 @@ fn links_point_to_the_newest_run() {
     for link in ["latest", "echo/latest"] {
         assert_eq!(store.join(link).canonicalize().unwrap(), target, "{link}");
     }
-    for name in ["history.edn", "history.txt"] {
+    for name in ["history.edn", "history.txt", "history.jsonl"] {
         assert!(run.file(name).is_file(), "{name}");
     }
 }
@@ -298,6 +298,18 @@ fn upstream_run_that_broke_off_has_the_reason_of_its_log() {
     fs::write(run.file("jepsen.log"), UPSTREAM_LOG.to_owned() + crash).unwrap();
     let reason = "Node n0 crashed with exit status 1.\n\nTraceback: no such file";
     assert_eq!(run.state(), RunState::BrokeOff(reason.to_owned()));
+}
+
+#[test]
+fn history_above_20_mb_is_not_copied_as_json() {
+    for (bytes, has_copy) in [(20_000_000, true), (20_000_001, false)] {
+        let (_place, run) = directory();
+        let streamed = fs::File::create(run.file("history.edn")).unwrap();
+        streamed.set_len(bytes).unwrap();
+        assert_eq!(run.write_history(&history(ECHO)), [""; 0]);
+        assert_eq!(run.file("history.jsonl").exists(), has_copy);
+        assert!(run.file("history.txt").exists());
+    }
 }
 
 #[test]

@@ -1,0 +1,97 @@
+//! The runs that this process adds to `store/`: replacing them under `--watch`, and a notice when the store is large.
+
+use std::fs;
+use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Mutex, PoisonError};
+
+use anyhow::Result;
+use eddy_bench::stderr::say;
+
+use crate::report::RunDirectory;
+
+const STORE: &str = "store";
+
+/// The size in bytes above which the store is mentioned.
+const LARGE_STORE_BYTES: u64 = 1_000_000_000;
+
+/// The directories of the runs that this process has created since the last call of [`OwnRuns::replace`]. A test stores
+/// runs from many threads and for many reasons, such as replaying and shrinking.
+static NEW_RUNS: Mutex<Vec<PathBuf>> = Mutex::new(Vec::new());
+
+/// Whether a run was added since the store was last measured.
+static HAS_GROWN: AtomicBool = AtomicBool::new(false);
+
+/// Whether this process has mentioned the size of the store.
+static IS_MENTIONED: AtomicBool = AtomicBool::new(false);
+
+/// Creates the directory of a new run in the store.
+///
+/// # Errors
+///
+/// Those of [`RunDirectory::create`].
+pub fn create_run(workload: &str) -> Result<RunDirectory> {
+    let directory = RunDirectory::create(Path::new(STORE), workload)?;
+    note_run(directory.path());
+    Ok(directory)
+}
+
+/// Notes that this process has added the run in this directory to the store. `--watch` may delete it later.
+pub fn note_run(directory: &Path) {
+    let mut new_runs = NEW_RUNS.lock().unwrap_or_else(PoisonError::into_inner);
+    new_runs.push(directory.to_owned());
+    HAS_GROWN.store(true, Ordering::Relaxed);
+}
+
+/// The runs of the last test under `--watch` that stored any.
+#[derive(Default)]
+pub struct OwnRuns(Vec<PathBuf>);
+
+impl OwnRuns {
+    /// Deletes these runs if this process has stored newer ones, and remembers the newer ones instead.
+    pub fn replace(&mut self) {
+        let newer = std::mem::take(&mut *NEW_RUNS.lock().unwrap_or_else(PoisonError::into_inner));
+        if newer.is_empty() {
+            return;
+        }
+        for run in std::mem::replace(&mut self.0, newer) {
+            if let Err(error) = fs::remove_dir_all(&run)
+                && error.kind() != ErrorKind::NotFound
+            {
+                let run = run.display();
+                say(format_args!(
+                    "warning: cannot delete the previous run {run}: {error}"
+                ));
+            }
+        }
+    }
+}
+
+/// Prints a line if this process has added a run to a store of more than 1 GB, at most once.
+pub fn mention_large_store() {
+    if IS_MENTIONED.load(Ordering::Relaxed) || !HAS_GROWN.swap(false, Ordering::Relaxed) {
+        return;
+    }
+    let bytes = size(Path::new(STORE));
+    if bytes > LARGE_STORE_BYTES {
+        IS_MENTIONED.store(true, Ordering::Relaxed);
+        say(format_args!(
+            "note: {STORE}/ holds {:.1} GB. Delete the runs that you no longer need (`eddy list` shows them), or all \
+             of them with: rm -r {STORE}",
+            bytes as f64 / 1e9
+        ));
+    }
+}
+
+/// Returns the total size of the files below a directory. It follows no links, and skips what it cannot read.
+fn size(directory: &Path) -> u64 {
+    let entries = fs::read_dir(directory).into_iter().flatten().flatten();
+    entries
+        .map(|entry| match entry.metadata() {
+            Ok(found) if found.is_dir() => size(&entry.path()),
+            Ok(found) => found.len(),
+            Err(_) => 0,
+        })
+        .sum()
+}
