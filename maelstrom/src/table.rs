@@ -16,6 +16,8 @@ pub struct Table<Cell = String> {
     rows: Vec<Vec<Cell>>,
     /// The columns that are aligned to the right.
     numeric: Range<usize>,
+    /// The least widths of the first columns in the text form.
+    widths: Vec<usize>,
 }
 
 impl<Cell> Table<Cell> {
@@ -25,6 +27,7 @@ impl<Cell> Table<Cell> {
             header: header.into_iter().map(Into::into).collect(),
             rows: Vec::new(),
             numeric: 0..0,
+            widths: Vec::new(),
         }
     }
 
@@ -57,6 +60,11 @@ impl<Cell: Render> Table<Cell> {
 }
 
 impl Table {
+    /// Sets the least width of each column, so that tables which are printed one after the other line up.
+    pub fn with_widths(self, widths: Vec<usize>) -> Table {
+        Table { widths, ..self }
+    }
+
     /// Adds a sentence below the last row, for the text form.
     pub fn note(&mut self, text: &str) {
         self.push([wrapped(text, NOTE_INDENT)]);
@@ -96,7 +104,7 @@ impl Table {
                     .collect()
             }));
         }
-        align(&lines, &self.numeric)
+        align(&lines, &self.numeric, &self.widths)
     }
 
     /// Returns the table as Markdown.
@@ -130,10 +138,10 @@ impl Table {
 
 /// Returns lines of cells as text in which columns are aligned. Lines may have different numbers of cells.
 pub fn aligned(lines: &[Vec<String>]) -> String {
-    align(lines, &(0..0))
+    align(lines, &(0..0), &[])
 }
 
-fn align(lines: &[Vec<String>], numeric: &Range<usize>) -> String {
+fn align(lines: &[Vec<String>], numeric: &Range<usize>, least_widths: &[usize]) -> String {
     let columns = lines.iter().map(Vec::len).max().unwrap_or(0);
     let width = |column: usize| {
         lines
@@ -142,6 +150,7 @@ fn align(lines: &[Vec<String>], numeric: &Range<usize>) -> String {
             .filter(|line| line.len() > 1)
             .filter_map(|line| line.get(column))
             .map(|cell| cell.chars().count())
+            .chain(least_widths.get(column).copied())
             .max()
             .unwrap_or(0)
     };

@@ -16,13 +16,16 @@ use crate::exit::{EXIT_CRASH, exit_code};
 use crate::harness::{Harness, Purpose, Request, Storage, Task};
 use crate::history::read_text;
 use crate::programs::expand_home;
-use crate::results::Bench;
+use crate::results::{Bench, SuiteResult};
 use crate::spec::TestConfig;
 use crate::suite::{GoalUse, Suite, directory_of_eddy};
 use crate::views::{json, junit, suites};
 
 /// The options with which our programs select a step of their lesson.
 const STEP_OPTIONS: [&str; 2] = ["--strategy", "--policy"];
+
+/// The arguments that select our one-file solution.
+const ONE_FILE: [&str; 2] = ["--strategy", "simple"];
 
 const EXAMPLES: &str = "\
 Examples:
@@ -163,8 +166,7 @@ pub(super) fn run(options: &SuiteOptions, workbench: &Workbench) -> Result<u8> {
     }
     print(&format!("{}\n", harness.announcement));
     let began = ZonedDateTime::now();
-    let results = harness.run()?;
-    print(&suites::to_text(&results));
+    let results = run_and_print(&harness)?;
     let json = json::write(options.json.as_deref(), &results)?;
     junit::write(
         options.junit.as_deref(),
@@ -181,6 +183,30 @@ pub(super) fn run(options: &SuiteOptions, workbench: &Workbench) -> Result<u8> {
     })
 }
 
+/// Performs the runs and prints the table. Maelstrom takes minutes, so there each row appears when its suite ends.
+fn run_and_print(harness: &Harness) -> Result<Vec<SuiteResult>> {
+    if harness.jobs.iter().all(|job| job.bench != Bench::Maelstrom) {
+        let results = harness.run()?;
+        print(&suites::to_text(&results));
+        return Ok(results);
+    }
+    let planned = harness
+        .jobs
+        .iter()
+        .map(|job| SuiteResult::new(job.suite.clone(), job.bench, Vec::new()));
+    let mut rows = suites::Rows::new(planned.collect());
+    let mut show = |position: usize, result: &SuiteResult| {
+        rows.add(position, result).lines().for_each(print);
+    };
+    let results = harness.run_each(&mut show)?;
+    // After an interruption, some suites have not ended.
+    for (position, result) in results.iter().enumerate() {
+        show(position, result);
+    }
+    print(&format!("\n{}", suites::ending(&results)));
+    Ok(results)
+}
+
 /// Returns the suites that the options name, each with its program and with what the command line adds.
 fn tasks(options: &SuiteOptions, workbench: &Workbench) -> Result<Vec<Task>> {
     let mut additions = Additions::parse(&options.extra);
@@ -191,19 +217,22 @@ fn tasks(options: &SuiteOptions, workbench: &Workbench) -> Result<Vec<Task>> {
     let mut suites = named_suites(options)?;
     // The arguments and goals of built-in suites belong to our final solution. Those of a file belong to its author.
     if options.file.is_none() {
-        let is_foreign = options.bin.is_some();
-        if is_foreign || additions.args.iter().any(|word| selects_step(word)) {
+        let is_other =
+            options.bin.is_some() || additions.args.iter().any(|word| selects_step(word));
+        let is_ours = options.bin.is_none() && options.bin_dir.is_none();
+        if is_other {
             suites = Suite::for_any_program(suites);
         }
         for suite in &mut suites {
-            if is_foreign {
+            if is_other {
                 *suite = suite.for_program_with(&[]);
             } else if additions.args.is_empty() {
                 suite.goal_use = GoalUse::EnforcedInSimulation;
-                suite.is_our_solution = options.bin_dir.is_none();
             } else {
                 suite.goal_use = GoalUse::Waived;
             }
+            suite.is_our_solution =
+                is_ours && (additions.args.is_empty() || additions.args == ONE_FILE);
         }
     }
     let mut overrides = TestConfig::of_suite(&additions.options, workbench)?;
@@ -307,6 +336,14 @@ mod tests {
         let ours = tasks_of("3e -- --seed 7").remove(0).suite;
         assert_eq!(ours.args, Suite::named("3e").unwrap()[0].args);
         assert!(ours.goal_use.is_enforced());
+    }
+
+    #[test]
+    fn one_file_solution_is_ours_but_gets_no_arguments_of_the_hardened_one() {
+        let one_file = tasks_of("3e --strategy simple").remove(0).suite;
+        assert_eq!(one_file.args, ONE_FILE);
+        assert!(one_file.is_our_solution);
+        assert!(!tasks_of("3e --strategy star")[0].suite.is_our_solution);
     }
 
     #[test]

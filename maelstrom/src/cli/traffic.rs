@@ -10,7 +10,7 @@ use super::console::print;
 use super::usage;
 use crate::check::Verdict;
 use crate::report::{MESSAGES_FILE, RunDirectory, RunState, read_messages};
-use crate::results::StoredRun;
+use crate::results::{Load, StoredRun};
 use crate::spec::challenges_of;
 use crate::views::traffic::Report;
 
@@ -57,6 +57,7 @@ pub(super) fn run(options: &TrafficOptions) -> Result<u8> {
         traffic: &traffic,
         challenges: challenges_of(&record),
         problem: problem(&directory),
+        overload: Load::of_run(&options.run).filter(|load| load.is_busy()),
         is_invalid: result.and_then(|result| result.verdict()) == Some(Verdict::Invalid),
     };
     print(&if options.json {

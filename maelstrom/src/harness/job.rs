@@ -141,6 +141,9 @@ impl Job {
         };
         if self.bench != Bench::Simulated {
             result.load = Load::now();
+            if let (Some(load), Some(directory)) = (result.load, &result.directory) {
+                load.store(directory);
+            }
         } else if is_first
             && !matches!(self.purpose, Purpose::Show(..))
             && let Some(doubt) = run::fails_only_in_simulation(spec, seed, &result)

@@ -1,5 +1,6 @@
 //! Maelstrom as a test harness.
 
+mod estimate;
 mod installation;
 
 use std::path::Path;
@@ -20,6 +21,7 @@ use crate::results::{RunResult, StoredRun};
 use crate::run::housekeeping;
 use crate::spec::{TestConfig, TestSpec};
 
+pub(super) use estimate::Estimate;
 pub(super) use installation::{ADVICE, Maelstrom, Origin};
 
 /// The interval at which a running Maelstrom is checked for an interruption.

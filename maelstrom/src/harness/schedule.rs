@@ -14,9 +14,11 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result};
 use eddy_bench::host::{Interrupts, raise_file_limit};
 use eddy_bench::progress;
+use eddy_bench::stderr::say;
 use indicatif::ProgressBar;
 
 use super::job::Job;
+use super::maelstrom::Estimate;
 use super::{Harness, Purpose, SWARM_TIME};
 use crate::results::{Bench, RunResult, SuiteResult};
 
@@ -81,6 +83,7 @@ impl Harness {
             running: Vec::new(),
             receiver,
             bar,
+            estimate: Estimate::default(),
             finished: &mut finished,
         };
         thread::scope(|threads| {
@@ -108,7 +111,7 @@ impl Harness {
                         .spawn_scoped(threads, perform)
                         .context("cannot start the thread of a run")?;
                     pool.running.push(index);
-                    pool.bar.set_message(job.suite.name.clone());
+                    pool.announce(index, round);
                     round += 1;
                     if job.bench == Bench::Eddy {
                         thread::sleep(START_TIME * job.spec.settings.nodes.len() as u32);
@@ -197,10 +200,26 @@ struct Pool<'a> {
     running: Vec<usize>,
     receiver: mpsc::Receiver<Ended>,
     bar: ProgressBar,
+    estimate: Estimate,
     finished: &'a mut dyn FnMut(usize, &SuiteResult),
 }
 
 impl Pool<'_> {
+    /// Shows that a run of a series has started. On Maelstrom it adds the time left, even without a terminal.
+    fn announce(&mut self, index: usize, round: usize) {
+        let job = self.series[index].job;
+        let mut message = job.suite.name.clone();
+        if job.bench == Bench::Maelstrom {
+            let jobs: Vec<&Job> = self.series[index..].iter().map(|it| it.job).collect();
+            let left = self.estimate.start(&jobs, round, Instant::now());
+            message = format!("{message}, {left}");
+            if self.bar.is_hidden() && !self.harness.request.is_quiet {
+                say(format_args!("Running {message}."));
+            }
+        }
+        self.bar.set_message(message);
+    }
+
     /// Receives results until a run with this share of a core fits, or none is running.
     fn wait_for_room(&mut self, share: f64) {
         while !self.running.is_empty() {

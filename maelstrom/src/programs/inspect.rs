@@ -47,6 +47,14 @@ const REQUEST_WORDS: [&str; 6] = ["echo", "generate", "broadcast", "delta", "off
 /// Options of a test harness.
 const HARNESS_OPTIONS: [&str; 3] = ["--bin", "--node-count", "--time-limit"];
 
+/// Directories of scripts for a project's chores.
+const CHORE_DIRECTORIES: [&str; 6] = ["script", "scripts", "tools", "utils", "ci", "hack"];
+
+/// Signs that a script starts other programs or removes directories. A driver that sends requests to a node has the
+/// protocol's words too.
+#[rustfmt::skip]
+const SIDE_EFFECTS: [&str; 7] = ["subprocess", "os.system", "child_process", "popen", "Open3", "rmtree", "rm -r"];
+
 /// What a file is, and so whether Eddy may start it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
@@ -173,12 +181,16 @@ impl Contents {
     /// Returns whether the name shows that the file is a node. A name such as `kafka` does so only if the program speaks
     /// the protocol. That proves nothing about a shell script, which is more likely to send requests than to serve them.
     fn has_name_of_node(&self, name: &Name) -> bool {
-        match name.clarity() {
-            Clarity::Certain if !name.is_below(&["script", "scripts", "tools", "ci"]) => true,
-            Clarity::Certain | Clarity::Plain => {
-                self.format != Format::Shell && self.has_any(&PROTOCOL)
+        if name.is_below(&CHORE_DIRECTORIES) {
+            return false;
+        }
+        match (name.clarity(), self.format) {
+            (Clarity::Certain, _) => true,
+            (Clarity::Plain, Format::Binary) => self.has_any(&PROTOCOL),
+            (Clarity::Plain, Format::Script) => {
+                self.has_any(&PROTOCOL) && !self.has_any(&SIDE_EFFECTS)
             }
-            Clarity::Loose => false,
+            (Clarity::Plain, Format::Shell) | (Clarity::Loose, _) => false,
         }
     }
 

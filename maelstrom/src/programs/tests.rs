@@ -5,8 +5,8 @@ use tempfile::TempDir;
 
 use super::*;
 
-/// A binary that speaks the protocol without a library.
-const COMPILED: &str = "\x7fELF in_reply_to echo broadcast offsets";
+/// A binary that speaks the protocol without a library. Its header names no platform, so none refuses it.
+const COMPILED: &str = "MZ in_reply_to echo broadcast offsets";
 
 /// A binary that was built with Maelstrom's Go library.
 const WITH_LIBRARY: &str = "\x7fELF github.com/jepsen-io/maelstrom/demo/go in_reply_to";
@@ -163,6 +163,16 @@ fn only_what_is_clearly_a_node_may_be_started() {
         ),
         ("release.py", &python("# import maelstrom"), Unconfirmed),
         ("broadcast.py", &python("mail(everyone)"), Unconfirmed),
+        (
+            "scripts/kafka.py",
+            &python("expect('send_ok')"),
+            Unconfirmed,
+        ),
+        (
+            "echo.py",
+            &python("import subprocess\nexpect('echo_ok')"),
+            Unconfirmed,
+        ),
         ("bin/kafka", "\x7fELF", Unconfirmed),
         ("bin/echo-old", COMPILED, Unconfirmed),
         (

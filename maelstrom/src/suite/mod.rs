@@ -54,7 +54,7 @@ pub struct Suite {
     /// What missing a goal means.
     #[serde(skip)]
     pub goal_use: GoalUse,
-    /// Whether the program is the final solution that comes with Eddy.
+    /// Whether the program is the hardened or the one-file solution that comes with Eddy.
     #[serde(skip)]
     pub is_our_solution: bool,
 }

@@ -1,5 +1,7 @@
 //! The output of `eddy suite`: a line for each suite, with its metrics beside their targets.
 
+mod rows;
+
 use std::collections::BTreeSet;
 use std::path::Path;
 
@@ -11,9 +13,10 @@ use crate::results::{Assessment, Metric, RunResult, SuiteResult, bound, shown};
 use crate::suite::{GoalUse, Suite};
 use crate::table::{LINE_WIDTH, Table, wrapped};
 
+pub use rows::Rows;
+
 /// Returns a table for each program, what the marks in them mean, and the outcome of all suites.
 pub fn to_text(results: &[SuiteResult]) -> String {
-    let has_bench_column = results.iter().any(|it| it.bench != results[0].bench);
     let mut programs: Vec<&str> = Vec::new();
     for result in results {
         if !programs.contains(&&*result.suite.bin) {
@@ -26,22 +29,21 @@ pub fn to_text(results: &[SuiteResult]) -> String {
             .iter()
             .filter(|it| it.suite.bin == program)
             .collect();
-        let with_usual = |count: usize| table(&group, &metrics(&group, count), has_bench_column);
-        let table = (1..=Metric::MAIN.len())
-            .rev()
-            .map(with_usual)
-            .find(|table| table.width() <= LINE_WIDTH)
-            .unwrap_or_else(|| with_usual(1));
-        parts.push(table.to_text());
+        parts.push(Columns::fitting(&group, results).table(&group).to_text());
     }
-    let ending = [
+    parts.push(ending(results));
+    parts.join("\n")
+}
+
+/// Returns what follows the tables: what the marks in them mean, and the outcome of all suites.
+pub fn ending(results: &[SuiteResult]) -> String {
+    let lines = [
         legend(results),
         SuiteResult::load_caveat(results).unwrap_or_default(),
         summary(results),
     ];
-    let ending: Vec<String> = ending.into_iter().filter(|line| !line.is_empty()).collect();
-    parts.push(wrapped(&ending.join("\n"), ""));
-    parts.join("\n")
+    let lines: Vec<String> = lines.into_iter().filter(|line| !line.is_empty()).collect();
+    wrapped(&lines.join("\n"), "")
 }
 
 /// Returns the position of the suite whose report is named at the end: the first with limits, or else the first.
@@ -97,32 +99,59 @@ fn targeted(result: &SuiteResult) -> impl Iterator<Item = &Metric> {
     suite.limits.keys().chain(goals)
 }
 
-fn header(metrics: &[Metric], has_bench_column: bool, has_flags: bool) -> Vec<&str> {
-    let mut header = vec!["suite"];
-    header.extend(has_bench_column.then_some("bench"));
-    header.push("verdict");
-    header.extend(metrics.iter().map(Metric::name));
-    header.push("");
-    header.extend(has_flags.then_some("flags"));
-    header
+/// The columns of one program's table.
+struct Columns {
+    metrics: Vec<Metric>,
+    has_bench: bool,
+    has_flags: bool,
 }
 
-fn table(group: &[&SuiteResult], metrics: &[Metric], has_bench_column: bool) -> Table {
-    let has_flags = group.iter().any(|it| !it.suite.args.is_empty());
-    let mut table = Table::new(header(metrics, has_bench_column, has_flags));
-    for result in group {
-        let mut cells = vec![result.suite.name.clone()];
-        cells.extend(has_bench_column.then(|| result.bench.name().to_owned()));
-        cells.push(verdict(result));
-        cells.extend(metrics.iter().map(|metric| cell(result, metric)));
-        cells.extend([outcome(result).to_owned(), result.suite.args.join(" ")]);
-        table.push(cells);
-        notes(&mut table, result);
+impl Columns {
+    /// Returns the columns for the results of one program among `all`, with as many metrics as fit on a line.
+    fn fitting(group: &[&SuiteResult], all: &[SuiteResult]) -> Columns {
+        let with_usual = |count: usize| Columns {
+            metrics: metrics(group, count),
+            has_bench: all.iter().any(|it| it.bench != all[0].bench),
+            has_flags: group.iter().any(|it| !it.suite.args.is_empty()),
+        };
+        (1..=Metric::MAIN.len())
+            .rev()
+            .map(with_usual)
+            .find(|columns| columns.table(group).width() <= LINE_WIDTH)
+            .unwrap_or_else(|| with_usual(1))
     }
-    table
+
+    fn header(&self) -> Vec<&str> {
+        let mut header = vec!["suite"];
+        header.extend(self.has_bench.then_some("bench"));
+        header.push("verdict");
+        header.extend(self.metrics.iter().map(Metric::name));
+        header.push("");
+        header.extend(self.has_flags.then_some("flags"));
+        header
+    }
+
+    fn cells(&self, result: &SuiteResult) -> Vec<String> {
+        let mut cells = vec![result.suite.name.clone()];
+        cells.extend(self.has_bench.then(|| result.bench.name().to_owned()));
+        cells.push(verdict(result));
+        cells.extend(self.metrics.iter().map(|metric| cell(result, metric)));
+        cells.extend([outcome(result).to_owned(), result.suite.args.join(" ")]);
+        cells
+    }
+
+    fn table(&self, results: &[&SuiteResult]) -> Table {
+        let mut table = Table::new(self.header());
+        for result in results {
+            table.push(self.cells(result));
+            notes(&mut table, result);
+        }
+        table
+    }
 }
 
-/// Returns the worst value of a metric with its limit and its goal, such as `1.06 ≤ 30 (1.1)`.
+/// Returns the worst value of a metric with its limit and its goal, such as `1.06 ≤ 30 (1.1)`. Only a miss that counts
+/// is marked.
 fn cell(result: &SuiteResult, metric: &Metric) -> String {
     let (suite, value) = (&result.suite, result.worst(metric));
     let mark = |target: f64| {
@@ -141,7 +170,12 @@ fn cell(result: &SuiteResult, metric: &Metric) -> String {
         .get(metric)
         .filter(|_| suite.goal_use != GoalUse::Waived)
     {
-        text += &format!(" ({goal}{})", mark(goal));
+        let mark = if suite.goal_use.is_enforced() {
+            mark(goal)
+        } else {
+            ""
+        };
+        text += &format!(" ({goal}{mark})");
     }
     text
 }
@@ -169,7 +203,6 @@ fn outcome(result: &SuiteResult) -> &'static str {
 }
 
 fn notes(table: &mut Table, result: &SuiteResult) {
-    // The cell shows a miss that does not count.
     if result.suite.goal_use.is_enforced() {
         result
             .missed_goals()
@@ -265,7 +298,7 @@ mod tests {
                 msgs/op is 53.20, above Fly.io's limit of 30
             broadcast-3d  valid    1.20 ≤ 30 (1.1 ✗)     254 ≤ 400  488 ≤ 600  NOT MET
                 msgs/op is 1.20, above our goal of 1.1
-            broadcast-3d  valid    1.37 ≤ 30 (1.1 ✗)     254 ≤ 400  488 ≤ 600  met      --profile frugal
+            broadcast-3d  valid    1.37 ≤ 30 (1.1)       254 ≤ 400  488 ≤ 600  met      --profile frugal
 
             Worst of 1 to 2 runs. Fly.io's limit follows ≤ or ≥. Our goal, in parentheses, counts only in
             simulation.

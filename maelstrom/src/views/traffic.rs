@@ -5,7 +5,7 @@ use eddy_bench::traffic::{Advice, Path as ValuePath, Traffic, Untraceable, Value
 use serde_json::{Value as Json, json};
 
 use crate::report::RunRecord;
-use crate::results::Metric;
+use crate::results::{Load, Metric};
 use crate::suite::Suite;
 use crate::table::{Table, aligned, wrapped};
 
@@ -26,6 +26,8 @@ pub struct Report<'a> {
     pub challenges: Vec<Suite>,
     /// What kept the nodes from running to the end of the test. It takes the place of advice.
     pub problem: Option<String>,
+    /// The load of the machine, if it was overloaded during a real-time run.
+    pub overload: Option<Load>,
     pub is_invalid: bool,
 }
 
@@ -85,11 +87,20 @@ impl Report<'_> {
             return wrapped(problem, "");
         }
         let invalid = self.is_invalid.then(|| wrapped(INVALID, ""));
-        let missed = self.missed_by_waiting();
-        let waiting = (!missed.is_empty()).then(|| {
-            let names = missed.join(" and ");
-            format!("To meet the latency limit of {names}, send batches more often.")
-        });
+        let missed = self.missed_by_waiting().join(" and ");
+        let waiting = match self.overload {
+            Some(load) => Some(wrapped(
+                &format!(
+                    "The machine was overloaded ({load}), which adds to these times. Measure on an idle machine or in \
+                     simulation before you tune for latency."
+                ),
+                "",
+            )),
+            None if missed.is_empty() => None,
+            None => Some(format!(
+                "To meet the latency limit of {missed}, send batches more often."
+            )),
+        };
         let advice = self.advice().map(|advice| {
             format!(
                 "{}\nNext step: \"{}\" in challenges/{}/README.md",

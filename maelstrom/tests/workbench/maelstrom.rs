@@ -119,7 +119,7 @@ fn run_has_a_report_and_every_command_finds_it_without_a_path() {
         &["the only run of its workload"],
     );
     place.eddy("suite 3b --bin ./node");
-    assert_output(place.eddy("list"), 0, &[first, second, "4 values lost"]);
+    assert_output(place.eddy("list"), 0, &[first, second, "1 value lost"]);
     assert_output(place.eddy("analyze"), 1, &[second, explanation]);
     assert_output(place.eddy("traffic"), 0, &["Maelstrom: broadcast, 2 nodes"]);
     assert_output(place.eddy("compare"), 0, &[first, second]);
@@ -164,5 +164,46 @@ fn missing_tool_is_found_before_the_first_run() {
         if tool != "dot" {
             assert_output(place.run(&source("../scripts/check-bench"), ""), 2, &parts);
         }
+    }
+}
+
+#[test]
+fn row_and_time_left_appear_before_the_next_run_starts() {
+    let place = Workplace::new();
+    let stand_in =
+        format!("{STAND_IN}cat ../../screen > ../../$(($(wc -l < ../../started))).seen\n");
+    place.script("maelstrom", &stand_in);
+    let command = format!(
+        "#!/bin/sh\n'{}' \"$@\" > screen\n",
+        env!("CARGO_BIN_EXE_eddy")
+    );
+    place.script("to-file", &command);
+    assert_output(
+        place.run(&place.path("to-file"), "suite 3 --bin ./node"),
+        1,
+        &["Running broadcast-3a, about 3 min left."],
+    );
+    let seen = fs::read_to_string(place.path("3.seen")).unwrap();
+    let rows: Vec<&str> = seen
+        .lines()
+        .filter_map(|line| line.strip_prefix("broadcast-")?.get(..2))
+        .collect();
+    assert_eq!(rows, ["3a", "3b"], "{seen}");
+}
+
+#[test]
+fn traffic_mentions_the_load_only_of_an_overloaded_machine() {
+    let place = Workplace::new();
+    place.eddy("suite 3b --bin ./node");
+    let file = place.path("store/latest/load.json");
+    assert!(file.is_file());
+    for (average, is_mentioned) in [(0.5, false), (9.0, true)] {
+        fs::write(&file, format!(r#"{{"average": {average}, "cores": 2}}"#)).unwrap();
+        let (_, text) = place.eddy("traffic");
+        assert_eq!(
+            text.contains("overloaded (load 9.0"),
+            is_mentioned,
+            "{text}"
+        );
     }
 }

@@ -196,7 +196,7 @@ fn missed_target_or_missing_maelstrom_is_reported_with_an_exit_code() {
     let (code, text) = eddy(place.path(), "suite echo --bench maelstrom --bin-dir .");
     assert_eq!(code, Some(0), "{text}");
     assert!(
-        text.contains("0.5 (1 ✗)") && text.contains("counts only in simulation"),
+        text.contains("ok-fraction is 0.5 (1)") && text.contains("counts only in simulation"),
         "{text}"
     );
     let suites = "[[suite]]\nname = 'mine'\nbin = 'echo'\noptions = '-w echo'\nours = { ok = 1.0 }";

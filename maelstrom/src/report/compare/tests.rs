@@ -81,7 +81,8 @@ fn maelstrom_run_without_a_history_is_compared_as_aborted() {
         true,
     );
     let b = RunDirectory::at(&place.path().join("b")).unwrap();
-    std::fs::write(b.file("jepsen.log"), "Test crashed!\nNode n1 crashed\n").unwrap();
+    let log = "WARN\t[jepsen test runner] jepsen.core: Test crashed!\nNode n1 crashed\n";
+    std::fs::write(b.file("jepsen.log"), log).unwrap();
     let text = Comparison::of(&[&a, &b]).unwrap().to_text();
     assert!(
         text.contains("ABORTED") && text.contains("Node n1 crashed"),

@@ -3,7 +3,7 @@
 use super::upstream::exceptions;
 use crate::check::Verdict;
 use crate::edn::Value;
-use crate::text::cut_off;
+use crate::text::{counted, cut_off};
 
 /// The number of characters that are quoted of a checker's exception.
 const EXCEPTION_CHARS_MAX: usize = 300;
@@ -39,7 +39,7 @@ pub fn failed_checkers(results: &Value) -> Option<String> {
         let key = key.as_keyword().filter(|key| *key != "valid?")?;
         let lost = section.get("lost-count").and_then(Value::as_int);
         let lost = lost.filter(|count| *count > 0);
-        let lost = lost.map(|count| format!("{count} values lost"));
+        let lost = lost.map(|count| format!("{} lost", counted(count as usize, "value")));
         let exception = exceptions(section).into_iter().next().map(|exception| {
             format!(
                 "the checker threw {}",

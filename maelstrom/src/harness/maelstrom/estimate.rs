@@ -1,0 +1,67 @@
+//! Estimates the time that the remaining runs on Maelstrom take.
+
+use std::time::{Duration, Instant};
+
+use crate::harness::job::Job;
+
+/// The time that a run takes beyond its time limit: the start of the JVM, the final reads and the analysis. It is the
+/// mean of the eight broadcast suites on two idle cores.
+const OVERHEAD: Duration = Duration::from_secs(20);
+
+/// The progress of runs that follow one another.
+#[derive(Default)]
+pub struct Estimate {
+    /// When the first run started.
+    began: Option<Instant>,
+    /// The usual duration of the runs that have started, in seconds.
+    started_s: f64,
+}
+
+impl Estimate {
+    /// Records that a run starts, and returns the time left in words. `jobs` has the jobs that are not over. The run
+    /// belongs to the first of them, and follows `round` others of that job.
+    pub fn start(&mut self, jobs: &[&Job], round: usize, now: Instant) -> String {
+        let usual_s = |job: &Job| (job.spec.settings.time_limit + OVERHEAD).as_secs_f64();
+        let total_s: f64 = jobs
+            .iter()
+            .filter(|job| job.skipped.is_none())
+            .map(|job| usual_s(job) * job.seeds.count() as f64)
+            .sum();
+        let run_s = jobs.first().map_or(0.0, |job| usual_s(job));
+        self.advance(run_s, total_s - run_s * round as f64, now)
+    }
+
+    /// Scales the usual duration of the remaining runs by the speed of the finished ones.
+    fn advance(&mut self, run_s: f64, remaining_s: f64, now: Instant) -> String {
+        let slowdown = self
+            .began
+            .map_or(1.0, |began| (now - began).as_secs_f64() / self.started_s);
+        self.began.get_or_insert(now);
+        self.started_s += run_s;
+        let left_s = remaining_s * slowdown;
+        if left_s < 55.0 {
+            format!("about {} s left", (left_s / 10.0).round().max(1.0) * 10.0)
+        } else {
+            format!("about {} min left", (left_s / 60.0).round())
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    #[expect(clippy::disallowed_methods, reason = "only differences matter")]
+    fn estimate_follows_the_speed_of_the_finished_runs() {
+        let (mut estimate, began) = (Estimate::default(), Instant::now());
+        for (elapsed_s, remaining_s, expected) in [
+            (0, 320.0, "about 5 min left"),
+            (80, 280.0, "about 9 min left"),
+            (84, 40.0, "about 40 s left"),
+        ] {
+            let now = began + Duration::from_secs(elapsed_s);
+            assert_eq!(estimate.advance(40.0, remaining_s, now), expected);
+        }
+    }
+}
