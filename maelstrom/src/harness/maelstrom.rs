@@ -17,7 +17,7 @@ use rustix::process::{Pid, Signal, kill_process};
 
 use crate::history::History;
 use crate::report::{find_runs, write_for_maelstrom};
-use crate::results::{RunResult, StoredRun};
+use crate::results::{RunResult, StoredRun, is_valid_in_eddy};
 use crate::run::housekeeping;
 use crate::spec::{TestConfig, TestSpec};
 
@@ -180,6 +180,7 @@ fn with_pages(
         Some(results) if Some(results.verdict()) == result.verdict() => RunResult {
             explanation: results.explanation(),
             anomalies: results.failures(),
+            is_valid_in_eddy: is_valid_in_eddy(&results.to_edn()),
             ..result
         },
         _ => result,

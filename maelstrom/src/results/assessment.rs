@@ -52,6 +52,10 @@ impl Assessment {
             .filter(|run| run.outcome() == Outcome::Passed)
             .count();
         if passed * RUNS_PER_VERDICT_MAX < runs.len() {
+            let unchecked = runs.iter().find(|run| run.is_valid_in_eddy);
+            if let Some(Outcome::Inconclusive(reason)) = unchecked.map(RunResult::outcome) {
+                return Assessment::Inconclusive(reason);
+            }
             let runs = counted(runs.len(), "run");
             return Assessment::Inconclusive(format!("Only {passed} of {runs} had a verdict."));
         }

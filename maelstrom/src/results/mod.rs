@@ -17,7 +17,7 @@ pub use bench::Bench;
 pub use eddy_bench::metrics::{Metric, Metrics};
 pub use load::Load;
 pub use reference::{Reference, ReferenceRun};
-pub use run::{Ending, Outcome, RunResult, first_statement};
+pub use run::{Ending, Outcome, RunResult, first_statement, is_valid_in_eddy};
 pub use stored::{StoredRun, exported_status};
 pub use suite::SuiteResult;
 pub use targets::{Spread, beside_limits, bound, number, shown};

@@ -8,7 +8,8 @@ use eddy_bench::runner::{Warning, WarningKind};
 use eddy_bench::text::cut_off;
 
 use super::{Load, Metrics};
-use crate::check::Verdict;
+use crate::check::{VALID_IN_EDDY, Verdict};
+use crate::edn::Value;
 
 /// The greatest length of the quoted part of a flaw, in characters. Eddy's own sentences are shorter, so only what a
 /// node wrote is ever cut.
@@ -36,6 +37,8 @@ pub struct RunResult {
     pub denied_warnings: Option<String>,
     /// Whether the faults were so frequent that even correct nodes may answer too few requests for a verdict.
     pub may_lack_verdict: bool,
+    /// Whether the verdict is unknown only because Maelstrom's checker crashes on a history that Eddy finds valid.
+    pub is_valid_in_eddy: bool,
     /// The number of operations that clients began, or 0 if it is not known.
     pub operations: usize,
     /// The virtual time that a run in memory took.
@@ -68,7 +71,8 @@ pub enum Outcome {
     Passed,
     /// The verdict is not valid, a node crashed, or a warning proves a bug.
     Bug(String),
-    /// A swarm's faults left too few successful requests for a verdict, or the simulator could not run the program.
+    /// A swarm's faults left too few successful requests for a verdict, Maelstrom's checker crashes on a valid history,
+    /// or the simulator could not run the program.
     Inconclusive(String),
     /// The harness failed, which says nothing about the program.
     HarnessError(String),
@@ -101,6 +105,7 @@ impl RunResult {
             warnings: Vec::new(),
             denied_warnings: None,
             may_lack_verdict: false,
+            is_valid_in_eddy: false,
             operations: 0,
             virtual_time: Duration::ZERO,
             replay: None,
@@ -188,6 +193,10 @@ impl RunResult {
             (Verdict::Valid, None, None) => return Outcome::Passed,
             (Verdict::Valid, None, denied) => ("Valid, but --deny-warnings fails it", denied),
             (Verdict::Valid, bug, _) => ("Valid, but a warning proves a bug", bug),
+            (Verdict::Unknown, None, _) if self.is_valid_in_eddy => {
+                return Outcome::Inconclusive(reason("No verdict on Maelstrom", explanation));
+            }
+            (Verdict::Unknown, bug, _) if self.is_valid_in_eddy => ("A warning proves a bug", bug),
             (Verdict::Unknown, ..) => ("Unknown verdict", explanation),
             (Verdict::Invalid, ..) => ("Invalid", explanation),
         };
@@ -215,6 +224,20 @@ impl RunResult {
     }
 }
 
+/// Returns whether the only objection in a run's results is that Maelstrom's checker crashes on the history.
+pub fn is_valid_in_eddy(results: &Value) -> bool {
+    let is_excused = |section: &Value| section.get(VALID_IN_EDDY) == Some(&Value::Bool(true));
+    let is_valid = |section: &Value| {
+        section
+            .get("valid?")
+            .is_none_or(|valid| *valid == Value::Bool(true))
+    };
+    let mut sections = results.as_map().into_iter().flatten();
+    results.get("workload").is_some_and(is_excused)
+        && results.get("interrupted").is_none()
+        && sections.all(|(_, section)| is_valid(section) || is_excused(section))
+}
+
 /// Returns the first line of an explanation that names a problem, with the indented lines that continue it.
 pub fn first_statement(explanation: &str) -> Option<String> {
     let mut lines = explanation
@@ -236,6 +259,25 @@ pub fn first_statement(explanation: &str) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn crash_of_maelstroms_checker_is_a_bug_only_if_another_check_fails() {
+        for (valid_in_eddy, stats, is_bug) in [
+            (true, "true", false),
+            (false, "true", true),
+            (true, ":unknown", true),
+        ] {
+            let results = format!(
+                "{{:valid? :unknown, :stats {{:valid? {stats}}}, :workload {{:valid? :unknown, :valid-in-eddy? {valid_in_eddy}}}}}"
+            );
+            let results = crate::edn::parse(&results).unwrap();
+            let run = RunResult {
+                is_valid_in_eddy: is_valid_in_eddy(&results),
+                ..RunResult::checked(Metrics::read(&results, &Default::default()))
+            };
+            assert_eq!(run.flaw().is_some(), is_bug, "{:?}", run.outcome());
+        }
+    }
 
     #[test]
     fn statement_includes_the_lines_that_continue_it() {

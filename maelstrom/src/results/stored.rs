@@ -7,7 +7,7 @@ use eddy_bench::store::{
     MAELSTROM_STORE, RunDirectory, RunRecord, RunState, failed_checkers, value_at,
 };
 
-use super::{Metric, Metrics, RunResult, first_statement};
+use super::{Metric, Metrics, RunResult, first_statement, is_valid_in_eddy};
 use crate::check::Verdict;
 use crate::edn::Value;
 use crate::history::History;
@@ -47,6 +47,7 @@ impl StoredRun {
             (Some(results), _) => Some(RunResult {
                 explanation: explanation(directory, results),
                 warnings: warnings(directory, &workload, record.as_ref(), history),
+                is_valid_in_eddy: is_valid_in_eddy(results),
                 ..RunResult::checked(Metrics::read(results, history))
             }),
             (None, RunState::BrokeOff(reason)) => Some(RunResult::aborted(reason.clone())),

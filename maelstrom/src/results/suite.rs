@@ -8,7 +8,7 @@ use eddy_bench::runner::Warning;
 
 use super::assessment::is_slow_only_under_load;
 use super::targets::{missed, worst};
-use super::{Assessment, Bench, Metric, Outcome, RunResult};
+use super::{Assessment, Bench, Metric, Outcome, RunResult, first_statement};
 use crate::suite::{GoalUse, Suite};
 use crate::workload::Settings;
 
@@ -191,10 +191,21 @@ impl SuiteResult {
         self.is_changed.then(|| text.to_owned())
     }
 
+    /// Returns a sentence about the runs of a solved suite on which Maelstrom's checker crashes.
+    pub fn checker_caveat(&self) -> Option<String> {
+        let unchecked = || self.runs.iter().filter(|run| run.is_valid_in_eddy);
+        let cause = first_statement(unchecked().next()?.explanation.as_deref()?)?;
+        let (count, total) = (unchecked().count(), self.runs.len());
+        (self.assessment() == Assessment::Solved).then(|| {
+            format!("Maelstrom would give no verdict on {count} of {total} runs: {cause}.")
+        })
+    }
+
     /// Returns what a reader must know before trusting the result, in one line.
     pub fn caveat(&self) -> Option<String> {
         let caveats = [
             self.change_caveat(),
+            self.checker_caveat(),
             self.rate_caveat(),
             SuiteResult::load_caveat([self]),
         ];

@@ -9,7 +9,7 @@ use super::warnings::by_kind;
 use super::{Crashed, Finished, perform};
 use crate::check::{Results, Verdict};
 use crate::history::History;
-use crate::results::{Ending, Metrics, RunResult};
+use crate::results::{Ending, Metrics, RunResult, is_valid_in_eddy};
 use crate::seed::Seed;
 use crate::simulation::{Run, Warning};
 use crate::spec::{TestSpec, Verbosity, command_line};
@@ -127,12 +127,14 @@ fn checked(
 ) -> RunResult {
     let lines = [by_kind(warnings), results.remarks()].concat();
     let is_denied = denies_warnings && results.verdict() == Verdict::Valid && !lines.is_empty();
+    let edn = results.to_edn();
     RunResult {
+        is_valid_in_eddy: is_valid_in_eddy(&edn),
         explanation: results.explanation(),
         log_lines: results.log_lines(),
         anomalies: results.failures(),
         warnings: warnings.to_vec(),
         denied_warnings: is_denied.then(|| lines.join("\n")),
-        ..RunResult::checked(Metrics::read(&results.to_edn(), history))
+        ..RunResult::checked(Metrics::read(&edn, history))
     }
 }

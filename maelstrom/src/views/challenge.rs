@@ -146,6 +146,9 @@ impl Screen<'_> {
             Assessment::Inconclusive(_) if result.is_incomplete() || result.skipped.is_some() => {
                 Vec::new()
             }
+            Assessment::Inconclusive(_) if result.runs.iter().all(|run| run.is_valid_in_eddy) => {
+                vec![Some(protocol)]
+            }
             Assessment::Inconclusive(_) if shown.and_then(RunResult::metrics).is_some() => {
                 vec![Some(format!("{eddy} test {name} --seeds 20 {program}"))]
             }

@@ -23,9 +23,13 @@ fn note_assessment(table: &mut Table, result: &SuiteResult) {
     if let Some(reason) = result.assessment().reason() {
         table.note(reason);
     }
-    for caveat in [result.change_caveat(), result.rate_caveat()]
-        .into_iter()
-        .flatten()
+    for caveat in [
+        result.change_caveat(),
+        result.checker_caveat(),
+        result.rate_caveat(),
+    ]
+    .into_iter()
+    .flatten()
     {
         table.note(&caveat);
     }
