@@ -99,9 +99,12 @@ impl Programs {
         }
         let options = [contenders, suspects].concat();
         let (first, others) = options.split_first()?;
-        // Saving the lines unread must not start a script that has nothing but its name in common with a node.
-        let is_doubtful =
-            first.kind != Kind::Node && first.mentioned.is_empty() && !first.is_foreign;
+        // Saving the lines unread must not start a script that has nothing but its name in common with a node, or one
+        // of several that are equally likely.
+        let has_rival = others.iter().any(|it| !it.mentioned.is_empty());
+        let is_doubtful = first.kind != Kind::Node
+            && !first.is_foreign
+            && (first.mentioned.is_empty() || has_rival);
         let mut line = if is_doubtful { "# " } else { "" }.to_owned();
         line += &self.entry(suite, first);
         if !others.is_empty() {
