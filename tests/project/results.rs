@@ -10,7 +10,7 @@ use std::path::Path;
 
 use expect_test::expect_file;
 
-use sources::SuiteResult;
+use sources::{MAELSTROM, SIMULATED, SuiteResult};
 
 fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -41,7 +41,9 @@ fn regenerated(document: &str) -> String {
             "install" => install_command(env!("CARGO_PKG_REPOSITORY")),
             "headline" => tables::headline(),
             "reference" => tables::reference(),
-            file => tables::of_suites(file),
+            "simulated" => tables::of_suites(SIMULATED),
+            "maelstrom" => tables::of_suites(MAELSTROM),
+            _ => panic!("{document} asks for the unknown text {name}"),
         };
         expected += &format!("{START}{name} -->\n\n{generated}\n{END}{after}");
     }
@@ -76,7 +78,7 @@ fn manual_is_up_to_date() {
 
 #[test]
 fn simulated_results_of_a_challenge_are_only_in_the_reference() {
-    for (suite, _) in SuiteResult::all_in("simulated") {
+    for (suite, _) in SuiteResult::all_in(SIMULATED) {
         assert_eq!(suite.challenge, None, "run scripts/measure-suites");
     }
 }

@@ -12,6 +12,12 @@ use crate::suites::{Suite, suites};
 /// The arguments that select a one-file solution.
 pub const ONE_FILE: [&str; 2] = ["--strategy", "simple"];
 
+/// The files that `scripts/measure-suites` writes.
+pub const SIMULATED: &[&str] = &["simulated"];
+
+/// The files that `scripts/measure-maelstrom` writes.
+pub const MAELSTROM: &[&str] = &["maelstrom", "maelstrom-one-file"];
+
 fn read<T: DeserializeOwned>(file: &str) -> T {
     let text = fs::read_to_string(root().join(file)).unwrap();
     serde_json::from_str(&text).unwrap_or_else(|error| panic!("{file}: {error}"))
@@ -25,6 +31,13 @@ pub struct SuiteResult {
     args: Vec<String>,
     pub met: bool,
     skipped: Option<String>,
+    caveat: Option<String>,
+    /// The day on which `scripts/measure-maelstrom` stored the result.
+    #[serde(default)]
+    pub date: String,
+    /// The duration of the whole command that ran this suite among others, if it ran a whole group to its end.
+    #[serde(rename = "group-seconds")]
+    pub group_seconds: Option<u64>,
     runs: Vec<Run>,
 }
 
@@ -36,13 +49,16 @@ struct Run {
 }
 
 impl SuiteResult {
-    /// Returns the results in `docs/results/NAME.json` in the order of `suites.toml`, the one-file solution first.
-    pub fn all_in(name: &str) -> Vec<(Suite, SuiteResult)> {
-        let mut results: Vec<SuiteResult> = read(&format!("docs/results/{name}.json"));
+    /// Returns the results in each `docs/results/NAME.json` in the order of `suites.toml`, the one-file solution first.
+    pub fn all_in(names: &[&str]) -> Vec<(Suite, SuiteResult)> {
+        let mut results: Vec<SuiteResult> = names
+            .iter()
+            .flat_map(|name| read::<Vec<SuiteResult>>(&format!("docs/results/{name}.json")))
+            .collect();
         results.retain(|result| result.skipped.is_none());
         let position = |result: &SuiteResult| {
             let position = suites().iter().position(|it| it.name == result.suite);
-            position.unwrap_or_else(|| panic!("{name}.json has the unknown suite {}", result.suite))
+            position.unwrap_or_else(|| panic!("there is no suite {}", result.suite))
         };
         results.sort_by_cached_key(|result| (position(result), !result.is_one_file()));
         results
@@ -53,6 +69,14 @@ impl SuiteResult {
 
     pub fn is_one_file(&self) -> bool {
         self.args == ONE_FILE
+    }
+
+    /// Returns the words that mark a row whose metrics the machine's load has distorted, or else nothing.
+    pub fn load_mark(&self) -> &'static str {
+        match &self.caveat {
+            Some(caveat) if caveat.contains("overloaded") => " (overloaded machine)",
+            _ => "",
+        }
     }
 
     pub fn metric(&self, name: &str) -> f64 {

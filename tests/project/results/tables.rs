@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fs;
 
 use super::root;
-use super::sources::{ONE_FILE, Reference, SuiteResult};
+use super::sources::{MAELSTROM, ONE_FILE, Reference, SIMULATED, SuiteResult};
 use crate::suites::{Suite, suites};
 
 /// The targets that the tables show: the key in `suites.toml`, and its label.
@@ -50,7 +50,8 @@ fn hardened_label(suite: &Suite) -> String {
     }
 }
 
-/// Returns the README's table of the challenges for which Fly.io limits messages and latency.
+/// Returns the README's table of the challenges for which Fly.io limits messages and latency, as measured on Maelstrom,
+/// and the durations of the commands that print it.
 pub fn headline() -> String {
     let header = [
         "challenge",
@@ -59,16 +60,9 @@ pub fn headline() -> String {
         "median latency",
         "max latency",
     ];
-    let measured = |solution: String, reference: Reference| {
-        [
-            String::new(),
-            solution,
-            format!("**{:.2}**", reference.msgs_per_op()),
-            format!("{:.0} ms", reference.median_ms()),
-            format!("{:.0} ms", reference.max_ms()),
-        ]
-    };
+    let results = SuiteResult::all_in(MAELSTROM);
     let mut rows = Vec::new();
+    let mut durations = BTreeMap::new();
     for suite in suites() {
         let (Some(number), Some(limit)) = (&suite.challenge, suite.fly.get("msgs_per_op")) else {
             continue;
@@ -80,19 +74,37 @@ pub fn headline() -> String {
             format!("{} ms", suite.fly["median"]),
             format!("{} ms", suite.fly["max"]),
         ]);
-        // 3d and 3e are the same test with other limits, so the one-file solution has one result.
-        let link = format!("[one file]({})", one_file_path(&suite.bin));
-        let one_file = measured(
-            format!("{link}, `{}`", ONE_FILE.join(" ")),
-            Reference::one_file(&suite).unwrap(),
-        );
-        if !rows.contains(&one_file) {
-            rows.push(one_file);
+        for (_, result) in results.iter().filter(|(it, _)| it.name == suite.name) {
+            let mut command = format!("make test-{}", suite.bin);
+            let solution = if result.is_one_file() {
+                command += &format!(" ARGS='{}'", ONE_FILE.join(" "));
+                format!(
+                    "[one file]({}), `{}`",
+                    one_file_path(&suite.bin),
+                    ONE_FILE.join(" ")
+                )
+            } else {
+                hardened_label(&suite)
+            };
+            durations.extend(result.group_seconds.map(|seconds| (command, seconds)));
+            rows.push([
+                String::new(),
+                solution + result.load_mark(),
+                format!("**{:.2}**", result.metric("msgs/op")),
+                format!("{:.0} ms", result.metric("median ms")),
+                format!("{:.0} ms", result.metric("max ms")),
+            ]);
         }
-        let hardened = Reference::hardened(&suite).unwrap();
-        rows.push(measured(hardened_label(&suite), hardened));
     }
-    table(header, rows)
+    let mut text = table(header, rows);
+    if !durations.is_empty() {
+        text.push('\n');
+    }
+    for (command, seconds) in durations {
+        let (minutes, seconds) = (seconds / 60, seconds % 60);
+        text += &format!("`{command}` takes {minutes} min {seconds} s on Maelstrom.\n");
+    }
+    text
 }
 
 /// Returns the table of `maelstrom/reference.json`.
@@ -130,8 +142,8 @@ pub fn reference() -> String {
     table(header, rows)
 }
 
-/// Returns the table of `docs/results/NAME.json`.
-pub fn of_suites(name: &str) -> String {
+/// Returns the table of the results in each `docs/results/NAME.json`.
+pub fn of_suites(names: &[&str]) -> String {
     let header = [
         "suite",
         "msgs/op",
@@ -141,6 +153,7 @@ pub fn of_suites(name: &str) -> String {
         "Fly.io's limit",
         "our goal",
         "met",
+        "measured",
     ];
     let row = |(suite, result): (Suite, SuiteResult)| {
         let (name, goals) = if result.is_one_file() {
@@ -149,7 +162,7 @@ pub fn of_suites(name: &str) -> String {
             (format!("`{}`", suite.name), targets(&suite.ours))
         };
         [
-            name,
+            name + result.load_mark(),
             format!("{:.2}", result.metric("msgs/op")),
             format!("{:.1}", result.metric("median ms")),
             format!("{:.1}", result.metric("99th ms")),
@@ -157,11 +170,12 @@ pub fn of_suites(name: &str) -> String {
             targets(&suite.fly),
             goals,
             if result.met { "yes" } else { "no" }.to_owned(),
+            result.date,
         ]
     };
     table(
         header,
-        SuiteResult::all_in(name).into_iter().map(row).collect(),
+        SuiteResult::all_in(names).into_iter().map(row).collect(),
     )
 }
 
@@ -186,7 +200,7 @@ fn one_file_msgs_per_op(challenge: &str) -> Option<f64> {
     if let Some(reference) = official {
         return Some(reference.msgs_per_op());
     }
-    SuiteResult::all_in("simulated")
+    SuiteResult::all_in(SIMULATED)
         .into_iter()
         .find(|(suite, result)| suite.name == challenge && result.is_one_file())
         .map(|(_, result)| result.metric("msgs/op"))
