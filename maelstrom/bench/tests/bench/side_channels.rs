@@ -4,7 +4,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-use eddy_bench::check::Verdict;
 use eddy_bench::nemesis::{Fault, Partition};
 use eddy_bench::seed::Seed;
 use eddy_bench::simulation::{Load, Run, Simulation, WarningKind, secs};
@@ -112,10 +111,19 @@ impl Node for Frontend {
             .skip_while(|node| node.as_ref() != cx.id())
             .nth(1);
         match next.filter(|_| self.access == Access::Forwarding) {
-            Some(next) => cx.call(next, &request).await,
+            Some(next) => {
+                let reply = cx.call(next, &without(request, "msg_id")).await?;
+                Ok(without(reply, "in_reply_to"))
+            }
             None => Ok(self.database.borrow_mut().execute(&self.workload, &request)),
         }
     }
+}
+
+/// Removes a field that the runtime adds again when it sends the body.
+fn without(mut body: Value, field: &str) -> Value {
+    body.as_object_mut().unwrap().remove(field);
+    body
 }
 
 fn side_channel(run: &Run) -> Option<String> {
@@ -139,7 +147,7 @@ fn assert_only_shared_memory_is_reported(workload: impl Workload + Copy + 'stati
                 database: Rc::clone(&database),
             })
             .run(Load::of(workload).rate(50.0).time_limit(secs(2)));
-        assert_eq!(run.verdict(), Verdict::Valid, "{name}");
+        run.assert_valid();
         let warning = side_channel(&run);
         assert_eq!(
             warning.is_some(),
@@ -240,7 +248,7 @@ fn encoded_gossip_and_services_are_not_side_channels_but_heartbeats_do_not_hide_
             })
             .nemesis(Partition::one().between(secs(1), secs(2)))
             .run(Load::of(workload::GSet).rate(50.0).time_limit(secs(3)));
-        assert_eq!(run.verdict(), Verdict::Valid, "{channel:?}");
+        run.assert_valid();
         let warning = side_channel(&run);
         assert_eq!(
             warning.is_some(),
