@@ -103,7 +103,7 @@ impl Strategies {
         control.settings.nodes = sampled.nodes;
         control.settings.concurrency = sampled.concurrency;
         let mut controlled = run::in_memory(&control, seed)?;
-        if controlled.outcome() == Outcome::Passed {
+        if controlled.outcome() == Outcome::Passed || controlled.is_only_late() {
             return Ok(result);
         }
         purpose::store(&control, seed, &mut controlled);

@@ -6,6 +6,7 @@
 mod assessment;
 mod bench;
 mod load;
+mod recovery;
 mod reference;
 mod run;
 mod stored;

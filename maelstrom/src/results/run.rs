@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use eddy_bench::runner::{Warning, WarningKind};
+use eddy_bench::runner::{Recovery, Warning, WarningKind};
 use eddy_bench::text::cut_off;
 
 use super::{Load, Metrics};
@@ -43,6 +43,8 @@ pub struct RunResult {
     pub operations: usize,
     /// The virtual time that a run in memory took.
     pub virtual_time: Duration,
+    /// How the cluster came back after the run, if Eddy has just checked that.
+    pub recovery: Option<Recovery>,
     /// The command that replays the run.
     pub replay: Option<String>,
     /// The directory of the run, if it is stored.
@@ -67,7 +69,7 @@ pub enum Ending {
 /// What one run shows about a program. All but the first have a reason, in one line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Outcome {
-    /// The verdict is valid, and no warning proves a bug.
+    /// The verdict is valid, or values were only late in a swarm, and no warning proves a bug.
     Passed,
     /// The verdict is not valid, a node crashed, or a warning proves a bug.
     Bug(String),
@@ -108,6 +110,7 @@ impl RunResult {
             is_valid_in_eddy: false,
             operations: 0,
             virtual_time: Duration::ZERO,
+            recovery: None,
             replay: None,
             directory: None,
             load: None,
@@ -188,6 +191,9 @@ impl RunResult {
                 ));
             }
         };
+        if let Some(outcome) = self.outcome_of_recovery() {
+            return outcome;
+        }
         let bug = self.bug().map(|bug| &*bug.first);
         let (what, why) = match (verdict, bug, self.denied_warnings.as_deref()) {
             (Verdict::Valid, None, None) => return Outcome::Passed,

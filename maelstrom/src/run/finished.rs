@@ -10,7 +10,7 @@ use crate::net::Journal;
 use crate::report::{self, MessageTable, RunDirectory, RunRecord, RunResults, RunSummary};
 use eddy_bench::explanation::Replay;
 use eddy_bench::host::Interrupts;
-use eddy_bench::runner::{Warning, WarningKind};
+use eddy_bench::runner::{Recovery, Warning, WarningKind};
 
 /// The number of messages above which an interrupted run does not read them back. Reading and drawing this many takes
 /// about half a second, and a node that floods the network sends twenty times as many.
@@ -26,6 +26,8 @@ pub struct Finished {
     pub record: RunRecord,
     /// What the user should know whatever the verdict is.
     pub warnings: Vec<Warning>,
+    /// How the cluster came back after the run, if that is known.
+    pub recovery: Option<Recovery>,
     /// The files that could not be written, and why.
     pub unwritten: Vec<String>,
     /// The directory of the run.

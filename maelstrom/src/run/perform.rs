@@ -182,6 +182,7 @@ pub fn judge_run(
         history: outcome.history,
         record,
         warnings: outcome.warnings,
+        recovery: outcome.recovery.ok(),
         unwritten,
         directory: directory.path().to_owned(),
         is_interrupted,
@@ -198,7 +199,7 @@ pub fn judge_run(
     };
     if spec.config.is_simulated() {
         judged.test_cause(&|intervention| {
-            let replay = run.for_runner();
+            let replay = run.for_replay();
             replay.faults.borrow_mut().intervene(intervention);
             run.simulate(replay).ok()?.into_checked_history()
         });

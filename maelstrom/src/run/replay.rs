@@ -1,12 +1,12 @@
 //! The check that a failing simulated run replays exactly.
 
-use anyhow::Result;
+use anyhow::{Error, Result};
 
 use super::console::Console;
 use crate::report::{MESSAGES_FILE, RunDirectory};
 use crate::seed::Seed;
 use crate::simulation::{Warning, WarningKind, first_differing_message};
-use crate::spec::TestSpec;
+use crate::spec::{RunPlan, TestSpec};
 use eddy_bench::host::Interrupted;
 use eddy_bench::runner::Observer;
 
@@ -20,7 +20,8 @@ pub const WHY_REPLAYS_DIFFER: &str = "The program depends on something that the 
 ///
 /// Those of [`TestSpec::simulate`], or `messages` is malformed.
 pub fn check_replay(spec: &TestSpec, seed: Seed, messages: &[u8]) -> Result<Option<String>> {
-    let replay = spec.simulate(seed)?;
+    let plan = RunPlan::new(spec, seed).map_err(Error::msg)?;
+    let replay = plan.simulate(plan.for_replay())?;
     let replayed = replay
         .message_log()
         .expect("a simulated run logs its messages");

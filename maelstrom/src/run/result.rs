@@ -82,6 +82,7 @@ impl Finished {
             seed: Some(self.record.seed),
             replay: self.record.command.clone(),
             directory: Some(self.directory.clone()),
+            recovery: self.recovery.clone(),
             ..checked(
                 &self.results,
                 &self.history,
@@ -115,6 +116,7 @@ fn of_simulation(spec: &TestSpec, seed: Seed, run: &Run) -> RunResult {
         replay: Some(command_line(spec, seed)),
         operations: run.operations(),
         virtual_time: run.virtual_time(),
+        recovery: run.try_recovery().cloned(),
         ..result
     }
 }

@@ -13,7 +13,7 @@ use super::{ENDLESS_TIME_LIMIT, TestSpec};
 use crate::nemesis::{Adversary, Fault, Nemesis, Schedule};
 use crate::net::{InFlight, Latency};
 use crate::seed::Seed;
-use crate::simulation::{Configuration, FaultKind, Reduction, Run};
+use crate::simulation::{Configuration, FaultKind, Outage, Reduction, Run};
 use crate::steering;
 use crate::suite::Suite;
 use crate::workload::Settings;
@@ -156,6 +156,9 @@ impl RunPlan<'_> {
                 .clone()
                 .map(|commands| Box::new(commands) as _),
             services: config.services(),
+            // Shrinking looks only at the verdict, and performs hundreds of runs.
+            checks_convergence: config.shrunk.is_none(),
+            outages: self.outages(),
             ..Plan::new(workload.clone(), self.settings.clone(), self.seed)
         };
         if let Some(timeout) = config.init_timeout {
@@ -165,6 +168,29 @@ impl RunPlan<'_> {
             reduction.filter(&mut plan);
         }
         plan
+    }
+
+    /// Returns the same without the recovery check, for a replay of which only the history and the messages matter.
+    pub fn for_replay(&self) -> Plan {
+        Plan {
+            checks_convergence: false,
+            ..self.for_runner()
+        }
+    }
+
+    /// Returns the faults that a swarm injects into the quiet cluster after the run. They are of the kinds that the
+    /// test's own faults require the nodes to survive.
+    fn outages(&self) -> Vec<Outage> {
+        let kinds = self.test.swarm_kinds();
+        let has_adversary = self.test.config.adversary().is_some();
+        if self.sampled.is_none() || (kinds.is_empty() && !has_adversary) {
+            return Vec::new();
+        }
+        Outage::sample(
+            self.seed,
+            has_adversary || kinds.contains(&FaultKind::Partition),
+            kinds.contains(&FaultKind::Kill),
+        )
     }
 
     /// Simulates a plan from [`for_runner`](RunPlan::for_runner) in memory, as [`TestSpec::simulate`] does.
@@ -325,6 +351,21 @@ mod tests {
         assert_eq!(sizes, (2..=4).collect());
         assert_eq!(Vec::from_iter(clients), [2, 4]);
         assert_eq!(Vec::from_iter(faults), ["latency", "latency loss"]);
+    }
+
+    #[test]
+    fn outages_follow_only_a_swarm_and_keep_to_its_faults() {
+        let outages = |options: &str| -> Vec<Outage> {
+            let test = plan(&format!("-w g-set {options}")).unwrap();
+            let of_seed = |seed| RunPlan::new(&test, Seed(seed)).unwrap().outages();
+            (1..=60).flat_map(of_seed).collect()
+        };
+        assert_eq!(outages("--nemesis partition"), []);
+        assert_eq!(outages("--swarm --nemesis delay"), [Outage::Lag; 15]);
+        let with_partitions = outages("--swarm --nemesis adversary");
+        assert!(with_partitions.contains(&Outage::Crash));
+        assert!(!with_partitions.contains(&Outage::Restart));
+        assert!(outages("--swarm --nemesis kill").contains(&Outage::Restart));
     }
 
     #[test]

@@ -4,6 +4,7 @@ use eddy_bench::terminal::{Colour, print, print_in};
 use eddy_bench::text::counted;
 
 use super::conditions;
+use super::recovery::Recoveries;
 use super::scorecard::{Attempt, Comparison, Line};
 use crate::results::{Assessment, Bench, Metric, RunResult, SuiteResult};
 use crate::simulation::{Warning, WarningKind};
@@ -55,6 +56,9 @@ impl Screen<'_> {
         let mut remarks = Vec::from_iter(assessment.reason().map(|reason| wrapped(reason, "")));
         remarks.extend(shown.and_then(crash_details));
         remarks.extend(shown.into_iter().flat_map(|run| run.log_lines.clone()));
+        if assessment == Assessment::Solved && !self.spec.config.faults().is_empty() {
+            remarks.extend(Recoveries(&result.runs).confirmation().map(str::to_owned));
+        }
         // The rate and the load say nothing about an incorrect program.
         let caveat = if result.is_correct() {
             result.caveat()

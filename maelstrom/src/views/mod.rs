@@ -6,6 +6,7 @@ pub mod junit;
 pub mod list;
 pub mod messages;
 pub mod ranking;
+mod recovery;
 pub mod scorecard;
 pub mod seeds;
 pub mod suites;

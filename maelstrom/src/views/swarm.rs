@@ -8,6 +8,7 @@ use eddy_bench::text::{counted, list};
 use serde_json::{Value as Json, json};
 
 use super::challenge::crash_details;
+use super::recovery::Recoveries;
 use crate::harness::Strategies;
 use crate::results::{Assessment, Outcome, RunResult, SuiteResult};
 use crate::seed::Seed;
@@ -115,6 +116,7 @@ impl SwarmScreen<'_> {
             "virtual-s": self.result.virtual_time().as_secs_f64(),
             "wall-s": self.wall_time.as_secs_f64(),
             "strategies": Vec::from_iter(strategies),
+            "recovery": Recoveries(&self.result.runs).to_json(),
             "failure": failure,
         })
     }
@@ -141,6 +143,11 @@ impl SwarmScreen<'_> {
             }
         } else if let Some(reason) = self.result.assessment().reason() {
             remarks.push(wrapped(reason, ""));
+        }
+        if self.witness().is_none() {
+            let recoveries = Recoveries(&self.result.runs);
+            let lines = recoveries.summary().into_iter().chain(recoveries.notes());
+            remarks.extend(lines.map(|line| wrapped(&line, "")));
         }
         remarks.iter().map(|remark| format!("{remark}\n")).collect()
     }

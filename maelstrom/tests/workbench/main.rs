@@ -15,6 +15,7 @@ mod live;
 mod maelstrom;
 mod maelstrom_scripts;
 mod processes;
+mod recovery;
 mod reference;
 mod reports;
 mod scripts;

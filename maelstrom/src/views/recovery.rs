@@ -1,0 +1,123 @@
+//! How the runs of a test recovered: the counts, the worst times, and the notes.
+
+use std::time::Duration;
+
+use eddy_bench::runner::{Failover, Recovery, RecoveryStatus, WarningKind};
+use eddy_bench::text::{counted, list};
+use serde_json::{Value as Json, json};
+
+use crate::results::RunResult;
+
+/// The warnings of the recovery check that prove no bug, each with the words that introduce it.
+const NOTES: [(WarningKind, &str); 6] = [
+    (WarningKind::LateValues, "slow"),
+    (WarningKind::SlowRecovery, "slow"),
+    (WarningKind::UnavailableMajority, "no failover"),
+    (WarningKind::GrowingTraffic, "growing traffic"),
+    (WarningKind::EndlessRetry, "endless retries"),
+    (WarningKind::AbortedCheck, "recovery unknown"),
+];
+
+/// The recoveries of several runs.
+pub(super) struct Recoveries<'a>(pub &'a [RunResult]);
+
+impl Recoveries<'_> {
+    /// Returns the sentence that says that every run recovered, if it did.
+    pub fn confirmation(&self) -> Option<&'static str> {
+        let text = "Recovered: after the faults, the cluster accepted writes and had every acknowledged value.";
+        (self.count(RecoveryStatus::Recovered) == self.0.len().max(1)).then_some(text)
+    }
+
+    /// Returns the counts and the worst times, unless no run came back.
+    pub fn summary(&self) -> Option<String> {
+        let (time, seed) = self.worst_time()?;
+        let counts = [
+            (RecoveryStatus::Recovered, "recovered"),
+            (RecoveryStatus::Slow, "slow"),
+            (RecoveryStatus::Stuck, "stuck"),
+            (RecoveryStatus::Lost, "with lost values"),
+        ]
+        .map(|(status, words)| (self.count(status), words))
+        .into_iter()
+        .filter(|(count, _)| *count > 0)
+        .map(|(count, words)| format!("{} {words}", counted(count, "run")));
+        let mut text = format!(
+            "Recovery: {}. The worst recovery time was {:.1} s (seed {seed}).",
+            list(counts),
+            time.as_secs_f64()
+        );
+        let outages = self.failovers().count();
+        if outages > 0 {
+            text += &format!(
+                " While a minority was down or cut off, the majority served in {} of {}",
+                self.failover_times().count(),
+                counted(outages, "case")
+            );
+            if let Some(time) = self.failover_times().max() {
+                text += &format!(", after at most {:.1} s", time.as_secs_f64());
+            }
+            text += ".";
+        }
+        Some(text)
+    }
+
+    /// Returns a line for each kind of note, with its first example.
+    pub fn notes(&self) -> impl Iterator<Item = String> {
+        NOTES.into_iter().filter_map(|(kind, words)| {
+            let mut noted = self
+                .0
+                .iter()
+                .filter_map(|run| Some((run.seed?, run.warning(kind)?)));
+            let (seed, warning) = noted.next()?;
+            let runs = counted(1 + noted.count(), "run");
+            Some(format!(
+                "note: {words} in {runs}. Seed {seed}: {}",
+                warning.first
+            ))
+        })
+    }
+
+    /// Returns the counts and the worst times for programs.
+    pub fn to_json(&self) -> Json {
+        let worst = self.worst_time();
+        json!({
+            "recovered": self.count(RecoveryStatus::Recovered),
+            "slow": self.count(RecoveryStatus::Slow),
+            "stuck": self.count(RecoveryStatus::Stuck),
+            "lost": self.count(RecoveryStatus::Lost),
+            "worst-s": worst.map(|(time, _)| time.as_secs_f64()),
+            "worst-seed": worst.map(|(_, seed)| seed),
+            "outages": self.failovers().count(),
+            "failovers": self.failover_times().count(),
+            "worst-failover-s": self.failover_times().max().map(|time| time.as_secs_f64()),
+            "notes": Vec::from_iter(self.notes()),
+        })
+    }
+
+    fn known(&self) -> impl Iterator<Item = &Recovery> {
+        self.0.iter().filter_map(|run| run.recovery.as_ref())
+    }
+
+    fn count(&self, status: RecoveryStatus) -> usize {
+        self.known().filter(|it| it.status == status).count()
+    }
+
+    /// Returns the longest recovery time of the runs that came back, with the first seed that took it.
+    fn worst_time(&self) -> Option<(Duration, u64)> {
+        self.0
+            .iter()
+            .rev()
+            .filter_map(|run| Some((run.recovery.as_ref()?, run.seed?)))
+            .filter(|(recovery, _)| recovery.status <= RecoveryStatus::Slow)
+            .map(|(recovery, seed)| (recovery.time, seed))
+            .max_by_key(|(time, _)| *time)
+    }
+
+    fn failovers(&self) -> impl Iterator<Item = &Failover> {
+        self.known().flat_map(|recovery| &recovery.failovers)
+    }
+
+    fn failover_times(&self) -> impl Iterator<Item = Duration> {
+        self.failovers().filter_map(|failover| failover.time)
+    }
+}
