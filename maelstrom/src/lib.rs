@@ -3,45 +3,8 @@
 //!
 //! # Test a node
 //!
-//! [`Test`] runs a workload against a program in any language, on real processes, or against a
-//! [`glomers::Node`] in a simulation of seconds of virtual time within milliseconds:
-//!
-//! ```
-//! use eddy::nemesis::{Fault, Partition};
-//! use eddy::simulation::{for_seeds, secs};
-//! use glomers::prelude::*;
-//!
-//! #[derive(Deserialize)]
-//! #[serde(rename_all = "snake_case")]
-//! enum Request { Echo { echo: Value } }
-//!
-//! #[derive(Serialize)]
-//! #[serde(tag = "type", rename_all = "snake_case")]
-//! enum Reply { EchoOk { echo: Value } }
-//!
-//! struct Echo;
-//!
-//! impl Node for Echo {
-//!     type Request = Request;
-//!     type Reply = Reply;
-//!
-//!     async fn handle(&self, Request::Echo { echo }: Request, _: &Context) -> Result<Reply> {
-//!         Ok(Reply::EchoOk { echo })
-//!     }
-//! }
-//!
-//! for_seeds(10, |seed| {
-//!     let test = eddy::Test::new(eddy::workload::Echo)
-//!         .node_count(3)
-//!         .nemesis(Partition::any().every(secs(3)))
-//!         .seed(seed)
-//!         .simulated(|_: &Context| Echo);
-//!     test.run().expect("the options fit together").assert_valid();
-//! });
-//! ```
-//!
-//! A failing test prints what went wrong, its seed, and the command that repeats it. The same seed gives
-//! the same run, message for message; [`simulation::shrink`] finds its smallest failing part.
+//! [`Test`] runs a workload against a program in any language, or against a [`glomers::Node`] in virtual time. A test
+//! of a node needs only the crate [`eddy_bench`], whose front page has a complete example.
 //!
 //! # Extend it
 //!

@@ -1,15 +1,64 @@
-//! The test harness: it gives a distributed system work, injects faults, and hands what its clients saw to the
-//! [checkers](eddy_judge).
+//! Tests a distributed system from Rust: it gives the nodes work, injects faults, and checks what the clients saw.
 //!
-//! ```text
-//! generator → client → net → host → node          (during a run)
-//!      nemesis ↗         ↘ journal, history
-//! history, journal → checkers → verdict           (after it)
+//! This is a complete test of a node that is built on [`glomers`]. It simulates three nodes under partitions for ten
+//! seconds of virtual time, with ten seeds:
+//!
+//! ```
+//! use eddy_bench::nemesis::{Fault, Partition};
+//! use eddy_bench::simulation::{for_seeds, secs};
+//! use eddy_bench::{Test, workload};
+//! use glomers::prelude::*;
+//!
+//! #[derive(Deserialize)]
+//! #[serde(rename_all = "snake_case")]
+//! enum Request {
+//!     Echo { echo: Value },
+//! }
+//!
+//! #[derive(Serialize)]
+//! #[serde(tag = "type", rename_all = "snake_case")]
+//! enum Reply {
+//!     EchoOk { echo: Value },
+//! }
+//!
+//! struct Echo;
+//!
+//! impl Node for Echo {
+//!     type Request = Request;
+//!     type Reply = Reply;
+//!
+//!     async fn handle(&self, Request::Echo { echo }: Request, _: &Context) -> Result<Reply> {
+//!         Ok(Reply::EchoOk { echo })
+//!     }
+//! }
+//!
+//! for_seeds(10, |seed| {
+//!     Test::new(workload::Echo)
+//!         .seed(seed)
+//!         .nodes(3, |_: &Context| Echo)
+//!         .nemesis(Partition::any().every(secs(3)))
+//!         .run()
+//!         .expect("the options fit together")
+//!         .assert_valid();
+//! });
 //! ```
 //!
-//! Nodes are programs in any language, in real time, or [`glomers::Node`]s in virtual time: see
-//! [`simulation`]. A test of a node needs only this crate; the program `eddy` adds the command line and the
-//! pages. Everything here is also part of the crate `eddy`, under the same paths.
+//! A failing test prints the anomaly, the smallest run that shows it, and the command that replays its seed.
+//!
+//! # Where to begin
+//!
+//! | to | use |
+//! |---|---|
+//! | test a Rust node in virtual time, or any program in real time | [`Test`] |
+//! | run many seeds on all cores | [`simulation::for_seeds`] |
+//! | read a run's verdict, history and metrics | [`simulation::Run`] |
+//! | let each seed choose the cluster, the load and the faults | [`simulation::Swarm`] |
+//! | try every order of events in a small cluster | [`simulation::explore`] |
+//! | choose a workload, or write one | [`workload`], with [`generator`] and [`check`] |
+//! | choose a fault, or write one | [`nemesis`], with [`net`] |
+//!
+//! The crate `eddy` adds the command line and HTML reports, and exports these modules under the same paths. A test of a
+//! node needs only this crate.
 
 #![deny(clippy::print_stderr)]
 
@@ -45,6 +94,6 @@ pub use analysis::{drawing, explanation, recording, traffic};
 
 pub use search::simulation;
 #[cfg(unix)]
-pub use search::test::Test;
+pub use search::simulation::Test;
 
 pub use eddy_judge::{chart, edn, history};

@@ -1,5 +1,3 @@
 //! Searching for failures over many runs: seeds, swarms, shrinking and exhaustive search.
 
 pub mod simulation;
-#[cfg(unix)]
-pub(crate) mod test;

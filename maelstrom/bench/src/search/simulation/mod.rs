@@ -52,11 +52,14 @@ mod shrink;
 mod smaller_attack;
 mod swarm;
 mod tally;
+#[cfg(unix)]
+mod test;
 mod watchdog;
 
 use std::cell::RefCell;
 use std::fmt;
 use std::future::Future;
+use std::path::PathBuf;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -112,11 +115,29 @@ pub const fn secs(count: u64) -> Duration {
 
 type FaultScript = Box<dyn FnOnce(NetworkControl) -> std::pin::Pin<Box<dyn Future<Output = ()>>>>;
 
-/// A run that can be simulated.
-pub struct Simulation {
+/// A test of Rust nodes in virtual time, which gets its [`Load`] when it [runs](Simulation::run).
+pub type Simulation = Builder<()>;
+
+/// A test of a workload, with Rust nodes in virtual time or with any program in real time.
+#[cfg(unix)]
+pub type Test = Builder<Load>;
+
+/// Describes one run: its seed, its nodes, its network and its faults.
+///
+/// Create it as a [`Test`], which names its workload first and returns errors. A [`Simulation`] has the same options,
+/// but gets its load last and panics instead. That suits scenarios that share a cluster among several loads.
+#[must_use = "a test does nothing until it runs"]
+#[cfg_attr(
+    not(unix),
+    allow(dead_code, reason = "only a `Test` reads `load` and `program`")
+)]
+pub struct Builder<L> {
+    load: L,
     seed: Seed,
     count: usize,
     factory: Option<NodeFactory>,
+    /// The program with its arguments, if the nodes are processes.
+    program: Option<(PathBuf, Vec<String>)>,
     latency: Latency,
     in_flight: Option<InFlight>,
     faults: Rc<RefCell<Faults>>,
@@ -139,8 +160,29 @@ pub struct Simulation {
 impl Simulation {
     /// Creates a run without nodes, latency or faults.
     pub fn new(seed: impl Into<Seed>) -> Simulation {
-        Simulation {
-            seed: seed.into(),
+        Builder::with_load(()).seed(seed)
+    }
+
+    /// Simulates the run and checks it. The description of a run that is replayed (`EDDY_SEED=n`) is
+    /// printed first.
+    ///
+    /// # Panics
+    ///
+    /// If no nodes were given, or the workload cannot run with these settings.
+    pub fn run(mut self, load: Load) -> Run {
+        match self.order.take() {
+            Some(order) => explore::perform(self, load, &order),
+            None => self.simulate(load),
+        }
+    }
+}
+
+impl<L> Builder<L> {
+    fn with_load(load: L) -> Self {
+        Builder {
+            load,
+            seed: Seed(0),
+            program: None,
             count: 0,
             factory: None,
             latency: Latency::constant(Duration::ZERO),
@@ -167,83 +209,87 @@ impl Simulation {
         self,
         count: usize,
         make: impl Fn(&Context) -> M + Clone + 'static,
-    ) -> Simulation {
-        self.node_count(count).factory(make)
+    ) -> Self {
+        self.node_count(count).simulated(make)
     }
 
-    pub(crate) fn node_count(self, count: usize) -> Simulation {
-        Simulation { count, ..self }
+    /// Sets the number of nodes.
+    pub fn node_count(self, count: usize) -> Self {
+        Self { count, ..self }
     }
 
-    pub(crate) fn factory<M: IntoNode + 'static>(
-        self,
+    /// Runs these Rust nodes in virtual time.
+    pub fn simulated<M: IntoNode + 'static>(
+        mut self,
         make: impl Fn(&Context) -> M + Clone + 'static,
-    ) -> Simulation {
-        let factory = Some(NodeFactory::new(make));
-        Simulation { factory, ..self }
+    ) -> Self {
+        self.factory = Some(NodeFactory::new(make));
+        self.program = None;
+        self
     }
 
-    #[cfg(unix)]
-    pub(crate) fn seed(self, seed: Seed) -> Simulation {
-        Simulation { seed, ..self }
+    /// Sets the seed of all random choices.
+    pub fn seed(mut self, seed: impl Into<Seed>) -> Self {
+        self.seed = seed.into();
+        self
     }
 
     /// Sets how long messages between servers take.
-    pub fn latency(self, latency: Latency) -> Simulation {
-        Simulation { latency, ..self }
+    pub fn latency(self, latency: Latency) -> Self {
+        Self { latency, ..self }
     }
 
     /// Lets each message between servers arrive by itself, so that every order can occur. By default a message waits
     /// behind a later one, as on upstream's network: figures that are compared with upstream's depend on it, and
     /// many orders never occur.
-    pub fn reordering(self) -> Simulation {
+    pub fn reordering(self) -> Self {
         self.in_flight(InFlight::default())
     }
 
-    /// As [`reordering`](Simulation::reordering); the messages on their way can be listed and controlled in `in_flight`.
-    pub fn in_flight(self, in_flight: InFlight) -> Simulation {
+    /// As [`reordering`](Self::reordering); the messages on their way can be listed and controlled in `in_flight`.
+    pub fn in_flight(self, in_flight: InFlight) -> Self {
         let in_flight = Some(in_flight);
-        Simulation { in_flight, ..self }
+        Self { in_flight, ..self }
     }
 
     /// Adds a fault with its times. May be called several times.
-    pub fn nemesis(mut self, schedule: Schedule) -> Simulation {
+    pub fn nemesis(mut self, schedule: Schedule) -> Self {
         self.schedules.push(schedule);
         self
     }
 
     /// Follows these commands, which may be those that a person gave to a live cluster.
-    pub fn commands(self, commands: steering::Schedule) -> Simulation {
+    pub fn commands(self, commands: steering::Schedule) -> Self {
         let commands = Some(commands);
-        Simulation { commands, ..self }
+        Self { commands, ..self }
     }
 
     /// Sets how the services behave, such as whether replicas of `lww-kv` converge.
-    pub fn services(self, services: ServiceOptions) -> Simulation {
-        Simulation { services, ..self }
+    pub fn services(self, services: ServiceOptions) -> Self {
+        Self { services, ..self }
     }
 
     /// Adds a script of faults, which runs beside the nodes, on their clock.
     pub fn script<F: Future<Output = ()> + 'static>(
         mut self,
         script: impl FnOnce(NetworkControl) -> F + 'static,
-    ) -> Simulation {
+    ) -> Self {
         self.scripts
             .push(Box::new(move |world| Box::pin(script(world))));
         self
     }
 
     /// Keeps every message, so that two runs can be compared.
-    pub fn record_all_messages(self) -> Simulation {
-        Simulation {
+    pub fn record_all_messages(self) -> Self {
+        Self {
             recording: Recording::All,
             ..self
         }
     }
 
     /// Lets nodes say their state with [`Context::show`], for a run that people will see; see [`Run::states`].
-    pub fn watch_states(self) -> Simulation {
-        Simulation {
+    pub fn watch_states(self) -> Self {
+        Self {
             watches_states: true,
             ..self
         }
@@ -252,38 +298,30 @@ impl Simulation {
     /// Checks after the run that the cluster [recovers](Run::recovery), as `eddy test` does. A cluster that is slow, stuck
     /// or has lost a value adds a [warning](Run::warnings). The nodes keep running meanwhile, which counts as
     /// [virtual time](Run::virtual_time).
-    pub fn check_convergence(self) -> Simulation {
-        Simulation {
+    pub fn check_convergence(self) -> Self {
+        Self {
             checks_convergence: true,
             ..self
         }
     }
 
-    /// [Checks convergence](Simulation::check_convergence), and then injects these faults into the quiet cluster, one
+    /// [Checks convergence](Self::check_convergence), and then injects these faults into the quiet cluster, one
     /// after the other. [`Run::recovery`] says how it came back from them.
-    pub fn outages(self, outages: impl IntoIterator<Item = Outage>) -> Simulation {
-        Simulation {
+    pub fn outages(self, outages: impl IntoIterator<Item = Outage>) -> Self {
+        Self {
             outages: outages.into_iter().collect(),
             ..self.check_convergence()
         }
     }
 
     /// Adds a note to the run's description, such as what else was drawn from the seed.
-    pub fn note(mut self, note: impl fmt::Display) -> Simulation {
+    pub fn note(mut self, note: impl fmt::Display) -> Self {
         self.notes.push(note.to_string());
         self
     }
 
-    /// Simulates the run and checks it. The description of a run that is replayed (`EDDY_SEED=n`) is
-    /// printed first.
-    ///
-    /// # Panics
-    ///
-    /// If no nodes were given, or the workload cannot run with these settings.
-    pub fn run(mut self, mut load: Load) -> Run {
-        if let Some(order) = self.order.take() {
-            return explore::perform(self, load, &order);
-        }
+    /// Simulates the run, without the parts that a shrinker leaves out.
+    fn simulate(mut self, mut load: Load) -> Run {
         let reduction = reduced_run::next_reduction();
         let is_reduced = reduction.is_some();
         if let Some(reduction) = reduction {
@@ -337,30 +375,24 @@ impl Simulation {
     fn settings(&self, load: &Load) -> Settings {
         Settings {
             nodes: self.names(),
-            concurrency: self.concurrency(load),
+            concurrency: self.client_count(load),
             latency: self.latency.mean(),
             ..load.settings.clone()
         }
     }
 
-    pub(crate) fn names(&self) -> Vec<String> {
+    fn names(&self) -> Vec<String> {
         (0..self.count).map(|node| format!("n{node}")).collect()
     }
 
-    /// Returns the workload with its settings.
-    #[cfg(unix)]
-    pub(crate) fn setting(&self, load: &Load) -> (crate::workload::AnyWorkload, Settings) {
-        (load.workload.clone(), self.settings(load))
-    }
-
     /// Performs the run on a host, and judges it. Scripts and skewed clocks are matters of the simulated one.
-    pub(crate) fn run_on(self, host: &mut dyn Host, load: Load) -> Run {
+    fn run_on(self, host: &mut dyn Host, load: Load) -> Run {
         let (plan, judge) = self.plan(load);
         let outcome = runner::run(plan, host, &mut NoopObserver);
         judge(outcome, host.now())
     }
 
-    /// Simulates the run and checks it, as [`run`](Simulation::run) does where nothing is replayed, reduced or explored.
+    /// Simulates the run and checks it, as [`Simulation::run`] does where nothing is replayed, reduced or explored.
     #[doc(hidden)]
     pub fn run_once(mut self, load: Load) -> Run {
         let mut host = self.host();
@@ -429,7 +461,7 @@ impl Simulation {
         (plan, judge)
     }
 
-    fn concurrency(&self, load: &Load) -> usize {
+    fn client_count(&self, load: &Load) -> usize {
         let default = || load.workload.default_concurrency(self.count);
         load.concurrency.unwrap_or_else(default)
     }
@@ -439,7 +471,7 @@ impl Simulation {
         let mut parts = vec![
             load.workload.name().to_owned(),
             format!("{} nodes", self.count),
-            format!("{} clients", self.concurrency(load)),
+            format!("{} clients", self.client_count(load)),
             match self.in_flight {
                 Some(_) => format!("latency {}, any order", self.latency),
                 None => format!("latency {}", self.latency),

@@ -1,6 +1,7 @@
 //! A run of a scenario with parts of it left out.
 //!
-//! A scenario is a closure that performs runs of its own, so the runs are reached from inside: the
+//! The shrinker gets the function that replays a run as an argument. A scenario of `for_seeds` or `shrink`, however, is a
+//! closure that builds its own runs and has no parameter for a reduction. This module adapts such a closure: the
 //! thread's [`ActiveReduction`] tells [`Simulation::run`] what to leave out.
 //!
 //! [`Simulation::run`]: super::Simulation::run
