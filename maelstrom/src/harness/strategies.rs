@@ -52,7 +52,7 @@ impl Task {
         let official = resolve(TestConfig::default())?;
         let extra_faults = overrides.nemesis.take().unwrap_or_default();
         let demands = Demands {
-            workload: official.workload.name(),
+            scale: official.workload.scale(),
             nodes: official.settings.nodes.len(),
             faults: [official.config.faults(), extra_faults].concat(),
             has_partitions,

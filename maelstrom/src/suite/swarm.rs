@@ -4,6 +4,7 @@ use super::Suite;
 use crate::nemesis::Adversary;
 use crate::spec::values::Concurrency;
 use crate::spec::{TestConfig, official_tests};
+use crate::workload::Scale;
 
 /// The faults that a solution survives if it survives partitions: any message between nodes may be lost or late.
 const UNRELIABLE_NETWORK: [&str; 4] = ["partition", "one-way", "loss", "delay"];
@@ -35,40 +36,9 @@ impl Strategy {
     }
 }
 
-/// How large the runs of a workload are. Each takes a node in Go or Python about a second or less, because many short
-/// runs find more than a few long ones.
-struct Scale {
-    nodes_max: usize,
-    /// The operations per second with faults.
-    rate: u32,
-    /// The seconds of a run with faults.
-    time_limit: u32,
-    /// Whether solutions usually elect a leader, so that most of their bugs are for the adversary.
-    has_leader: bool,
-}
-
-impl Scale {
-    fn of(workload: &str) -> Scale {
-        let (nodes_max, rate, time_limit, has_leader) = match workload {
-            // With more than ten nodes, node 1's id 11 and node 11's id 1 can collide.
-            "unique-ids" => (16, 300, 3, false),
-            "broadcast" | "g-set" => (12, 20, 15, false),
-            "kafka" | "txn-rw-register" => (5, 60, 12, false),
-            "lin-kv" | "txn-list-append" | "orders" | "leader-election" => (5, 20, 15, true),
-            _ => (5, 20, 15, false),
-        };
-        Scale {
-            nodes_max,
-            rate,
-            time_limit,
-            has_leader,
-        }
-    }
-}
-
 /// What a solution must survive.
-pub struct Demands<'a> {
-    pub workload: &'a str,
+pub struct Demands {
+    pub scale: Scale,
     /// The number of nodes in the suite.
     pub nodes: usize,
     /// The faults of the suite, and those that the user asks for.
@@ -77,11 +47,11 @@ pub struct Demands<'a> {
     pub has_partitions: bool,
 }
 
-impl Demands<'_> {
+impl Demands {
     /// Returns the strategies in the order in which the seeds take turns.
     pub fn turns(&self) -> &'static [Strategy] {
         use Strategy::{Adversary as A, HighLoad as H, RandomFaults as R};
-        let scale = Scale::of(self.workload);
+        let scale = self.scale;
         // Odd lengths let every strategy meet both the odd and the even seeds.
         match (self.nodes, self.loses_messages(), scale.has_leader) {
             (1, ..) if self.faults.is_empty() => &[H],
@@ -98,7 +68,7 @@ impl Demands<'_> {
 
     /// Returns the options of a strategy. Sizes and latencies are upper bounds, below which the seed chooses.
     pub fn config(&self, strategy: Strategy) -> TestConfig {
-        let scale = Scale::of(self.workload);
+        let scale = self.scale;
         let nodes = if self.nodes == 1 {
             1
         } else {
@@ -124,20 +94,18 @@ impl Demands<'_> {
             latency: Some(latency),
             ..config
         };
-        let Scale {
-            rate, time_limit, ..
-        } = scale;
+        let Scale { rate, seconds, .. } = scale;
         match strategy {
             // Twice the time gives a cluster with slow elections about ten rounds.
-            Strategy::Adversary if scale.has_leader => sized(nodes, 2, rate / 2, 2 * time_limit),
-            Strategy::Adversary => sized(nodes, 2, rate / 2, time_limit),
-            Strategy::RandomFaults => sized(nodes, 4, rate, time_limit),
+            Strategy::Adversary if scale.has_leader => sized(nodes, 2, rate / 2, 2 * seconds),
+            Strategy::Adversary => sized(nodes, 2, rate / 2, seconds),
+            Strategy::RandomFaults => sized(nodes, 4, rate, seconds),
             // An election takes part of the time.
             Strategy::HighLoad if scale.has_leader => {
                 with_latency(2, sized(nodes.min(3), 8, 150, 3))
             }
             Strategy::HighLoad => with_latency(2, sized(nodes.min(3), 8, 1000, 1)),
-            Strategy::NoFaults => with_latency(0, sized(nodes, 4, rate, 2 * time_limit)),
+            Strategy::NoFaults => with_latency(0, sized(nodes, 4, rate, 2 * seconds)),
         }
     }
 
@@ -186,7 +154,7 @@ mod tests {
     /// Returns the faults of all strategies for five nodes.
     fn faults(given: &[&str], has_partitions: bool) -> String {
         let demands = Demands {
-            workload: "kafka",
+            scale: Scale::SMALL,
             nodes: 5,
             faults: given.iter().map(ToString::to_string).collect(),
             has_partitions,

@@ -108,6 +108,11 @@ pub trait Workload: Send + Sync {
         nodes
     }
 
+    /// The size of the runs in which a swarm searches for bugs.
+    fn scale(&self) -> Scale {
+        Scale::SMALL
+    }
+
     /// The faults that only this workload has.
     fn faults(&self, _settings: &Settings) -> Vec<FaultSpec> {
         Vec::new()
@@ -171,6 +176,36 @@ impl fmt::Debug for dyn Workload {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.name())
     }
+}
+
+/// The size of a swarm's runs. Each should take a node in Go or Python about a second or less, because many short runs
+/// find more bugs than a few long ones.
+#[derive(Clone, Copy, Debug)]
+pub struct Scale {
+    /// The largest cluster.
+    pub nodes_max: usize,
+    /// The operations per second.
+    pub rate: u32,
+    /// The length of a run, in seconds.
+    pub seconds: u32,
+    /// Whether solutions usually elect a leader, so that the adversary finds most of their bugs.
+    pub has_leader: bool,
+}
+
+impl Scale {
+    /// Up to five nodes, with 20 operations per second for 15 s.
+    pub const SMALL: Scale = Scale {
+        nodes_max: 5,
+        rate: 20,
+        seconds: 15,
+        has_leader: false,
+    };
+
+    /// The same for nodes that elect a leader.
+    pub const WITH_LEADER: Scale = Scale {
+        has_leader: true,
+        ..Scale::SMALL
+    };
 }
 
 /// The operations of a run.

@@ -5,7 +5,7 @@ mod topology;
 use serde_json::{Value as Json, json};
 
 use super::calls::{Call, Calls, growing_set, set_probe};
-use super::{Client, OptionSpec, Phases, RequestSpec, Rules, SetUp, Settings, Workload};
+use super::{Client, OptionSpec, Phases, RequestSpec, Rules, Scale, SetUp, Settings, Workload};
 use crate::check::{Analysis, set_full};
 use crate::generator::{Access, Invocation};
 use crate::history::History;
@@ -62,6 +62,13 @@ impl Workload for Broadcast {
 
     fn probe(&self, access: Access, _: &str, _: &Settings) -> Vec<Invocation> {
         vec![set_probe(access, "broadcast")]
+    }
+
+    fn scale(&self) -> Scale {
+        Scale {
+            nodes_max: 12,
+            ..Scale::SMALL
+        }
     }
 
     fn phases(&self, settings: &Settings) -> Phases {

@@ -3,7 +3,7 @@
 use serde_json::Value as Json;
 
 use super::calls::{Call, Calls, growing_set, set_probe};
-use super::{Client, Phases, RequestSpec, Rules, Settings, Workload};
+use super::{Client, Phases, RequestSpec, Rules, Scale, Settings, Workload};
 use crate::check::{Analysis, set_full};
 use crate::generator::{Access, Invocation};
 use crate::history::History;
@@ -52,6 +52,13 @@ impl Workload for GSet {
 
     /// The final phase is a read per thread. Upstream does not flag these reads as final; here they are, since each
     /// must show every element.
+    fn scale(&self) -> Scale {
+        Scale {
+            nodes_max: 12,
+            ..Scale::SMALL
+        }
+    }
+
     fn phases(&self, settings: &Settings) -> Phases {
         growing_set(settings, "add")
     }

@@ -15,7 +15,9 @@ use std::time::Duration;
 
 use serde_json::Value as Json;
 
-use super::{Client, FinalPhase, OptionSpec, Phases, RequestSpec, Rules, Settings, Workload};
+use super::{
+    Client, FinalPhase, OptionSpec, Phases, RequestSpec, Rules, Scale, Settings, Workload,
+};
 use crate::check::{Analysis, log};
 use crate::edn::Value;
 use crate::generator::{Access, Invocation, Stagger};
@@ -77,6 +79,14 @@ impl Workload for Kafka {
         match access {
             Access::Read(key) => vec![assign([&Key::from(key)]), poll()],
             Access::Write(key, message) => vec![send(key, message)],
+        }
+    }
+
+    fn scale(&self) -> Scale {
+        Scale {
+            rate: 60,
+            seconds: 12,
+            ..Scale::SMALL
         }
     }
 

@@ -11,8 +11,8 @@ use std::time::Duration;
 use serde_json::{Value as Json, json};
 
 use super::{
-    Client, Fields, FinalPhase, Malformed, OptionSpec, Phases, RequestSpec, Rules, Settings, Step,
-    Workload,
+    Client, Fields, FinalPhase, Malformed, OptionSpec, Phases, RequestSpec, Rules, Scale, Settings,
+    Step, Workload,
 };
 use crate::check::Analysis;
 use crate::edn::Value;
@@ -72,6 +72,10 @@ impl Workload for LeaderElection {
     /// Only a node that names itself shows that there is a leader.
     fn shows_progress(&self, completion: &Operation) -> bool {
         completion.value.get("leader") == completion.value.get("node")
+    }
+
+    fn scale(&self) -> Scale {
+        Scale::WITH_LEADER
     }
 
     fn phases(&self, settings: &Settings) -> Phases {

@@ -12,7 +12,9 @@ use rand::RngExt;
 use rand::seq::IteratorRandom;
 use serde_json::{Value as Json, json};
 
-use super::{Client, Fields, Malformed, Phases, RequestSpec, Rules, Settings, Step, Workload};
+use super::{
+    Client, Fields, Malformed, Phases, RequestSpec, Rules, Scale, Settings, Step, Workload,
+};
 use crate::check::{Analysis, linearizable};
 use crate::edn::Value;
 use crate::generator::{Access, Generator, Invocation, Next, Stagger, Threads, Turn};
@@ -75,6 +77,10 @@ impl Workload for LinKv {
             Access::Read(key) => read(key),
             Access::Write(key, value) => Invocation::new("write", keyed(key.into(), value.into())),
         }]
+    }
+
+    fn scale(&self) -> Scale {
+        Scale::WITH_LEADER
     }
 
     fn phases(&self, settings: &Settings) -> Phases {

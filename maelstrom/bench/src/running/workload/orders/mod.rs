@@ -15,7 +15,7 @@ use serde_json::Value as Json;
 
 use super::calls::{Answer, ByFields};
 use super::{
-    Client, Fields, FinalPhase, Malformed, OptionSpec, Phases, RequestSpec, Rules, Settings,
+    Client, Fields, FinalPhase, Malformed, OptionSpec, Phases, RequestSpec, Rules, Scale, Settings,
     Workload,
 };
 use crate::check::Analysis;
@@ -88,6 +88,10 @@ impl Workload for Orders {
 
     fn probe(&self, access: Access, node: &str, settings: &Settings) -> Vec<Invocation> {
         probe::operations(access, node, settings)
+    }
+
+    fn scale(&self) -> Scale {
+        Scale::WITH_LEADER
     }
 
     fn phases(&self, settings: &Settings) -> Phases {

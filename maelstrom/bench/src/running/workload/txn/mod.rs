@@ -10,7 +10,8 @@ use rand::RngExt;
 use serde_json::{Value as Json, json};
 
 use super::{
-    Client, Fields, Malformed, OptionSpec, Phases, RequestSpec, Rules, Settings, Step, Workload,
+    Client, Fields, Malformed, OptionSpec, Phases, RequestSpec, Rules, Scale, Settings, Step,
+    Workload,
 };
 use crate::check::{Analysis, txn};
 use crate::edn::Value;
@@ -82,6 +83,10 @@ impl Workload for TxnListAppend {
         vec![Txn::ListAppend.probe(access)]
     }
 
+    fn scale(&self) -> Scale {
+        Scale::WITH_LEADER
+    }
+
     fn phases(&self, settings: &Settings) -> Phases {
         Txn::ListAppend.phases(settings)
     }
@@ -134,6 +139,14 @@ impl Workload for TxnRwRegister {
 
     fn probe(&self, access: Access, _: &str, _: &Settings) -> Vec<Invocation> {
         vec![Txn::RwRegister.probe(access)]
+    }
+
+    fn scale(&self) -> Scale {
+        Scale {
+            rate: 60,
+            seconds: 12,
+            ..Scale::SMALL
+        }
     }
 
     fn phases(&self, settings: &Settings) -> Phases {

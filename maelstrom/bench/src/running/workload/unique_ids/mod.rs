@@ -5,7 +5,7 @@ mod check;
 use serde_json::Value as Json;
 
 use super::calls::{Call, Calls};
-use super::{Client, Phases, RequestSpec, Rules, Settings, Workload};
+use super::{Client, Phases, RequestSpec, Rules, Scale, Settings, Workload};
 use crate::check::Analysis;
 use crate::edn::Value;
 use crate::generator::{Access, AnyThread, Invocation, Stagger};
@@ -47,6 +47,16 @@ impl Workload for UniqueIds {
 
     fn probe(&self, _: Access, _: &str, _: &Settings) -> Vec<Invocation> {
         vec![Invocation::new("generate", Value::Nil)]
+    }
+
+    fn scale(&self) -> Scale {
+        // With more than ten nodes, node 1's ID 11 and node 11's ID 1 can collide.
+        Scale {
+            nodes_max: 16,
+            rate: 300,
+            seconds: 3,
+            has_leader: false,
+        }
     }
 
     fn phases(&self, settings: &Settings) -> Phases {
