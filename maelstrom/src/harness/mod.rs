@@ -4,6 +4,7 @@
 //! task runs and with which seeds. [`Harness::run`] is the only loop over runs, and returns a
 //! [`SuiteResult`](crate::results::SuiteResult) for each task.
 
+mod challenge;
 mod choice;
 mod job;
 mod maelstrom;
@@ -14,6 +15,7 @@ mod seeds;
 mod strategies;
 mod task;
 
+pub use challenge::Challenge;
 pub use choice::{Harness, Request};
 pub use purpose::{Purpose, Storage};
 pub use reference::{reference_run, reference_seeds};

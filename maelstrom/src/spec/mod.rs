@@ -28,7 +28,7 @@ pub use record::record;
 pub use reporting::{Output, Reporting, Verbosity};
 pub use run_plan::{RunPlan, ends_all_runs};
 pub use seeds::Seeds;
-pub use stamp::stamp;
+pub use stamp::{stamp, stamps};
 
 use crate::Workbench;
 use crate::history::read_text;

@@ -5,16 +5,27 @@ use std::path::Path;
 
 use super::TestConfig;
 
-/// Returns the sizes and modification times of the node program and of the files that its arguments name, such as the
-/// script of an interpreter. Files that the program loads by itself are not covered.
+/// Returns the [`stamps`] of a test's files in one line.
 pub fn stamp(config: &TestConfig) -> String {
+    Vec::from_iter(stamps(config).into_iter().flatten()).join(" ")
+}
+
+/// Returns the size and modification time of the node program, and then of each argument that names a file, such as the
+/// script of an interpreter. Files that the program loads by itself are not covered.
+pub fn stamps(config: &TestConfig) -> Vec<Option<String>> {
+    let stamp = |path: &Path| {
+        let file = path.metadata().ok().filter(|file| file.is_file())?;
+        Some(format!(
+            "{}@{}.{:09}",
+            file.len(),
+            file.mtime(),
+            file.mtime_nsec()
+        ))
+    };
     let arguments = config.node_args.iter().map(Path::new);
-    let stamps: Vec<String> = [config.program()]
+    [config.program()]
         .into_iter()
         .chain(arguments)
-        .filter_map(|path| path.metadata().ok())
-        .filter(|file| file.is_file())
-        .map(|file| format!("{}@{}.{:09}", file.len(), file.mtime(), file.mtime_nsec()))
-        .collect();
-    stamps.join(" ")
+        .map(stamp)
+        .collect()
 }

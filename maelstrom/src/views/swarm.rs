@@ -65,8 +65,8 @@ impl Coverage {
 }
 
 impl SwarmScreen<'_> {
-    /// Prints the answer, the coverage and the next steps.
-    pub fn print(&self) {
+    /// Prints the answer, and unless `is_brief` the coverage and the next steps.
+    pub fn print(&self, is_brief: bool) {
         let (colour, answer) = match self.result.assessment() {
             Assessment::Solved => (Colour::Green, "NO BUG FOUND"),
             Assessment::NotSolved(_) => (Colour::Red, "NOT SOLVED"),
@@ -80,8 +80,10 @@ impl SwarmScreen<'_> {
             self.result.virtual_time().as_secs_f64()
         );
         print_in(colour, &headline);
-        let parts = [self.remarks(), self.coverage_text(), self.links()];
-        print(parts.join("\n").trim_end());
+        if !is_brief {
+            let parts = [self.remarks(), self.coverage_text(), self.links()];
+            print(parts.join("\n").trim_end());
+        }
     }
 
     /// Returns the same for programs.

@@ -14,7 +14,6 @@ use crate::Workbench;
 use crate::results::Bench;
 use crate::simulation::shrink_budget;
 use crate::spec::TestArgs;
-use challenge::Challenge;
 
 /// The first line of `eddy test --help`.
 pub(super) const USAGE: &str = "\
@@ -96,7 +95,7 @@ pub(super) fn with_short_help(command: clap::Command) -> clap::Command {
 }
 
 pub(super) fn run(mut command: TestCommand, workbench: &Workbench) -> Result<u8> {
-    let challenge = Challenge::take_from(&mut command, workbench).map_err(usage)?;
+    let challenge = challenge::take_from(&mut command, workbench).map_err(usage)?;
     let (config, reporting) = command.args.into_parts();
     if config.adversary().is_some()
         && config.timed_faults().is_empty()
@@ -111,7 +110,7 @@ pub(super) fn run(mut command: TestCommand, workbench: &Workbench) -> Result<u8>
     }
     let bench = command.bench;
     let once = || match &challenge {
-        Some(challenge) => challenge.run(&config, bench, &reporting, workbench),
+        Some(challenge) => challenge::run(challenge, &config, bench, &reporting, workbench),
         None => workload::run(config.clone(), bench, &reporting, workbench),
     };
     if command.watch {

@@ -9,7 +9,7 @@ use eddy_bench::stderr::say;
 
 use crate::exit::EXIT_CRASH;
 use crate::run::housekeeping::{OwnRuns, mention_large_store};
-use crate::spec::{TestConfig, stamp};
+use crate::spec::{TestConfig, stamps};
 
 /// The interval at which the files are looked at. A change counts once they stay the same for this long, so that a
 /// program that is still being written does not run.
@@ -24,12 +24,25 @@ const POLL_INTERVAL: Duration = Duration::from_millis(200);
 pub(super) fn repeat(config: &TestConfig, test: impl Fn() -> Result<u8>) -> Result<u8> {
     let interrupts = Interrupts::watch()?;
     let program = config.program();
-    let mut tested = stamp(config);
+    let mut tested = stamps(config);
     let mut code = test()?;
     let mut own_runs = OwnRuns::default();
+    // A person may save a file during one test. A file that changes during the first test, or during two in a row, is
+    // taken for the node's output.
+    let mut changed_before = vec![true; config.node_args.len()];
     while !interrupts.arrived() {
         own_runs.replace();
         mention_large_store();
+        for (index, now) in stamps(config).into_iter().skip(1).enumerate() {
+            let has_changed = now != tested[index + 1];
+            if std::mem::replace(&mut changed_before[index], has_changed) && has_changed {
+                let file = &config.node_args[index];
+                say(format_args!(
+                    "\nThe node seems to write {file}, so that change starts no test."
+                ));
+                tested[index + 1] = now;
+            }
+        }
         say(format_args!(
             "\nWatching {} for changes. Ctrl-C ends.",
             program.display()
@@ -40,7 +53,7 @@ pub(super) fn repeat(config: &TestConfig, test: impl Fn() -> Result<u8>) -> Resu
             if interrupts.arrived() {
                 return Ok(code);
             }
-            let earlier = std::mem::replace(&mut seen, stamp(config));
+            let earlier = std::mem::replace(&mut seen, stamps(config));
             if seen == earlier && seen != tested && program.is_file() {
                 break;
             }

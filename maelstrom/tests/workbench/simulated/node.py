@@ -20,8 +20,9 @@ def echo(body):
     if MODE == "crash":
         sys.exit("giving up")
     if MODE == "storm":
+        note = json.dumps({"src": me, "dest": me, "body": {}})
         while True:
-            sys.stdout.write("{}\n" * 10_000)
+            sys.stdout.write(f"{note}\n" * 10_000)
     if MODE == "deaf":
         note = json.dumps({"src": me, "dest": me, "body": {"type": "note", "text": "x" * 1_000_000}})
         while True:

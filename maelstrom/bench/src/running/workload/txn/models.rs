@@ -16,7 +16,7 @@ pub(super) fn accept_models(text: &str) -> Result<(), String> {
 fn unknown_model(name: &str) -> String {
     if name.contains(',') {
         return format!(
-            "names models separated by \" , \", a comma with a space on both sides, not as in {name:?}"
+            "must separate models by a comma with a space on both sides, unlike {name:?}"
         );
     }
     let names = txn::model_names();
