@@ -95,7 +95,7 @@ impl Choice {
         if !request.benches.is_empty() {
             return Choice::named(&request.benches, tasks);
         }
-        if !request.prefers_maelstrom {
+        if !request.prefers_maelstrom || tasks.iter().any(|task| task.config.swarm) {
             return Ok(Choice::eddy(
                 "it is fast and replays exactly (--bench eddy runs in real time)",
             ));

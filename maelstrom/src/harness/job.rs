@@ -21,6 +21,12 @@ use crate::workload::Settings;
 /// with acknowledgements takes 56, and should still get its metrics.
 const HOPELESS_MSGS_PER_OP: f64 = 100.0;
 
+/// The time after which a simulated swarm starts no further seed, unless the user names the seeds.
+const SWARM_TIME: Duration = Duration::from_secs(60);
+
+/// The same in real time. The longest runs take another half minute, so the search ends after about three minutes.
+const REAL_TIME_SWARM_TIME: Duration = Duration::from_secs(150);
+
 /// A task on one harness.
 pub struct Job {
     pub suite: Suite,
@@ -94,8 +100,12 @@ impl Job {
         if bench != Bench::Simulated && suite.goal_use == GoalUse::EnforcedInSimulation {
             suite.goal_use = GoalUse::Shown;
         }
+        let mut purpose = purpose.clone();
+        if let Purpose::Search(strategies) = &mut purpose {
+            strategies.prepare(bench);
+        }
         Ok(Job {
-            purpose: purpose.clone(),
+            purpose,
             suite,
             spec,
             bench,
@@ -109,6 +119,19 @@ impl Job {
         self.seeds
             .iter(&self.spec)
             .take_while(|_| self.skipped.is_none())
+    }
+
+    /// Returns the time after which no further seed starts, if the seeds have no end.
+    pub fn time_limit(&self) -> Option<Duration> {
+        (self.seeds.count() == u64::MAX).then_some(match self.bench {
+            Bench::Simulated => SWARM_TIME,
+            _ => REAL_TIME_SWARM_TIME,
+        })
+    }
+
+    /// Returns whether the job runs a swarm's clusters in real time.
+    pub fn is_real_time_swarm(&self) -> bool {
+        self.spec.config.swarm && self.bench == Bench::Eddy
     }
 
     /// Returns the test of a seed.

@@ -207,6 +207,7 @@ pub(super) fn lacks_feature(options: &TestConfig) -> Option<String> {
 /// Returns the first option of a test that only Eddy has, in words.
 pub(super) fn lacks_option(options: &TestConfig) -> Option<String> {
     let only_eddy = [
+        ("--swarm", options.swarm),
         ("--seed", options.seed.is_some()),
         ("--label", options.label.is_some()),
         ("--schedule", options.schedule.is_some()),

@@ -47,11 +47,11 @@ impl Purpose {
             Purpose::Show(reporting, workbench) => run::shown(spec, seed, reporting, workbench)
                 .inspect_err(|error| say(format_args!("eddy: {error:#}"))),
             Purpose::Search(strategies) => strategies.perform(spec, seed),
-            Purpose::Survey => run::in_memory_with_replay(spec, seed),
+            Purpose::Survey if spec.config.is_simulated() => run::in_memory_with_replay(spec, seed),
             Purpose::Assess(Storage::Everything) => run::stored(spec, seed),
             Purpose::Assess(Storage::FirstAndFailed) if is_first => run::stored(spec, seed),
             Purpose::Assess(_) if spec.config.is_simulated() => run::in_memory(spec, seed),
-            Purpose::Assess(_) => run::stored(spec, seed),
+            Purpose::Assess(_) | Purpose::Survey => run::stored(spec, seed),
         }
     }
 
@@ -65,7 +65,7 @@ impl Purpose {
             (Purpose::Assess(_), _) => !has_verdict,
             (Purpose::Search(_), Outcome::Bug(_)) => true,
             (Purpose::Survey, Outcome::Bug(_)) => false,
-            (Purpose::Search(_) | Purpose::Survey, _) => !has_verdict,
+            (Purpose::Search(_) | Purpose::Survey, _) => !has_verdict && !run.is_discarded(),
             (Purpose::Show(..), _) => run.has_failed(),
         }
     }

@@ -19,8 +19,9 @@ use indicatif::ProgressBar;
 
 use super::job::Job;
 use super::maelstrom::Estimate;
-use super::{Harness, Purpose, SWARM_TIME};
+use super::{Harness, Purpose, overload};
 use crate::results::{Bench, RunResult, SuiteResult};
+use crate::seed::Seed;
 
 /// The work of real-time runs that one core is given, in operations per second on one node. Two cores then take either
 /// all broadcast suites or two tests at 1,000 operations per second, and our solutions keep their metrics.
@@ -68,7 +69,7 @@ impl Harness {
     ) -> Result<Vec<SuiteResult>> {
         let (interrupts, began) = (Interrupts::watch()?, Instant::now());
         let cores = thread::available_parallelism().map_or(1, usize::from);
-        raise_file_limit((cores * NODES_PER_CORE).min(NODES_MAX));
+        raise_file_limit(nodes_max(cores));
         let series = self.series();
         let counts = series.iter().map(|series| series.job.seeds.count());
         let bar = match counts.fold(0, u64::saturating_add) {
@@ -80,7 +81,7 @@ impl Harness {
             harness: self,
             series,
             cores: cores as f64,
-            running: Vec::new(),
+            running: BTreeMap::new(),
             receiver,
             bar,
             estimate: Estimate::default(),
@@ -90,8 +91,18 @@ impl Harness {
             for index in 0..pool.series.len() {
                 let (job, mut round) = (pool.series[index].job, 0);
                 for seed in job.seeds() {
-                    pool.wait_for_room(core_share(job));
-                    let is_late = job.seeds.count() == u64::MAX && began.elapsed() >= SWARM_TIME;
+                    let share = core_share(job, seed, cores);
+                    pool.wait_for_room(share);
+                    // The share is only an estimate, and a swarm is to fill the machine.
+                    while job.is_real_time_swarm()
+                        && !pool.running.is_empty()
+                        && !overload::has_room()
+                    {
+                        pool.wait_for_room(share);
+                    }
+                    let is_late = job
+                        .time_limit()
+                        .is_some_and(|limit| began.elapsed() >= limit);
                     if is_late || interrupts.arrived() || pool.series[index].is_over {
                         break;
                     }
@@ -110,7 +121,7 @@ impl Harness {
                         .stack_size(STACK_BYTES)
                         .spawn_scoped(threads, perform)
                         .context("cannot start the thread of a run")?;
-                    pool.running.push(index);
+                    pool.running.insert((index, round), share);
                     pool.announce(index, round);
                     round += 1;
                     if job.bench == Bench::Eddy {
@@ -196,8 +207,8 @@ struct Pool<'a> {
     harness: &'a Harness,
     series: Vec<Series<'a>>,
     cores: f64,
-    /// The series of each run that has not ended.
-    running: Vec<usize>,
+    /// The share of a core that each run takes until it ends, by its series and its number.
+    running: BTreeMap<(usize, usize), f64>,
     receiver: mpsc::Receiver<Ended>,
     bar: ProgressBar,
     estimate: Estimate,
@@ -223,11 +234,7 @@ impl Pool<'_> {
     /// Receives results until a run with this share of a core fits, or none is running.
     fn wait_for_room(&mut self, share: f64) {
         while !self.running.is_empty() {
-            let shares = self
-                .running
-                .iter()
-                .map(|it| core_share(self.series[*it].job));
-            let has_room = shares.sum::<f64>() + share <= self.cores
+            let has_room = self.running.values().sum::<f64>() + share <= self.cores
                 && (self.running.len() as u64) < self.harness.request.jobs.unwrap_or(u64::MAX);
             let ended = if has_room {
                 self.receiver.try_recv().ok()
@@ -235,12 +242,16 @@ impl Pool<'_> {
                 self.receiver.recv().ok()
             };
             let Some(ended) = ended else { return };
-            let position = self.running.iter().position(|it| *it == ended.series);
-            self.running
-                .swap_remove(position.expect("the run had started"));
+            self.running.remove(&(ended.series, ended.round));
             self.bar.inc(1);
             if let Some(run) = ended.result.unwrap_or_else(|panic| resume_unwind(panic)) {
-                self.series[ended.series].early.insert(ended.round, run);
+                let series = &mut self.series[ended.series];
+                // A search in real time differs each time anyway, so a bug need not wait for earlier seeds.
+                let round = match (&series.job.purpose, series.job.bench) {
+                    (Purpose::Search(_), Bench::Eddy) => series.runs.len(),
+                    _ => ended.round,
+                };
+                series.early.insert(round, run);
                 self.advance(ended.series);
             }
         }
@@ -262,6 +273,9 @@ impl Pool<'_> {
         if !series.is_over {
             return;
         }
+        if let Purpose::Search(strategies) = &series.job.purpose {
+            strategies.cancel();
+        }
         for &position in &series.positions {
             let job = &self.harness.jobs[position];
             for failure in job.purpose.failures_to_store(&series.result(job)) {
@@ -273,16 +287,23 @@ impl Pool<'_> {
     }
 }
 
-/// Returns the number of cores that a run of a job is expected to keep busy.
-fn core_share(job: &Job) -> f64 {
-    let settings = &job.spec.settings;
+/// Returns the number of nodes that may run at a time.
+fn nodes_max(cores: usize) -> usize {
+    (cores * NODES_PER_CORE).min(NODES_MAX)
+}
+
+/// Returns the number of cores that the run of a seed is expected to keep busy.
+fn core_share(job: &Job, seed: Seed, cores: usize) -> f64 {
     match (&job.purpose, job.bench) {
         // The console shows one run. Maelstrom's JVM uses every core, and its runs are found through one link.
         (Purpose::Show(..), _) | (_, Bench::Maelstrom) => f64::INFINITY,
         (_, Bench::Simulated) => 1.0,
         (_, Bench::Eddy) => {
-            let work = settings.rate * (1.0 + WORK_PER_NODE * settings.nodes.len() as f64);
-            (work / OPERATIONS_PER_CORE).max(CORE_SHARE_MIN)
+            let settings = job.test_of(seed).settings;
+            let nodes = settings.nodes.len() as f64;
+            let work = settings.rate * (1.0 + WORK_PER_NODE * nodes);
+            let files = cores as f64 * nodes / nodes_max(cores) as f64;
+            (work / OPERATIONS_PER_CORE).max(files).max(CORE_SHARE_MIN)
         }
     }
 }

@@ -2,20 +2,21 @@
 //!
 //! A strategy sets the bounds of `eddy test -w NAME --swarm`, so every run has an ordinary replay command.
 
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use anyhow::{Error, Result};
+use eddy_bench::host::Interrupted;
+use eddy_bench::stderr::say;
 
-use super::{Purpose, Task, purpose};
+use super::{Purpose, Task, overload, purpose};
 use crate::Workbench;
-use crate::results::{Outcome, RunResult};
+use crate::results::{Bench, Ending, Outcome, RunResult};
 use crate::run;
 use crate::seed::Seed;
 use crate::spec::{RunPlan, TestConfig, TestSpec};
 use crate::suite::{Demands, Strategy};
-
-/// The time after which no further seed starts, unless the user names the seeds.
-pub const SWARM_TIME: Duration = Duration::from_secs(60);
 
 /// One seed in this many runs with `--preempt`, beside those of the high load. Pauses make a run about twice as slow.
 const SEEDS_PER_PREEMPTED: u64 = 4;
@@ -27,6 +28,8 @@ pub struct Strategies {
     turns: Vec<(Strategy, TestSpec)>,
     /// The test without faults that shows whether a cluster serves requests at all.
     control: TestSpec,
+    /// Ends the real-time runs that are still going when the search is over.
+    is_over: Arc<AtomicBool>,
 }
 
 impl Task {
@@ -42,14 +45,20 @@ impl Task {
         mut overrides: TestConfig,
         workbench: &Workbench,
     ) -> Result<Task> {
+        // Some faults exist only in simulation. The job checks them again once the harness is chosen.
+        let simulated = TestConfig {
+            simulate: true,
+            ..TestConfig::default()
+        };
         let resolve = |config| {
-            self.clone()
-                .with(config)
-                .config
+            simulated
+                .clone()
+                .over(self.clone().with(config).config)
                 .resolve(workbench)
                 .map_err(Error::msg)
         };
         let official = resolve(TestConfig::default())?;
+        let simulate = overrides.simulate;
         let extra_faults = overrides.nemesis.take().unwrap_or_default();
         let demands = Demands {
             scale: official.workload.scale(),
@@ -67,49 +76,102 @@ impl Task {
         // The user's rate and time limit may be too low for a verdict.
         let control = resolve(TestConfig {
             swarm: false,
-            simulate: true,
             ..demands.config(Strategy::NoFaults).over(overrides)
         })?;
         // Limits on latency and messages hold only with the official options.
         self.suite.limits.clear();
-        self.config = turns[0].1.config.clone();
-        self.purpose = Purpose::Search(Box::new(Strategies { turns, control }));
+        self.config = TestConfig {
+            simulate,
+            ..turns[0].1.config.clone()
+        };
+        self.purpose = Purpose::Search(Box::new(Strategies {
+            turns,
+            control,
+            is_over: Arc::default(),
+        }));
         Ok(self)
     }
 }
 
 impl Strategies {
+    /// Makes all tests run on this harness.
+    pub(super) fn prepare(&mut self, bench: Bench) {
+        let tests = self.turns.iter_mut().map(|(_, spec)| spec);
+        for spec in tests.chain([&mut self.control]) {
+            spec.config.simulate = bench == Bench::Simulated;
+        }
+    }
+
+    /// Ends the runs that are still going in real time. Simulated runs end soon by themselves.
+    pub(super) fn cancel(&self) {
+        self.is_over.store(true, Ordering::Relaxed);
+    }
+
     /// Returns the strategy and the test of a seed.
     pub fn test_of(&self, seed: Seed) -> (Strategy, TestSpec) {
         let turn = seed.0.wrapping_sub(1) % self.turns.len() as u64;
         let (strategy, mut spec) = self.turns[turn as usize].clone();
-        spec.config.preempt |=
-            strategy == Strategy::HighLoad || seed.0.is_multiple_of(SEEDS_PER_PREEMPTED);
+        spec.config.preempt |= spec.config.simulate
+            && (strategy == Strategy::HighLoad || seed.0.is_multiple_of(SEEDS_PER_PREEMPTED));
         (strategy, spec)
     }
 
     /// Performs the run of a seed. Faults can keep correct nodes from answering, so a run without a verdict is only
     /// inconclusive. But a cluster that fails without faults too is broken, and that run is the result.
     pub(super) fn perform(&self, spec: &TestSpec, seed: Seed) -> Result<RunResult> {
-        let result = RunResult {
-            may_lack_verdict: true,
-            ..run::in_memory(spec, seed)?
-        };
-        if !matches!(result.outcome(), Outcome::Inconclusive(_)) {
+        let result = self.run(spec, seed)?;
+        if result.is_discarded() || !matches!(result.outcome(), Outcome::Inconclusive(_)) {
             return Ok(result);
         }
         let sampled = RunPlan::new(spec, seed).map_err(Error::msg)?.settings;
         let mut control = self.control.clone();
         control.settings.nodes = sampled.nodes;
         control.settings.concurrency = sampled.concurrency;
-        let mut controlled = run::in_memory(&control, seed)?;
+        let mut controlled = self.run(&control, seed)?;
+        if controlled.is_discarded() {
+            return Ok(controlled);
+        }
         if controlled.outcome() == Outcome::Passed || controlled.is_only_late() {
             return Ok(result);
         }
-        purpose::store(&control, seed, &mut controlled);
+        if control.config.simulate {
+            purpose::store(&control, seed, &mut controlled);
+        }
         let why = controlled.explanation.unwrap_or_default();
         let why = crate::results::first_statement(&why).unwrap_or_default();
         controlled.explanation = Some(format!("This cluster fails even without faults: {why}"));
         Ok(controlled)
+    }
+
+    /// Performs one run. A run in real time cannot be replayed into the store, so it is stored at once if it shows a bug.
+    fn run(&self, spec: &TestSpec, seed: Seed) -> Result<RunResult> {
+        let in_swarm = |result| RunResult {
+            may_lack_verdict: spec.config.swarm,
+            ..result
+        };
+        if spec.config.simulate {
+            return run::in_memory(spec, seed).map(in_swarm);
+        }
+        let plan = RunPlan::new(spec, seed).map_err(Error::msg)?;
+        let (run, has_stalled) = overload::watched(|| plan.in_real_time(self.is_over.clone()));
+        let run = run?;
+        let mut result = in_swarm(run::result_of(spec, seed, &run));
+        result.virtual_time = Duration::ZERO;
+        if has_stalled && result.outcome() != Outcome::Passed {
+            result.ending = Ending::Overloaded;
+        } else if result.flaw().is_some() {
+            // Only the first bug is reported, so only its run is stored and becomes `store/latest`.
+            if self.is_over.swap(true, Ordering::Relaxed) {
+                return Err(Interrupted.into());
+            }
+            result.directory = run::keep(&plan, &run)
+                .inspect_err(|error| {
+                    say(format_args!(
+                        "warning: seed {seed} has no report. {error:#}"
+                    ))
+                })
+                .ok();
+        }
+        Ok(result)
     }
 }

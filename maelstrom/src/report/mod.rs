@@ -82,7 +82,7 @@ struct Sources<'a> {
 ///
 /// The directory cannot be created, or a file in it cannot be written.
 pub fn write_report(run: &crate::simulation::Run, root: &Path) -> Result<std::path::PathBuf> {
-    run.write_report_with(root, write)
+    run.store(root, &run.record(None), Some(write))
 }
 
 /// Writes all reports of a run into a directory, and records them in the results. Returns a warning

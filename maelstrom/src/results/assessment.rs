@@ -42,7 +42,7 @@ impl Assessment {
         }
         if let Some(Outcome::Inconclusive(reason) | Outcome::HarnessError(reason)) = runs
             .iter()
-            .find(|run| run.verdict().is_none())
+            .find(|run| run.verdict().is_none() && !run.is_discarded())
             .map(RunResult::outcome)
         {
             return Assessment::Inconclusive(reason);

@@ -64,6 +64,8 @@ pub enum Ending {
     NotSimulated,
     /// The harness could not complete the run, for example because the store is not writable.
     HarnessError,
+    /// A real-time run of a swarm did not pass, but the machine stalled during it, so it is discarded.
+    Overloaded,
 }
 
 /// What one run shows about a program. All but the first have a reason, in one line.
@@ -125,6 +127,11 @@ impl RunResult {
         }
     }
 
+    /// Returns whether overload made the run meaningless.
+    pub fn is_discarded(&self) -> bool {
+        matches!(self.ending, Ending::Overloaded)
+    }
+
     /// Returns Maelstrom's verdict, if the run has one.
     pub fn verdict(&self) -> Option<Verdict> {
         self.metrics().map(|metrics| metrics.verdict)
@@ -181,6 +188,9 @@ impl RunResult {
             Ending::Aborted => return Outcome::Bug(reason("Aborted", explanation)),
             Ending::HarnessError => {
                 return Outcome::HarnessError(reason("The test harness failed", explanation));
+            }
+            Ending::Overloaded => {
+                return Outcome::Inconclusive("The machine stalled during the run".to_owned());
             }
             Ending::NotSimulated => {
                 // The other lines are advice for `eddy test -w`.

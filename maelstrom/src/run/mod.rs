@@ -20,6 +20,6 @@ pub use finished::{Finished, Judged};
 pub use perform::{Audience, Crashed, judge_run, perform};
 pub use real_time_check::fails_only_in_simulation;
 pub use replay::WHY_REPLAYS_DIFFER;
-pub use result::{failed_run, in_memory, in_memory_with_replay, stored};
+pub use result::{failed_run, in_memory, in_memory_with_replay, keep, result_of, stored};
 pub use shown::shown;
 pub use summary::{Summary, bug_line, verdict_line};

@@ -18,10 +18,6 @@ use crate::steering::Person;
 use eddy_bench::host::{self, Interrupted, Interrupts, ProcessHost, SupervisedHost};
 use eddy_bench::runner::{self, Observer, Outcome, Plan, RecordedPrefix};
 
-/// Up to this many operations per second, nodes in real time are asked to report their state. Above it, reporting would
-/// distort the latencies.
-const WATCHED_RATE_MAX: f64 = 20.0;
-
 /// Those who watch and steer a run while it goes on.
 pub struct Audience<'a> {
     /// Where they watch.
@@ -248,7 +244,7 @@ fn observe(
     }
     let mut host = ProcessHost::new(command, nodes, &log_dir)?
         .echo_stderr(config.log_stderr)
-        .watch_states(audience.is_some() || run.settings.rate <= WATCHED_RATE_MAX);
+        .watch_states(audience.is_some() || run.watches_states_in_real_time());
     if let Some(audience) = audience {
         let waker = host.waker()?;
         audience.live.attach(directory.path(), move || waker.wake());

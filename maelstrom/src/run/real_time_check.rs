@@ -1,15 +1,15 @@
 //! Tells a node that fails because of the simulator from one that is broken.
 
+use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{Error, Result};
-use eddy_bench::host::{Command, ProcessHost, TooManyMessages, scratch_directory};
+use eddy_bench::host::TooManyMessages;
 
 use crate::check::Verdict;
 use crate::results::{Ending, RunResult};
 use crate::seed::Seed;
 use crate::simulation::{Run, WarningKind};
-use crate::spec::{RunPlan, TestSpec, ends_all_runs};
+use crate::spec::{RunPlan, TestSpec};
 
 /// The longest main phase of the check. Everyone whose node really is broken waits for it, and a node that the
 /// simulator cannot run fails at once.
@@ -39,7 +39,10 @@ pub fn fails_only_in_simulation(spec: &TestSpec, seed: Seed, result: &RunResult)
     {
         return None;
     }
-    let run = in_real_time(&short, seed).ok()?;
+    let run = RunPlan::new(&short, seed)
+        .ok()?
+        .in_real_time(Arc::default())
+        .ok()?;
     let has_bug = run.warnings().iter().any(|it| it.kind.proves_bug());
     (!crashes_or_stalls(&run) && run.verdict() != Verdict::Invalid && !has_bug).then(|| {
         format!(
@@ -84,17 +87,4 @@ fn crashes_or_stalls(run: &Run) -> bool {
             .iter()
             .any(|it| it.kind == WarningKind::SilentNode),
     }
-}
-
-/// Performs a run in real time, without writing it to the store.
-fn in_real_time(spec: &TestSpec, seed: Seed) -> Result<Run> {
-    let run = RunPlan::new(spec, seed).map_err(Error::msg)?;
-    let command = Command::new(spec.config.program(), spec.config.node_args.clone())?;
-    let scratch = scratch_directory()?;
-    let host = ProcessHost::new(
-        command,
-        &spec.settings.nodes,
-        &scratch.path().join("node-logs"),
-    )?;
-    Run::perform(run.for_runner(), host, run.summary()).unless_failure(ends_all_runs)
 }

@@ -1,5 +1,7 @@
 //! Turns Eddy's runs, stored or in memory, into their [`RunResult`].
 
+use std::path::{Path, PathBuf};
+
 use anyhow::Result;
 use eddy_bench::host::{CannotSimulate, Command, Interrupted};
 use eddy_bench::stderr::say;
@@ -9,10 +11,11 @@ use super::warnings::by_kind;
 use super::{Crashed, Finished, perform};
 use crate::check::{Results, Verdict};
 use crate::history::History;
+use crate::report;
 use crate::results::{Ending, Metrics, RunResult, is_valid_in_eddy};
 use crate::seed::Seed;
 use crate::simulation::{Run, Warning};
-use crate::spec::{TestSpec, Verbosity, command_line};
+use crate::spec::{RunPlan, TestSpec, Verbosity, command_line, record};
 
 /// Performs a run and writes it to the store.
 ///
@@ -36,7 +39,7 @@ pub fn stored(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
 ///
 /// Those of [`TestSpec::simulate`].
 pub fn in_memory(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
-    Ok(of_simulation(spec, seed, &spec.simulate(seed)?))
+    Ok(result_of(spec, seed, &spec.simulate(seed)?))
 }
 
 /// Simulates a run as [`in_memory`] does. If it fails, replays it and warns if the replay differs.
@@ -46,7 +49,7 @@ pub fn in_memory(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
 /// Those of [`TestSpec::simulate`].
 pub fn in_memory_with_replay(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
     let run = spec.simulate(seed)?;
-    let mut result = of_simulation(spec, seed, &run);
+    let mut result = result_of(spec, seed, &run);
     if let Some(messages) = run.message_log().filter(|_| result.has_failed()) {
         let difference = check_replay(spec, seed, &messages)?;
         result.warnings.extend(difference.map(replay_differs));
@@ -93,7 +96,20 @@ impl Finished {
     }
 }
 
-fn of_simulation(spec: &TestSpec, seed: Seed, run: &Run) -> RunResult {
+/// Writes a run that was performed in memory to the store. Returns its directory.
+///
+/// # Errors
+///
+/// The directory cannot be created, or a file in it cannot be written.
+pub fn keep(plan: &RunPlan<'_>, run: &Run) -> Result<PathBuf> {
+    let record = record(plan, &plan.command()?);
+    let mut page = run.store(Path::new("store"), &record, Some(report::write))?;
+    page.pop();
+    Ok(page)
+}
+
+/// Returns the result of a run that was performed in memory.
+pub fn result_of(spec: &TestSpec, seed: Seed, run: &Run) -> RunResult {
     let mut results = run.results().clone();
     let result = if let Some(failure) = run.failure() {
         RunResult {

@@ -17,7 +17,13 @@ pub fn command_line(spec: &TestSpec, seed: Seed) -> String {
         seed: Some(seed.0),
         ..spec.canonical()
     };
-    format!("{} test {}", this_program(), config.to_shell())
+    // A swarm is simulated wherever that is possible.
+    let bench = if config.swarm && !config.simulate {
+        "--bench eddy "
+    } else {
+        ""
+    };
+    format!("{} test {bench}{}", this_program(), config.to_shell())
 }
 
 /// Returns the same command line without a seed. It is the same on every machine that runs the test.

@@ -41,7 +41,8 @@ pub struct TestConfig {
 
     /// Let each seed choose the cluster, the load and the faults
     ///
-    /// With a challenge, Eddy chooses the bounds and searches for a minute, up to the first bug; --nemesis adds faults.
+    /// With a challenge, Eddy chooses the bounds and searches up to the first bug, for a minute in simulation or three in
+    /// real time; --nemesis adds faults.
     /// With -w, the bounds are --node-count, --concurrency, --latency and --nemesis.
     #[arg(long, conflicts_with = "schedule", display_order = 2)]
     pub swarm: bool,
@@ -49,7 +50,7 @@ pub struct TestConfig {
     /// Run N seeds, or seeds A to B, side by side
     ///
     /// N seeds count from 1, or from --seed. An official test skips those that would not test its partitions. With -w,
-    /// this option implies --simulate and groups the failures by anomaly.
+    /// this option groups the failures by anomaly, and without --swarm it implies --simulate.
     #[arg(long, value_name = "N|A..B", allow_hyphen_values = true, conflicts_with_all = ["test_count", "shrunk"], display_order = 3)]
     pub seeds: Option<Seeds>,
 
@@ -210,7 +211,7 @@ impl TestConfig {
 
     /// Returns whether the program runs in virtual time.
     pub fn is_simulated(&self) -> bool {
-        self.simulate || self.swarm || self.preempt || self.shrunk.is_some()
+        self.simulate || self.preempt || self.shrunk.is_some()
     }
 
     /// Returns the node program. Only `eddy live NAME` has none.

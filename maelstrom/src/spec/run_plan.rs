@@ -4,6 +4,8 @@
 
 use std::ops::RangeInclusive;
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use anyhow::{Error, Result};
@@ -18,13 +20,19 @@ use crate::steering;
 use crate::suite::Suite;
 use crate::workload::Settings;
 use eddy_bench::generator::PinnedOperation;
-use eddy_bench::host::{CannotSimulate, Command, Interrupted, SupervisedHost};
+use eddy_bench::host::{
+    CannotSimulate, Command, Interrupted, ProcessHost, SupervisedHost, scratch_directory,
+};
 use eddy_bench::runner::Plan;
 use eddy_bench::text::counted;
 
 /// The shares of a run that may be partitioned if the run is to test both a partition and the recovery from it. In a
 /// test of 20 s, the lower bound is ten broadcasts of 3c. The upper bound leaves five seconds in which writes replicate.
 const PARTITIONED_SHARES: RangeInclusive<f64> = 0.1..=0.75;
+
+/// Up to this many operations per second, nodes in real time are asked to report their state. Above it, reporting would
+/// distort the latencies.
+const WATCHED_RATE_MAX: f64 = 20.0;
 
 /// One run of a test.
 pub struct RunPlan<'a> {
@@ -195,13 +203,41 @@ impl RunPlan<'_> {
 
     /// Simulates a plan from [`for_runner`](RunPlan::for_runner) in memory, as [`TestSpec::simulate`] does.
     pub fn simulate(&self, mut plan: Plan) -> Result<Run> {
-        let config = &self.test.config;
-        let command = Command::new(config.program(), config.node_args.clone())?;
-        let host = SupervisedHost::new(command, &self.settings.nodes, None, self.seed_of_nodes())?
-            .preempt(self.preempt)
-            .limit_messages(self.test.message_limit);
+        let host = SupervisedHost::new(
+            self.command()?,
+            &self.settings.nodes,
+            None,
+            self.seed_of_nodes(),
+        )?
+        .preempt(self.preempt)
+        .limit_messages(self.test.message_limit);
         plan.keeps_states = true;
         Run::perform(plan, host, self.summary()).unless_failure(ends_all_runs)
+    }
+
+    /// Performs the run in real time and in memory. It ends as if interrupted once `is_canceled` is set.
+    pub fn in_real_time(&self, is_canceled: Arc<AtomicBool>) -> Result<Run> {
+        let scratch = scratch_directory()?;
+        let logs = scratch.path().join("node-logs");
+        let host = ProcessHost::new(self.command()?, &self.settings.nodes, &logs)?
+            .watch_states(self.watches_states_in_real_time())
+            .cancel_on(is_canceled);
+        let plan = Plan {
+            keeps_states: true,
+            ..self.for_runner()
+        };
+        Run::perform(plan, host, self.summary()).unless_failure(ends_all_runs)
+    }
+
+    /// Returns whether nodes in real time are asked to report their state.
+    pub fn watches_states_in_real_time(&self) -> bool {
+        self.settings.rate <= WATCHED_RATE_MAX
+    }
+
+    /// Returns the command that starts a node, or why the program cannot run.
+    pub fn command(&self) -> Result<Command> {
+        let config = &self.test.config;
+        Command::new(config.program(), config.node_args.clone())
     }
 
     /// Returns the seed of the nodes' random numbers and thread order.
@@ -383,7 +419,10 @@ mod tests {
     #[test]
     fn every_kind_of_a_swarm_is_a_fault_of_the_command_line() {
         for kind in FaultKind::ALL {
-            let test = plan(&format!("-w echo --swarm --nemesis {}", kind.option_name()));
+            let test = plan(&format!(
+                "-w echo --simulate --swarm --nemesis {}",
+                kind.option_name()
+            ));
             assert_eq!(test.unwrap().swarm_kinds(), [kind]);
         }
     }

@@ -8,10 +8,12 @@ use crate::workload::Settings;
 const ADVERSARY_SHARE: f64 = 0.5;
 
 impl TestSpec {
-    /// Returns the kinds of fault that a swarm chooses from: those of `--nemesis`, or all.
+    /// Returns the kinds of fault that a swarm chooses from: those of `--nemesis`, or all that the host can inject.
     pub(super) fn swarm_kinds(&self) -> Vec<FaultKind> {
         let is_allowed = |kind: &FaultKind| {
-            self.config.nemesis.is_none() || self.config.has_fault(kind.option_name())
+            let is_possible = self.config.is_simulated() || *kind != FaultKind::ClockSkew;
+            (self.config.nemesis.is_none() && is_possible)
+                || self.config.has_fault(kind.option_name())
         };
         FaultKind::ALL.into_iter().filter(is_allowed).collect()
     }

@@ -132,8 +132,13 @@ impl Screen<'_> {
         );
         let steps = match result.assessment() {
             Assessment::Solved => {
+                // A program that ran in real time may not be able to run in simulation.
+                let (flags, time) = match result.bench {
+                    Bench::Simulated => ("--swarm", "a minute"),
+                    _ => ("--swarm --bench eddy", "three minutes"),
+                };
                 let swarm = format!(
-                    "{eddy} test {name} --swarm {program}  # a search for deeper bugs, for a minute"
+                    "{eddy} test {name} {flags} {program}  # a search for deeper bugs, for {time}"
                 );
                 let onward = match following(suite) {
                     Some(next) => format!(
@@ -143,9 +148,7 @@ impl Screen<'_> {
                     ),
                     None => format!("{eddy} scorecard  # all challenges at once"),
                 };
-                // A program that ran in real time may not be able to run in simulation.
-                let is_simulated = result.bench == Bench::Simulated;
-                vec![is_simulated.then_some(swarm), Some(onward)]
+                vec![Some(swarm), Some(onward)]
             }
             Assessment::Inconclusive(_) if result.is_incomplete() || result.skipped.is_some() => {
                 Vec::new()

@@ -121,8 +121,13 @@ impl Report<'_> {
                 .map(|(name, seeds)| anomaly_lines(name, seeds)),
         );
         paragraphs.push(self.difference_lines());
+        let clock = if self.spec.config.is_simulated() {
+            format!("{:.0} s of virtual time", self.virtual_time().as_secs_f64())
+        } else {
+            "real time,".to_owned()
+        };
         let mut ending = vec![format!(
-            "{} of {} failed{} ({:.0} s of virtual time in {:.1} s)",
+            "{} of {} failed{} ({clock} in {:.1} s)",
             self.failed(),
             counted(self.results.len(), "seed"),
             if self.is_interrupted {
@@ -130,7 +135,6 @@ impl Report<'_> {
             } else {
                 ""
             },
-            self.virtual_time().as_secs_f64(),
             self.wall_time.as_secs_f64(),
         )];
         let bug = self.results.iter().find_map(RunResult::bug);

@@ -10,7 +10,7 @@ use serde_json::{Value as Json, json};
 use super::challenge::crash_details;
 use super::recovery::Recoveries;
 use crate::harness::Strategies;
-use crate::results::{Assessment, Outcome, RunResult, SuiteResult};
+use crate::results::{Assessment, Bench, Outcome, RunResult, SuiteResult};
 use crate::seed::Seed;
 use crate::spec::{RunPlan, Seeds, TestConfig, quoted, this_program};
 use crate::suite::Strategy;
@@ -72,12 +72,19 @@ impl SwarmScreen<'_> {
             Assessment::NotSolved(_) => (Colour::Red, "NOT SOLVED"),
             Assessment::Inconclusive(_) => (Colour::Yellow, "INCONCLUSIVE"),
         };
+        let clock = if self.is_simulated() {
+            format!(
+                "{:.0} s of virtual time",
+                self.result.virtual_time().as_secs_f64()
+            )
+        } else {
+            "in real time".to_owned()
+        };
         let headline = format!(
-            "{} under the swarm: {answer} ({} in {:.0} s, {:.0} s of virtual time)",
+            "{} under the swarm: {answer} ({} in {:.0} s, {clock})",
             self.name,
             counted(self.result.runs.len(), "run"),
-            self.wall_time.as_secs_f64(),
-            self.result.virtual_time().as_secs_f64()
+            self.wall_time.as_secs_f64()
         );
         print_in(colour, &headline);
         if !is_brief {
@@ -115,6 +122,8 @@ impl SwarmScreen<'_> {
             "reason": self.witness().and_then(RunResult::flaw).as_deref().or(assessment.reason()),
             "runs": self.result.runs.len(),
             "inconclusive": self.inconclusive(),
+            "discarded": self.discarded(),
+            "bench": self.result.bench.name(),
             "virtual-s": self.result.virtual_time().as_secs_f64(),
             "wall-s": self.wall_time.as_secs_f64(),
             "strategies": Vec::from_iter(strategies),
@@ -128,10 +137,22 @@ impl SwarmScreen<'_> {
     }
 
     fn inconclusive(&self) -> usize {
-        let outcomes = self.result.runs.iter().map(RunResult::outcome);
-        outcomes
-            .filter(|it| matches!(it, Outcome::Inconclusive(_)))
+        let is_inconclusive = |run: &&RunResult| {
+            !run.is_discarded() && matches!(run.outcome(), Outcome::Inconclusive(_))
+        };
+        self.result.runs.iter().filter(is_inconclusive).count()
+    }
+
+    fn discarded(&self) -> usize {
+        self.result
+            .runs
+            .iter()
+            .filter(|run| run.is_discarded())
             .count()
+    }
+
+    fn is_simulated(&self) -> bool {
+        self.result.bench == Bench::Simulated
     }
 
     fn remarks(&self) -> String {
@@ -142,6 +163,12 @@ impl SwarmScreen<'_> {
             let seed = Seed(witness.seed.unwrap_or_default());
             if let Ok(plan) = RunPlan::new(&self.strategies.test_of(seed).1, seed) {
                 remarks.push(wrapped(&format!("Seed {seed}: {}.", plan.summary()), ""));
+            }
+            if !self.is_simulated() {
+                remarks.push(
+                    "A run in real time does not replay exactly, so the replay may pass."
+                        .to_owned(),
+                );
             }
         } else if let Some(reason) = self.result.assessment().reason() {
             remarks.push(wrapped(reason, ""));
@@ -207,6 +234,10 @@ impl SwarmScreen<'_> {
             let runs = counted(self.inconclusive(), "run");
             notes += &format!(" In {runs}, too few requests succeeded for a verdict.");
         }
+        if self.discarded() > 0 {
+            let runs = counted(self.discarded(), "run");
+            notes += &format!(" Eddy discarded {runs} during which the machine stalled.");
+        }
         format!("{}{}\n", table.to_text(), wrapped(&notes, ""))
     }
 
@@ -222,18 +253,23 @@ impl SwarmScreen<'_> {
             format!("{eddy} test {name} {flags} {}", config.to_shell())
         };
         let mut links = Vec::new();
-        let last_seed = self.result.runs.last().and_then(|run| run.seed);
+        let last_seed = self.result.runs.iter().filter_map(|run| run.seed).max();
         if let Some(run) = self.witness() {
             links.extend(run.replay.clone().map(|replay| ("replay:", replay)));
             links.extend(run.report().map(|it| ("report:", it.display().to_string())));
-            if !self.is_shrunk && run.may_lack_verdict && run.has_anomaly() {
+            if self.is_simulated() && !self.is_shrunk && run.may_lack_verdict && run.has_anomaly() {
                 let shrink = command("--swarm --shrink", run.seed, None);
                 links.push(("next:", format!("{shrink}  # the smallest run that fails")));
             }
         } else if let Some(last) = last_seed.filter(|_| !self.result.is_incomplete()) {
             let more = LONGER * self.result.runs.len() as u64;
             let (from, to) = (last.saturating_add(1), last.saturating_add(more));
-            let longer = command("--swarm", None, Some(Seeds::Range(from..=to)));
+            let flags = if self.is_simulated() {
+                "--swarm"
+            } else {
+                "--swarm --bench eddy"
+            };
+            let longer = command(flags, None, Some(Seeds::Range(from..=to)));
             links.push(("next:", format!("{longer}  # a longer search")));
         }
         let rows = links

@@ -17,6 +17,21 @@ for line in sys.stdin:
         print(json.dumps({"src": message["dest"], "dest": message["src"], "body": body}), flush=True)
 "#;
 
+/// A node whose echo is wrong. With the argument `stalls`, it first stops the Eddy that started it for half a second.
+const WRONG_ECHO: &str = r#"
+import json, os, signal, sys, time
+for line in sys.stdin:
+    message = json.loads(line)
+    body = {"type": message["body"]["type"] + "_ok", "in_reply_to": message["body"]["msg_id"]}
+    if body["type"] == "echo_ok":
+        body["echo"] = "hello"
+    elif "stalls" in sys.argv:
+        os.kill(os.getppid(), signal.SIGSTOP)
+        time.sleep(0.5)
+        os.kill(os.getppid(), signal.SIGCONT)
+    print(json.dumps({"src": message["dest"], "dest": message["src"], "body": body}), flush=True)
+"#;
+
 /// Returns a directory with `raft.py`, whose argument selects a flaw.
 fn with_raft() -> TempDir {
     let place = workplace();
@@ -93,13 +108,53 @@ fn program_that_serves_no_request_does_not_survive() {
     );
 }
 
+/// Returns the result of a real-time swarm on [`WRONG_ECHO`].
+fn wrong_echo_in_real_time(place: &TempDir, argument: &str) -> Json {
+    fs::write(place.path().join("echo.py"), WRONG_ECHO).unwrap();
+    let options = "--swarm --bench eddy --seeds 2 --rate 20 --json";
+    let command = format!("test 1 --bin /usr/bin/env {options} -- python3 echo.py {argument}");
+    serde_json::from_str(&eddy(place, &command, 1)).unwrap()
+}
+
+#[test]
+fn failure_in_real_time_keeps_its_report() {
+    let place = workplace();
+    let search = wrong_echo_in_real_time(&place, "");
+    assert_eq!(search["bench"], "eddy");
+    // The machine that runs this test may stall too.
+    if search["discarded"] != 2 {
+        let failure = &search["failure"];
+        let directory = place.path().join(failure["directory"].as_str().unwrap());
+        assert!(directory.join("index.html").is_file(), "{search}");
+        let replay = failure["replay"].as_str().unwrap();
+        assert!(
+            replay.contains("--bench eddy") && !replay.contains("--preempt"),
+            "{replay}"
+        );
+    }
+}
+
+#[test]
+fn failure_during_a_stall_is_discarded() {
+    let place = workplace();
+    let search = wrong_echo_in_real_time(&place, "stalls");
+    assert_eq!(search["assessment"], "inconclusive", "{search}");
+    assert_eq!(search["discarded"], 2);
+    assert!(!place.path().join("store").exists());
+}
+
 #[test]
 fn options_that_cannot_be_honored_are_refused() {
     let place = workplace();
     for (options, expected) in [
         ("3c --swarm --test-count 2", "--seeds sets the number"),
         ("3c --swarm --nemesis-interval 2", "each seed chooses"),
-        ("3c --swarm --bench eddy", "runs in real time"),
+        ("3c --swarm --bench eddy --preempt", "runs in real time"),
+        ("3c --swarm --bench eddy --shrink", "needs simulation"),
+        (
+            "3c --swarm --bench eddy --nemesis clock-skew",
+            "simulations only",
+        ),
         ("3c --swarm --nemesis storm", "there are partition"),
         ("all --swarm", "names several challenges"),
         ("-w echo --nemesis adversary --concurrency 2", "1n"),

@@ -12,10 +12,10 @@ use anyhow::{Result, bail};
 use eddy_bench::stderr::say;
 use jiff::ZonedDateTime;
 
-use super::TestCommand;
+use super::{SHRINK_NEEDS_SIMULATION, TestCommand};
 use crate::Workbench;
 use crate::exit::{exit_code, usage};
-use crate::harness::{Challenge, Harness, Purpose, Request, SWARM_TIME};
+use crate::harness::{Challenge, Harness, Purpose, Request};
 use crate::results::{Bench, SuiteResult};
 use crate::run::console::print;
 use crate::run::shrink;
@@ -98,22 +98,18 @@ pub(super) fn run(
         return Err(usage(format_args!("{problem}: leave it out")));
     }
     if reporting.shrink && harness.jobs[0].bench != Bench::Simulated {
-        return Err(usage(
-            "--shrink with a challenge needs simulation. In real time, add it to the replay command of a failed run",
-        ));
+        return Err(usage(SHRINK_NEEDS_SIMULATION));
     }
     let first = &harness.jobs[0];
-    match (config.swarm, first.seeds.count()) {
-        _ if reporting.quiet => {}
-        (false, _) => say(&harness.announcement),
-        (true, u64::MAX) => say(format_args!(
-            "Simulating for {} s, up to the first bug.",
-            SWARM_TIME.as_secs()
-        )),
-        (true, _) => say(format_args!(
-            "Simulating {}, up to the first bug.",
-            first.seeds
-        )),
+    if !reporting.quiet {
+        say(&harness.announcement);
+        if config.swarm {
+            let extent = match first.time_limit() {
+                Some(limit) => format!("for {} s", limit.as_secs()),
+                None => first.seeds.to_string(),
+            };
+            say(format_args!("Searching {extent}, up to the first bug."));
+        }
     }
     let (began, clock) = (ZonedDateTime::now(), Instant::now());
     let results = harness.run()?;

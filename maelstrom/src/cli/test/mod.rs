@@ -61,6 +61,9 @@ In virtual time, with exact replay:
 
 The last run is in store/latest; `eddy serve` shows all runs in a browser.";
 
+const SHRINK_NEEDS_SIMULATION: &str = "--shrink with a challenge or --seeds needs simulation. In real time, add it to \
+     the replay command of a failed run";
+
 #[derive(Args)]
 pub(super) struct TestCommand {
     #[command(flatten)]
@@ -70,7 +73,7 @@ pub(super) struct TestCommand {
     #[arg(long, display_order = 1)]
     watch: bool,
 
-    /// The test harness [default for a challenge: simulated if possible, otherwise eddy; with -w: eddy]
+    /// The test harness [default for a challenge or a swarm: simulated if possible, otherwise eddy; with -w: eddy]
     #[arg(long, value_enum, help_heading = "Runs and seeds")]
     bench: Option<Bench>,
 

@@ -12,6 +12,7 @@ use eddy_bench::host::{Command, Interrupts, SupervisedHost};
 use eddy_bench::stderr::say;
 use jiff::ZonedDateTime;
 
+use super::SHRINK_NEEDS_SIMULATION;
 use crate::Workbench;
 use crate::exit::{maelstrom_exit_code, usage};
 use crate::harness::{Harness, Purpose, Request, Task};
@@ -30,7 +31,7 @@ pub(super) fn run(
     reporting: &Reporting,
     workbench: &Workbench,
 ) -> Result<u8> {
-    config.simulate |= config.seeds.is_some() || bench == Some(Bench::Simulated);
+    config.simulate |= (config.seeds.is_some() && !config.swarm) || bench == Some(Bench::Simulated);
     match bench {
         Some(Bench::Eddy) if config.is_simulated() => {
             return Err(usage(
@@ -52,7 +53,9 @@ pub(super) fn run(
     }
     let has_seeds = config.seeds.is_some();
     let request = Request {
-        benches: Vec::from_iter((!config.is_simulated()).then_some(Bench::Eddy)),
+        benches: Vec::from_iter(
+            bench.or((!config.is_simulated() && !config.swarm).then_some(Bench::Eddy)),
+        ),
         is_quiet: reporting.quiet || !has_seeds,
         ..Request::default()
     };
@@ -66,9 +69,15 @@ pub(super) fn run(
         },
     };
     let harness = Harness::choose(&[task], request, workbench)?;
+    if bench.is_none() && harness.jobs[0].is_real_time_swarm() && !reporting.quiet {
+        say(&harness.announcement);
+    }
     // Maelstrom accepts them too, so scripts that pass them must keep working.
     for problem in harness.ineffective_options() {
         say(format_args!("warning: {problem}"));
+    }
+    if reporting.shrink && has_seeds && harness.jobs[0].bench != Bench::Simulated {
+        return Err(usage(SHRINK_NEEDS_SIMULATION));
     }
     // From the first run to the last report, whatever signals come.
     let _interrupts = Interrupts::watch()?;

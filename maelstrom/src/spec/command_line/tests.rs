@@ -126,7 +126,9 @@ proptest! {
         prop_assume!(spec.is_ok());
         let spec = spec.unwrap();
         let command = command_line(&spec, Seed(7));
-        let again = parse(command.split_once(" test ").unwrap().1).resolve(&workbench).unwrap();
+        // The harness is not part of the configuration.
+        let options = command.split_once(" test ").unwrap().1.trim_start_matches("--bench eddy ");
+        let again = parse(options).resolve(&workbench).unwrap();
         let facts = |spec: &TestSpec| {
             let TestConfig { bin, node_args, label, init_timeout, swarm, preempt, shrunk, .. } = &spec.config;
             let run = crate::spec::RunPlan::new(spec, Seed(7)).unwrap();

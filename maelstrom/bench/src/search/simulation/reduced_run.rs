@@ -152,7 +152,7 @@ fn capture(reduction: Reduction, is_reported: bool, scenario: &dyn Fn()) -> Opti
 /// Writes a run to the store that `EDDY_REPORT_DIR` names. Returns the command that draws its page.
 pub(super) fn write_page(run: &Run, command: &str) -> String {
     let root = std::env::var_os("EDDY_REPORT_DIR").unwrap_or_else(|| "store".into());
-    match run.store(Path::new(&root), Some(command), None) {
+    match run.store(Path::new(&root), &run.record(Some(command)), None) {
         Ok(results) => {
             let run = results.parent().unwrap_or(&results).display();
             format!("`eddy analyze {run} --report {run}` draws it")

@@ -296,38 +296,34 @@ impl Run {
     ///
     /// The directory cannot be created, or a file in it cannot be written.
     pub fn write_report(&self, root: &Path) -> anyhow::Result<std::path::PathBuf> {
-        self.store(root, None, None)
+        self.store(root, &self.record(None), None)
     }
 
-    /// Writes the run like [`write_report`](Self::write_report), with the pages that `draw` makes. Returns the path of
-    /// the first page.
+    /// Returns the record of the run. `command` replays it.
+    #[doc(hidden)]
+    pub fn record(&self, command: Option<&str>) -> RunRecord {
+        RunRecord {
+            description: format!("seed {}: {}", self.seed, self.description),
+            command: command.map(str::to_owned),
+            ..RunRecord::new(self.workload.name(), &self.settings, self.seed)
+        }
+    }
+
+    /// Writes the run like [`write_report`](Self::write_report), with this record and the pages that
+    /// `draw` makes. Returns the path of the first page, or of the results.
     ///
     /// # Errors
     ///
     /// The directory cannot be created, or a file in it cannot be written.
-    pub fn write_report_with(
+    #[doc(hidden)]
+    pub fn store(
         &self,
         root: &Path,
-        draw: store::DrawPages,
-    ) -> anyhow::Result<std::path::PathBuf> {
-        self.store(root, None, Some(draw))
-    }
-
-    /// Writes the run to a store. `command` replays it.
-    pub(super) fn store(
-        &self,
-        root: &Path,
-        command: Option<&str>,
+        record: &RunRecord,
         draw: Option<store::DrawPages>,
     ) -> anyhow::Result<std::path::PathBuf> {
-        let name = self.workload.name();
-        let mut directory = RunDirectory::create(root, name)?;
-        let record = RunRecord {
-            description: format!("seed {}: {}", self.seed, self.description),
-            command: command.map(str::to_owned),
-            ..RunRecord::new(name, &self.settings, self.seed)
-        };
-        directory.begin(&record)?;
+        let mut directory = RunDirectory::create(root, self.workload.name())?;
+        directory.begin(record)?;
         let mut problems = directory.write_history(self.history());
         if let Some(TextLog(messages)) = &self.messages {
             std::fs::write(directory.file(store::MESSAGES_FILE), &*messages.borrow())?;
@@ -347,7 +343,7 @@ impl Run {
             journal: Some(self.journal()),
             failure: self.failure(),
             warnings: self.warnings(),
-            ..RunSummary::of(&record, history)
+            ..RunSummary::of(record, history)
         };
         let page = if let Some(draw) = draw {
             problems.extend(draw(directory.path(), &summary, Some(&mut results)));
@@ -361,7 +357,7 @@ impl Run {
         let json = RunResults {
             results: &results,
             history,
-            record: Some(&record),
+            record: Some(record),
             warnings: self.warnings(),
             page: draw.map(|_| &*page),
         };

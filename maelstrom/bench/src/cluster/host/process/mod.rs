@@ -14,6 +14,8 @@ mod waker;
 
 use std::collections::VecDeque;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
@@ -81,6 +83,8 @@ pub struct ProcessHost {
     guard: Option<Guard>,
     /// Whether nodes are asked to say their state.
     watches_states: bool,
+    /// Ends the run like an interrupt, once it is set.
+    is_canceled: Arc<AtomicBool>,
 }
 
 struct Node {
@@ -130,6 +134,7 @@ impl ProcessHost {
             wakes: None,
             guard: Guard::start(),
             watches_states: false,
+            is_canceled: Arc::default(),
         })
     }
 
@@ -142,6 +147,12 @@ impl ProcessHost {
     /// Sets whether nodes are asked to say their state, with the environment variable `EDDY_STATE`.
     pub fn watch_states(mut self, watches_states: bool) -> ProcessHost {
         self.watches_states = watches_states;
+        self
+    }
+
+    /// Ends the run with [`Interrupted`] once another thread sets this flag.
+    pub fn cancel_on(mut self, is_canceled: Arc<AtomicBool>) -> ProcessHost {
+        self.is_canceled = is_canceled;
         self
     }
 
@@ -384,7 +395,7 @@ impl Host for ProcessHost {
         self.check_backlog()?;
         loop {
             // One poll can queue tens of thousands of lines from each node, which take seconds to handle.
-            if self.interrupts.arrived() {
+            if self.interrupts.arrived() || self.is_canceled.load(Ordering::Relaxed) {
                 return Err(Interrupted.into());
             }
             if self.events.is_empty() || self.events_since_flush >= EVENTS_PER_FLUSH {

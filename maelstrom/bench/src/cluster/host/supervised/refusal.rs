@@ -33,8 +33,8 @@ impl CannotSimulate {
     /// Explains why a node cannot be simulated.
     pub(super) fn node(name: &str, cause: impl fmt::Display) -> CannotSimulate {
         CannotSimulate(format!(
-            "Node {name} cannot be simulated: {cause}.\nRun the test in real time instead (without --simulate, \
-             --seeds and --swarm)."
+            "Node {name} cannot be simulated: {cause}.\nRun the test in real time instead (with --bench eddy, \
+             and without --simulate)."
         ))
     }
 }

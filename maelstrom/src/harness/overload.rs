@@ -1,0 +1,60 @@
+//! Measures how long threads wait for a core. The load average cannot tell: it lags by a minute, and beside a few busy
+//! programs it is high although nodes that mostly sleep still run at once.
+
+#![expect(clippy::disallowed_methods, reason = "it measures the real machine")]
+
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::thread;
+use std::time::{Duration, Instant};
+
+/// The length of one sample. A cluster's watcher wakes up this often, so a much shorter one would add load.
+const SAMPLE: Duration = Duration::from_millis(50);
+
+/// The number of samples that decide whether there is room. A single one often finds a free core by chance.
+const SAMPLES: u32 = 4;
+
+/// The mean wait above which no further cluster starts. A wait lasts about one time slice of 3 ms for each busy thread
+/// on a core, so a few busy programs stay below this. Much more would distort the latencies of a run.
+const WAIT_MAX: Duration = Duration::from_millis(20);
+
+/// The longest single wait with which a failure still counts. Clients time out after a second or more, and each request
+/// takes several waits.
+const STALL_MAX: Duration = Duration::from_millis(250);
+
+/// Returns whether the machine has room for another cluster in real time. It takes a fifth of a second or more.
+pub(super) fn has_room() -> bool {
+    (0..SAMPLES).map(|_| sample()).sum::<Duration>() <= WAIT_MAX * SAMPLES
+}
+
+/// Performs `work`, and also returns whether the machine stalled meanwhile.
+pub(super) fn watched<T>(work: impl FnOnce() -> T) -> (T, bool) {
+    let is_done = AtomicBool::new(false);
+    thread::scope(|threads| {
+        let watcher = threads.spawn(|| {
+            while !is_done.load(Ordering::Relaxed) {
+                if sample() > STALL_MAX {
+                    return true;
+                }
+            }
+            false
+        });
+        // The watcher must end even if `work` panics.
+        let result = catch_unwind(AssertUnwindSafe(work));
+        is_done.store(true, Ordering::Relaxed);
+        let has_stalled = watcher.join().expect("the watcher does not panic");
+        (
+            result.unwrap_or_else(|panic| resume_unwind(panic)),
+            has_stalled,
+        )
+    })
+}
+
+/// Returns how long this thread waits for a core after a short sleep.
+fn sample() -> Duration {
+    let began = Instant::now();
+    thread::sleep(SAMPLE);
+    // Schedulers prefer a thread that has just woken up. Yielding puts it behind the others.
+    thread::yield_now();
+    began.elapsed().saturating_sub(SAMPLE)
+}
