@@ -109,7 +109,7 @@ impl OpenCall {
         }
     }
 
-    fn poll_reply(&self, cx: &mut task::Context<'_>) -> Poll<Result<Box<RawValue>>> {
+    pub(crate) fn poll_reply(&self, cx: &mut task::Context<'_>) -> Poll<Result<Box<RawValue>>> {
         let mut waiting = self.calls.waiting.borrow_mut();
         let call = waiting
             .get_mut(&self.id)

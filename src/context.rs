@@ -14,7 +14,7 @@ use tokio::task::JoinSet;
 
 use crate::Error;
 use crate::backlog::Backlog;
-use crate::call::{Call, Calls};
+use crate::call::{Call, Calls, OpenCall};
 use crate::failure::Failure;
 use crate::guard::Guarded;
 use crate::hash::stable_hash;
@@ -35,6 +35,8 @@ const CALL_TIMEOUT: Duration = Duration::from_secs(1);
 pub struct Context {
     shared: Rc<Shared>,
     sender: NodeId,
+    /// The factor by which this handle lengthens the node's default call timeout.
+    patience: u32,
 }
 
 /// The state that all contexts of one node share.
@@ -79,6 +81,7 @@ impl Context {
         Self {
             shared: Rc::new(shared),
             sender: id,
+            patience: 1,
         }
     }
 
@@ -87,6 +90,15 @@ impl Context {
         Self {
             shared: Rc::clone(&self.shared),
             sender,
+            patience: 1,
+        }
+    }
+
+    /// Returns a handle whose calls wait `patience` times as long as the node's default.
+    pub(crate) fn with_patience(&self, patience: u32) -> Self {
+        Self {
+            patience,
+            ..self.clone()
         }
     }
 
@@ -144,7 +156,7 @@ impl Context {
     /// [`ErrorCode::Crash`]: crate::ErrorCode::Crash
     /// [`ErrorCode::MalformedRequest`]: crate::ErrorCode::MalformedRequest
     pub fn call<R>(&self, dest: &str, body: &(impl Serialize + ?Sized)) -> Call<R> {
-        self.call_within(self.shared.call_timeout.get(), dest, body)
+        self.call_within(self.call_timeout(), dest, body)
     }
 
     /// Sends a request like [`call`](Self::call), with this time limit instead of the default one.
@@ -154,6 +166,11 @@ impl Context {
         dest: &str,
         body: &(impl Serialize + ?Sized),
     ) -> Call<R> {
+        Call::new(self.open_call(dest, body), dest, timeout)
+    }
+
+    /// Sends a request, and registers it for a reply without a time limit.
+    pub(crate) fn open_call(&self, dest: &str, body: &(impl Serialize + ?Sized)) -> OpenCall {
         let open = self.shared.calls.open();
         self.shared
             .calls_backlog
@@ -163,7 +180,11 @@ impl Context {
                 "the request cannot be serialized: {e}"
             )));
         }
-        Call::new(open, dest, timeout)
+        open
+    }
+
+    pub(crate) fn call_timeout(&self) -> Duration {
+        self.shared.call_timeout.get().saturating_mul(self.patience)
     }
 
     /// Sets the time limit of this node's later [`call`](Self::call)s.

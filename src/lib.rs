@@ -172,8 +172,8 @@
 //!    handler; `answer.rs`, the replies; `guard.rs` and `failure.rs`, panics and fatal errors.
 //! 3. `wire/`, parsing of input; `outbox.rs`, the output buffer; `link.rs` and `stdio.rs`, where both
 //!    come from.
-//! 4. `call.rs`, requests to other nodes; `retry.rs`; `service/`, the clients of Maelstrom's services.
-//! 5. `show.rs`, the state of a node that is watched; `backlog.rs` and `hash.rs`, two small tools.
+//! 4. `call.rs`, requests to other nodes; `retry.rs` and `deliver.rs`; `service/`, the clients of Maelstrom's services.
+//! 5. `show.rs`, the state of a node that is watched; `backlog.rs`, `hash.rs` and `nesting.rs`, small tools.
 //!
 //! [`id`]: Context::id
 //! [`peers`]: Context::peers
@@ -199,12 +199,14 @@ mod answer;
 mod backlog;
 mod call;
 mod context;
+mod deliver;
 mod error;
 mod failure;
 mod guard;
 mod handlers;
 mod hash;
 mod link;
+mod nesting;
 mod node;
 mod outbox;
 mod retry;
@@ -225,6 +227,7 @@ pub use error::{Error, ErrorCode, Result};
 pub use handlers::AnyNode;
 pub use hash::{stable_hash, stable_hash_with};
 pub use link::{Link, Seams};
+pub use nesting::check_nesting;
 pub use node::{IntoNode, Node};
 pub use retry::Backoff;
 pub use serve::serve;

@@ -3,11 +3,9 @@
 use std::time::Duration;
 
 use rand::RngExt;
-use serde::Serialize;
-use serde::de::IgnoredAny;
 use tokio::time::{Instant, sleep, timeout_at};
 
-use crate::{Context, Error, NodeId, Result};
+use crate::{Context, Error, ErrorCode, Result};
 
 /// The pauses between attempts: they double up to a limit, and each is shortened at random by up to
 /// half, so that nodes that failed together do not retry together.
@@ -54,29 +52,37 @@ impl Backoff {
     }
 }
 
+/// The largest factor by which [`Context::retry_patiently`] lengthens call timeouts. A larger one would allow slower
+/// networks, and take longer to notice that an outage has ended.
+const MAX_PATIENCE: u32 = 8;
+
 impl Context {
-    /// Sends a request in the background and repeats it until `dest` replies, so that it survives lost
-    /// messages, partitions and restarts of the other node.
+    /// Retries like [`retry`](Self::retry), and doubles the timeout of the calls in `attempt` after each attempt
+    /// that times out, up to eight times the default.
     ///
-    /// The other node may receive the request **more than once**. A request that it rejects for good is
-    /// logged and not repeated.
+    /// With a fixed timeout, no attempt ever succeeds on a network whose round trips take longer. `attempt` must
+    /// make its calls through the context that it is given.
     ///
-    /// ```no_run
-    /// # use glomers::prelude::*;
-    /// # fn forward(cx: &Context, message: i64) {
-    /// for peer in cx.peers() {
-    ///     cx.deliver(peer, json!({"type": "forward", "message": message}));
-    /// }
-    /// # }
-    /// ```
-    pub fn deliver(&self, dest: &str, request: impl Serialize + 'static) {
-        let dest = NodeId::from(dest);
-        self.spawn_with(async move |cx| {
-            let attempt = async || cx.call::<IgnoredAny>(&dest, &request).await;
-            if let Err(error) = cx.retry(Backoff::default(), attempt).await {
-                cx.log(&format!("a message to {dest} is not repeated: {error}"));
+    /// # Errors
+    ///
+    /// Those of [`retry`](Self::retry).
+    pub async fn retry_patiently<T>(
+        &self,
+        backoff: Backoff,
+        mut attempt: impl AsyncFnMut(&Self) -> Result<T>,
+    ) -> Result<T> {
+        let mut patience = 1;
+        let patient_attempt = async || {
+            let outcome = attempt(&self.with_patience(patience)).await;
+            if outcome
+                .as_ref()
+                .is_err_and(|error| error.code == ErrorCode::Timeout)
+            {
+                patience = MAX_PATIENCE.min(2 * patience);
             }
-        });
+            outcome
+        };
+        self.retry(backoff, patient_attempt).await
     }
 
     /// Repeats `attempt` until it succeeds or fails with an error that is not transient.

@@ -7,7 +7,7 @@
 //! Otherwise the input of a saturated node goes through fresh memory, and page faults cost a twentieth of
 //! the throughput of echo.
 
-use std::io::{self, BufRead, BufReader};
+use std::io::{self, BufRead, BufReader, Write};
 use std::process::ExitCode;
 use std::rc::Rc;
 use std::sync::mpsc::{Receiver, channel};
@@ -46,7 +46,7 @@ pub fn run<M: IntoNode>(make: impl FnOnce(&Context) -> M) -> ExitCode {
     match try_run(of_any_type(make)) {
         Ok(()) => ExitCode::SUCCESS,
         Err(e) => {
-            eprintln!("{e:#}");
+            log(&format!("{e:#}"));
             ExitCode::FAILURE
         }
     }
@@ -75,7 +75,7 @@ fn stdio(spent: Receiver<Vec<u8>>) -> Link {
     std::thread::spawn(move || {
         let input = BufReader::with_capacity(CHUNK_BYTES, io::stdin());
         if let Err(e) = read_lines(input, &mut batches) {
-            eprintln!("stdin: {e}");
+            log(&format!("stdin: {e}"));
         }
     });
     Link {
@@ -157,8 +157,14 @@ fn system_seams() -> anyhow::Result<Seams> {
     Ok(Seams {
         wall_clock: Rc::new(now),
         seed,
-        log: Rc::new(|line| eprintln!("{line}")),
+        log: Rc::new(log),
     })
+}
+
+/// Writes a line to stderr. Unlike `eprintln!`, it does not panic if stderr is closed or its disk is full: a
+/// node can serve without its log.
+fn log(line: &str) {
+    let _ = writeln!(io::stderr().lock(), "{line}");
 }
 
 #[cfg(test)]

@@ -22,6 +22,21 @@ fn delivered_message_is_repeated_until_it_is_acknowledged() {
     });
 }
 
+/// The reply arrives during an attempt or during the pause before one, depending on the round trip.
+#[test]
+fn late_reply_to_an_earlier_attempt_ends_the_delivery() {
+    for round_trip in (1010..20_000).step_by(490) {
+        in_virtual_time(async || {
+            let mut rig = Rig::started(|_| ScriptedNode).await;
+            rig.send("c1", json!({"type": "deliver", "dest": "n2"}));
+            rig.output_after(ms(round_trip)).await;
+            rig.send("n2", json!({"type": "news_ok", "in_reply_to": 1}));
+            let later = rig.output_after(ms(10_000)).await;
+            assert_eq!(later, [""; 0], "round trip of {round_trip} ms");
+        });
+    }
+}
+
 #[test]
 fn delivered_message_that_is_rejected_for_good_is_logged_once() {
     in_virtual_time(async || {

@@ -39,7 +39,7 @@ pub async fn take_over(cx: &Context) -> Share {
         let share = parse(cx.id(), stored.as_deref(), cx);
         to_raw_value(&share.followed_by(share.total)).expect("a share can be written as JSON")
     };
-    let stored = retried(cx, async || cx.seq_kv().update(cx.id(), increment).await)
+    let stored = retried(cx, async |cx| cx.seq_kv().update(cx.id(), increment).await)
         .await
         .unwrap_or_else(|error| panic!("the share cannot be taken over: {error}"));
     parse(cx.id(), Some(&stored), cx)
@@ -51,7 +51,7 @@ pub async fn take_over(cx: &Context) -> Share {
 ///
 /// If a later incarnation of this node has taken the share over.
 pub async fn replace(old: Share, new: Share, cx: &Context) {
-    let attempt = async || cx.seq_kv().compare_and_set(cx.id(), old, new).await;
+    let attempt = async |cx: &Context| cx.seq_kv().compare_and_set(cx.id(), old, new).await;
     match retried(cx, attempt).await {
         Ok(()) => {}
         // An earlier attempt whose reply was lost may have succeeded.
@@ -71,7 +71,7 @@ pub async fn replace(old: Share, new: Share, cx: &Context) {
 ///
 /// If seq-kv rejects the request.
 pub async fn of(node: &str, cx: &Context) -> Share {
-    let stored: Option<Box<RawValue>> = retried(cx, async || cx.seq_kv().read(node).await)
+    let stored: Option<Box<RawValue>> = retried(cx, async |cx| cx.seq_kv().read(node).await)
         .await
         .unwrap_or_else(|error| panic!("the share of {node} cannot be read: {error}"));
     parse(node, stored.as_deref(), cx)
@@ -94,8 +94,8 @@ fn parse(node: &str, stored: Option<&RawValue>, cx: &Context) -> Share {
 }
 
 /// Retries after transient errors. Every operation on a share is safe to retry.
-async fn retried<T>(cx: &Context, attempt: impl AsyncFnMut() -> Result<T>) -> Result<T> {
-    cx.retry(Backoff::default(), attempt).await
+async fn retried<T>(cx: &Context, attempt: impl AsyncFnMut(&Context) -> Result<T>) -> Result<T> {
+    cx.retry_patiently(Backoff::default(), attempt).await
 }
 
 #[cfg(test)]

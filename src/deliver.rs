@@ -1,0 +1,72 @@
+//! Requests that are retried in the background until they are acknowledged.
+
+use std::collections::VecDeque;
+use std::future::poll_fn;
+use std::task::{self, Poll, Waker};
+
+use serde::Serialize;
+use tokio::time::timeout;
+
+use crate::call::OpenCall;
+use crate::{Backoff, Context, Error, NodeId, Result};
+
+/// The number of attempts whose replies still count. With the default timeout, that covers round trips of
+/// over 20 s. More would only cost memory during a long partition.
+const OPEN_ATTEMPTS: usize = 16;
+
+impl Context {
+    /// Sends a request in the background and retries it until `dest` replies, so that it survives lost
+    /// messages, partitions and restarts of the other node. A late reply to an earlier attempt counts too.
+    ///
+    /// The other node may receive the request **more than once**. A request that it rejects for good is
+    /// logged and not retried.
+    ///
+    /// ```no_run
+    /// # use glomers::prelude::*;
+    /// # fn forward(cx: &Context, message: i64) {
+    /// for peer in cx.peers() {
+    ///     cx.deliver(peer, json!({"type": "forward", "message": message}));
+    /// }
+    /// # }
+    /// ```
+    pub fn deliver(&self, dest: &str, request: impl Serialize + 'static) {
+        let dest = NodeId::from(dest);
+        self.spawn_with(async move |cx| {
+            let mut attempts = Attempts::default();
+            let attempt = async || attempts.next(&cx, &dest, &request).await;
+            if let Err(error) = cx.retry(Backoff::default(), attempt).await {
+                cx.log(&format!("a message to {dest} is not repeated: {error}"));
+            }
+        });
+    }
+}
+
+/// The unanswered attempts of one request, oldest first.
+#[derive(Default)]
+struct Attempts(VecDeque<OpenCall>);
+
+impl Attempts {
+    /// Sends the request again unless a reply has arrived, and waits for a reply to any attempt.
+    async fn next(&mut self, cx: &Context, dest: &str, request: &impl Serialize) -> Result<()> {
+        if let Poll::Ready(reply) = self.poll(&mut task::Context::from_waker(Waker::noop())) {
+            return reply;
+        }
+        if self.0.len() == OPEN_ATTEMPTS {
+            self.0.pop_front();
+        }
+        self.0.push_back(cx.open_call(dest, request));
+        let reply = timeout(cx.call_timeout(), poll_fn(|task| self.poll(task))).await;
+        reply.unwrap_or_else(|_| Err(Error::timeout(format!("no reply from {dest}"))))
+    }
+
+    /// Takes the first reply, and forgets its attempt.
+    fn poll(&mut self, task: &mut task::Context<'_>) -> Poll<Result<()>> {
+        for position in 0..self.0.len() {
+            if let Poll::Ready(reply) = self.0[position].poll_reply(task) {
+                self.0.remove(position);
+                return Poll::Ready(reply.map(drop));
+            }
+        }
+        Poll::Pending
+    }
+}
