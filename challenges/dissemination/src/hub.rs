@@ -71,6 +71,7 @@ impl<T: Item> Star<T> {
     /// peer.
     pub(crate) fn note_change_of_links(&mut self) {
         self.timers.invalidate_all();
+        self.has_new_neighbors = true;
         self.down.settled = None;
         self.across.settled = None;
     }

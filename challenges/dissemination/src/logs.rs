@@ -2,7 +2,8 @@
 
 mod table;
 
-use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, VecDeque};
 
 use crate::log::{Item, Run};
 use crate::vector::{Origin, Vector};
@@ -24,6 +25,8 @@ pub(crate) struct Logs<T: Item> {
     last_changed: Option<Place>,
     /// The number of the item to which each key belongs.
     holders: BTreeMap<(Origin, T::Key), u64>,
+    /// The number of keys that still belong to each item that has keys.
+    key_counts: BTreeMap<(Origin, u64), usize>,
     /// Runs that arrived before the run they continue, by the number after which they begin.
     early: BTreeMap<(Origin, u64), Run<T>>,
     version: u64,
@@ -37,6 +40,7 @@ impl<T: Item> Logs<T> {
             by_node: vec![None; node_count],
             last_changed: None,
             holders: BTreeMap::new(),
+            key_counts: BTreeMap::new(),
             early: BTreeMap::new(),
             version: 0,
         }
@@ -221,22 +225,26 @@ impl<T: Item> Logs<T> {
             version,
             item,
         });
+        if !keys.is_empty() {
+            self.key_counts.insert((origin, number), keys.len());
+        }
         for key in keys {
             if let Some(former) = self.holders.insert((origin, key), number) {
-                self.release(origin, former);
+                self.release(place, former);
             }
         }
     }
 
-    /// Drops an item if none of its keys belongs to it any more.
-    fn release(&mut self, origin: Origin, number: u64) {
-        let holds = |key| self.holders.get(&(origin, key)) == Some(&number);
-        if let Some(place) = self.find(origin)
-            && let log = &mut self.logs[place]
-            && let Ok(at) = log.position(number)
-            && !log.items[at].item.keys().into_iter().any(holds)
-        {
-            log.items.remove(at);
+    /// Takes one key from an item, and drops the item if that was its last.
+    fn release(&mut self, place: Place, number: u64) {
+        let log = &mut self.logs[place];
+        let Entry::Occupied(mut count) = self.key_counts.entry((log.origin, number)) else {
+            return;
+        };
+        *count.get_mut() -= 1;
+        if *count.get() == 0 {
+            count.remove();
+            log.remove(number);
         }
     }
 
@@ -250,7 +258,7 @@ impl<T: Item> Logs<T> {
             upto: 0,
             changed: 0,
             direct: 0,
-            items: Vec::new(),
+            items: VecDeque::new(),
             before: None,
             after: None,
             sibling: self.by_node[origin.node],
@@ -263,19 +271,18 @@ impl<T: Item> Logs<T> {
     pub(crate) fn run(&self, origin: Origin, after: u64, limit: usize) -> Option<Run<T>> {
         let log = self.get(origin).filter(|log| log.upto > after)?;
         let first = log.items.partition_point(|held| held.number <= after);
-        let rest = &log.items[first..];
-        let taken = &rest[..limit.min(rest.len())];
-        let upto = match taken.last() {
-            _ if taken.len() == rest.len() => log.upto,
-            Some(last) => last.number,
-            None => return None,
+        let taken = log.items.range(first..).take(limit);
+        let items: Vec<(u64, T)> = taken.map(|held| (held.number, held.item.clone())).collect();
+        let upto = if first + items.len() == log.items.len() {
+            log.upto
+        } else {
+            items.last()?.0
         };
-        let items = taken.iter();
         Some(Run {
             origin,
             after,
             upto,
-            items: items.map(|held| (held.number, held.item.clone())).collect(),
+            items,
         })
     }
 }

@@ -214,6 +214,7 @@ impl<T: Item> Star<T> {
         if let Some(level) = group {
             self.send_round(level, now);
         }
+        self.greet_neighbors(now);
         self.settle_rounds();
     }
 
@@ -239,6 +240,7 @@ impl<T: Item> Star<T> {
     pub(crate) fn wake_at(&self) -> Option<Instant> {
         let own = [
             self.hello_at,
+            self.greet_at(),
             self.direct_at,
             self.up.send_at,
             self.next_round_at(Level::Group),

@@ -12,7 +12,7 @@ use tokio::time::Instant;
 use crate::gossip::Wants;
 use crate::link::State;
 use crate::log::Item;
-use crate::star::{Star, is_due};
+use crate::star::{Level, Star, is_due};
 
 /// The longest time until a message is confirmed, on a busy link.
 const CONFIRM_WITHIN: Duration = Duration::from_millis(2500);
@@ -165,6 +165,24 @@ impl<T: Item> Star<T> {
         let successor = successor.filter(|_| self.is_group_hub());
         for peer in hub.or_else(other).into_iter().chain(successor) {
             self.send_news(peer, Wants::Answer, now);
+        }
+    }
+
+    /// Asks every neighbor that has never said what it holds. The receiver of a hello may have restarted too,
+    /// or be down. In an idle cluster, the nodes that still have the items would then never notice this one.
+    pub(crate) fn greet_neighbors(&mut self, now: Instant) {
+        if !is_due(self.greet_at(), now) {
+            return;
+        }
+        self.has_new_neighbors = false;
+        let is_stranger = |&peer: &usize| {
+            let link = &self.links[peer];
+            peer != self.me && !link.incoming.introduced && link.unconfirmed.is_none()
+        };
+        let neighbors = self.served(Level::Group).chain(self.served(Level::Hubs));
+        let strangers: Vec<usize> = neighbors.chain([self.hub()]).filter(is_stranger).collect();
+        for peer in strangers {
+            self.send_question(peer, now);
         }
     }
 }

@@ -25,6 +25,10 @@ use crate::vector::Origin;
 /// after the start.
 const HELLO_AFTER: Duration = Duration::from_millis(600);
 
+/// The time after the start from which a node greets the neighbors that it knows nothing of. In a cluster
+/// that starts together, their hellos have arrived by then, unless a hop takes over 600 ms.
+const GREET_AFTER: Duration = Duration::from_millis(1200);
+
 /// One node's part in the star.
 pub(crate) struct Star<T: Item> {
     pub(crate) me: usize,
@@ -51,6 +55,8 @@ pub(crate) struct Star<T: Item> {
     pub(crate) direct_after: u64,
     /// The time at which this node sends a hello, unless it receives a message before.
     pub(crate) hello_at: Option<Instant>,
+    /// Whether the neighbors may have changed since this node last greeted them.
+    pub(crate) has_new_neighbors: bool,
     /// The number of hubs that this node has given up in a row.
     pub(crate) hubs_lost: u32,
     /// Messages that are ready to be sent, with their receivers.
@@ -127,9 +133,15 @@ impl<T: Item> Star<T> {
             direct_at: None,
             direct_after: 0,
             hello_at: (count > 1).then(|| now + HELLO_AFTER),
+            has_new_neighbors: count > 1,
             hubs_lost: 0,
             outgoing: Vec::new(),
         }
+    }
+
+    /// Returns the time at which this node greets its neighbors, if it has new ones.
+    pub(crate) fn greet_at(&self) -> Option<Instant> {
+        self.has_new_neighbors.then(|| self.start + GREET_AFTER)
     }
 
     /// Returns all nodes but this one.

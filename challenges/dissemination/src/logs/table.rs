@@ -1,5 +1,6 @@
 //! The logs by their places.
 
+use std::collections::VecDeque;
 use std::num::NonZeroU32;
 use std::ops::{Index, IndexMut};
 
@@ -15,8 +16,8 @@ pub(super) struct Log<T: Item> {
     /// The number up to which the items go straight to others: from the origin to all nodes, or from
     /// the hub of its group to other hubs.
     pub(super) direct: u64,
-    /// The items, in ascending order.
-    pub(super) items: Vec<Held<T>>,
+    /// The items, in ascending order. Replaced items tend to be the oldest, so removal at the front is cheap.
+    pub(super) items: VecDeque<Held<T>>,
     /// The places of the logs that have changed last before this one, and first after it.
     pub(super) before: Option<Place>,
     pub(super) after: Option<Place>,
@@ -49,8 +50,10 @@ pub(super) struct Held<T> {
 }
 
 impl<T: Item> Log<T> {
-    pub(super) fn position(&self, number: u64) -> Result<usize, usize> {
-        self.items.binary_search_by_key(&number, |held| held.number)
+    pub(super) fn remove(&mut self, number: u64) {
+        if let Ok(position) = self.items.binary_search_by_key(&number, |held| held.number) {
+            self.items.remove(position);
+        }
     }
 
     pub(super) fn push(&mut self, held: Held<T>) {
@@ -58,7 +61,7 @@ impl<T: Item> Log<T> {
             // In a large cluster, most logs are short.
             self.items.reserve_exact(self.items.len() / 2 + 1);
         }
-        self.items.push(held);
+        self.items.push_back(held);
     }
 }
 

@@ -1,5 +1,7 @@
 //! What logs keep and return, and their form on the wire.
 
+use std::cell::Cell;
+
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 use serde::{Deserialize, Serialize};
@@ -40,6 +42,35 @@ fn item_is_dropped_once_all_its_keys_are_replaced() {
     held.push(ORIGIN, About(vec![]));
     held.push(ORIGIN, About(vec![]));
     assert_eq!(held.count(), 4, "items without keys are kept");
+}
+
+#[test]
+fn item_that_lists_a_key_twice_is_dropped_when_the_key_is_replaced() {
+    let mut held = logs([About(vec![1, 1])]);
+    assert_eq!(held.count(), 1);
+    held.push(ORIGIN, About(vec![1]));
+    assert_eq!(held.count(), 1);
+}
+
+/// Listing the keys again for each replaced key would take quadratic time.
+#[test]
+fn keys_of_an_item_are_listed_once() {
+    thread_local!(static LISTED: Cell<usize> = const { Cell::new(0) });
+
+    #[derive(Clone, Serialize, Deserialize)]
+    struct Wide;
+
+    impl Item for Wide {
+        type Key = u32;
+
+        fn keys(&self) -> Vec<u32> {
+            LISTED.set(LISTED.get() + 1);
+            (0..1000).collect()
+        }
+    }
+
+    assert_eq!(logs([Wide, Wide]).count(), 1);
+    assert_eq!(LISTED.get(), 2);
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! The protocol among several nodes, on a minimal network without runtime and workload.
 
 mod levels;
+mod restarts;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
