@@ -17,7 +17,7 @@
 use std::collections::BTreeMap;
 
 use glomers::prelude::*;
-use glomers::stable_hash;
+use glomers::{check_nesting, stable_hash};
 
 /// The time between batches. At 50 ms, replication costs two nodes 80 messages per second, which is
 /// small beside the forwarded sends of challenge 5c. A longer round would only make polls staler.
@@ -125,6 +125,8 @@ impl Node for Kafka {
 impl Kafka {
     /// Appends a message at the leader of its key, and returns its offset.
     async fn send(&self, key: Key, msg: Value, cx: &Context) -> Result<Offset> {
+        // A batch that is nested too deeply could not be parsed, and would never be delivered.
+        check_nesting(&msg)?;
         let leader = leader_of(&key, cx);
         if leader == cx.id() {
             return Ok(self.append(key, msg));

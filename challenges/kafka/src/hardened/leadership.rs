@@ -120,7 +120,7 @@ struct Incarnations {
 pub async fn begin_incarnation(cx: &Context) -> Result<u64> {
     let key = format!("kafka/incarnations/{}", cx.id());
     let token = cx.rng().random();
-    cx.retry(Backoff::default(), async || {
+    cx.retry_patiently(Backoff::default(), async |cx| {
         let lin_kv = cx.lin_kv();
         let first = Incarnations { count: 1, token };
         match lin_kv.create_if_absent(&key, first).await {
@@ -151,7 +151,7 @@ pub async fn begin_incarnation(cx: &Context) -> Result<u64> {
 pub async fn change(cx: &Context, proposal: &Proposal) -> Result<Leadership> {
     let Proposal { shard, from, to } = proposal;
     let key = format!("kafka/leadership/{shard}");
-    cx.retry(Backoff::default(), async || {
+    cx.retry_patiently(Backoff::default(), async |cx| {
         let lin_kv = cx.lin_kv();
         let changed = match from.version {
             0 => lin_kv.compare_and_set_or_create(&key, from, to).await,

@@ -24,6 +24,11 @@ const SUSPECT_AFTER: Duration = Duration::from_millis(300);
 /// considered dead.
 pub const DEAD_AFTER: Duration = Duration::from_secs(1);
 
+/// The most by which one sample may exceed the average round trip. An acknowledgement that waited for the end of a
+/// partition or a pause then delays the next failover by at most a quarter of this time. A lower limit would adapt
+/// more slowly to a network that really is slow.
+const MAX_ROUND_TRIP_EXCESS: Duration = Duration::from_secs(1);
+
 /// Number of unacknowledged messages whose times are kept.
 const MAX_UNACKED_MESSAGES: usize = 64;
 
@@ -39,7 +44,10 @@ pub struct Link {
     pub offsets: BTreeMap<Rc<str>, Option<u64>>,
     /// Retries of those offsets.
     pub offsets_retry: RetryTimer,
-    /// Shards for which the other side showed that it knows an older leadership record.
+    /// Keys whose committed offsets came from a third node, which may crash before it has sent them to the other
+    /// side. They join the next message that wants an acknowledgement anyway.
+    pub relayed_offsets: BTreeSet<Rc<str>>,
+    /// Shards for which the other side may know only an older leadership record.
     pub stale_leaderships: BTreeSet<usize>,
     latest_number: u64,
     /// Numbers and times of unacknowledged messages.
@@ -66,6 +74,7 @@ impl Link {
             received: 0,
             offsets: BTreeMap::new(),
             offsets_retry: RetryTimer::default(),
+            relayed_offsets: BTreeSet::new(),
             stale_leaderships: BTreeSet::new(),
             latest_number: 0,
             unacked: VecDeque::new(),
@@ -128,12 +137,13 @@ impl Link {
             self.owes_ack = true;
             self.send_by(now + BACKGROUND_SEND_DELAY);
         }
-        while let Some(&(number, sent_at)) = self.unacked.front()
-            && number <= acked
-        {
-            self.unacked.pop_front();
+        let count = self.unacked.partition_point(|(number, _)| *number <= acked);
+        // Acknowledgements are cumulative, so the earlier messages may have been lost in a partition.
+        let latest = self.unacked.drain(..count).next_back();
+        if let Some((_, sent_at)) = latest {
             self.acked_at = now;
-            self.round_trip = (self.round_trip * 7 + (now - sent_at)) / 8;
+            let sample = (now - sent_at).min(self.round_trip + MAX_ROUND_TRIP_EXCESS);
+            self.round_trip = (self.round_trip * 7 + sample) / 8;
         }
         let before = self.offsets.len();
         self.offsets

@@ -33,6 +33,7 @@ use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
+use glomers::check_nesting;
 use glomers::prelude::*;
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
@@ -137,6 +138,7 @@ impl Kafka {
     }
 
     async fn send(&self, key: Rc<str>, msg: Value, cx: &Context) -> Result<Reply> {
+        check_nesting(&msg)?;
         if !is_exact(&msg) {
             let text = "integers of more than 64 bits cannot be stored exactly";
             return Err(Error::malformed_request(text));

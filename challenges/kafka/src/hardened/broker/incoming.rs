@@ -1,5 +1,6 @@
 //! Messages from other brokers: what each part of one changes.
 
+use std::rc::Rc;
 use std::time::Duration;
 
 use tokio::time::Instant;
@@ -31,7 +32,7 @@ impl Broker {
             self.adopt(shard, leadership, now);
         }
         for (key, offset) in batch.offsets {
-            self.raise_offset(&key, offset);
+            self.on_offset(node, &key, offset);
         }
         for (shard, appended) in batch.appended {
             self.on_appended(node, shard, appended, now);
@@ -66,6 +67,18 @@ impl Broker {
             if let Role::Leader(leader) = &mut shard.role {
                 leader.progress[node] = Progress::default();
             }
+        }
+    }
+
+    /// Merges a committed offset from another node, and relays it to the remaining nodes if it is news.
+    fn on_offset(&mut self, node: usize, key: &Rc<str>, offset: u64) {
+        if self.raise_offset(key, offset) {
+            for link in self.other_links() {
+                link.relayed_offsets.insert(key.clone());
+            }
+        }
+        if self.offsets[key] == offset {
+            self.links[node].relayed_offsets.remove(key);
         }
     }
 

@@ -205,6 +205,9 @@ impl Broker {
     /// Follower: returns a proposal of the unchanged record, whose outcome shows which record is in
     /// force. The leader may have added this node to those in sync and died before it could
     /// announce that.
+    ///
+    /// It also sends the record to the members in sync. If the leader died right after its takeover, they may
+    /// still follow its predecessor, and no other node can replace it.
     fn inquire(
         &mut self,
         number: usize,
@@ -217,6 +220,14 @@ impl Broker {
             return None;
         }
         shard.last_inquiry_at = Some(now);
+        let successors = known
+            .in_sync
+            .iter()
+            .filter(|member| **member != known.leader);
+        for member in successors.filter(|member| member.node != self.me.node) {
+            self.links[member.node].stale_leaderships.insert(number);
+            self.links[member.node].send_by(now);
+        }
         Some(known.clone())
     }
 }

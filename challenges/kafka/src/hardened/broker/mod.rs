@@ -73,6 +73,10 @@ impl Broker {
     pub fn start(&mut self, incarnation: u64, now: Instant) {
         self.me.incarnation = incarnation;
         self.links = self.shards.iter().map(|_| Link::new(now)).collect();
+        // Clients may have committed offsets while lin-kv was registering this incarnation.
+        for link in &mut self.links {
+            link.offsets = self.offsets.keys().map(|key| (key.clone(), None)).collect();
+        }
         self.check_at = now;
         if incarnation > 1 {
             let line = format!("incarnation {incarnation} starts without data");

@@ -46,6 +46,9 @@ impl Broker {
             || !link.offsets.is_empty();
         if wants_ack || link.heartbeat_is_due(now) {
             batch.number = Some(link.next_number(now));
+            let relayed = std::mem::take(&mut link.relayed_offsets);
+            link.offsets
+                .extend(relayed.into_iter().map(|key| (key, None)));
         } else if batch.acks.is_empty() && !link.owes_ack() {
             link.cancel_send();
             return None;

@@ -4,13 +4,14 @@
 //! reordered, far more often than on a real network; nodes are cut off and killed. [`world`] holds
 //! the brokers and moves time, [`faults`] disturbs them, [`checks`] states what must hold.
 //!
-//! [`messages`], [`proposals`] and [`takeover`] test single rules on one broker.
+//! [`messages`], [`proposals`], [`recovery`] and [`takeover`] test single rules on one broker.
 
 mod alone;
 mod checks;
 mod faults;
 mod messages;
 mod proposals;
+mod recovery;
 mod takeover;
 mod world;
 
