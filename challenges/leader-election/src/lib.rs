@@ -41,7 +41,7 @@ pub enum Request {
     /// A message between nodes that follow [`FirstLive`].
     FirstLive(steps::first_live::Heartbeat),
     /// A message between nodes that follow [`Lease`].
-    Lease(message::Packet),
+    Lease(message::Envelope),
 }
 
 /// The replies to clients.
@@ -118,7 +118,7 @@ impl Node for LeaderElection {
             }
             (Request::Bully(message), Self::Bully(node)) => node.receive(cx, message),
             (Request::FirstLive(heartbeat), Self::FirstLive(node)) => node.receive(cx, heartbeat),
-            (Request::Lease(packet), Self::Lease(node)) => node.receive(cx, packet),
+            (Request::Lease(envelope), Self::Lease(node)) => node.receive(cx, envelope),
             _ => {
                 return Err(Error::malformed_request(
                     "this node follows another strategy",

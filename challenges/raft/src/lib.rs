@@ -14,7 +14,9 @@
 //!    [`Output`] says what is to be done, of which the records must be durable before anything else.
 //! 3. `wal`, `disk`: [`Wal`] makes records durable on a [`Disk`]: a [`FileDisk`], or one of the
 //!    simulated [`Disks`], which lose unsynced bytes in a crash.
-//! 4. `session`, `replica`: [`Replica`] runs the parts on the node runtime and serves clients. It
+//! 4. `admission`, `envelope`: [`Admission`] keeps a server with an empty disk out of the protocol until
+//!    it cannot contradict a disk that it may have lost.
+//! 5. `session`, `replica`: [`Replica`] runs the parts on the node runtime and serves clients. It
 //!    executes the commands of a [`StateMachine`] exactly once ([`Replica::execute`]) and answers
 //!    linearizable reads ([`Replica::read`]).
 //!
@@ -85,7 +87,9 @@
 //! }
 //! ```
 
+mod admission;
 mod disk;
+mod envelope;
 mod exact_json;
 mod log;
 mod message;
@@ -95,7 +99,12 @@ mod server;
 mod session;
 mod wal;
 
-pub use self::disk::{Disk, Disks, FileDisk, MemoryDisk, Written, data_dir};
+pub use self::admission::{
+    Admission, DiskId, Floor, Founders, LogEnd, Note, Outbound, Participant, Purpose, Report,
+    Standing, Status,
+};
+pub use self::disk::{Disk, Disks, FileDisk, MemoryDisk, REPLACEMENT, Written, data_dir};
+pub use self::envelope::Envelope;
 pub use self::exact_json::ExactJson;
 pub use self::log::Log;
 pub use self::message::{

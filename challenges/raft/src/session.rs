@@ -23,7 +23,7 @@ use crate::message::Command;
 /// A command with its unique stamp: node, boot and sequence number.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Stamped<C> {
-    /// The node whose client sent the command.
+    /// The node whose client sent the command. A [`Replica`](crate::Replica) adds the ID of its disk.
     pub node: Rc<str>,
     /// The number of times that node had started.
     pub boot: u64,

@@ -9,6 +9,7 @@
 //! frames. In these cases votes and entries may be missing, and a server that has forgotten them
 //! endangers the whole cluster, so it refuses to start and leaves the disk as it is.
 
+use std::collections::BTreeMap;
 use std::io;
 
 use glomers::Error;
@@ -16,7 +17,8 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::disk::Disk;
+use crate::admission::Standing;
+use crate::disk::{Disk, REPLACEMENT};
 use crate::message::Command;
 use crate::persistent::{Persistent, Record};
 
@@ -31,6 +33,13 @@ const HEADER_BYTES: usize = 12;
 /// bytes written.
 const GROWTH_MAX: u64 = 4;
 
+/// Factor by which a long log may grow while its rewrite is postponed. A follower catches up if the leader's
+/// writes are at most `GROWTH_MAX` times this factor faster than its snapshot transfer.
+const POSTPONEMENT_MAX: u64 = 16;
+
+/// The standings of the servers that share a log, by the number of their group.
+type Standings = BTreeMap<u32, Standing>;
+
 /// The contents of a frame: the records of one write.
 #[derive(Debug, Serialize, Deserialize)]
 struct Frame<R> {
@@ -39,6 +48,9 @@ struct Frame<R> {
     /// The [settings](Wal::store_settings), in the first frame of a boot or a rewrite.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     settings: Option<Value>,
+    /// The [standings](Wal::store_standing) that have changed, or all of them in a rewrite.
+    #[serde(default, skip_serializing_if = "Standings::is_empty")]
+    standings: Standings,
     records: Vec<R>,
 }
 
@@ -47,6 +59,9 @@ pub struct Wal {
     disk: Box<dyn Disk>,
     boot: u64,
     settings: Option<Value>,
+    standings: Standings,
+    /// The standings that the next write has to store.
+    unwritten: Standings,
     /// True once a frame of this boot is on the disk.
     boot_written: bool,
     bytes: u64,
@@ -71,6 +86,7 @@ pub struct Scanned {
     /// The boot number in the last frame.
     boot: u64,
     settings: Option<Value>,
+    standings: Standings,
     /// Number of bytes in intact frames.
     intact: u64,
     /// Number of bytes after them.
@@ -111,6 +127,8 @@ impl Scanned {
             disk: self.disk,
             boot: self.boot + 1,
             settings: self.settings,
+            standings: self.standings,
+            unwritten: Standings::new(),
             boot_written: false,
             bytes: self.intact,
             bytes_after_rewrite: 0,
@@ -172,6 +190,7 @@ impl Wal {
         let synced = disk.synced_length().map_err(failed)?;
         let mut boot = 0;
         let mut settings = None;
+        let mut standings = Standings::new();
         let mut rest = &bytes[..];
         while let Some((contents, after)) = next_frame(rest) {
             let frame: Frame<R> = serde_json::from_slice(contents).map_err(|e| {
@@ -181,6 +200,7 @@ impl Wal {
             })?;
             boot = frame.boot;
             settings = frame.settings.or(settings);
+            standings.extend(frame.standings);
             frame.records.into_iter().for_each(&mut replay);
             rest = after;
         }
@@ -198,13 +218,14 @@ impl Wal {
                     disk,
                     boot,
                     settings,
+                    standings,
                     intact,
                     torn: torn.len(),
                 });
             }
         };
         Err(Error::crash(format!(
-            "{name} {damage}: refusing to start, since votes or entries may be missing"
+            "{name} {damage}: refusing to start, since votes or entries may be missing. {REPLACEMENT}"
         )))
     }
 
@@ -220,6 +241,19 @@ impl Wal {
         self.settings = Some(settings);
     }
 
+    /// Returns the stored standing of this node's server in a group. A node with one server uses group 0.
+    pub fn standing(&self, group: u32) -> Option<&Standing> {
+        self.standings.get(&group)
+    }
+
+    /// Stores the standing of this node's server in a group with the next write, if it has changed.
+    pub fn store_standing(&mut self, group: u32, standing: &Standing) {
+        if self.standing(group) != Some(standing) {
+            self.standings.insert(group, standing.clone());
+            self.unwritten.insert(group, standing.clone());
+        }
+    }
+
     /// Appends records and makes them durable. The first call of a boot writes a frame even without
     /// records, so that the boot number is durable before any message leaves the server.
     ///
@@ -227,11 +261,12 @@ impl Wal {
     ///
     /// The disk failed. It must not be used again.
     pub async fn write<R: Serialize>(&mut self, records: Vec<R>) -> io::Result<()> {
-        if records.is_empty() && self.boot_written {
+        if records.is_empty() && self.unwritten.is_empty() && self.boot_written {
             return Ok(());
         }
+        let standings = std::mem::take(&mut self.unwritten);
         let settings = self.settings.as_ref().filter(|_| !self.boot_written);
-        let bytes = self.frame(settings, records)?;
+        let bytes = self.frame(settings, standings, records)?;
         self.bytes += bytes.len() as u64;
         self.disk.append(&bytes)?;
         self.disk.sync().await?;
@@ -241,7 +276,16 @@ impl Wal {
 
     /// Returns whether the log should be rewritten from a snapshot.
     pub fn is_long(&self) -> bool {
-        self.bytes > self.bytes_min.max(GROWTH_MAX * self.bytes_after_rewrite)
+        self.bytes > self.long_from()
+    }
+
+    /// Returns whether the log must be rewritten even if a follower still needs its entries.
+    pub(crate) fn is_overlong(&self) -> bool {
+        self.bytes > self.long_from().saturating_mul(POSTPONEMENT_MAX)
+    }
+
+    fn long_from(&self) -> u64 {
+        self.bytes_min.max(GROWTH_MAX * self.bytes_after_rewrite)
     }
 
     /// Replaces the contents of the disk by these records, atomically and durably.
@@ -250,7 +294,8 @@ impl Wal {
     ///
     /// The disk failed. It must not be used again.
     pub async fn rewrite<R: Serialize>(&mut self, records: Vec<R>) -> io::Result<()> {
-        let bytes = self.frame(self.settings.as_ref(), records)?;
+        self.unwritten.clear();
+        let bytes = self.frame(self.settings.as_ref(), self.standings.clone(), records)?;
         self.bytes = bytes.len() as u64;
         self.bytes_after_rewrite = self.bytes;
         self.disk.replace(bytes).await
@@ -259,11 +304,13 @@ impl Wal {
     fn frame<R: Serialize>(
         &self,
         settings: Option<&Value>,
+        standings: Standings,
         records: Vec<R>,
     ) -> io::Result<Vec<u8>> {
         let frame = Frame {
             boot: self.boot,
             settings: settings.cloned(),
+            standings,
             records,
         };
         let contents = serde_json::to_vec(&frame)?;

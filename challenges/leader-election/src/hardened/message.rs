@@ -1,8 +1,20 @@
 //! The messages between voters. Any of them may be lost, duplicated, delayed and reordered.
 
+use raft::Note;
 use serde::{Deserialize, Serialize};
 
 use crate::Term;
+
+/// A packet as it travels between nodes. Without a note, its JSON is that of the packet.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Envelope {
+    /// The packet.
+    #[serde(flatten)]
+    pub packet: Packet,
+    /// The note for the receiver's [`Admission`](raft::Admission), if any.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub admission: Option<Note>,
+}
 
 /// A message and the term that it is about.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

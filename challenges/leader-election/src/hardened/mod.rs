@@ -17,14 +17,14 @@ use std::cell::{Cell, RefCell};
 use std::io;
 
 use glomers::prelude::*;
-use raft::{Command, Disk, Record, Recovered, Wal};
+use raft::{Admission, Command, Disk, Outbound, Record, Recovered, Wal};
 use tokio::sync::Notify;
 
 pub use elector::{Elector, Output};
 pub use timing::{CLOCK_RATE_ERROR, Timing};
 
 use crate::{Clock, Term};
-use message::Packet;
+use message::{Envelope, Packet};
 
 /// The length of the log above which it is rewritten, which is about a thousand elections.
 const MAX_LOG_BYTES: u64 = 64 * 1024;
@@ -32,6 +32,7 @@ const MAX_LOG_BYTES: u64 = 64 * 1024;
 /// A node that votes for leaders with leases.
 pub struct Lease {
     elector: RefCell<Elector>,
+    admission: RefCell<Admission<Elector>>,
     wal: Cell<Option<Wal>>,
     /// The term on disk. A crash may lose a later one, so no reply contains it.
     durable_term: Cell<Term>,
@@ -52,7 +53,7 @@ impl Command for NoCommand {
 #[derive(Serialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 enum Outgoing {
-    Lease(Packet),
+    Lease(Envelope),
 }
 
 impl Lease {
@@ -75,7 +76,9 @@ impl Lease {
         let vote = (term, persistent.voted_for.map(NodeId::from));
         let seed = cx.rng().random();
         let elector = Elector::new(id, cx.nodes(), timing, seed, vote, clock.now());
+        let admission = elector.admission(wal.standing(0).cloned(), seed);
         Ok(Self {
+            admission: RefCell::new(admission),
             elector: RefCell::new(elector),
             wal: Cell::new(Some(wal)),
             durable_term: Cell::new(term),
@@ -92,9 +95,16 @@ impl Lease {
     }
 
     /// Handles a message from another node.
-    pub(crate) fn receive(&self, cx: &Context, packet: Packet) {
+    pub(crate) fn receive(&self, cx: &Context, envelope: Envelope) {
         let (now, from) = (self.clock.now(), NodeId::from(cx.sender()));
-        self.elector.borrow_mut().step(now, &from, packet);
+        let (mut elector, mut admission) = (self.elector.borrow_mut(), self.admission.borrow_mut());
+        admission.receive(
+            &mut elector,
+            now,
+            &from,
+            envelope.packet,
+            envelope.admission,
+        );
         self.changed.notify_one();
     }
 
@@ -115,28 +125,29 @@ impl Lease {
 
     async fn turns(&self, cx: &Context, mut wal: Wal) -> io::Result<()> {
         loop {
-            let output = {
-                let mut elector = self.elector.borrow_mut();
-                elector.tick(self.clock.now());
-                elector.output()
-            };
-            if let Some((term, voted_for)) = output.vote {
-                let record = Record::Term::<NoCommand> {
-                    current_term: term,
-                    voted_for: voted_for.map(|node| node.to_string()),
-                };
-                if wal.is_long() {
-                    wal.rewrite(vec![record]).await?;
-                } else {
-                    wal.write(vec![record]).await?;
-                }
+            let Turn { vote, messages } = self.turn(cx, &mut wal);
+            let record = vote
+                .as_ref()
+                .map(|(term, voted_for)| Record::Term::<NoCommand> {
+                    current_term: *term,
+                    voted_for: voted_for.as_ref().map(ToString::to_string),
+                });
+            match record {
+                Some(record) if wal.is_long() => wal.rewrite(vec![record]).await?,
+                _ => wal.write(Vec::from_iter(record)).await?,
+            }
+            if let Some((term, _)) = vote {
                 self.durable_term.set(term);
             }
-            for (to, packet) in output.messages {
-                cx.send(&to, &Outgoing::Lease(packet));
+            for Outbound { to, packet, note } in messages {
+                let envelope = Envelope {
+                    packet,
+                    admission: note,
+                };
+                cx.send(&to, &Outgoing::Lease(envelope));
             }
             self.show(cx);
-            let deadline = self.elector.borrow().deadline();
+            let deadline = self.deadline();
             tokio::select! {
                 biased;
                 () = self.changed.notified() => {}
@@ -144,4 +155,31 @@ impl Lease {
             }
         }
     }
+
+    /// Acts on deadlines, and adds the node's standing to the next write.
+    fn turn(&self, cx: &Context, wal: &mut Wal) -> Turn {
+        let now = self.clock.now();
+        let (mut elector, mut admission) = (self.elector.borrow_mut(), self.admission.borrow_mut());
+        admission.tick(&mut elector, now);
+        elector.tick(now);
+        if let Some(remark) = admission.take_remark() {
+            cx.log(&remark);
+        }
+        wal.store_standing(0, admission.standing());
+        let Output { vote, messages } = elector.output();
+        let messages = admission.output(messages);
+        Turn { vote, messages }
+    }
+
+    fn deadline(&self) -> Duration {
+        let deadline = self.elector.borrow().deadline();
+        let admission = self.admission.borrow().deadline();
+        admission.map_or(deadline, |at| at.min(deadline))
+    }
+}
+
+/// An [`Output`] whose messages have passed the admission.
+struct Turn {
+    vote: Option<(Term, Option<NodeId>)>,
+    messages: Vec<Outbound<Packet>>,
 }

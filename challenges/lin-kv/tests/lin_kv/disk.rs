@@ -2,12 +2,9 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use eddy_bench::check::Verdict;
 use eddy_bench::nemesis::{Fault, Kill, Target};
 use eddy_bench::net::{Event, Latency};
 use eddy_bench::simulation::{Simulation, for_each_seed, ms, secs};
-use glomers::Context;
-use lin_kv::LinKv;
 use raft::Disks;
 use tokio::time::sleep;
 
@@ -90,27 +87,4 @@ fn acknowledged_changes_survive_torn_writes() {
         assert!(unsynced.into_inner() > 0, "no crash lost unsynced bytes");
         assert!(torn.into_inner() > 0, "no crash tore a write");
     }
-}
-
-/// A server that forgets its vote and its log may help to commit two entries at the same index. The
-/// checker must find this, which also shows that the faults are harsh enough.
-#[test]
-fn nodes_that_lose_their_disks_are_not_linearizable() {
-    let is_caught = |seed: u64| {
-        let without_disk = |cx: &Context| {
-            let disk = Disks::default().open(cx.id(), &mut cx.rng());
-            LinKv::new(cx, disk, options())
-        };
-        let run = Simulation::new(seed)
-            .nodes(3, without_disk)
-            .latency(Latency::constant(LATENCY))
-            .nemesis(Kill::one().every(ms(700)))
-            .run(load(3));
-        assert!(run.kills() > 0, "no node was killed");
-        run.verdict() == Verdict::Invalid
-    };
-    assert!(
-        (0..30).any(is_caught),
-        "no seed of thirty was found invalid"
-    );
 }

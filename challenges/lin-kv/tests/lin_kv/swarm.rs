@@ -1,9 +1,8 @@
 //! Lin-kv under randomly drawn configurations.
 
-use eddy_bench::check::Verdict;
-use eddy_bench::nemesis::{Fault, Kill, Partition};
+use eddy_bench::nemesis::{Fault, Kill, Partition, Target};
 use eddy_bench::net::Latency;
-use eddy_bench::simulation::{Configuration, Load, Run, Simulation, Swarm, ms, secs};
+use eddy_bench::simulation::{Configuration, Load, Run, Simulation, Swarm, for_seeds, ms, secs};
 use eddy_bench::workload;
 use glomers::prelude::*;
 use lin_kv::{LinKv, REQUEST_TIMEOUT, Strategy};
@@ -49,38 +48,26 @@ fn same_seed_gives_same_messages() {
     swarm().assert_repeatable(2, |drawn| run(drawn, Strategy::Raft));
 }
 
-/// Runs a cluster with frequent changes of leader. Without `keep_disks`, a restarted node finds an
-/// empty disk.
-fn run_with_elections(seed: u64, keep_disks: bool) -> Run {
-    let disks = Disks::new(ms(0));
-    let make = move |cx: &Context| {
-        if !keep_disks {
-            disks.damage(cx.id(), Vec::clear);
-        }
-        let disk = disks.open(cx.id(), &mut cx.rng());
-        LinKv::new(cx, disk, Options::with_request_timeout(REQUEST_TIMEOUT))
-    };
-    Simulation::new(seed)
-        .nodes(3, make)
-        .latency(Latency::exponential(ms(10)))
-        .nemesis(Kill::one().every(ms(700)))
-        .nemesis(Partition::one().every(ms(900)))
-        .run(
-            Load::of(workload::LinKv)
-                .rate(100.0)
-                .concurrency(12)
-                .time_limit(secs(15)),
-        )
-}
-
-/// A node that restarts without term, vote and log may elect a leader that lacks committed entries.
+/// The leader changes often, and n2 finds an empty disk after every restart.
 #[test]
-fn restart_without_votes_is_found_invalid() {
-    let found = (0..20).find(|&seed| {
-        run_with_elections(seed, true).assert_safe();
-        let run = run_with_elections(seed, false);
+fn node_that_keeps_losing_its_disk_preserves_linearizability() {
+    for_seeds(4, |seed| {
+        let disks = Disks::new(ms(0));
+        let make = move |cx: &Context| {
+            if cx.id() == "n2" {
+                disks.damage(cx.id(), Vec::clear);
+            }
+            let disk = disks.open(cx.id(), &mut cx.rng());
+            LinKv::new(cx, disk, Options::with_request_timeout(REQUEST_TIMEOUT))
+        };
+        let load = Load::of(workload::LinKv).rate(100.0).concurrency(12);
+        let run = Simulation::new(seed)
+            .nodes(3, make)
+            .latency(Latency::exponential(ms(10)))
+            .nemesis(Kill::of(Target::Node(2)).every(ms(700)))
+            .nemesis(Partition::one().every(ms(900)))
+            .run(load.time_limit(secs(15)));
         assert!(run.kills() > 0 && run.net().dropped > 0);
-        run.results().workload().verdict() == Verdict::Invalid
+        run.assert_safe();
     });
-    assert!(found.is_some(), "no seed of twenty was found invalid");
 }

@@ -23,6 +23,7 @@ use crate::hardened::node::ShopNode;
 use crate::hardened::placement::{CONFIGURATION_SHARD, Placement};
 use crate::hardened::replicas::Replicas;
 use crate::hardened::shop::{Command, Shard};
+use crate::hardened::statistics::ACK_TIMEOUT;
 
 /// Period at which the list is sent to nodes that have not acknowledged it.
 const ROUND_INTERVAL: Duration = Duration::from_secs(1);
@@ -125,7 +126,7 @@ impl ShopNode<Groups> {
             {
                 continue;
             }
-            let call = cx.call_within::<JoinedOk>(ROUND_INTERVAL, peer, &message);
+            let call = cx.call_within::<JoinedOk>(ACK_TIMEOUT, peer, &message);
             let (acknowledged, peer) = (Rc::clone(acknowledged), peer.clone());
             cx.spawn(async move {
                 // Without an acknowledgement, the next round sends the list again.

@@ -15,8 +15,12 @@ use crate::hardened::node::ShopNode;
 use crate::hardened::replicas::Replicas;
 use crate::hardened::shop::{Product, Shard, ShardId};
 
-/// Period of the rounds.
+/// The time between rounds.
 const ROUND_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The time for which an acknowledgement still counts. On a network with longer round trips, every round would
+/// repeat the previous one. A longer time only keeps more calls open during a partition.
+pub(crate) const ACK_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// What was sold of a product.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -147,7 +151,7 @@ impl<R: Replicas> ShopNode<R> {
         let message = SalesMessage {
             sales: all.collect(),
         };
-        let call = cx.call_within::<SalesOk>(ROUND_INTERVAL, peer, &message);
+        let call = cx.call_within::<SalesOk>(ACK_TIMEOUT, peer, &message);
         let (node, peer) = (self.clone(), peer.clone());
         cx.spawn(async move {
             // Without an acknowledgement, the next round sends the same again.

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use glomers::Context;
 
 use super::node_dir::{NodeDir, about};
-use super::{Disk, Written};
+use super::{Disk, REPLACEMENT, Written};
 
 /// The environment variable in which Eddy names a directory that survives restarts of a node.
 const DATA_DIR: &str = "EDDY_DATA_DIR";
@@ -41,7 +41,7 @@ impl FileDisk {
             && let Some(other) = dir.any_file()?
         {
             let text = format!(
-                "{} is missing, although {} exists: refusing to start, since votes or entries may be missing",
+                "{} is missing, although {} exists: refusing to start, since votes or entries may be missing. {REPLACEMENT}",
                 path.display(),
                 other.display()
             );

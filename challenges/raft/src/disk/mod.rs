@@ -15,6 +15,10 @@ use std::pin::Pin;
 pub use file::{FileDisk, data_dir};
 pub use memory::{Disks, MemoryDisk};
 
+/// The advice that ends every refusal to start from damaged data.
+pub const REPLACEMENT: &str = "To replace this node, move its directory away and restart it while all other \
+    nodes run. It then recovers its data from them";
+
 /// A disk operation in progress.
 pub type Written<'a> = Pin<Box<dyn Future<Output = io::Result<()>> + 'a>>;
 

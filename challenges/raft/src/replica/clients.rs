@@ -11,12 +11,14 @@ use glomers::{Error, NodeId};
 use tokio::sync::oneshot;
 
 use super::{LogCommand, Options, StateMachine};
+use crate::admission::DiskId;
 use crate::message::{Command, Index, ReadId, Term};
 use crate::server::Raft;
 use crate::session::{Sessions, Stamped};
 
 /// Size of the range of read ids for each boot. A late answer to a read of an earlier boot therefore
-/// matches no read of this one.
+/// matches no read of this one. The ranges begin at the disk's random ID, because a new disk counts its boots
+/// from 1 again.
 const READS_PER_BOOT: u64 = 1 << 32;
 
 /// A leader that was asked, and the time.
@@ -40,6 +42,7 @@ impl Asked {
 
 /// Commands of this node's clients whose outcome is not known yet.
 pub(super) struct Commands<M: StateMachine> {
+    /// The name of this node's session, which includes its disk.
     node: NodeId,
     boot: u64,
     last_sequence: u64,
@@ -54,9 +57,10 @@ struct WaitingCommand<M: StateMachine> {
 }
 
 impl<M: StateMachine> Commands<M> {
-    pub(super) fn new(node: NodeId, boot: u64) -> Self {
+    pub(super) fn new(node: &str, disk: DiskId, boot: u64) -> Self {
         Self {
-            node,
+            // A new disk counts its boots from 1 again, so it would repeat the stamps of a lost one.
+            node: format!("{node}@{disk}").into(),
             boot,
             last_sequence: 0,
             waiting: BTreeMap::new(),
@@ -183,11 +187,11 @@ struct WaitingReads {
 }
 
 impl Reads {
-    pub(super) fn new(boot: u64) -> Self {
+    pub(super) fn new(disk: DiskId, boot: u64) -> Self {
         Self {
             new: Vec::new(),
             waiting: BTreeMap::new(),
-            last_id: boot * READS_PER_BOOT,
+            last_id: disk.0 + boot * READS_PER_BOOT,
         }
     }
 

@@ -25,7 +25,9 @@ use tokio::time::{Instant, sleep_until, timeout_at};
 
 use self::clients::{Asked, Commands, Reads};
 use self::replicated::Replicated;
+use crate::admission::{Admission, Outbound};
 use crate::disk::Disk;
+use crate::envelope::Envelope;
 use crate::message::{Packet, Snapshot};
 use crate::persistent::Record;
 use crate::server::{Config, Output, Raft};
@@ -61,7 +63,7 @@ pub trait StateMachine: Default + Serialize + DeserializeOwned + 'static {
 pub type LogCommand<M> = Rc<Stamped<<M as StateMachine>::Command>>;
 
 /// A message between two replicas of a state machine.
-pub type Message<M> = Packet<LogCommand<M>>;
+pub type Message<M> = Envelope<LogCommand<M>>;
 
 /// The settings of a replica.
 #[derive(Clone, Debug)]
@@ -100,6 +102,7 @@ pub struct Replica<M: StateMachine> {
 
 struct State<M: StateMachine> {
     raft: Raft<LogCommand<M>>,
+    admission: Admission<Raft<LogCommand<M>>>,
     replicated: Replicated<M>,
     commands: Commands<M>,
     reads: Reads,
@@ -132,11 +135,14 @@ impl<M: StateMachine> Replica<M> {
             seed,
             persistent,
         );
+        let admission = raft.admission(wal.standing(0).cloned(), seed);
+        let disk = admission.standing().disk;
         let state = State {
             raft,
+            admission,
             replicated: Replicated::default(),
-            commands: Commands::new(id, wal.boot()),
-            reads: Reads::new(wal.boot()),
+            commands: Commands::new(&id, disk, wal.boot()),
+            reads: Reads::new(disk, wal.boot()),
             failure: None,
         };
         Ok(Self {
@@ -162,7 +168,11 @@ impl<M: StateMachine> Replica<M> {
         match timeout_at(deadline, outcome).await {
             Ok(Ok(output)) => Ok(output),
             Ok(Err(_)) => Err(Error::crash("the outcome of the command is not known here")),
-            Err(_) => Err(self.state.borrow_mut().commands.give_up(sequence)),
+            Err(_) => {
+                let mut state = self.state.borrow_mut();
+                let error = state.commands.give_up(sequence);
+                Err(state.explain(error))
+            }
         }
     }
 
@@ -177,17 +187,22 @@ impl<M: StateMachine> Replica<M> {
         self.arrived.notify_one();
         match timeout_at(deadline, confirmed).await {
             Ok(Ok(())) => Ok(view(self.state.borrow().replicated.machine())),
-            _ => Err(Error::temporarily_unavailable(
-                "no majority confirms that the state here is current",
-            )),
+            _ => {
+                let text = "no majority confirms that the state here is current";
+                let error = Error::temporarily_unavailable(text);
+                Err(self.state.borrow().explain(error))
+            }
         }
     }
 
     /// Handles a message from another replica.
     pub fn receive(&self, from: &str, message: Message<M>) {
-        let mut state = self.state.borrow_mut();
+        let state = &mut *self.state.borrow_mut();
         if state.failure.is_none() {
-            state.raft.step(self.now(), &NodeId::from(from), message);
+            let (from, (packet, note)) = (NodeId::from(from), message.open());
+            state
+                .admission
+                .receive(&mut state.raft, self.now(), &from, packet, note);
             self.arrived.notify_one();
         }
     }
@@ -215,14 +230,15 @@ impl<M: StateMachine> Replica<M> {
             }
             let mut output = self.state.borrow_mut().turn(self.now(), &self.options);
             let records = std::mem::take(&mut output.records);
+            let messages = self.admit(cx, &mut wal, std::mem::take(&mut output.messages));
             self.during_write(cx, wal.write(records)).await?;
-            send(cx, &output.messages);
+            send(cx, messages);
             self.state.borrow_mut().apply(&output)?;
             cx.show(|| {
                 let describe = |entry: &LogCommand<M>| M::describe(&entry.command);
                 self.state.borrow().raft.shown(describe)
             });
-            if wal.is_long() {
+            if wal.is_long() && (wal.is_overlong() || !self.has_lagging_follower()) {
                 let records = self.state.borrow_mut().compact()?;
                 self.during_write(cx, wal.rewrite(records)).await?;
             }
@@ -233,6 +249,25 @@ impl<M: StateMachine> Replica<M> {
                 () = self.sleep_until(deadline) => {}
             }
         }
+    }
+
+    /// Passes the messages of an output through the admission, and adds its standing to the next write.
+    fn admit(
+        &self,
+        cx: &Context,
+        wal: &mut Wal,
+        messages: Vec<(NodeId, Packet<LogCommand<M>>)>,
+    ) -> Vec<Outbound<Packet<LogCommand<M>>>> {
+        let admission = &mut self.state.borrow_mut().admission;
+        if let Some(remark) = admission.take_remark() {
+            cx.log(&remark);
+        }
+        wal.store_standing(0, admission.standing());
+        admission.output(messages)
+    }
+
+    fn has_lagging_follower(&self) -> bool {
+        self.state.borrow().raft.has_lagging_follower()
     }
 
     /// Waits for a write and meanwhile sends heartbeats and their answers, so that a slow disk does
@@ -253,7 +288,7 @@ impl<M: StateMachine> Replica<M> {
                 () = self.sleep_until(due.unwrap_or(MAX_SLEEP)) => {}
             }
             let messages = self.state.borrow_mut().raft.prompt_messages(self.now());
-            send(cx, &messages);
+            send(cx, self.state.borrow().admission.filter(messages));
         };
         if has_input {
             // The notification was for the next turn, too.
@@ -273,17 +308,17 @@ impl<M: StateMachine> Replica<M> {
     }
 }
 
-fn send<C: Serialize>(cx: &Context, messages: &[(NodeId, Packet<C>)]) {
-    for (to, packet) in messages {
-        cx.send(to, &Outgoing::Raft(packet));
+fn send<C: Serialize>(cx: &Context, messages: Vec<Outbound<Packet<C>>>) {
+    for Outbound { to, packet, note } in messages {
+        cx.send(&to, &Outgoing::Raft(Envelope::new(packet, note)));
     }
 }
 
 /// A message on the wire: `{"type": "raft", "term": …, "rpc": …}`.
 #[derive(Serialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
-enum Outgoing<'a, C> {
-    Raft(&'a Packet<C>),
+enum Outgoing<C> {
+    Raft(Envelope<C>),
 }
 
 impl<M: StateMachine> State<M> {
@@ -298,8 +333,17 @@ impl<M: StateMachine> State<M> {
         Ok(self)
     }
 
+    /// Returns the error of a request that has timed out, with the cause if that is an empty disk.
+    fn explain(&self, mut error: Error) -> Error {
+        if let Some(obstacle) = self.admission.obstacle() {
+            error.text = format!("{}: {obstacle}", error.text);
+        }
+        error
+    }
+
     /// Advances the server's clock, hands requests of clients to the leader, and takes the output.
     fn turn(&mut self, now: Duration, options: &Options) -> Output<LogCommand<M>> {
+        self.admission.tick(&mut self.raft, now);
         self.raft.tick(now);
         self.reads.prune();
         if let Some(leader) = self.raft.leader_id().cloned() {
@@ -321,7 +365,8 @@ impl<M: StateMachine> State<M> {
         let commands = self.commands.retry_at(retry_interval);
         let retries = [commands, self.reads.retry_at(retry_interval)];
         let retries = retries.into_iter().flatten().filter(|_| follows);
-        retries.fold(self.raft.deadline(), Duration::min)
+        let deadlines = retries.chain(self.admission.deadline());
+        deadlines.fold(self.raft.deadline(), Duration::min)
     }
 
     /// Applies what the log has committed, and answers clients.

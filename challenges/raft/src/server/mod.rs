@@ -20,11 +20,13 @@
 //! | `reads` | reads without log entries (§8) |
 //! | `membership` | which servers vote, and how that changes (dissertation, chapter 4) |
 //! | `quiet` | when a group with nothing to do may stop its timers |
+//! | `participant` | what a server with an empty disk needs to know of the others |
 //! | `state` | what people who watch a server see |
 
 mod election;
 mod heartbeat;
 mod membership;
+mod participant;
 mod progress;
 mod quiet;
 mod reads;

@@ -276,6 +276,11 @@ impl<C: Command> Raft<C> {
         let Some(follower) = leader.followers.get_mut(from) else {
             return;
         };
+        // A follower that rejects the last entry it acknowledged may have lost its disk. If the reply is only
+        // late, forgetting the acknowledgement is still safe.
+        if prev == follower.match_index && prev + 1 == follower.next_index {
+            follower.match_index = 0;
+        }
         // A late reply to an earlier message carries no news.
         let is_late = prev <= follower.match_index
             || prev >= follower.next_index

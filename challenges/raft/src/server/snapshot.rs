@@ -5,9 +5,14 @@ use std::rc::Rc;
 
 use glomers::NodeId;
 
+use super::progress::Progress;
 use super::{Raft, Role};
 use crate::message::{Command, Index, Rpc, Snapshot, Term, Voters};
 use crate::persistent::Record;
+
+/// The number of entries that a leader keeps for a lagging follower. A follower that is slower than the writes
+/// would otherwise make the log grow without limit. It allows a transfer of 50 s at 5,000 writes per second.
+const MAX_KEPT_ENTRIES: usize = 250_000;
 
 /// A snapshot of which some chunks have arrived.
 #[derive(Debug)]
@@ -77,6 +82,20 @@ impl<C: Command> Raft<C> {
         let silent_after = self.config.election_timeout.end;
         let mut followers = leader.followers.values();
         followers.any(|it| it.next_index <= included && self.now < it.heard_at + silent_after)
+    }
+
+    /// Returns whether a follower that responds has not been sent all applied entries yet. A new snapshot
+    /// would restart its transfer, or make it need another. Under steady writes it would never catch up, so
+    /// the driver should postpone [`compact`](Self::compact).
+    pub fn has_lagging_follower(&self) -> bool {
+        let Role::Leader(leader) = &self.role else {
+            return false;
+        };
+        let silent_after = self.config.election_timeout.end;
+        let is_lagging = |follower: &Progress| {
+            follower.next_index <= self.last_applied && self.now < follower.heard_at + silent_after
+        };
+        self.log().entries().len() < MAX_KEPT_ENTRIES && leader.followers.values().any(is_lagging)
     }
 
     /// Drops the data that the driver has provided once no follower waits for it.

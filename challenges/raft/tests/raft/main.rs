@@ -1,5 +1,6 @@
 //! The specification of Raft: the paper's properties and scenarios, the disk, and the replica.
 
+mod admission;
 mod cluster;
 mod disk;
 mod files;

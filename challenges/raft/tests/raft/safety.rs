@@ -1,6 +1,6 @@
 //! The five properties of the paper's Figure 3 and the freshness of reads, under random schedules:
 //! lost, duplicated and reordered messages, diverging clocks, slow writes, crashes at any moment,
-//! snapshots, and changes of the configuration.
+//! snapshots, changes of the configuration, and lost disks.
 
 use std::time::Duration;
 
@@ -22,6 +22,15 @@ struct Schedule {
     weights: Weights,
     /// For each server, the side of the partition on which it is.
     sides: Vec<bool>,
+    disks: Disks,
+}
+
+/// What a crash may do to a disk.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Disks {
+    Survive,
+    /// One disk at a time may be lost, and servers have an admission.
+    GetLost,
 }
 
 /// The probabilities of events, drawn for each schedule: a fixed mixture would miss bugs that need
@@ -74,6 +83,7 @@ struct Counts {
     committed: usize,
     reads_served: usize,
     crashes: usize,
+    lost_disks: usize,
     restored: usize,
     prompt_messages: usize,
     interrupted_writes: usize,
@@ -85,7 +95,7 @@ struct Counts {
 
 impl Schedule {
     /// Creates a schedule for `size` servers. If `first_voters` are fewer, the configuration changes.
-    fn new(size: usize, first_voters: usize, seed: u64) -> Self {
+    fn new(size: usize, first_voters: usize, disks: Disks, seed: u64) -> Self {
         let config = Config {
             message_bytes_max: 12,
             pipeline_max: 8,
@@ -93,8 +103,13 @@ impl Schedule {
             ..Config::default()
         };
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
+        let cluster = Cluster::new(size, first_voters, config, seed);
         Self {
-            cluster: Cluster::new(size, first_voters, config, seed),
+            cluster: match disks {
+                Disks::Survive => cluster,
+                Disks::GetLost => cluster.with_admission(),
+            },
+            disks,
             invariants: Invariants::default(),
             weights: Weights::draw(&mut rng, first_voters < size),
             rng,
@@ -162,6 +177,13 @@ impl Schedule {
         self.counts.interrupted_writes += usize::from(server.writing.is_some());
         let is_written = self.rng.random_bool(0.5);
         self.cluster.crash(i, is_written);
+        let mut servers = self.cluster.servers.iter().enumerate();
+        if self.disks == Disks::GetLost
+            && servers.all(|(other, server)| other == i || server.is_repaired())
+        {
+            self.counts.lost_disks += usize::from(self.cluster.servers[i].is_admitted());
+            self.cluster.lose_disk(i);
+        }
         i
     }
 
@@ -252,7 +274,10 @@ impl Schedule {
         let id = self.cluster.names[other].clone();
         let is_removal = self.rng.random_bool(0.5);
         if let Some(raft) = &mut self.cluster.servers[i].raft {
-            if is_removal {
+            if is_removal && self.disks == Disks::GetLost && raft.voters().len() <= 3 {
+                // Two voters cannot elect a leader once one has lost its disk. It then waits for the best log
+                // of any server, even a removed one.
+            } else if is_removal {
                 let is_removed = raft.remove_voter(&id).is_ok();
                 self.counts.removed_leaders += usize::from(is_removed && i == other);
             } else if let Some(learner) = raft.learner().cloned() {
@@ -329,11 +354,11 @@ impl Schedule {
 }
 
 /// Runs schedules for clusters of these sizes, each with the number of servers that vote at first.
-fn run_schedules(sizes: &[(usize, usize)], seeds: u64) -> Counts {
+fn run_schedules(sizes: &[(usize, usize)], disks: Disks, seeds: u64) -> Counts {
     let mut total = Counts::default();
     for &(size, first_voters) in sizes {
         for seed in 0..seeds {
-            let mut schedule = Schedule::new(size, first_voters, seed);
+            let mut schedule = Schedule::new(size, first_voters, disks, seed);
             for _ in 0..STEPS {
                 schedule.step();
             }
@@ -341,6 +366,7 @@ fn run_schedules(sizes: &[(usize, usize)], seeds: u64) -> Counts {
             let counts = schedule.counts;
             total.committed += counts.committed;
             total.reads_served += counts.reads_served;
+            total.lost_disks += counts.lost_disks;
             total.crashes += counts.crashes;
             total.restored += counts.restored;
             total.prompt_messages += counts.prompt_messages;
@@ -359,7 +385,7 @@ fn seeds() -> u64 {
 
 #[test]
 fn random_schedules_preserve_safety_in_clusters_of_three_and_five() {
-    let total = run_schedules(&[(3, 3), (5, 5)], seeds());
+    let total = run_schedules(&[(3, 3), (5, 5)], Disks::Survive, seeds());
     eprintln!("{total:?}");
     assert!(
         total.committed > 1_000 && total.reads_served > 100,
@@ -374,7 +400,7 @@ fn random_schedules_preserve_safety_in_clusters_of_three_and_five() {
 
 #[test]
 fn random_schedules_preserve_safety_in_clusters_of_one_two_and_four() {
-    let total = run_schedules(&[(1, 1), (2, 2), (4, 4)], seeds());
+    let total = run_schedules(&[(1, 1), (2, 2), (4, 4)], Disks::Survive, seeds());
     eprintln!("{total:?}");
     assert!(
         total.committed > 1_000 && total.reads_served > 100,
@@ -384,7 +410,7 @@ fn random_schedules_preserve_safety_in_clusters_of_one_two_and_four() {
 
 #[test]
 fn random_schedules_preserve_safety_while_the_configuration_changes() {
-    let total = run_schedules(&[(3, 1), (4, 2), (5, 3), (6, 4)], seeds());
+    let total = run_schedules(&[(3, 1), (4, 2), (5, 3), (6, 4)], Disks::Survive, seeds());
     eprintln!("{total:?}");
     assert!(
         total.committed > 1_000 && total.reads_served > 100,
@@ -392,6 +418,17 @@ fn random_schedules_preserve_safety_while_the_configuration_changes() {
     );
     assert!(
         total.configurations > 100 && total.removed_leaders > 10,
+        "{total:?}"
+    );
+}
+
+#[test]
+fn random_schedules_preserve_safety_while_disks_are_lost() {
+    let sizes = [(2, 2), (3, 3), (4, 4), (5, 5), (5, 3)];
+    let total = run_schedules(&sizes, Disks::GetLost, seeds());
+    eprintln!("{total:?}");
+    assert!(
+        total.committed > 1_000 && total.lost_disks > 100,
         "{total:?}"
     );
 }

@@ -5,10 +5,12 @@
 //! [`output`](Elector::output). Its contract is that of `raft`: **the term and the vote are on disk
 //! before any message of the same output is sent.**
 //!
-//! The parts: `candidate` elects, `leader` renews, `voter` votes and keeps promises.
+//! The parts: `candidate` elects, `leader` renews, `voter` votes and keeps promises. `participant`
+//! connects them to the [admission](raft::Admission) of a node with an empty disk.
 
 mod candidate;
 mod leader;
+mod participant;
 mod voter;
 
 #[cfg(test)]

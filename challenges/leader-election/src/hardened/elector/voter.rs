@@ -25,6 +25,11 @@ impl Elector {
         if self.is_bound(now) {
             return;
         }
+        // A candidate's term then exceeds that of a quorum by at most one. A node that has lost its disk
+        // relies on this to bound the terms in which it may have voted.
+        if term - 1 > self.term {
+            self.enter(now, term - 1);
+        }
         let message = Message::PreVoteGranted;
         self.output
             .messages

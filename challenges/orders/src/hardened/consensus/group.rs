@@ -10,7 +10,10 @@ use std::io;
 use std::time::Duration;
 
 use glomers::NodeId;
-use raft::{Index, Output as Work, Packet, Raft, ReadId, Record, Rpc, Term};
+use raft::{
+    Admission, Envelope, Index, Outbound, Output as Work, Packet, Raft, ReadId, Record, Rpc,
+    Standing, Status, Term,
+};
 use serde::{Deserialize, Serialize};
 use tokio::sync::oneshot;
 
@@ -44,6 +47,7 @@ pub(super) struct Counts {
 pub(super) struct Group {
     id: ShardId,
     raft: Raft<Command>,
+    admission: Admission<Raft<Command>>,
     shard: Shard,
     applied: Index,
     /// Time of the last command for each key. Records that were not used for long are missing.
@@ -65,10 +69,16 @@ pub(super) struct Group {
 }
 
 impl Group {
-    pub(super) fn new(id: ShardId, raft: Raft<Command>, movement: Movement) -> Self {
+    pub(super) fn new(
+        id: ShardId,
+        raft: Raft<Command>,
+        admission: Admission<Raft<Command>>,
+        movement: Movement,
+    ) -> Self {
         Self {
             id,
             raft,
+            admission,
             shard: Shard::new(id),
             applied: 0,
             used: BTreeMap::new(),
@@ -89,6 +99,15 @@ impl Group {
 
     pub(super) fn raft(&self) -> &Raft<Command> {
         &self.raft
+    }
+
+    pub(super) fn standing(&self) -> &Standing {
+        self.admission.standing()
+    }
+
+    /// Returns whether this replica is a voter. One that has lost its disk is not until it is admitted.
+    pub(super) fn is_member(&self) -> bool {
+        self.raft.is_member() && self.standing().status != Status::Recovering
     }
 
     /// Changes which nodes should hold the shard, the preferred ones first.
@@ -126,7 +145,8 @@ impl Group {
 
     /// Handles a packet from another member. Heartbeats and replies do not wake a sleeping group
     /// unless they are of another term, since some may still be on their way when it falls asleep.
-    pub(super) fn receive(&mut self, now: Duration, from: &NodeId, packet: Packet<Command>) {
+    pub(super) fn receive(&mut self, now: Duration, from: &NodeId, envelope: Envelope<Command>) {
+        let (packet, note) = envelope.open();
         let has_news = match &packet.rpc {
             Rpc::AppendEntries { entries, .. } => !entries.is_empty(),
             Rpc::AppendEntriesReply { .. } | Rpc::PreVoteReply { .. } => false,
@@ -137,7 +157,8 @@ impl Group {
         } else if self.is_asleep && self.raft.is_leader() {
             return;
         }
-        self.raft.step(now, from, packet);
+        self.admission
+            .receive(&mut self.raft, now, from, packet, note);
         self.has_input = true;
     }
 
@@ -164,6 +185,7 @@ impl Group {
         archive: &Archive,
         log: impl Fn(&str),
     ) -> io::Result<Option<Work<Command>>> {
+        self.admission.tick(&mut self.raft, now);
         if is_tick && !self.is_asleep {
             self.raft.tick(now);
             if let Some(note) = self.movement.advance(now, &mut self.raft) {
@@ -175,11 +197,28 @@ impl Group {
         if !std::mem::take(&mut self.has_input) {
             return Ok(None);
         }
+        if let Some(remark) = self.admission.take_remark() {
+            log(&format!("shard {}: {remark}", self.id));
+        }
         if let Some(snapshot) = self.raft.snapshot_to_provide() {
             let data = self.whole_state(&snapshot.data, archive)?;
             self.raft.provide_snapshot(data.into());
         }
         Ok(Some(self.raft.output()))
+    }
+
+    /// Takes the messages out of this turn's work, and returns those to send once its records are durable.
+    pub(super) fn take_messages(
+        &mut self,
+        work: &mut Work<Command>,
+    ) -> Vec<Outbound<Packet<Command>>> {
+        self.admission.output(std::mem::take(&mut work.messages))
+    }
+
+    /// Returns whether the snapshot and the entries after it must stay, because a follower needs them.
+    pub(super) fn keeps_snapshot(&self) -> bool {
+        let has_snapshot = self.raft.persistent().snapshot.is_some();
+        self.raft.is_sending_snapshot() || has_snapshot && self.raft.has_lagging_follower()
     }
 
     /// Adds to a snapshot of this replica what the archive has of the shard.
@@ -226,11 +265,11 @@ impl Group {
         }
     }
 
-    pub(super) fn prompt_messages(&mut self, now: Duration) -> Vec<(NodeId, Packet<Command>)> {
-        match self.is_asleep {
-            true => Vec::new(),
-            false => self.raft.prompt_messages(now),
+    pub(super) fn prompt_messages(&mut self, now: Duration) -> Vec<Outbound<Packet<Command>>> {
+        if self.is_asleep {
+            return Vec::new();
         }
+        self.admission.filter(self.raft.prompt_messages(now))
     }
 
     /// Removes records without use from memory, which the archive must have, and replaces the applied
@@ -265,7 +304,7 @@ impl Group {
     pub(super) fn count_records(&mut self, now: Duration, idle: Duration) -> Counts {
         self.forget_use_before(now, idle);
         let all = self.shard.record_count();
-        let in_use = match self.raft.is_sending_snapshot() {
+        let in_use = match self.keeps_snapshot() {
             true => all,
             false => self.used.len() + self.shard.open_orders().count(),
         };

@@ -15,7 +15,10 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use glomers::prelude::*;
-use raft::{Config, Disk, Output as Work, Packet, Persistent, Raft, ReadId, Rpc, Wal};
+use raft::{
+    Config, Disk, Envelope, Outbound, Output as Work, Packet, Persistent, Raft, ReadId, Rpc,
+    Standing, Wal,
+};
 use rand::RngExt;
 use tokio::sync::{Notify, oneshot};
 use tokio::task::yield_now;
@@ -41,7 +44,7 @@ const TICK_INTERVAL: Duration = Duration::from_millis(50);
 #[derive(Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Message {
-    packets: Vec<(ShardId, Packet<Command>)>,
+    packets: Vec<(ShardId, Envelope<Command>)>,
     /// Groups whose leader, the sender, asks the receiver to sleep.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     sleep: Vec<Sleep>,
@@ -49,6 +52,9 @@ pub struct Message {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     sleeping: Vec<Sleep>,
 }
+
+/// The packets of one group.
+type Packets = Vec<Outbound<Packet<Command>>>;
 
 /// Messages by destination.
 type Messages = BTreeMap<NodeId, Message>;
@@ -109,7 +115,7 @@ impl Groups {
             joined: RefCell::new((!placement.has_spares()).then(Vec::new)),
             placement,
             replace_after: options.replace_after,
-            wal: Cell::new(Some(wal)),
+            wal: Cell::new(None),
             archive: RefCell::new(archive),
             merged: Merged::default(),
             idle: options.idle,
@@ -123,14 +129,22 @@ impl Groups {
             let is_first = first.iter().any(|node| **node == *cx.id());
             let persistent = recovered.remove(&shard);
             if is_first || persistent.is_some() {
-                groups.add(cx, shard, persistent.unwrap_or_default());
+                let standing = wal.standing(shard).cloned();
+                groups.add(cx, shard, persistent.unwrap_or_default(), standing);
             }
         }
+        groups.wal.set(Some(wal));
         Ok(groups)
     }
 
     /// Creates the replica of a shard on this node. Shards that no node should hold are ignored.
-    fn add(&self, cx: &Context, shard: ShardId, persistent: Persistent<Command>) {
+    fn add(
+        &self,
+        cx: &Context,
+        shard: ShardId,
+        persistent: Persistent<Command>,
+        standing: Option<Standing>,
+    ) {
         let Some(first) = self.first.get(&shard) else {
             return;
         };
@@ -140,13 +154,14 @@ impl Groups {
             ..Config::default()
         };
         let raft = Raft::new(id, first, config, seed, persistent);
+        let admission = raft.admission(standing, seed);
         let joined = self.joined.borrow();
         let ranking = joined.as_ref().and_then(|joined| {
             let mut rankings = self.placement.rankings(joined);
             rankings.remove(&shard)
         });
         let movement = Movement::new(self.replace_after, self.placement.has_spares(), ranking);
-        let group = Group::new(shard, raft, movement);
+        let group = Group::new(shard, raft, admission, movement);
         self.groups.borrow_mut().insert(shard, group);
     }
 
@@ -159,7 +174,7 @@ impl Groups {
                 Rpc::AppendEntries { .. } | Rpc::InstallSnapshot { .. }
             );
             if is_of_leader && !is_known {
-                self.add(cx, *shard, Persistent::default());
+                self.add(cx, *shard, Persistent::default(), None);
             }
         }
     }
@@ -218,8 +233,9 @@ impl Groups {
             }
             let mut work = self.take_work(cx, is_tick)?;
             let records = take_records(&mut work);
+            let messages = self.take_messages(&mut work, wal);
             self.during_write(cx, wal.write(records)).await?;
-            self.send(cx, &mut work);
+            self.send(cx, messages);
             self.apply(work)?;
             cx.show(|| self.shown());
             if wal.is_long() || is_tick && self.has_many_idle_records() {
@@ -273,19 +289,35 @@ impl Groups {
         }
     }
 
+    /// Takes the messages of all groups out of their work, and adds their standings to the next write.
+    fn take_messages(
+        &self,
+        work: &mut [(ShardId, Work<Command>)],
+        wal: &mut Wal,
+    ) -> Vec<(ShardId, Packets)> {
+        let mut groups = self.groups.borrow_mut();
+        let mut messages = Vec::new();
+        for (shard, work) in work {
+            let group = groups.get_mut(shard).expect("groups do not leave a node");
+            wal.store_standing(*shard, group.standing());
+            messages.push((*shard, group.take_messages(work)));
+        }
+        messages
+    }
+
     /// Sends the packets of all groups. Requests to sleep accompany the packets to their followers,
     /// so that they are repeated as often as heartbeats.
-    fn send(&self, cx: &Context, work: &mut [(ShardId, Work<Command>)]) {
+    fn send(&self, cx: &Context, packets: Vec<(ShardId, Packets)>) {
         let now = self.start.elapsed();
         let groups = self.groups.borrow();
         let mut messages = Messages::new();
-        for (shard, work) in work {
-            if let Some(asked) = groups[shard].ask_to_sleep(now) {
-                for (to, _) in &work.messages {
+        for (shard, packets) in packets {
+            if let Some(asked) = groups[&shard].ask_to_sleep(now) {
+                for Outbound { to, .. } in &packets {
                     messages.entry(to.clone()).or_default().sleep.push(asked);
                 }
             }
-            add_packets(&mut messages, *shard, std::mem::take(&mut work.messages));
+            add_packets(&mut messages, shard, packets);
         }
         for (to, consents) in self.consents.take() {
             messages.entry(to).or_default().sleeping = consents;
@@ -338,13 +370,13 @@ impl Replicas for Groups {
 
     fn view<T>(&self, shard: ShardId, view: impl FnOnce(&Shard) -> T) -> Option<T> {
         let groups = self.groups.borrow();
-        let group = groups.get(&shard).filter(|it| it.raft().is_member());
+        let group = groups.get(&shard).filter(|it| it.is_member());
         group.map(|group| view(group.shard()))
     }
 
     fn order(&self, shard: ShardId, order: &str) -> Result<Option<Order>> {
         let (groups, archive) = (self.groups.borrow(), self.archive.borrow());
-        let group = groups.get(&shard).filter(|it| it.raft().is_member());
+        let group = groups.get(&shard).filter(|it| it.is_member());
         let found = group.ok_or_else(no_replica)?.order(&archive, order);
         found.map_err(|e| Error::crash(format!("the archive cannot be read: {e}")))
     }
@@ -358,7 +390,7 @@ impl Replicas for Groups {
 
     fn leader(&self, _: &Context, shard: ShardId) -> Option<NodeId> {
         let groups = self.groups.borrow();
-        let group = groups.get(&shard).filter(|it| it.raft().is_member());
+        let group = groups.get(&shard).filter(|it| it.is_member());
         group?.raft().leader_id().cloned()
     }
 
@@ -384,10 +416,10 @@ impl Replicas for Groups {
     }
 }
 
-fn add_packets(messages: &mut Messages, shard: ShardId, packets: Vec<(NodeId, Packet<Command>)>) {
-    for (to, packet) in packets {
+fn add_packets(messages: &mut Messages, shard: ShardId, packets: Packets) {
+    for Outbound { to, packet, note } in packets {
         let message = messages.entry(to).or_default();
-        message.packets.push((shard, packet));
+        message.packets.push((shard, Envelope::new(packet, note)));
     }
 }
 

@@ -12,7 +12,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use glomers::prelude::*;
-use raft::{Disk, Output as Work, Persistent, Record, Wal};
+use raft::{Disk, Output as Work, Persistent, REPLACEMENT, Record, Wal};
 use serde::{Deserialize, Serialize};
 
 use super::Groups;
@@ -64,7 +64,8 @@ pub(super) fn recover(
         NodeRecord::Group(shard, record) => groups.entry(shard).or_default().replay(record),
     };
     let name = disk.name();
-    let failed = |e: io::Error| Error::crash(format!("the archive beside {name}: {e}"));
+    let failed =
+        |e: io::Error| Error::crash(format!("the archive beside {name}: {e}. {REPLACEMENT}"));
     let log = Wal::scan(Box::new(disk), replay)?;
     let mismatch = match log.settings() {
         Some(stored) => layout.difference_to(&Layout::deserialize(stored)?),
@@ -78,7 +79,7 @@ pub(super) fn recover(
     // A node writes to its log before it creates an archive file, so these files were not left by a crash.
     if log.is_empty() && !files.numbers().map_err(failed)?.is_empty() {
         return Err(Error::crash(format!(
-            "{name} is empty, although archive files exist: refusing to start, since orders may be missing"
+            "{name} is empty, although archive files exist: refusing to start, since orders may be missing. {REPLACEMENT}"
         )));
     }
     let archive = Archive::open(Rc::new(files), &segments).map_err(failed)?;
@@ -136,9 +137,7 @@ impl Groups {
         }
         let sending: BTreeSet<ShardId> = {
             let groups = self.groups.borrow();
-            let sending = groups
-                .iter()
-                .filter(|(_, it)| it.raft().is_sending_snapshot());
+            let sending = groups.iter().filter(|(_, it)| it.keeps_snapshot());
             sending.map(|(shard, _)| *shard).collect()
         };
         if let Some(Plan { number, fill }) = self.plan_segment(&sending)? {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use raft::{Index, Output, Raft, ReadId, Term, Voters};
+use raft::{Index, Output, Raft, ReadId, Rpc, Term, Voters};
 
 use super::{Cluster, Op};
 
@@ -28,6 +28,8 @@ struct Content {
 #[derive(Default)]
 pub struct Invariants {
     leaders: BTreeMap<Term, usize>,
+    /// The candidate that each voter chose in each term, whichever disk it had.
+    votes: BTreeMap<(usize, Term), usize>,
     /// By index and term.
     entries: BTreeMap<(Index, Term), Content>,
     committed: BTreeMap<Index, Committed>,
@@ -73,6 +75,7 @@ impl Invariants {
             let voters = entry.voters.iter().map(|it| (entry.index, it.clone()));
             self.configurations.extend(voters);
         }
+        self.one_vote_per_term(cluster);
         self.configuration_safety(cluster);
         self.leader_completeness(raft);
         let state = self.applied.entry(server.applied);
@@ -95,6 +98,22 @@ impl Invariants {
         if raft.is_leader() {
             let leader = *self.leaders.entry(raft.current_term()).or_insert(i);
             assert_eq!(leader, i, "two leaders in term {}", raft.current_term());
+        }
+    }
+
+    fn one_vote_per_term(&mut self, cluster: &Cluster) {
+        for message in &cluster.network {
+            let candidate = match message.packet.rpc {
+                Rpc::RequestVote { .. } => message.from,
+                Rpc::RequestVoteReply { vote_granted: true } => message.to,
+                _ => continue,
+            };
+            let (voter, term) = (message.from, message.packet.term);
+            let first = *self.votes.entry((voter, term)).or_insert(candidate);
+            assert_eq!(
+                first, candidate,
+                "server {voter} votes twice in term {term}"
+            );
         }
     }
 

@@ -3,15 +3,20 @@
 
 mod describe;
 mod invariants;
+mod timed;
 
 use std::time::Duration;
 
 use glomers::NodeId;
-use raft::{Command, Config, Index, Output, Packet, Persistent, Raft, Record};
+use raft::{
+    Admission, Command, Config, Index, LogEnd, Note, Outbound, Output, Packet, Persistent, Raft,
+    Record, Standing, Status,
+};
 use serde::{Deserialize, Serialize};
 
 pub use self::describe::{describe, describe_record};
 pub use self::invariants::Invariants;
+pub use self::timed::Timed;
 
 /// A command with a name.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -29,6 +34,7 @@ pub struct InFlight {
     pub from: usize,
     pub to: usize,
     pub packet: Packet<Op>,
+    pub note: Option<Note>,
 }
 
 /// A server with its disk, clock and state machine.
@@ -39,6 +45,12 @@ pub struct Server {
     pub disk: Vec<Record<Op>>,
     /// An output whose records are being written.
     pub writing: Option<Output<Op>>,
+    /// `None` in a cluster without admission.
+    pub admission: Option<Admission<Raft<Op>>>,
+    /// The standing on its disk.
+    standing: Option<Standing>,
+    /// The standing that is being written, and the messages that wait for the write.
+    admitted: (Option<Standing>, Vec<Outbound<Packet<Op>>>),
     /// Time on its own clock.
     pub now: Duration,
     /// Names of the applied commands, and the index of the last applied entry.
@@ -56,6 +68,31 @@ pub struct Cluster {
     pub network: Vec<InFlight>,
     pub config: Config,
     pub seed: u64,
+    has_admission: bool,
+}
+
+impl Server {
+    /// Returns whether its disk says that it has been admitted.
+    pub fn is_admitted(&self) -> bool {
+        let status = self.standing.as_ref().map(|standing| &standing.status);
+        matches!(status, Some(Status::Member { .. }))
+    }
+
+    /// Returns whether its disk has been admitted, and has all entries that an earlier disk may have had.
+    pub fn is_repaired(&self) -> bool {
+        let status = self.standing.as_ref().map(|standing| &standing.status);
+        let log = self.stored().log;
+        let (term, index) = (log.last_term(), log.last_index());
+        matches!(status, Some(Status::Member { floor, .. }) if floor.log <= LogEnd { term, index })
+    }
+
+    fn stored(&self) -> Persistent<Op> {
+        let mut persistent = Persistent::default();
+        for record in &self.disk {
+            persistent.replay(record.clone());
+        }
+        persistent
+    }
 }
 
 impl Cluster {
@@ -65,6 +102,9 @@ impl Cluster {
             raft: None,
             disk: Vec::new(),
             writing: None,
+            admission: None,
+            standing: None,
+            admitted: (None, Vec::new()),
             now: Duration::ZERO,
             state: Vec::new(),
             applied: 0,
@@ -77,6 +117,7 @@ impl Cluster {
             network: Vec::new(),
             config,
             seed,
+            has_admission: false,
         };
         for i in 0..size {
             cluster.start(i);
@@ -84,18 +125,34 @@ impl Cluster {
         cluster
     }
 
+    /// Starts a new cluster again, with an admission in front of each server.
+    pub fn with_admission(mut self) -> Self {
+        self.has_admission = true;
+        for i in 0..self.servers.len() {
+            self.start(i);
+        }
+        self
+    }
+
+    /// Stops a server and empties its disk.
+    pub fn lose_disk(&mut self, i: usize) {
+        self.crash(i, false);
+        self.servers[i].disk.clear();
+        self.servers[i].standing = None;
+    }
+
     /// Starts a server from the contents of its disk.
     pub fn start(&mut self, i: usize) {
-        let mut persistent = Persistent::default();
-        for record in &self.servers[i].disk {
-            persistent.replay(record.clone());
-        }
         let server = &mut self.servers[i];
+        let persistent = server.stored();
         server.starts += 1;
         let seed = self.seed + 100 * i as u64 + server.starts;
         let (id, config) = (self.names[i].clone(), self.config.clone());
         let first_voters = &self.names[..self.first_voters];
-        server.raft = Some(Raft::new(id, first_voters, config, seed, persistent));
+        let raft = Raft::new(id, first_voters, config, seed, persistent);
+        let admission = || raft.admission(server.standing.clone(), seed);
+        server.admission = self.has_admission.then(admission);
+        server.raft = Some(raft);
         server.now = Duration::ZERO;
         server.state.clear();
         server.applied = 0;
@@ -108,6 +165,7 @@ impl Cluster {
         server.raft = None;
         if let (Some(output), true) = (server.writing.take(), is_written) {
             server.disk.extend(output.records);
+            server.standing = server.admitted.0.take();
         }
     }
 
@@ -152,7 +210,19 @@ impl Cluster {
                 let state = state_of(i, &snapshot.data);
                 raft.provide_snapshot(text_of(&state).into());
             }
-            server.writing = Some(raft.output());
+            if let Some(admission) = &mut server.admission {
+                admission.tick(raft, server.now);
+            }
+            let output = raft.output();
+            let messages = output.messages.clone();
+            server.admitted = match &mut server.admission {
+                Some(admission) => (
+                    Some(admission.standing().clone()),
+                    admission.output(messages),
+                ),
+                None => (None, without_notes(messages)),
+            };
+            server.writing = Some(output);
         }
     }
 
@@ -163,17 +233,23 @@ impl Cluster {
             return 0;
         };
         let messages = raft.prompt_messages(server.now);
-        self.send(i, &messages);
-        messages.len()
+        let messages = match &server.admission {
+            Some(admission) => admission.filter(messages),
+            None => without_notes(messages),
+        };
+        let count = messages.len();
+        self.send(i, messages);
+        count
     }
 
-    fn send(&mut self, from: usize, messages: &[(NodeId, Packet<Op>)]) {
-        for (to, packet) in messages {
-            let to = self.names.iter().position(|name| name == to);
+    fn send(&mut self, from: usize, messages: Vec<Outbound<Packet<Op>>>) {
+        for Outbound { to, packet, note } in messages {
+            let to = self.names.iter().position(|name| *name == to);
             self.network.push(InFlight {
                 from,
                 to: to.expect("servers write to servers"),
-                packet: packet.clone(),
+                packet,
+                note,
             });
         }
     }
@@ -184,7 +260,9 @@ impl Cluster {
             return Output::default();
         };
         self.servers[i].disk.extend(output.records.iter().cloned());
-        self.send(i, &output.messages);
+        let (standing, messages) = std::mem::take(&mut self.servers[i].admitted);
+        self.servers[i].standing = standing;
+        self.send(i, messages);
         let server = &mut self.servers[i];
         if let Some(snapshot) = &output.snapshot {
             server.state = state_of(i, &snapshot.data);
@@ -208,8 +286,13 @@ impl Cluster {
     pub fn deliver(&mut self, message: InFlight) {
         let from = self.names[message.from].clone();
         let server = &mut self.servers[message.to];
-        if let Some(raft) = &mut server.raft {
-            raft.step(server.now, &from, message.packet);
+        let InFlight { packet, note, .. } = message;
+        match (&mut server.raft, &mut server.admission) {
+            (Some(raft), Some(admission)) => {
+                admission.receive(raft, server.now, &from, packet, note);
+            }
+            (Some(raft), None) => raft.step(server.now, &from, packet),
+            (None, _) => {}
         }
     }
 
@@ -231,6 +314,15 @@ impl Cluster {
         let number = self.names.iter().position(|n| **n == *name);
         number.unwrap_or_else(|| panic!("there is no server {name}"))
     }
+}
+
+fn without_notes(messages: Vec<(NodeId, Packet<Op>)>) -> Vec<Outbound<Packet<Op>>> {
+    let outbound = |(to, packet)| Outbound {
+        to,
+        packet,
+        note: None,
+    };
+    messages.into_iter().map(outbound).collect()
 }
 
 /// Serialises the state of a server.

@@ -1,0 +1,58 @@
+//! The elector as its [`Admission`] sees it. It has no log, so only terms and promises can be forgotten.
+
+use std::time::Duration;
+
+use glomers::NodeId;
+use raft::{Admission, LogEnd, Participant, Purpose, Report, Standing};
+
+use super::{Elector, Role};
+use crate::Term;
+use crate::hardened::message::{Message, Packet};
+
+impl Elector {
+    /// Returns the admission of this node, which has just been created.
+    pub(crate) fn admission(&self, stored: Option<Standing>, seed: u64) -> Admission<Self> {
+        let (id, interval) = (self.id.clone(), self.timing.retry_interval);
+        Admission::new(self, id, &self.nodes, stored, seed, interval)
+    }
+}
+
+impl Participant for Elector {
+    type Packet = Packet;
+
+    fn step(&mut self, now: Duration, from: &NodeId, packet: Packet) {
+        Elector::step(self, now, from, packet);
+    }
+
+    fn report(&self) -> Report {
+        Report {
+            term: self.term,
+            log: LogEnd::default(),
+            voters: self.nodes.as_slice().into(),
+            leads: matches!(self.role, Role::Leader(_)),
+        }
+    }
+
+    /// As after any restart, the node waits for the longest promise that it may have made.
+    fn rejoin(&mut self, now: Duration, term: Term) {
+        self.persist(term, None);
+        self.role = Role::Follower;
+        self.promise_until = now + self.timing.promise;
+        self.election_at = self.candidacy_after(self.promise_until);
+    }
+
+    fn purpose(packet: &Packet) -> Purpose {
+        match packet.message {
+            Message::PreVote => Purpose::PreVote(LogEnd::default()),
+            Message::PreVoteGranted => Purpose::PreVoteReply,
+            Message::Vote => Purpose::Vote(packet.term, LogEnd::default()),
+            Message::VoteGranted => Purpose::VoteReply(packet.term),
+            Message::Renew { .. } | Message::Renewed { .. } | Message::Refused => Purpose::Other,
+        }
+    }
+
+    fn carrier() -> Packet {
+        let message = Message::Refused;
+        Packet { term: 0, message }
+    }
+}

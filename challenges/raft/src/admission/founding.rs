@@ -1,0 +1,120 @@
+//! The first start of a cluster: empty servers find each other during the first pre-vote.
+//!
+//! The server that asks for the pre-vote holds the replies back until all servers have shown that they are
+//! empty. It then names their disks as the founders, and the election goes on.
+//!
+//! A quorum is enough only if its servers started together. A server that has been cut off since the first
+//! start is empty too, and could otherwise found a second cluster with one that has just lost its disk.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use glomers::NodeId;
+
+use super::standing::{DiskId, Founders};
+
+/// The number of intervals within which servers count as started together. A quorum waits equally long for the
+/// remaining servers, so a server that loses data and restarts is too young for those that missed the start. A
+/// longer window would delay a start without all servers, and a shorter one would refuse it more often.
+const START_INTERVALS: u32 = 3;
+
+/// The number of intervals for which a server counts as empty after it said so. Empty servers repeat their
+/// pre-vote well within this time. Without a limit, a server that was cut off during the first start could
+/// count servers that have long held data.
+const SIGHTING_INTERVALS: u32 = 25;
+
+/// What an empty server knows of the other empty servers.
+pub(super) struct Founding<P> {
+    /// The number of servers in the cluster.
+    count: usize,
+    interval: Duration,
+    disks: Founders,
+    sightings: BTreeMap<NodeId, Sighting>,
+    /// The time since which a quorum that started together has been sighted.
+    quorum_since: Option<Duration>,
+    /// The latest pre-vote reply of each server.
+    held: BTreeMap<NodeId, P>,
+}
+
+/// A server's latest proof that it is empty.
+struct Sighting {
+    at: Duration,
+    started_together: bool,
+}
+
+impl<P> Founding<P> {
+    pub(super) fn new(count: usize, interval: Duration) -> Self {
+        Self {
+            count,
+            interval,
+            disks: Founders::new(),
+            sightings: BTreeMap::new(),
+            quorum_since: None,
+            held: BTreeMap::new(),
+        }
+    }
+
+    /// Records the disk of an empty server.
+    pub(super) fn meet(&mut self, server: &NodeId, disk: DiskId) {
+        if self.disks.insert(server.clone(), disk) != Some(disk) {
+            self.sightings.remove(server);
+        }
+    }
+
+    /// Records that a server was empty while this one had its current disk.
+    pub(super) fn sight(&mut self, now: Duration, server: &NodeId, uptime: Duration) {
+        let sighting = Sighting {
+            at: now,
+            started_together: now.abs_diff(uptime) < self.start_window(),
+        };
+        self.sightings.insert(server.clone(), sighting);
+    }
+
+    pub(super) fn disk_of(&self, server: &NodeId) -> Option<DiskId> {
+        self.disks.get(server).copied()
+    }
+
+    pub(super) fn hold(&mut self, server: &NodeId, reply: P) {
+        self.held.insert(server.clone(), reply);
+    }
+
+    pub(super) fn take_held(&mut self) -> BTreeMap<NodeId, P> {
+        std::mem::take(&mut self.held)
+    }
+
+    /// Returns the other founders, once the cluster may start.
+    pub(super) fn conclude(&mut self, now: Duration) -> Option<Founders> {
+        let lifetime = self.interval * SIGHTING_INTERVALS;
+        self.sightings.retain(|_, it| now < it.at + lifetime);
+        if self.sightings.len() + 1 == self.count {
+            return Some(self.disks.clone());
+        }
+        let mut founders = self.disks.clone();
+        founders.retain(|server, _| {
+            self.sightings
+                .get(server)
+                .is_some_and(|it| it.started_together)
+        });
+        let is_quorum = self.is_quorum(founders.len());
+        self.quorum_since = is_quorum.then(|| self.quorum_since.unwrap_or(now));
+        (now >= self.deadline()?).then_some(founders)
+    }
+
+    /// Returns the time at which a quorum stops waiting for the remaining servers.
+    pub(super) fn deadline(&self) -> Option<Duration> {
+        Some(self.quorum_since? + self.start_window())
+    }
+
+    /// Returns whether a quorum is empty, but has to wait for all servers because it did not start together.
+    pub(super) fn needs_all(&self) -> bool {
+        self.quorum_since.is_none() && self.is_quorum(self.sightings.len())
+    }
+
+    fn is_quorum(&self, others: usize) -> bool {
+        others >= self.count / 2
+    }
+
+    fn start_window(&self) -> Duration {
+        self.interval * START_INTERVALS
+    }
+}

@@ -1,0 +1,368 @@
+//! Admission: when a server that starts with an empty disk may vote and acknowledge entries.
+//!
+//! Raft assumes that disks survive. A server that has lost its disk could vote twice in one term, or
+//! help to elect a leader that lacks an entry it once acknowledged. It cannot even know that it has lost
+//! anything, because a first start looks the same. Every empty server therefore stays out of the
+//! protocol until it is admitted in one of two ways:
+//!
+//! - [`founding`]: all servers are empty, or a quorum that started together, so the cluster is new.
+//! - [`roll_call`]: the other servers report everything that it can have promised.
+//!
+//! [`Admission`] sits between a server and its network. It drops messages, which the protocol
+//! tolerates anyway, and attaches [`Note`]s to others. The first start of a cluster needs no extra
+//! message, because its notes travel with the first pre-vote.
+
+mod founding;
+mod note;
+mod roll_call;
+mod standing;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use glomers::NodeId;
+
+use self::founding::Founding;
+pub use self::note::{Note, Report};
+use self::roll_call::RollCall;
+pub use self::standing::{DiskId, Floor, Founders, LogEnd, Standing, Status};
+use crate::message::{Term, Voters};
+
+/// Why an empty server does not found a cluster with the empty servers that it can reach.
+const NEEDS_ALL: &str = "this node has no data, and neither have the nodes that respond. They did not start \
+    together, so another node may have data. Start all nodes, or, if the cluster is new, restart these together";
+
+/// Why an empty server of an existing cluster does not take part yet.
+const NEEDS_REPORTS: &str = "this node has no data, but its cluster has started before. It waits for a quorum \
+    of other nodes, including their leader";
+
+/// A server of a protocol with terms, pre-votes and votes.
+///
+/// The protocol must hold an election for term *t* only after a quorum has entered term *t* − 1 or a
+/// later one. That bounds the terms in which a lost disk can have voted.
+pub trait Participant {
+    /// A message between servers.
+    type Packet;
+
+    /// Handles a message.
+    fn step(&mut self, now: Duration, from: &NodeId, packet: Self::Packet);
+
+    /// Returns what a server that has lost its disk must know of this one.
+    fn report(&self) -> Report;
+
+    /// Becomes a follower in `term` after the loss of the disk.
+    fn rejoin(&mut self, now: Duration, term: Term);
+
+    /// Returns the part that a message plays in an election.
+    fn purpose(packet: &Self::Packet) -> Purpose;
+
+    /// Returns a message without any effect, to carry a note when nothing else is sent.
+    fn carrier() -> Self::Packet;
+}
+
+/// The part that a message plays in an election.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Purpose {
+    /// Asks for a pre-vote, for a candidate whose log ends here.
+    PreVote(LogEnd),
+    /// Responds to a pre-vote.
+    PreVoteReply,
+    /// Asks for a vote in a term, for a candidate whose log ends here.
+    Vote(Term, LogEnd),
+    /// Responds to a request for a vote in a term.
+    VoteReply(Term),
+    /// None.
+    Other,
+}
+
+/// A message that is ready to be sent.
+#[derive(Debug)]
+pub struct Outbound<P> {
+    /// The receiver.
+    pub to: NodeId,
+    /// The message.
+    pub packet: P,
+    /// The note for the receiver's [`Admission`], if any.
+    pub note: Option<Note>,
+}
+
+/// The filter between a server and its network.
+///
+/// The driver's contract is that of [`Raft`](crate::Raft): the [`standing`](Self::standing) must be
+/// stored with the records of each output, and be durable before the output's messages are sent.
+pub struct Admission<S: Participant> {
+    id: NodeId,
+    first_voters: Voters,
+    standing: Standing,
+    founding: Founding<S::Packet>,
+    roll_call: RollCall,
+    /// Founders that may not know yet that they are.
+    uninformed: BTreeSet<NodeId>,
+    /// Responses to roll calls that have not been sent yet.
+    responses: BTreeMap<NodeId, Note>,
+    /// The time of the latest call of [`tick`](Self::tick).
+    now: Duration,
+    remark: Option<String>,
+}
+
+impl<S: Participant> Admission<S> {
+    /// Creates the filter of a server that has just started.
+    ///
+    /// `stored` is the standing on its disk, if there is one. Otherwise the disk is named after `seed`,
+    /// which must differ from start to start. `interval` should exceed a usual round trip.
+    pub fn new(
+        server: &S,
+        id: NodeId,
+        first_voters: &[NodeId],
+        stored: Option<Standing>,
+        seed: u64,
+        interval: Duration,
+    ) -> Self {
+        let standing = stored.unwrap_or_else(|| {
+            // Earlier releases stored no standing, so a term is their only sign of membership.
+            let status = if server.report().term > 0 || first_voters == [id.clone()] {
+                Status::founder(Founders::new())
+            } else if first_voters.contains(&id) {
+                Status::New
+            } else {
+                Status::Recovering
+            };
+            let disk = DiskId::from_seed(seed);
+            Standing { disk, status }
+        });
+        let mut admission = Self {
+            id,
+            first_voters: first_voters.into(),
+            standing,
+            founding: Founding::new(first_voters.len(), interval),
+            roll_call: RollCall::new(interval),
+            uninformed: BTreeSet::new(),
+            responses: BTreeMap::new(),
+            now: Duration::ZERO,
+            remark: None,
+        };
+        admission.set_status(admission.standing.status.clone());
+        admission
+    }
+
+    /// Returns the state that must survive a restart.
+    pub fn standing(&self) -> &Standing {
+        &self.standing
+    }
+
+    /// Returns whether the server takes part in the protocol.
+    pub fn is_admitted(&self) -> bool {
+        matches!(self.standing.status, Status::Member { .. })
+    }
+
+    /// Returns why the server does not take part, if more than an ordinary election is missing.
+    pub fn obstacle(&self) -> Option<&'static str> {
+        match self.standing.status {
+            Status::New => self.founding.needs_all().then_some(NEEDS_ALL),
+            Status::Recovering => Some(NEEDS_REPORTS),
+            Status::Member { .. } => None,
+        }
+    }
+
+    /// Takes a line for the node's log, if the server has met an obstacle or finished its recovery.
+    pub fn take_remark(&mut self) -> Option<String> {
+        self.remark.take()
+    }
+
+    /// Reads the note of a message, and passes the message to the server if that is safe.
+    pub fn receive(
+        &mut self,
+        server: &mut S,
+        now: Duration,
+        from: &NodeId,
+        packet: S::Packet,
+        note: Option<Note>,
+    ) {
+        let obstacle = self.obstacle();
+        self.read_note(server, now, from, note);
+        let purpose = S::purpose(&packet);
+        match (&self.standing.status, purpose) {
+            (Status::Member { floor, .. }, _) if floor.allows(purpose) => {
+                server.step(now, from, packet);
+            }
+            // A server that has caught up refuses by itself, and its reply informs the candidate.
+            (Status::Member { floor, .. }, Purpose::PreVote(_))
+                if server.report().log >= floor.log =>
+            {
+                server.step(now, from, packet);
+            }
+            (Status::New, Purpose::PreVote(_)) => server.step(now, from, packet),
+            (Status::New, Purpose::PreVoteReply) => self.founding.hold(from, packet),
+            (Status::Recovering, _) => self.roll_call.hear_of(from),
+            _ => {}
+        }
+        self.tick(server, now);
+        if let Some(new) = self.obstacle().filter(|new| obstacle != Some(new)) {
+            self.remark = Some(new.to_owned());
+        }
+    }
+
+    /// Admits the server if the time for that has come. `now` is the time since the server started. The driver
+    /// calls this before it takes an output.
+    pub fn tick(&mut self, server: &mut S, now: Duration) {
+        self.now = now;
+        match self.standing.status {
+            Status::New => self.finish_founding(server),
+            Status::Recovering => self.finish_recovery(server),
+            Status::Member { .. } => {}
+        }
+    }
+
+    /// Returns the time at which the next output is due, if there is one.
+    pub fn deadline(&self) -> Option<Duration> {
+        match self.standing.status {
+            Status::New => self.founding.deadline(),
+            Status::Recovering => Some(self.roll_call.due_at()),
+            Status::Member { .. } => None,
+        }
+    }
+
+    /// Returns the messages to send for an output of the server, including roll calls and their responses.
+    pub fn output(&mut self, messages: Vec<(NodeId, S::Packet)>) -> Vec<Outbound<S::Packet>> {
+        let mut notes = Vec::from_iter(std::mem::take(&mut self.responses));
+        if self.standing.status == Status::Recovering {
+            let disk = self.standing.disk;
+            let called = self.roll_call.call(self.now, &self.first_voters);
+            let others = called.into_iter().filter(|server| *server != self.id);
+            notes.extend(others.map(|server| (server, Note::RollCall { disk })));
+        }
+        let mut outbound = self.filter(messages);
+        outbound.extend(notes.into_iter().map(|(to, note)| Outbound {
+            to,
+            packet: S::carrier(),
+            note: Some(note),
+        }));
+        outbound
+    }
+
+    /// Returns those of the server's messages that may be sent, with their notes. Unlike
+    /// [`output`](Self::output), it adds nothing that has to wait for the disk.
+    pub fn filter(&self, messages: Vec<(NodeId, S::Packet)>) -> Vec<Outbound<S::Packet>> {
+        let pass = |(to, packet): (NodeId, S::Packet)| {
+            let note = match &self.standing.status {
+                Status::New => Some(Note::New {
+                    disk: self.standing.disk,
+                    seen: self.founding.disk_of(&to),
+                    uptime_ms: self.now.as_millis() as u64,
+                }),
+                Status::Recovering => return None,
+                Status::Member { founders, floor } => {
+                    let purpose = S::purpose(&packet);
+                    // A pre-vote is how a server learns of its removal, and wakes a quiet group.
+                    if !floor.allows(purpose) && !matches!(purpose, Purpose::PreVote(_)) {
+                        return None;
+                    }
+                    let is_uninformed = self.uninformed.contains(&to);
+                    is_uninformed.then(|| Note::Founders(founders.clone()))
+                }
+            };
+            Some(Outbound { to, packet, note })
+        };
+        messages.into_iter().filter_map(pass).collect()
+    }
+
+    fn read_note(&mut self, server: &S, now: Duration, from: &NodeId, note: Option<Note>) {
+        let own_disk = self.standing.disk;
+        match note {
+            Some(Note::New {
+                disk,
+                seen,
+                uptime_ms,
+            }) => {
+                if self.standing.status == Status::New && self.first_voters.contains(from) {
+                    self.founding.meet(from, disk);
+                    if seen == Some(own_disk) {
+                        self.founding
+                            .sight(now, from, Duration::from_millis(uptime_ms));
+                    }
+                }
+            }
+            Some(Note::Founders(founders)) if founders.get(&self.id) == Some(&own_disk) => {
+                if !self.is_admitted() {
+                    self.set_status(Status::founder(founders));
+                }
+                self.uninformed.remove(from);
+            }
+            Some(Note::RollCall { disk }) => {
+                self.begin_recovery();
+                let response = self.respond(server, from, disk);
+                self.responses.insert(from.clone(), response);
+            }
+            Some(Note::Present { caller, report }) => {
+                if self.standing.status == Status::Recovering && caller == own_disk {
+                    self.roll_call.record(from, report);
+                }
+            }
+            Some(Note::Founders(_)) | None => {
+                self.begin_recovery();
+                self.uninformed.remove(from);
+            }
+        }
+    }
+
+    /// Returns the response to a roll call of the server `caller`, which now has this disk.
+    fn respond(&self, server: &S, caller: &NodeId, disk: DiskId) -> Note {
+        let report = match &self.standing.status {
+            Status::Member { founders, .. } if founders.get(caller) == Some(&disk) => {
+                return Note::Founders(founders.clone());
+            }
+            Status::Member { floor, .. } => {
+                let mut report = server.report();
+                // This server may have recovered too, and still lack entries that it knows of.
+                report.log = report.log.max(floor.log);
+                Some(report)
+            }
+            Status::New | Status::Recovering => None,
+        };
+        Note::Present {
+            caller: disk,
+            report,
+        }
+    }
+
+    /// Gives up founding a cluster, because there is one.
+    fn begin_recovery(&mut self) {
+        if self.standing.status == Status::New {
+            self.set_status(Status::Recovering);
+        }
+    }
+
+    fn finish_founding(&mut self, server: &mut S) {
+        let Some(mut founders) = self.founding.conclude(self.now) else {
+            return;
+        };
+        founders.insert(self.id.clone(), self.standing.disk);
+        self.set_status(Status::founder(founders));
+        for (from, packet) in self.founding.take_held() {
+            server.step(self.now, &from, packet);
+        }
+    }
+
+    fn finish_recovery(&mut self, server: &mut S) {
+        let Some((term, floor)) = self
+            .roll_call
+            .conclude(self.now, &self.id, &self.first_voters)
+        else {
+            return;
+        };
+        self.remark = Some(format!(
+            "this node joins its cluster in term {term}, and votes from term {} on",
+            floor.first_vote
+        ));
+        let founders = Founders::new();
+        self.set_status(Status::Member { founders, floor });
+        server.rejoin(self.now, term);
+    }
+
+    fn set_status(&mut self, status: Status) {
+        if let Status::Member { founders, .. } = &status {
+            self.uninformed = founders.keys().cloned().collect();
+        }
+        self.standing.status = status;
+    }
+}

@@ -1,0 +1,115 @@
+//! Recovery: an empty server of an existing cluster asks the others what it may have promised.
+//!
+//! It is admitted once the leader of the highest reported term *T* has responded, and so has a quorum that
+//! does not include the empty server. That quorum overlaps every quorum that the lost disk was part of:
+//!
+//! - No term after *T* had a leader when the disk was lost. The leader of *T* therefore has every
+//!   acknowledged entry that is or can become committed, and its log becomes the server's [`Floor`].
+//! - No term after *T* + 1 had a candidate, because a candidate needs pre-votes from a quorum in the term
+//!   before its own. The server therefore votes from term *T* + 2 on.
+//! - A server that has not responded may be a candidate of *T* + 1, and win with the lost disk's vote. That
+//!   vote was a promise to acknowledge no more entries of *T*. The server keeps it by rejoining in *T* + 1,
+//!   which deposes the leader. If all servers have responded, there is no such candidate, and it rejoins in *T*.
+//!
+//! If too few servers have data to elect a leader, as in a cluster of two, all servers must respond instead.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use glomers::NodeId;
+
+use super::note::Report;
+use super::standing::Floor;
+use crate::message::{Term, Voters};
+
+/// The responses to a server's roll calls.
+pub(super) struct RollCall {
+    /// The latest response of each server; `None` if it is empty too.
+    responses: BTreeMap<NodeId, Option<Report>>,
+    /// Servers that have sent a message. After changes of membership, the first voters may all be gone.
+    senders: BTreeSet<NodeId>,
+    interval: Duration,
+    /// The time of the next call.
+    due_at: Duration,
+}
+
+impl RollCall {
+    pub(super) fn new(interval: Duration) -> Self {
+        Self {
+            responses: BTreeMap::new(),
+            senders: BTreeSet::new(),
+            interval,
+            due_at: Duration::ZERO,
+        }
+    }
+
+    pub(super) fn due_at(&self) -> Duration {
+        self.due_at
+    }
+
+    /// Returns the servers to ask now: none, or every server that is known to have been a voter.
+    pub(super) fn call(&mut self, now: Duration, first_voters: &[NodeId]) -> BTreeSet<NodeId> {
+        if now < self.due_at {
+            return BTreeSet::new();
+        }
+        self.due_at = now + self.interval;
+        let reported = self.reports().flat_map(|report| report.voters.iter());
+        let known = reported.chain(first_voters).chain(&self.senders);
+        known.cloned().collect()
+    }
+
+    pub(super) fn hear_of(&mut self, server: &NodeId) {
+        self.senders.insert(server.clone());
+    }
+
+    pub(super) fn record(&mut self, server: &NodeId, report: Option<Report>) {
+        self.responses.insert(server.clone(), report);
+    }
+
+    /// Returns the term in which the server `id` rejoins and the limits on its votes, once enough servers have
+    /// responded.
+    pub(super) fn conclude(
+        &self,
+        now: Duration,
+        id: &NodeId,
+        first_voters: &Voters,
+    ) -> Option<(Term, Floor)> {
+        let term = self.reports().map(|report| report.term).max().unwrap_or(0);
+        let leader = self.reports().find(|it| it.leads && it.term == term);
+        let latest = leader.or_else(|| self.reports().max_by_key(|report| report.log));
+        let voters = latest.map_or(first_voters, |report| &report.voters);
+
+        let has_data = |voter: &&NodeId| matches!(self.responses.get(*voter), Some(Some(_)));
+        let has_quorum = voters.iter().filter(has_data).count() > voters.len() / 2;
+        let has_responded = |voter: &NodeId| voter == id || self.responses.contains_key(voter);
+        let is_complete = voters.iter().all(has_responded);
+        let is_led = has_quorum && leader.is_some();
+        // A quorum without a leader is not enough. If this server led, its last entries may still be on
+        // their way, and a follower in a cluster of three would commit them.
+        if !(is_led || is_complete && !has_quorum) {
+            return None;
+        }
+
+        let (term, first_vote) = if is_led && !voters.contains(id) {
+            // A learner's removal is committed, so no candidate that counts its vote can win.
+            (term, term + 1)
+        } else if is_complete && voters == first_voters {
+            (term, term + 2)
+        } else if now >= self.due_at {
+            (term + 1, term + 2)
+        } else {
+            // The missing responses may still arrive, and spare the cluster an election.
+            return None;
+        };
+        let log = self
+            .reports()
+            .map(|report| report.log)
+            .max()
+            .unwrap_or_default();
+        Some((term, Floor { first_vote, log }))
+    }
+
+    fn reports(&self) -> impl Iterator<Item = &Report> {
+        self.responses.values().flatten()
+    }
+}

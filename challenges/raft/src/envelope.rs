@@ -1,0 +1,42 @@
+//! A packet as it travels between nodes, with the note of its sender's admission.
+
+use serde::{Deserialize, Serialize};
+
+use crate::admission::Note;
+use crate::message::{Packet, Rpc, Term};
+
+/// A [`Packet`] and its [`Note`]. Without a note, its JSON is that of the packet.
+// The packet's fields are repeated because `#[serde(flatten)]` cannot parse `ExactJson`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Envelope<C> {
+    /// The sender's current term.
+    pub term: Term,
+    /// The request or reply.
+    pub rpc: Rpc<C>,
+    /// The note for the receiver's [`Admission`](crate::Admission), if any.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub admission: Option<Note>,
+}
+
+impl<C> From<Packet<C>> for Envelope<C> {
+    fn from(packet: Packet<C>) -> Self {
+        Self::new(packet, None)
+    }
+}
+
+impl<C> Envelope<C> {
+    /// Combines a packet with its note.
+    pub fn new(Packet { term, rpc }: Packet<C>, admission: Option<Note>) -> Self {
+        Self {
+            term,
+            rpc,
+            admission,
+        }
+    }
+
+    /// Returns the packet and its note.
+    pub fn open(self) -> (Packet<C>, Option<Note>) {
+        let (term, rpc) = (self.term, self.rpc);
+        (Packet { term, rpc }, self.admission)
+    }
+}

@@ -1,0 +1,70 @@
+//! The server as its [`Admission`] sees it.
+
+use std::rc::Rc;
+use std::time::Duration;
+
+use glomers::NodeId;
+
+use super::Raft;
+use crate::admission::{Admission, LogEnd, Participant, Purpose, Report, Standing};
+use crate::message::{Command, Packet, Rpc, Term};
+
+impl<C: Command> Raft<C> {
+    /// Returns the admission of this server, which has just been created. The arguments are those of
+    /// [`Admission::new`].
+    pub fn admission(&self, stored: Option<Standing>, seed: u64) -> Admission<Self> {
+        // The heartbeat interval is about as long as the slowest message, so this is one round trip.
+        let interval = 2 * self.config.heartbeat_interval;
+        let id = self.id.clone();
+        Admission::new(self, id, &self.first_voters, stored, seed, interval)
+    }
+}
+
+impl<C: Command> Participant for Raft<C> {
+    type Packet = Packet<C>;
+
+    fn step(&mut self, now: Duration, from: &NodeId, packet: Packet<C>) {
+        Raft::step(self, now, from, packet);
+    }
+
+    fn report(&self) -> Report {
+        Report {
+            term: self.current_term(),
+            log: LogEnd {
+                term: self.log().last_term(),
+                index: self.log().last_index(),
+            },
+            voters: Rc::clone(&self.voters),
+            leads: self.is_leader() && self.is_configuration_committed(),
+        }
+    }
+
+    fn rejoin(&mut self, now: Duration, term: Term) {
+        self.advance_clock(now);
+        self.become_follower(term);
+    }
+
+    fn purpose(packet: &Packet<C>) -> Purpose {
+        match packet.rpc {
+            Rpc::PreVote {
+                last_log_index: index,
+                last_log_term: term,
+            } => Purpose::PreVote(LogEnd { term, index }),
+            Rpc::PreVoteReply { .. } => Purpose::PreVoteReply,
+            Rpc::RequestVote {
+                last_log_index: index,
+                last_log_term: term,
+            } => Purpose::Vote(packet.term, LogEnd { term, index }),
+            Rpc::RequestVoteReply { .. } => Purpose::VoteReply(packet.term),
+            _ => Purpose::Other,
+        }
+    }
+
+    fn carrier() -> Packet<C> {
+        let rpc = Rpc::PreVoteReply {
+            granted: false,
+            voters: None,
+        };
+        Packet { term: 0, rpc }
+    }
+}

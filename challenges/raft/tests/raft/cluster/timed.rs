@@ -1,0 +1,81 @@
+//! A cluster whose clocks run together, and whose messages take one tick.
+
+use std::time::Duration;
+
+use raft::{Config, Raft};
+
+use super::{Cluster, InFlight, Invariants, Op};
+
+const TICK_MS: u64 = 10;
+
+/// Servers with admission. The invariants are checked after every tick.
+pub struct Timed {
+    pub cluster: Cluster,
+    invariants: Invariants,
+}
+
+impl Timed {
+    pub fn new(size: usize, config: Config) -> Self {
+        Self {
+            cluster: Cluster::new(size, size, config, 0).with_admission(),
+            invariants: Invariants::default(),
+        }
+    }
+
+    /// Runs for this many milliseconds, in which only these servers reach each other.
+    pub fn run(&mut self, ms: u64, connected: &[usize]) {
+        self.run_with(ms, |message| {
+            connected.contains(&message.from) && connected.contains(&message.to)
+        });
+    }
+
+    /// Runs for this many milliseconds, and drops the messages that `is_delivered` rejects.
+    pub fn run_with(&mut self, ms: u64, mut is_delivered: impl FnMut(&InFlight) -> bool) {
+        for _ in 0..ms / TICK_MS {
+            for message in std::mem::take(&mut self.cluster.network) {
+                if is_delivered(&message) {
+                    self.cluster.deliver(message);
+                }
+            }
+            for i in 0..self.cluster.servers.len() {
+                self.cluster.pass(i, Duration::from_millis(TICK_MS));
+                let output = self.cluster.put_out(i);
+                self.invariants.check(&self.cluster, i, &output);
+            }
+        }
+    }
+
+    /// Returns the running server that leads in the latest term.
+    pub fn leader(&self) -> Option<usize> {
+        let servers = self.cluster.servers.iter().enumerate();
+        let running = servers.filter_map(|(i, server)| Some((i, server.raft.as_ref()?)));
+        let leaders = running.filter(|(_, raft)| raft.is_leader());
+        let latest = leaders.max_by_key(|(_, raft)| Raft::current_term(raft));
+        latest.map(|(i, _)| i)
+    }
+
+    /// Proposes a command to the leader.
+    pub fn write(&mut self, name: &str) {
+        let leader = self.leader().expect("there is a leader");
+        let proposed = self.cluster.raft(leader).propose(Op(name.to_owned()));
+        proposed.expect("it leads");
+    }
+
+    /// Restarts a server with an empty disk.
+    pub fn replace(&mut self, i: usize) {
+        self.cluster.lose_disk(i);
+        self.cluster.start(i);
+    }
+
+    pub fn is_admitted(&self, i: usize) -> bool {
+        self.cluster.servers[i].is_admitted()
+    }
+
+    /// Asserts that these servers have applied exactly these commands.
+    #[track_caller]
+    pub fn assert_applied(&self, servers: &[usize], commands: &[&str]) {
+        for &i in servers {
+            assert_eq!(self.cluster.servers[i].state, commands, "server {i}");
+        }
+    }
+}

@@ -1,0 +1,84 @@
+//! Clusters in which every restart loses the node's disk, as it does without a data directory.
+
+use std::time::Duration;
+
+use eddy_bench::history::{Kind, Operation};
+use eddy_bench::nemesis::{Fault, Kill, Target};
+use eddy_bench::net::Latency;
+use eddy_bench::seed::Seed;
+use eddy_bench::simulation::{Load, Run, Simulation, for_seeds, ms, secs};
+use glomers::{Context, IntoNode};
+use raft::{Disks, MemoryDisk};
+use tokio::time::sleep;
+
+const TIME_LIMIT: Duration = secs(16);
+
+/// The time from which every request must be served again. All faults end 4 s earlier.
+const RECOVERED: Duration = secs(14);
+
+/// Creates a program's node from its disk.
+type Make<N> = fn(&Context, MemoryDisk) -> N;
+
+/// Asserts that a cluster of three stays correct and recovers if each node, including the leader, loses its disk in turn.
+pub fn assert_survives_loss_of_each_disk<N: IntoNode + 'static>(make: Make<N>, load: fn() -> Load) {
+    for_seeds(2, |seed| {
+        let kill = |node: u64| {
+            let at = secs(1 + 4 * node);
+            Kill::of(Target::Node(node as usize)).between(at, at + ms(10 + 900 * (seed.0 % 2)))
+        };
+        let simulation = (0..3)
+            .map(kill)
+            .fold(cluster(seed, make), Simulation::nemesis);
+        let run = simulation.run(load().rate(30.0).time_limit(TIME_LIMIT));
+        assert_eq!(run.kills(), 3);
+        assert_recovered(&run);
+    });
+}
+
+/// Asserts the same if n0 and n1 make progress without n2, and n1 then loses its disk and can reach only n2.
+pub fn assert_survives_loss_in_the_only_quorum<N: IntoNode + 'static>(
+    make: Make<N>,
+    load: fn() -> Load,
+) {
+    for_seeds(2, |seed| {
+        let run = cluster(seed, make)
+            .script(async |network| {
+                sleep(secs(2)).await;
+                let cut = network.cut(&[2], &[0, 1]);
+                sleep(secs(3)).await;
+                drop(cut);
+                let _cut = network.cut(&[0], &[1, 2]);
+                sleep(secs(5)).await;
+            })
+            .nemesis(Kill::of(Target::Node(1)).between(ms(4900), ms(5100)))
+            .run(load().rate(30.0).time_limit(TIME_LIMIT));
+        assert!(run.kills() == 1 && run.net().dropped > 0);
+        assert_recovered(&run);
+    });
+}
+
+fn cluster<N: IntoNode + 'static>(seed: Seed, make: Make<N>) -> Simulation {
+    let node = move |cx: &Context| make(cx, Disks::new(ms(1)).open(cx.id(), &mut cx.rng()));
+    Simulation::new(seed)
+        .nodes(3, node)
+        .latency(Latency::constant(ms(10)))
+}
+
+fn assert_recovered(run: &Run) {
+    run.assert_valid();
+    let pairs = run.history().pairs();
+    let late =
+        pairs.filter(|(invocation, _)| invocation.is_client() && invocation.time >= RECOVERED);
+    let completions: Vec<&Operation> = late.filter_map(|(_, completion)| completion).collect();
+    assert!(
+        completions.len() > 20,
+        "too few requests after the recovery"
+    );
+    for completion in completions {
+        let is_refused = format!("{:?}", completion.error).contains("temporarily-unavailable");
+        assert!(
+            completion.kind != Kind::Info && !is_refused,
+            "{completion:?}"
+        );
+    }
+}
