@@ -13,6 +13,11 @@ use crate::hardened::shard::{Pending, Role};
 /// Head start that each possible successor of a leader gives to the one before it.
 const TAKEOVER_STAGGER: Duration = Duration::from_millis(200);
 
+/// The time of silence after which a node that hears only a minority replaces members. In a partition, the majority
+/// has taken over by then, so its clients can reach the leaders. A longer time would prolong the outage if most nodes
+/// really are dead.
+const MINORITY_DELAY: Duration = Duration::from_secs(4);
+
 /// Interval at which a node asks lin-kv for the record in force while the leader seems dead.
 const INQUIRY_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -236,7 +241,8 @@ impl Broker {
 impl Broker {
     /// Returns whether silent members are dead, rather than this node being cut off. A node that is
     /// cut off sees all others fall silent within a short time. So every living member must have
-    /// answered long after the silent ones did.
+    /// answered long after the silent ones did. Unless a majority of all nodes has, this node also leaves
+    /// the first move to the other side.
     fn failures_are_certain(&self, known: &Leadership, now: Instant) -> bool {
         let others = known.in_sync.iter().filter(|m| m.node != self.me.node);
         let (living, dead): (Vec<&Member>, Vec<&Member>) =
@@ -246,9 +252,13 @@ impl Broker {
         let Some(silent_since) = silent.map(acked_at).max() else {
             return true;
         };
-        living
-            .into_iter()
-            .all(|m| acked_at(m) > silent_since + DEAD_AFTER / 2)
+        let has_answered = |node: usize| {
+            node == self.me.node || self.links[node].acked_at() > silent_since + DEAD_AFTER / 2
+        };
+        let count = self.links.len();
+        let hears_majority = (0..count).filter(|node| has_answered(*node)).count() > count / 2;
+        living.into_iter().all(|member| has_answered(member.node))
+            && (hears_majority || now >= silent_since + MINORITY_DELAY)
     }
 
     /// Returns whether a member may still have its data, as far as this node knows.

@@ -38,8 +38,17 @@ fn successors_of_a_restarted_leader_take_over_one_after_the_other() {
 /// They have the only other replicas of the committed entries.
 #[test]
 fn silent_members_stay_in_sync_if_the_new_leader_has_no_quorum_without_them() {
-    let record = Alone::start(1, 4).run(2000, &[3]).expect("n3 can join");
+    let record = Alone::start(1, 4).run(5000, &[3]).expect("n3 can join");
     assert_eq!(record.in_sync, [1, 0, 2].map(member));
+}
+
+/// Otherwise two nodes that are cut off together would keep the shard from the other three.
+#[test]
+fn minority_leaves_the_first_move_to_the_majority() {
+    let mut n0 = Alone::start(0, 5);
+    assert_eq!(n0.run(3500, &[1]), None);
+    let record = n0.run(1000, &[1]).expect("the majority is dead");
+    assert_eq!(record.in_sync, [0, 1].map(member));
 }
 
 #[test]
