@@ -9,6 +9,9 @@ mod compat;
 mod delivery;
 mod every_order;
 mod faults;
+#[path = "../../../../tests/support/outages.rs"]
+mod outages;
+mod recovery;
 mod rig;
 mod simple;
 mod steps;

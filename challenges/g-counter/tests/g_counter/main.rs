@@ -5,7 +5,10 @@ mod adversary;
 mod attack;
 mod every_order;
 mod foreign_value;
+#[path = "../../../../tests/support/outages.rs"]
+mod outages;
 mod reads;
+mod recovery;
 mod simple;
 mod steps;
 mod swarm;

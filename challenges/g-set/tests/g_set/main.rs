@@ -6,6 +6,9 @@ mod attack;
 mod every_order;
 mod limit;
 mod options;
+#[path = "../../../../tests/support/outages.rs"]
+mod outages;
+mod recovery;
 mod steps;
 mod swarm;
 

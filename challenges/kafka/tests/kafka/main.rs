@@ -4,10 +4,15 @@
 mod adversary;
 #[path = "../../../../tests/support/attack.rs"]
 mod attack;
+#[path = "../../../raft/tests/support/driven.rs"]
+mod driven;
 mod every_order;
 mod faults;
 mod official;
 mod options;
+#[path = "../../../../tests/support/outages.rs"]
+mod outages;
+mod recovery;
 mod simple;
 mod steps;
 mod swarm;

@@ -9,6 +9,9 @@ mod cost;
 mod data_dir;
 mod every_order;
 mod lease;
+#[path = "../../../../tests/support/outages.rs"]
+mod outages;
+mod recovery;
 mod steps;
 #[path = "../../../raft/tests/support/mod.rs"]
 mod support;

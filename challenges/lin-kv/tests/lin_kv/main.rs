@@ -11,7 +11,10 @@ mod every_order;
 mod faults;
 mod invariants;
 mod official;
+#[path = "../../../../tests/support/outages.rs"]
+mod outages;
 mod process;
+mod recovery;
 mod simple;
 mod steps;
 #[path = "../../../raft/tests/support/mod.rs"]

@@ -11,6 +11,9 @@ mod every_order;
 mod idle;
 mod late_reply;
 mod on_disk;
+#[path = "../../../../tests/support/outages.rs"]
+mod outages;
+mod recovery;
 mod restart;
 mod sharded;
 mod steps;

@@ -7,7 +7,10 @@ mod attack;
 mod driven;
 mod every_order;
 mod options;
+#[path = "../../../../tests/support/outages.rs"]
+mod outages;
 mod overflow;
+mod recovery;
 mod steps;
 mod sums;
 mod swarm;

@@ -6,6 +6,9 @@ mod adversary;
 mod attack;
 mod data_dir;
 mod every_order;
+#[path = "../../../../tests/support/outages.rs"]
+mod outages;
+mod recovery;
 mod steps;
 #[path = "../../../raft/tests/support/mod.rs"]
 mod support;

@@ -12,6 +12,9 @@ mod load;
 mod mutants;
 mod official;
 mod options;
+#[path = "../../../../tests/support/outages.rs"]
+mod outages;
+mod recovery;
 mod simple;
 mod steps;
 mod swarm;

@@ -1,0 +1,20 @@
+//! Recovery from outages. `DESIGN.md` states the bounds.
+
+use broadcast::{Broadcast, Windows};
+use eddy_bench::simulation::{Load, Simulation, ms, secs};
+use eddy_bench::workload;
+use glomers::Context;
+
+use crate::outages::{Bounds, assert_recovers};
+
+#[test]
+fn cluster_recovers_from_every_outage_within_the_bounds() {
+    let bounds = Bounds {
+        recovery: secs(4),
+        failover: ms(100),
+    };
+    let cluster = |seed| {
+        Simulation::new(seed).nodes(5, |cx: &Context| Broadcast::new(cx, Windows::balanced()))
+    };
+    assert_recovers(&bounds, cluster, || Load::of(workload::Broadcast));
+}

@@ -1,0 +1,36 @@
+//! Recovery from outages. `DESIGN.md` states the bounds.
+
+use eddy_bench::net::Latency;
+use eddy_bench::simulation::{Load, Simulation, ms, secs};
+use eddy_bench::workload;
+use g_counter::{Ack, GCounter};
+use glomers::Context;
+
+use crate::outages::{Bounds, assert_recovers};
+
+fn node(_: &Context) -> GCounter {
+    GCounter::new(Ack::SeqKv, Ack::SeqKv.period())
+}
+
+#[test]
+fn cluster_recovers_from_every_outage_within_the_bounds() {
+    let bounds = Bounds {
+        recovery: secs(4),
+        failover: ms(100),
+    };
+    let cluster = |seed| Simulation::new(seed).nodes(3, node);
+    assert_recovers(&bounds, cluster, || Load::of(workload::GCounter));
+}
+
+#[test]
+fn adds_are_stored_if_round_trips_exceed_the_call_timeout() {
+    let run = Simulation::new(1)
+        .nodes(2, node)
+        .latency(Latency::constant(ms(600)))
+        .record_all_messages()
+        .run(Load::of(workload::GCounter).rate(1.0).time_limit(secs(40)));
+    run.assert_safe();
+    let events = run.journal().events().iter();
+    let updates = events.filter(|event| format!("{event:?}").contains("cas_ok"));
+    assert!(updates.count() > 12);
+}

@@ -1,0 +1,47 @@
+//! Recovery from outages and from lost disks. `DESIGN.md` states the bounds.
+
+use eddy_bench::simulation::{Load, Simulation, ms, secs};
+use eddy_bench::workload;
+use glomers::{Context, Result};
+use leader_election::{Clock, LeaderElection, Timing};
+use raft::{Disks, MemoryDisk};
+
+use crate::outages::{Bounds, assert_recovers};
+use crate::support::disk_loss::{
+    assert_survives_loss_in_the_only_quorum, assert_survives_loss_of_each_disk,
+};
+
+fn node(cx: &Context, disk: MemoryDisk) -> Result<LeaderElection> {
+    LeaderElection::lease(cx, disk, Timing::default(), Clock::at_rate(1.0))
+}
+
+fn load() -> Load {
+    Load::of(workload::LeaderElection).concurrency(30)
+}
+
+#[test]
+fn cluster_recovers_from_every_outage_within_the_bounds() {
+    for count in [3, 5] {
+        let bounds = Bounds {
+            recovery: secs(3),
+            failover: secs(4),
+        };
+        let cluster = |seed| {
+            let disks = Disks::new(ms(1));
+            Simulation::new(seed).nodes(count, move |cx: &Context| {
+                node(cx, disks.open(cx.id(), &mut cx.rng()))
+            })
+        };
+        assert_recovers(&bounds, cluster, load);
+    }
+}
+
+#[test]
+fn each_node_can_lose_its_disk_in_turn() {
+    assert_survives_loss_of_each_disk(node, load);
+}
+
+#[test]
+fn lost_disk_in_the_only_quorum_breaks_no_promise() {
+    assert_survives_loss_in_the_only_quorum(node, load);
+}

@@ -1,0 +1,65 @@
+//! Recovery from outages and from lost disks. `DESIGN.md` states the bounds.
+
+use eddy_bench::nemesis::{Fault, Kill, Target};
+use eddy_bench::net::Latency;
+use eddy_bench::simulation::{Load, Simulation, ms, secs};
+use eddy_bench::workload;
+use glomers::{Context, Result};
+use lin_kv::LinKv;
+use raft::{Disks, MemoryDisk};
+
+use crate::cluster::{answered, nodes, options};
+use crate::outages::{Bounds, assert_recovers};
+use crate::support::disk_loss::{
+    assert_survives_loss_in_the_only_quorum, assert_survives_loss_of_each_disk,
+};
+
+fn node(cx: &Context, disk: MemoryDisk) -> Result<LinKv> {
+    LinKv::new(cx, disk, options())
+}
+
+fn load() -> Load {
+    Load::of(workload::LinKv).concurrency(30)
+}
+
+#[test]
+fn cluster_recovers_from_every_outage_within_the_bounds() {
+    for count in [3, 5] {
+        let bounds = Bounds {
+            recovery: secs(3),
+            failover: secs(4),
+        };
+        let cluster = |seed| {
+            let disks = Disks::new(ms(1));
+            Simulation::new(seed).nodes(count, move |cx: &Context| {
+                node(cx, disks.open(cx.id(), &mut cx.rng()))
+            })
+        };
+        assert_recovers(&bounds, cluster, load);
+    }
+}
+
+#[test]
+fn each_node_can_lose_its_disk_in_turn() {
+    assert_survives_loss_of_each_disk(node, load);
+}
+
+#[test]
+fn lost_disk_in_the_only_quorum_breaks_no_promise() {
+    assert_survives_loss_in_the_only_quorum(node, load);
+}
+
+/// A transfer takes dozens of round trips here, and the leader's log is due for a snapshot more often than that.
+#[test]
+fn follower_catches_up_by_snapshot_under_steady_writes() {
+    let mut options = options();
+    options.log_bytes_min = 0;
+    options.raft.message_bytes_max = 20;
+    let run = Simulation::new(1)
+        .nodes(3, nodes(&Disks::default(), options))
+        .latency(Latency::constant(ms(20)))
+        .nemesis(Kill::of(Target::Node(2)).between(secs(2), secs(4)))
+        .run(load().rate(100.0).time_limit(secs(12)));
+    run.assert_valid();
+    assert_eq!(answered(&run, secs(9)), 1.0);
+}

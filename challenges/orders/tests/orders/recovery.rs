@@ -1,0 +1,44 @@
+//! Recovery from outages and from lost disks. `DESIGN.md` states the bounds.
+
+use eddy_bench::simulation::{Load, secs};
+use eddy_bench::workload;
+use glomers::{Context, Result};
+use orders::archive::MemoryFiles;
+use orders::{Options, Orders, Strategy};
+use raft::MemoryDisk;
+
+use crate::cluster::cluster_of;
+use crate::outages::{Bounds, assert_recovers};
+use crate::support::disk_loss::{
+    assert_survives_loss_in_the_only_quorum, assert_survives_loss_of_each_disk,
+};
+
+fn node(cx: &Context, disk: MemoryDisk) -> Result<Orders> {
+    // The archive is lost with the disk.
+    let storage = || Ok((disk, MemoryFiles::default().of(cx.id())));
+    Strategy::Sharded.node(cx, storage, &Options::default())
+}
+
+fn load() -> Load {
+    Load::of(workload::Orders).concurrency(30)
+}
+
+#[test]
+fn cluster_recovers_from_every_outage_within_the_bounds() {
+    let bounds = Bounds {
+        recovery: secs(3),
+        failover: secs(5),
+    };
+    let cluster = |seed| cluster_of(3, seed, Strategy::Sharded, Options::default());
+    assert_recovers(&bounds, cluster, load);
+}
+
+#[test]
+fn each_node_can_lose_its_disk_in_turn() {
+    assert_survives_loss_of_each_disk(node, load);
+}
+
+#[test]
+fn lost_disk_in_the_only_quorum_breaks_no_promise() {
+    assert_survives_loss_in_the_only_quorum(node, load);
+}

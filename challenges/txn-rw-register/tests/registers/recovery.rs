@@ -1,0 +1,21 @@
+//! Recovery from outages. `DESIGN.md` states the bounds.
+
+use eddy_bench::simulation::{Load, Simulation, ms, secs};
+use eddy_bench::workload;
+use glomers::Context;
+use txn_rw_register::{ROUND_INTERVAL, Registers};
+
+use crate::outages::{Bounds, assert_recovers};
+
+#[test]
+fn cluster_recovers_from_every_outage_within_the_bounds() {
+    let bounds = Bounds {
+        recovery: secs(4),
+        failover: ms(100),
+    };
+    let cluster =
+        |seed| Simulation::new(seed).nodes(5, |cx: &Context| Registers::new(cx, ROUND_INTERVAL));
+    assert_recovers(&bounds, cluster, || {
+        Load::of(workload::TxnRwRegister).consistency_model("read-committed")
+    });
+}
