@@ -189,6 +189,45 @@ fn watch_tests_the_program_again_after_it_changes() {
 }
 
 #[test]
+fn watch_ignores_a_file_that_the_node_writes() {
+    let place = workplace();
+    fs::write(place.path().join("node.sh"), "echo started >> \"$1\"\n").unwrap();
+    let mut child = Command::new(env!("CARGO_BIN_EXE_eddy"))
+        .args("test 1 --bin /bin/sh --bench eddy --watch -- node.sh node.log".split(' '))
+        .current_dir(place.path())
+        .stdout(Stdio::null())
+        .stderr(Stdio::piped())
+        .spawn()
+        .unwrap();
+    let mut stderr = BufReader::new(child.stderr.take().unwrap());
+    let lines = (&mut stderr).lines().map(Result::unwrap);
+    let before: Vec<String> = lines.take_while(|it| !it.starts_with("Watching")).collect();
+    kill_process(Pid::from_child(&child), Signal::INT).unwrap();
+    child.wait().unwrap();
+    let notes = Vec::from_iter(before.iter().filter(|it| it.contains("seems to write")));
+    assert_eq!(
+        notes,
+        ["The node seems to write node.log, so that change starts no test."]
+    );
+}
+
+#[test]
+fn shrunk_challenge_shows_only_the_smallest_run() {
+    if !can_simulate() {
+        return;
+    }
+    let place = workplace();
+    fs::write(place.path().join("node.sh"), "exit 3\n").unwrap();
+    let screen = eddy(
+        &place,
+        "test 3B --bin /bin/sh --seeds 1 --shrink -- node.sh",
+        1,
+    );
+    assert!(screen.starts_with("3b broadcast: NOT SOLVED"), "{screen}");
+    assert_eq!(screen.matches("replay:").count(), 1, "{screen}");
+}
+
+#[test]
 fn interrupted_scorecard_keeps_the_finished_rows() {
     if !can_simulate() {
         return;

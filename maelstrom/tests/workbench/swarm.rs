@@ -102,7 +102,7 @@ fn program_that_serves_no_request_does_not_survive() {
     let screen = eddy(&place, command, 1);
     assert!(
         screen.contains("NOT SOLVED")
-            && screen.contains("no poll succeeded")
+            && screen.contains("Stuck: n0 ignored")
             && !screen.contains("--shrink"),
         "{screen}"
     );
