@@ -166,6 +166,8 @@ impl RunPlan<'_> {
             services: config.services(),
             // Shrinking looks only at the verdict, and performs hundreds of runs.
             checks_convergence: config.shrunk.is_none(),
+            // A swarm passes a run whose values were only late.
+            awaits_late_values: self.sampled.is_some(),
             outages: self.outages(),
             ..Plan::new(workload.clone(), self.settings.clone(), self.seed)
         };

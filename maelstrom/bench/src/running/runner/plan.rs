@@ -68,6 +68,9 @@ pub struct Plan {
     pub keeps_log: bool,
     /// Whether requests after the run check that the cluster recovers.
     pub checks_convergence: bool,
+    /// Whether this check waits for values that the final reads lacked in real time too. That can double the length of
+    /// a run that is invalid either way.
+    pub awaits_late_values: bool,
     /// The faults that this check injects once the cluster has recovered. They need virtual time.
     pub outages: Vec<Outage>,
     /// Whether the observer sees every message that is sent.
@@ -104,6 +107,7 @@ impl Plan {
             keeps_states: false,
             keeps_log: false,
             checks_convergence: true,
+            awaits_late_values: false,
             outages: Vec::new(),
             log_sent: false,
             log_received: false,

@@ -275,7 +275,8 @@ impl<'h, 'a> Check<'h, 'a> {
             self.recall_final_reads(&mut queries);
             if self.lacks_values(&queries) {
                 let moot = Moot("the final reads lack values, which the verdict shows");
-                ensure!(!self.run.host.is_real_time(), moot);
+                let may_wait = !self.run.host.is_real_time() || self.run.plan.awaits_late_values;
+                ensure!(may_wait, moot);
                 if !self.has_stale_reads(outcome) {
                     return self.await_late_values(&phase, queries).await;
                 }
