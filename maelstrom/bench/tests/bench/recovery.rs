@@ -275,7 +275,7 @@ enum Service {
     Leader,
     /// The same, but n0 takes half a second for each request.
     SlowLeader,
-    /// Each key has one owner, and the others redirect.
+    /// Each key belongs to n1 or n2, and the others redirect.
     Shards,
     /// No node serves from the second second until this time.
     PausesUntil(Duration),
@@ -320,7 +320,7 @@ impl Register {
                 true
             }
             Service::SlowLeader => false,
-            Service::Shards => name == format!("n{}", key % 3),
+            Service::Shards => name == format!("n{}", 1 + key % 2),
             Service::PausesUntil(end) => !(secs(2)..end).contains(&age),
             Service::LosesOneNode => name != "n2" || age < secs(8),
             Service::Rarely => count.is_multiple_of(20),
@@ -386,6 +386,13 @@ fn nodes_that_redirect_have_recovered() {
         assert!(run.ok_fraction() < 0.6, "{}", run.ok_fraction());
         assert_status(&run, RecoveryStatus::Recovered, "");
     }
+}
+
+#[test]
+fn shards_have_recovered_although_most_requests_go_to_a_node_that_owns_none() {
+    let run = registers(1, Service::Shards).run(operations(30).concurrency(24));
+    assert!(run.ok_fraction() < 0.15, "{}", run.ok_fraction());
+    assert_status(&run, RecoveryStatus::Recovered, "");
 }
 
 #[test]

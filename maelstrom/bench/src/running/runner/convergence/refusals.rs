@@ -17,8 +17,8 @@ use crate::runner::phases::RECOVERY;
 /// the part of a run that counts.
 const REQUESTS_MIN: u64 = 8;
 
-/// The fewest requests per node from which a history alone proves refusals. A cluster that redirects is then expected to
-/// serve this many, and serves fewer than half of them by chance in about one run in 2,000.
+/// The fewest requests to each node from which a history alone proves refusals where nodes may redirect. The served
+/// shares of a sharded cluster then add up to three standard deviations above the threshold.
 const REQUESTS_FOR_PROOF: u64 = 32;
 
 /// The shortest part of a history that proves refusals by itself. The runs of a swarm are shorter, so admission control
@@ -54,6 +54,13 @@ struct Share {
     total: u64,
 }
 
+impl Share {
+    /// Returns the fraction that was served, which is 0 without requests.
+    fn served(self) -> f64 {
+        (self.total - self.failed) as f64 / self.total.max(1) as f64
+    }
+}
+
 /// The shares of failed requests, by node and function.
 #[derive(Default)]
 struct Tally(BTreeMap<(usize, String), Share>);
@@ -76,16 +83,13 @@ impl Tally {
                 names[*node], share.failed, share.total
             ));
         }
-        // Clients do not follow redirects, so a single leader serves one request in n. Half of that is too few.
+        // Clients do not follow redirects. With one leader, or one owner for each key, the shares that the nodes serve
+        // add up to 1. The share of all requests would not do, because lin-kv can send most of them to one node.
+        let served: f64 = (0..names.len())
+            .map(|node| self.share_of(|it| it == node).served())
+            .sum();
         let Share { failed, total } = self.share_of(|_| true);
-        let count = names.len() as u64;
-        let is_too_few = total >= REQUESTS_MIN * count && 2 * count * (total - failed) < total;
-        // A leader that takes its time gets fewer requests than the followers, which refuse at once.
-        let has_leader = (0..names.len()).any(|leader| {
-            let share = self.share_of(|node| node == leader);
-            2 * share.failed < share.total
-        });
-        (is_too_few && !has_leader)
+        (total >= REQUESTS_MIN * names.len() as u64 && served < 0.5)
             .then(|| format!("the cluster refused or ignored {failed} of {total} requests"))
     }
 
@@ -145,8 +149,8 @@ impl<'h> Check<'h, '_> {
             return None;
         }
         let tally = self.tally_from(RECOVERY, |it| !has_late_replies || is_answered(it));
-        let needed = REQUESTS_FOR_PROOF * self.names().len() as u64;
-        if self.store.allows_redirects() && tally.share_of(|_| true).total < needed {
+        let has_few = |node: &usize| tally.share_of(|it| it == *node).total < REQUESTS_FOR_PROOF;
+        if self.store.allows_redirects() && self.nodes.iter().any(has_few) {
             return None;
         }
         let excess = tally.excess(self.store, self.names())?;
