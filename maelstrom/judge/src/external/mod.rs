@@ -1,9 +1,11 @@
-//! What `eddy check` needs for the histories of other systems. No checker of a Maelstrom workload uses any of it.
+//! Checks histories of other systems for `eddy check`. The checkers of Maelstrom's workloads do not
+//! use this module.
 //!
-//! - [`reader`] reads a file in any tool's format, and infers what its names and words mean. [`read`] wraps it in
-//!   functions that return a history, with which stored runs are read too.
+//! - [`reader`] reads a history file in any tool's format, and infers the meaning of its field
+//!   names and status words. [`read`] wraps it in functions that return a history. These functions
+//!   also read stored runs.
 //! - [`models`] checks a history against a model that is chosen by name.
-//! - [`exact`] decides isolation levels by a search, where no cycle does.
+//! - [`exact`] searches for a commit order when cycle detection cannot decide an isolation level.
 //!
 //! The public items are re-exported as [`check::models`](crate::check::models) and in [`history`](crate::history).
 

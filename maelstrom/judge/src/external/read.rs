@@ -1,4 +1,4 @@
-//! Reading histories, as people have them; see [`Transcript`].
+//! Reads histories in any supported format. These functions are wrappers around [`Transcript`].
 
 use std::path::Path;
 
@@ -12,41 +12,42 @@ use crate::history::History;
 ///
 /// # Errors
 ///
-/// The error names the file and the line that cannot be read, and says what was expected there.
+/// Returns an error if the file cannot be read or parsed. It names the file and the line, and what
+/// was expected there.
 pub fn read_file(path: &Path) -> Result<History> {
     Ok(Transcript::read_file(path)?.to_history())
 }
 
 /// Reads a history from the content of a file: EDN as Jepsen writes it, or JSON, plain or gzipped.
 ///
-/// Entries stand one after the other, in any layout, or in one vector or array. A `:process`, an `:f` or a
-/// `:value` that is missing is filled in where only one will do.
+/// The entries can follow each other in any layout, or be enclosed in one vector or array. A
+/// missing `:process`, `:f` or `:value` is filled in if it is unambiguous.
 ///
 /// # Errors
 ///
-/// The error names the line that cannot be read and says what was expected there, or says that this is no
-/// history.
+/// Returns an error if the content is not a history, or a line cannot be parsed. It names the line
+/// and what was expected there.
 pub fn read_bytes(bytes: Vec<u8>) -> Result<History> {
     Ok(Transcript::read(&bytes[..])?.to_history())
 }
 
-/// Reads operations from EDN: maps or records one after the other, or in one vector.
+/// Reads operations from EDN: a sequence of maps or records, or one vector of them.
 ///
 /// # Errors
 ///
-/// The error names the line that cannot be read, and says what was expected there.
+/// Returns an error if a line cannot be parsed. It names the line and what was expected there.
 pub fn read_edn(text: &str) -> Result<History> {
     read_as(Notation::Edn, text)
 }
 
-/// Reads operations from JSON: objects one after the other, such as one a line, or in one array.
+/// Reads operations from JSON: a sequence of objects, such as one per line, or one array of them.
 ///
-/// JSON has no keywords. So the `history.jsonl` of Eddy also holds each operation as EDN, in a field `edn`
-/// that counts instead of the others.
+/// JSON has no keywords, so Eddy's `history.jsonl` also stores each operation as EDN in the field
+/// `edn`. That field overrides all others.
 ///
 /// # Errors
 ///
-/// The error names the line that cannot be read, and says what was expected there.
+/// Returns an error if a line cannot be parsed. It names the line and what was expected there.
 pub fn read_jsonl(text: &str) -> Result<History> {
     read_as(Notation::Json, text)
 }

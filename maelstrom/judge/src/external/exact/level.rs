@@ -3,45 +3,54 @@
 use crate::check::txn::anomaly::Order::{self, Data, Process, Realtime};
 use crate::check::txn::model;
 
-/// Which transactions a read must see. A read sees a transaction if it returns that transaction's write to the key, or a
-/// write that is later in the commit order. Every rule but the first also requires reads of committed, final writes.
+/// Defines which transactions a read must see. A read sees a transaction if it returns that
+/// transaction's write to the key, or a write that is later in the commit order. Every rule except
+/// `Uncommitted` also requires reads to return committed, final writes.
+///
+/// Each variant lists the transactions that must be visible to the reading transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Rule {
     /// None, and a read may return uncommitted data.
     Uncommitted,
     /// None.
     Committed,
-    /// All earlier writers of the key, if the reader goes on to write it.
+    /// All earlier writers of the key, if the reader later writes that key.
     CursorStability,
-    /// Those that earlier reads of the transaction read from.
+    /// The transactions that the reader's earlier reads read from.
     MonotonicAtomicView,
-    /// Those that earlier steps of the transaction depend on, through any chain of reads and overwrites.
+    /// The transactions that the reader's earlier steps depend on, through any chain of reads and
+    /// overwrites.
     MonotonicView,
-    /// The commit order up to the last transaction that an earlier read of the transaction read from.
+    /// The commit order up to the last transaction that one of the reader's earlier reads read from.
     MonotonicSnapshot,
-    /// Those that any read of the transaction reads from.
+    /// Every transaction that the reader reads from.
     ReadAtomic,
-    /// The same, and the earlier writers of every key that the transaction writes.
+    /// Every transaction that the reader reads from, and the earlier writers of every key that it
+    /// writes.
     UpdateAtomic,
-    /// Those that reach the transaction through any chain of reads, and of session order if the model has sessions.
+    /// The transactions that the reader depends on through any chain of reads, and of session order
+    /// if the model has sessions.
     Causal,
-    /// Those that reach the transaction through any chain of reads and overwrites.
+    /// The transactions that the reader depends on through any chain of reads and overwrites.
     ParallelSnapshot,
-    /// The commit order up to the last transaction that the transaction reads from.
+    /// The commit order up to the last transaction that the reader reads from.
     Prefix,
-    /// The commit order up to the last transaction that the transaction reads from, overwrites or has to follow.
+    /// The commit order up to the last transaction that the reader reads from, overwrites or has to
+    /// follow.
     Snapshot,
-    /// All earlier ones, if the transaction writes. Otherwise, the writers that it depends on in any way.
+    /// All earlier transactions, if the reader writes. Otherwise, the writers that it depends on in
+    /// any way.
     UpdateSerial,
-    /// All earlier ones.
+    /// All earlier transactions.
     Serial,
-    /// The earlier ones of the same session.
+    /// The earlier transactions of the reader's session.
     ReadYourWrites,
-    /// Those that earlier transactions of the session read from.
+    /// The transactions that earlier transactions of the reader's session read from.
     MonotonicReads,
-    /// Those that precede, in its session, a transaction that the reader reads from.
+    /// The session predecessors of every transaction that the reader reads from.
     MonotonicWrites,
-    /// Those that a session had read from when it wrote something that the reader reads, and so on.
+    /// For each write that the reader reads, the transactions that the writer's session had read
+    /// from before, transitively.
     WritesFollowReads,
     /// Read your writes, monotonic reads and monotonic writes together.
     Pram,
@@ -63,7 +72,8 @@ impl Rule {
 pub(in crate::external) struct Level {
     /// The name that explanations use.
     pub name: &'static str,
-    /// The strongest model of Elle that this one implies. Its anomalies violate this one too.
+    /// The strongest Elle model that this model implies. An anomaly under that model also violates
+    /// this one.
     pub implied: &'static str,
     pub(super) rule: Rule,
     pub(super) order: Order,
@@ -131,8 +141,9 @@ impl Level {
         })
     }
 
-    /// Returns a stronger model whose order is easier to find, if the search for this one has to make choices. Real time
-    /// settles most of them.
+    /// Returns a stronger model whose commit order is easier to find, if the search for this model
+    /// has to make choices. The stronger model respects real time, which settles most of the
+    /// choices.
     pub fn shortcut(self) -> Option<Level> {
         use Rule::*;
         Level::named(match self.rule {

@@ -14,7 +14,8 @@ use crate::edn::Value;
 struct Longest<'h> {
     reader: Node,
     elements: Cow<'h, [Value]>,
-    /// The append of each element, with the number of transactions that have appended up to it.
+    /// The append that wrote each element, and the number of transactions that have appended up to
+    /// that element.
     appends: Vec<(Write, u32)>,
 }
 
@@ -73,7 +74,8 @@ pub(super) fn read(
         observed.versions[key as usize] = versions;
     }
 
-    // For each key, the last transaction that appended to it, and how often it has so far.
+    // For each key, the last transaction that appended to it, and that transaction's number of
+    // appends so far.
     let mut own: Vec<Option<(Node, u32)>> = vec![None; txns.keys.len()];
     let mut reads = Vec::new();
     for (node, txn) in txns.all.iter().enumerate() {
@@ -105,7 +107,8 @@ fn as_list(value: &Value) -> Option<&[Value]> {
 }
 
 impl<'h> Lists<'_, 'h> {
-    /// Returns the elements of a read, without the initial ones and without dirty ones that the model allows.
+    /// Returns the elements of a read, without the initial elements and any dirty elements that the
+    /// model allows.
     fn elements(&self, reader: Node, read: &Mop<'h>) -> Result<Cow<'h, [Value]>, Obstacle> {
         let (writes, key) = (self.writes, read.key);
         let Some(elements) = as_list(read.value) else {
@@ -164,7 +167,8 @@ impl<'h> Lists<'_, 'h> {
         Ok(versions)
     }
 
-    /// Returns the last append of another transaction that a read shows. The reader has `appended` elements of its own.
+    /// Returns the last append by another transaction that a read shows. `appended` is the number
+    /// of elements that the reader itself has appended.
     fn base(
         &self,
         reader: Node,

@@ -38,7 +38,7 @@ use crate::history::History;
 
 pub(in crate::external) use self::level::Level;
 
-/// The number of transactions, and of reads, that an explanation lists.
+/// The maximum number of transactions, and of reads, that an explanation lists.
 const LISTED: usize = 12;
 
 /// The result of a search.
@@ -50,7 +50,7 @@ pub(in crate::external) enum Decision {
     Violated(Finding),
     /// The history cannot be checked, for this reason.
     Unknown(String),
-    /// The search used up its steps.
+    /// The search exhausted its step budget.
     OutOfSteps,
 }
 
@@ -70,7 +70,7 @@ impl<'h> Search<'h> {
     ///
     /// # Errors
     ///
-    /// Returns the decision if it needs no search.
+    /// Returns the decision as an error if it can be made without a search.
     pub fn new(
         history: &'h History,
         data: DataType,
@@ -106,7 +106,8 @@ impl<'h> Search<'h> {
         self.observed.has_unique_writes
     }
 
-    /// Continues the search until it has taken `steps` steps in all. A step visits one edge or one read.
+    /// Continues the search until it has taken a total of `steps` steps. A step visits one edge or
+    /// one read.
     pub fn run(&mut self, steps: usize) -> Decision {
         while let Some(node) = self.precedence.at(self.prefix.len()) {
             if self.precedence.steps + self.prefix.steps > steps {
@@ -130,7 +131,8 @@ impl<'h> Search<'h> {
         self.unless_ambiguous(Decision::Holds)
     }
 
-    /// The search leaves out ambiguous reads. It can then refute a history, but not confirm it.
+    /// Returns `decision`, or `Unknown` if some reads are ambiguous. The search skips such reads,
+    /// so it can refute the history but not confirm it.
     fn unless_ambiguous(&self, decision: Decision) -> Decision {
         let ambiguity = self.observed.ambiguity.clone();
         ambiguity.map_or(decision, Decision::Unknown)

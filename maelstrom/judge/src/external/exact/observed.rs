@@ -1,4 +1,5 @@
-//! What a history shows without a search: which transactions committed, and which write each read returned.
+//! Extracts the facts that need no search: which transactions committed, and which write each read
+//! returned.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +20,7 @@ use crate::edn::Value;
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Read {
     pub key: Key,
-    /// The position among the steps of its transaction.
+    /// The position of the read among the steps of its transaction.
     pub step: u32,
     /// The writer; `None` for the initial state.
     pub source: Option<Node>,
@@ -31,7 +32,7 @@ pub(super) struct Read {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Update {
     pub key: Key,
-    /// The positions of the first and the last of them among the steps.
+    /// The positions of the first and the last write among the transaction's steps.
     pub first: u32,
     pub last: u32,
 }
@@ -48,7 +49,7 @@ pub(super) struct Write {
     pub is_repeated: bool,
 }
 
-/// Why there is no need to search.
+/// A problem that ends the check before the search begins.
 pub(super) enum Obstacle {
     Malformed(String),
     Anomaly(Finding),
@@ -83,10 +84,12 @@ impl<T> PerTransaction<T> {
     }
 }
 
-/// The committed transactions of a history. Their nodes are followed by the moments of [`RealTime`].
+/// The committed transactions of a history. The transactions are numbered first, followed by one
+/// node for each moment of [`RealTime`].
 pub(super) struct Observed {
     pub data: DataType,
-    /// Whether each transaction committed. An indeterminate one did if any read shows its writes.
+    /// Whether each transaction committed. An indeterminate transaction counts as committed if any
+    /// read shows its writes.
     pub is_committed: Vec<bool>,
     pub reads: PerTransaction<Read>,
     /// The updates of each transaction, sorted by key.
@@ -96,7 +99,8 @@ pub(super) struct Observed {
     /// The previous transaction of each transaction's session; empty if the model has no sessions.
     sessions: Vec<Option<Node>>,
     pub time: RealTime,
-    /// Why some reads were left out: several writes could be their source.
+    /// If reads were skipped because several writes could be their source, a message that explains
+    /// this.
     pub ambiguity: Option<String>,
     pub has_unique_writes: bool,
 }
@@ -174,7 +178,7 @@ impl Observed {
     pub fn fixed_edges(&self, level: Level) -> Vec<(Node, Node)> {
         let count = self.is_committed.len();
         let mut edges = Vec::new();
-        // The appends that no read shows come after those that some read does.
+        // Appends that no read shows come after all appends that were read.
         let mut is_read = HashSet::default();
         for (key, versions) in (0..).zip(&self.versions) {
             edges.extend(versions.windows(2).map(|pair| (pair[0], pair[1])));
@@ -229,7 +233,8 @@ impl Observed {
                 let Some(earlier) = by_value.insert((key, mop.value), write) else {
                     continue;
                 };
-                // A client may retry a failed write with the same value, and only dirty reads can see the failure.
+                // A client may retry a failed write with the same value. Only dirty reads can see
+                // the failed write.
                 let is_visible =
                     |write: Write| rule == Rule::Uncommitted || !txns.all[write.txn].is_failed();
                 let is_repeated = is_visible(earlier) && is_visible(write);
@@ -320,8 +325,8 @@ impl Observed {
     }
 }
 
-/// Returns the previous transaction of each session. An indeterminate transaction can commit at any later time, so it
-/// follows the previous one but precedes nothing.
+/// Returns the session predecessor of each transaction. An indeterminate transaction can commit at
+/// any later time, so it has a predecessor but is not the predecessor of any transaction.
 fn sessions(txns: &Transactions<'_>) -> Vec<Option<Node>> {
     let mut latest = BTreeMap::new();
     let mut previous = Vec::with_capacity(txns.all.len());
@@ -339,7 +344,7 @@ impl<'h> Writes<'_, 'h> {
         self.by_value.get(&(key, value)).copied()
     }
 
-    /// Returns the keys and values that several writes have.
+    /// Returns the key-value pairs that were written more than once.
     pub fn repeated(&self) -> impl Iterator<Item = (Key, &'h Value)> {
         let repeated = self.by_value.iter().filter(|(_, write)| write.is_repeated);
         repeated.map(|(written, _)| *written)
@@ -349,7 +354,7 @@ impl<'h> Writes<'_, 'h> {
         self.txns.all[write.txn].is_failed()
     }
 
-    /// Requires that a write which was read is the committed, final write of another transaction.
+    /// Requires a write that was read to be the committed, final write of another transaction.
     pub fn require_installed(&self, reader: Node, key: Key, write: Write) -> Result<(), Obstacle> {
         let (name, what) = if self.has_failed(write) {
             ("G1a", "which failed")
@@ -385,7 +390,7 @@ impl<'h> Writes<'_, 'h> {
     }
 }
 
-/// An anomaly that a single read shows. `what` continues the sentence "operation 3 read key x".
+/// Describes an anomaly in a single read. `what` continues the sentence "operation 3 read key x".
 fn anomaly(txns: &Transactions<'_>, name: &str, reader: Node, key: Key, what: &str) -> Obstacle {
     let operation = txns.all[reader].operation;
     let text = format!(

@@ -25,18 +25,18 @@ struct Edge {
 /// Why an edge exists, or why the edges contradict each other.
 #[derive(Clone, Default)]
 struct Proof {
-    /// The chosen edges that it depends on.
+    /// The chosen edges that the proof depends on.
     choices: BTreeSet<EdgeId>,
-    /// The edges that it follows from directly.
+    /// The edges that are direct premises.
     edges: Vec<EdgeId>,
-    /// The violations that it follows from directly.
+    /// The violations that are direct premises.
     reasons: Vec<usize>,
 }
 
 /// An edge that the search added.
 struct Added {
     proof: Proof,
-    /// If it was chosen, the edges that depend on the choice, including itself.
+    /// For a chosen edge, the edges that depend on the choice, including the edge itself.
     dependents: Vec<EdgeId>,
     is_retracted: bool,
 }
@@ -53,10 +53,12 @@ pub(super) struct Precedence {
     edges: Vec<Edge>,
     /// The latest edge into each node.
     incoming: Vec<EdgeId>,
-    /// The number of fixed edges. The others follow them, and are described by `added`.
+    /// The number of fixed edges. The remaining edges follow them in `edges`, and `added` describes
+    /// them.
     fixed: usize,
     added: Vec<Added>,
-    /// The length of the prefix of the order that has not changed since it was last asked for.
+    /// The length of the prefix of the order that has not changed since the last call of
+    /// `take_unchanged`.
     unchanged: usize,
     /// During a traversal, the edge by which each node was reached.
     reached_by: Vec<EdgeId>,
@@ -69,7 +71,7 @@ impl Precedence {
     ///
     /// # Errors
     ///
-    /// Returns the nodes of a cycle.
+    /// Returns the nodes of a cycle if the edges contain one.
     pub fn new(nodes: usize, edges: &[(Node, Node)]) -> Result<Precedence, Vec<Node>> {
         const UNSEEN: u32 = u32::MAX;
         const ON_PATH: u32 = u32::MAX - 1;
@@ -124,11 +126,12 @@ impl Precedence {
         std::mem::replace(&mut self.unchanged, self.order.len())
     }
 
-    /// Swaps one of these pairs, which are all in order now. If none can be swapped, reverses an earlier choice.
+    /// Swaps one of `pairs`, all of which match the current order. If no pair can be swapped,
+    /// reverses an earlier choice.
     ///
     /// # Errors
     ///
-    /// None can be swapped, whatever is chosen.
+    /// Returns a refutation if no pair can be swapped under any earlier choices.
     pub fn swap_one(&mut self, pairs: &[(Node, Node)], reason: usize) -> Result<(), Refutation> {
         // The initial order is nearly right, so the pair that is closest together is the most likely to be wrong.
         let mut pairs = pairs.to_vec();
@@ -163,7 +166,8 @@ impl Precedence {
                     self.add(second as Node, first as Node, proof);
                     return Ok(());
                 };
-                // Later choices give way. Otherwise neither direction is possible, and an earlier choice is wrong.
+                // If a later choice blocks the reversal, retract it. Otherwise neither direction is
+                // possible, and an earlier choice is wrong.
                 let latest = self.choices(&path).max();
                 match latest.filter(|latest| *latest > choice) {
                     Some(later) => self.retract(later),
@@ -178,7 +182,7 @@ impl Precedence {
     ///
     /// # Errors
     ///
-    /// Returns a path by which `other` must precede `node`.
+    /// If `other` must precede `node`, returns the path that forces this order.
     fn move_before(&mut self, node: Node, other: Node) -> Result<(), Vec<EdgeId>> {
         let [start, end] = [other, node].map(|node| self.positions[node] as usize);
         if end < start {
@@ -232,7 +236,8 @@ impl Precedence {
     }
 
     fn add(&mut self, first: Node, second: Node, proof: Proof) {
-        /// Proofs are kept until the search ends. Counting their words as steps lets the budget bound the memory too.
+        /// Proofs are kept until the search ends. Counting their size as steps lets the budget
+        /// bound memory too.
         const STEPS_PER_EDGE: usize = 100;
         self.steps += STEPS_PER_EDGE + 4 * (proof.choices.len() + proof.edges.len());
         let id = self.link(first, second);

@@ -8,27 +8,27 @@ use crate::check::txn::DataType;
 use crate::check::txn::graph::Node;
 use crate::check::txn::transaction::Key;
 
-/// A read that misses a write which it must see.
+/// A read that misses a write that it must see.
 pub(super) struct Violation {
     pub reader: Node,
     pub read: Read,
     pub missed: Node,
-    /// The transactions through which the reader depends on the missed one.
+    /// The transactions through which the reader depends on `missed`.
     pub through: Vec<Node>,
     /// The violation remains as long as all of these pairs are in this order.
     pub pairs: Vec<(Node, Node)>,
 }
 
-/// How one transaction depends on an earlier one.
+/// How a transaction depends on an earlier transaction.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Dependency {
-    /// It read what the earlier one wrote.
+    /// It read a write of the earlier transaction.
     Read,
-    /// It is the next one of the same session.
+    /// It is the next transaction of the same session.
     Session,
-    /// It overwrote what the earlier one wrote.
+    /// It overwrote a value that the earlier transaction wrote.
     Write,
-    /// It overwrote what the earlier one read.
+    /// It overwrote a value that the earlier transaction read.
     Anti,
 }
 
@@ -45,7 +45,8 @@ enum Chain {
     Seen,
 }
 
-/// Returns where a dependency leads from a point of a chain; `None` if the rule does not follow it.
+/// Returns the state of a chain after a dependency, or `None` if the rule does not follow that
+/// dependency.
 fn follow(rule: Rule, chain: Chain, dependency: Dependency) -> Option<Chain> {
     use {Chain::*, Dependency::*, Rule::*};
     Some(match (rule, chain, dependency) {
@@ -78,16 +79,17 @@ struct Link {
     pair: Option<(Node, Node)>,
 }
 
-/// The beginning of a candidate order, in which every read is allowed.
+/// A prefix of a candidate order in which every read is allowed.
 pub(super) struct Prefix {
     nodes: Vec<Node>,
     /// The position of each node of the prefix.
     positions: Vec<u32>,
     /// The writers of each key, in order.
     writers: Vec<Vec<Node>>,
-    /// The transactions that write anything and read each key, in order, with the source of the read.
+    /// For each key, the transactions that read it and write any key, in order, with the source of
+    /// the read.
     readers: Vec<Vec<(Node, Option<Node>)>>,
-    /// For each moment, the last transaction in the order of those that had ended by then.
+    /// For each moment, the transaction that comes last in the order among all that had ended by then.
     latest: Vec<Node>,
     /// The work so far, in reads and dependencies visited.
     pub steps: usize,
@@ -308,7 +310,8 @@ impl Prefix {
         None
     }
 
-    /// Yields the transactions that `node` depends on in one way, each with the pair whose order that rests on.
+    /// Calls `add` with each transaction on which `node` has this kind of dependency, and with the
+    /// pair whose order the dependency rests on.
     fn each_dependency(
         &self,
         node: Node,
@@ -375,6 +378,6 @@ impl Prefix {
 struct Window {
     /// The position of the first write that the read missed.
     start: u32,
-    /// The number of steps of the depending transaction that count.
+    /// The number of steps of the dependent transaction to consider.
     steps: u32,
 }

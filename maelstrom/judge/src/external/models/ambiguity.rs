@@ -1,7 +1,8 @@
-//! Withholds a verdict that rests on the meaning of an unknown field.
+//! Withholds a verdict that depends on the meaning of an unknown field.
 //!
-//! A file that leaves one [question](super::questions) open has two possible dialects, and its verdict stands if it is the same
-//! in both. A file that leaves more open gets no verdict. So at most one further dialect is checked.
+//! A file with one open [question](super::questions) has two possible dialects, and its verdict
+//! stands if both dialects agree. A file with several open questions gets no verdict, so at most
+//! one additional dialect is checked.
 
 use super::judged::{Judged, Noted};
 use super::questions::{Question, Stake};
@@ -9,7 +10,7 @@ use super::{NamedModel, Options};
 use crate::check::{Analysis, Verdict};
 use crate::external::reader::{Transcript, option};
 
-/// Returns an analysis, or the questions on which its verdict rests.
+/// Returns `analysis`, or an unknown verdict that lists the open questions on which the result depends.
 pub(super) fn doubted(
     analysis: Box<dyn Analysis>,
     mut questions: Vec<Question>,
@@ -63,7 +64,7 @@ pub(super) fn doubted(
     Box::new(Noted(remarks.into_iter().map(remark).collect(), analysis))
 }
 
-/// Returns the verdict in the dialect in which a field has the meaning in question.
+/// Returns the verdict under the assumption that the field has the meaning that `question` suggests.
 fn verdict_if(
     question: &Question,
     model: &NamedModel,

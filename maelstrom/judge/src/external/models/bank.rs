@@ -1,4 +1,4 @@
-//! Banks: clients move money between accounts, and every read shows the same total.
+//! The bank model: clients move money between accounts, and every read must show the same total.
 
 use std::collections::BTreeSet;
 
@@ -9,29 +9,30 @@ use super::operations::Attempt;
 use crate::check::Analysis;
 use crate::edn::{Float, Value};
 
-/// Money is counted in units of this part of one, so that fractions add up exactly.
+/// The number of parts per unit of money. Amounts are counted in whole parts, so that fractions add
+/// up exactly.
 const PARTS: i128 = 1_000_000_000;
 
-/// The names under which an account shows its number and its balance.
+/// The usual field names for an account's number and, below, for its balance.
 const NUMBERS: &str = "id account name key";
 const BALANCES: &str = "balance amount value total";
 
-/// Balances as a read shows them.
+/// The balances that one read returned.
 struct Balances<'h> {
     read: &'h Attempt,
     accounts: BTreeSet<Value>,
-    /// In parts.
+    /// The sum of the balances, in parts.
     total: i128,
-    /// The most parts by which rounding may have changed the total.
+    /// The maximum rounding error of the total, in parts.
     rounding: i128,
-    /// The first account with less than nothing.
+    /// The first account with a negative balance.
     overdrawn: Option<Value>,
 }
 
-/// Judges a history of `transfer` and `read`, whose result holds the balances of all accounts.
+/// Checks a history of `transfer` and `read` operations. A read returns the balances of all accounts.
 ///
-/// Every read must show the same accounts with the same total, and no balance below zero unless overdrafts are allowed.
-/// The total is that of the first read, unless it is given.
+/// Every read must show the same accounts with the same total, and no negative balance unless
+/// overdrafts are allowed. If the settings give no total, the first read determines it.
 pub(super) fn judge(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysis + Send> {
     let attempts = object.attempts();
     let mut reads = Vec::new();
@@ -77,7 +78,8 @@ pub(super) fn judge(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysi
     Box::new(Judged::default())
 }
 
-/// The balances of a map from accounts, of a list in the order of the accounts, or of a list of accounts.
+/// Parses the result of a read: a map from account to balance, a list of balances, or a list of
+/// accounts.
 fn balances<'h>(read: &'h Attempt, shown: &Value) -> Option<Balances<'h>> {
     let inner = shown.fields("balances accounts").next();
     let shown = inner.filter(|it| it.as_number().is_none()).unwrap_or(shown);
@@ -113,7 +115,7 @@ fn balances<'h>(read: &'h Attempt, shown: &Value) -> Option<Balances<'h>> {
     Some(balances)
 }
 
-/// An account in a list, with its balance.
+/// Returns the name and balance of the account at position `number` of a list.
 fn account_of(number: usize, account: &Value) -> Option<(Value, &Value)> {
     if let Some([account, balance]) = account.as_seq() {
         return Some((account.clone(), balance));
@@ -128,7 +130,8 @@ fn account_of(number: usize, account: &Value) -> Option<(Value, &Value)> {
     ))
 }
 
-/// An amount of money in parts: a whole number, a float to nine places, or an exact decimal.
+/// Converts an amount to parts. It can be an integer, a float (rounded to nine places) or an exact
+/// decimal.
 fn parts(amount: &Value) -> Option<i128> {
     let text = match amount {
         Value::Int(amount) => return amount.get().checked_mul(PARTS),
@@ -150,7 +153,7 @@ fn parts(amount: &Value) -> Option<i128> {
     Some(sign * (whole.checked_mul(PARTS)? + fraction))
 }
 
-/// An amount of money in words.
+/// Formats an amount in parts as a decimal number.
 fn money(parts: i128) -> String {
     let (whole, fraction) = (parts.abs() / PARTS, parts.abs() % PARTS);
     let text = format!("{}{whole}.{fraction:09}", if parts < 0 { "-" } else { "" });

@@ -1,16 +1,17 @@
-//! The operations on one object, in the form in which models read them.
+//! Converts the operations on an object to the canonical form that the models read.
 //!
-//! No model knows how files differ. [`wrapping`](super::wrapping) unwraps arguments, [`survey`](super::survey) finds the keys,
-//! [`replies`](super::replies) what answers mean, and here each operation becomes a [`Call`] with these values:
+//! The models are independent of file formats. [`wrapping`](super::wrapping) unwraps arguments,
+//! [`survey`](super::survey) finds the keys, and [`replies`](super::replies) interprets the
+//! responses. This module then turns each operation into a [`Call`] with these values:
 //!
 //! | operation | argument | result |
 //! |---|---|---|
-//! | a question, such as `read` | `nil` | the answer |
-//! | a change, such as `write` | the argument | the argument |
+//! | a query, such as `read` | `nil` | the response |
+//! | an update, such as `write` | the argument | the argument |
 //! | `cas` | `[from to]` | `[from to]` |
-//! | `add` to a counter | what is added | the sum that was returned, or `nil` |
+//! | `add` to a counter | the delta | the sum that was returned, or `nil` |
 //!
-//! What was refused has failed, and what cannot be known is `info`.
+//! A rejected operation becomes `fail`, and an operation with an unknown outcome becomes `info`.
 
 use super::catalogue::REGISTER_READ;
 use super::objects::Pair;
@@ -27,26 +28,26 @@ pub(super) struct Call {
     pub argument: Cell,
     /// The value of its completion.
     pub result: Cell,
-    /// The places of its entries: the same one if it was not completed.
+    /// The positions of the invocation and the completion. They are equal if there is no completion.
     pub places: [u32; 2],
-    /// The number of its function among those of the model.
+    /// The index of its function in the model's list.
     pub function: u8,
-    /// How it ended: `info` if it was not completed.
+    /// The outcome, which is `info` if there is no completion.
     pub outcome: Kind,
 }
 
-/// Calls are many: every byte counts a million times in a history of a million operations.
+/// A history can have millions of calls, so their size matters.
 const _: () = assert!(size_of::<Call>() <= 32);
 
-/// Takes the operations of a file apart: into key, argument and answer.
+/// Splits the operations of a file into key, argument and response.
 pub(super) struct Parts<'a> {
     pub transcript: &'a Transcript,
     pub survey: &'a Survey,
 }
 
 impl Parts<'_> {
-    /// The key of the object that an operation concerns; nothing if there is only one object. Some clients name it
-    /// only when they complete the operation.
+    /// Returns the key of an operation: `Cell::ABSENT` if the file has no keys, or `None` if this
+    /// operation lacks one. Some clients record the key only in the completion.
     pub fn key(&self, pair: &Pair<'_>) -> Option<Cell> {
         let key = match self.survey.keys {
             Keys::None => return Some(Cell::ABSENT),
@@ -65,7 +66,7 @@ impl Parts<'_> {
         Some(key).filter(|key| !key.is_nothing())
     }
 
-    /// The argument without the key. Some clients say what they ask for only once it is done.
+    /// Returns the argument without the key. Some clients record the argument only in the completion.
     pub fn argument(&self, pair: &Pair<'_>) -> Cell {
         let is_told_late = matches!(pair.role, Role::Change | Role::Swap)
             && pair.begun.value.is_nothing()
@@ -78,7 +79,7 @@ impl Parts<'_> {
         }
     }
 
-    /// The answer without the key, which many clients return with it.
+    /// Returns the response without the key, which many clients include in it.
     pub fn answer(&self, pair: &Pair<'_>, key: Cell) -> Cell {
         let (cells, answer) = (&self.transcript.cells, pair.ended.value);
         match cells.as_seq(answer) {
@@ -92,7 +93,7 @@ impl Parts<'_> {
         }
     }
 
-    /// Whether the answer to a change only repeats what was asked for.
+    /// Returns whether the response to an update merely echoes the argument.
     pub fn is_echo(&self, pair: &Pair<'_>, answer: Cell) -> bool {
         let asked = match pair.role {
             Role::Hold if pair.is_answer(self.transcript) => return false,
@@ -102,7 +103,7 @@ impl Parts<'_> {
         !asked.is_nothing() && self.transcript.cells.are_equal(answer, asked)
     }
 
-    /// Reads an operation on the object with this key.
+    /// Converts an operation on the object with this key to a call.
     pub fn call(&self, pair: &Pair<'_>, key: Cell, replies: &Replies) -> Call {
         let (argument, answer) = (self.argument(pair), self.answer(pair, key));
         let outcome = || match self.is_echo(pair, answer) {
@@ -140,7 +141,8 @@ impl Parts<'_> {
         }
     }
 
-    /// Returns how a compare-and-set ended that returned data; `None` if it failed and only read that value.
+    /// Returns the outcome of a compare-and-set that returned data, or `None` if it failed and only
+    /// read that value.
     fn swapped(&self, answer: Cell, argument: Cell, returns: Option<CasReturns>) -> Option<Kind> {
         let [answer, argument] = [answer, argument].map(|it| self.transcript.cells.value(it));
         let argument = expectation(argument);
@@ -153,7 +155,7 @@ impl Parts<'_> {
         }
     }
 
-    /// The sum after an increment, if the file has sums.
+    /// Returns the sum after an increment, if increments return sums in this file.
     fn sum(&self, answer: Cell, argument: Cell) -> Option<Cell> {
         let sum = self.transcript.cells.whole(answer)?;
         Cell::int(match self.survey.returns_sums? {
@@ -162,7 +164,7 @@ impl Parts<'_> {
         })
     }
 
-    /// What follows the key in a value.
+    /// Returns the part of a value that follows the key.
     fn after_key(&self, value: Cell) -> Cell {
         match self.transcript.cells.as_seq(value) {
             Some([_, value]) => *value,
@@ -172,7 +174,7 @@ impl Parts<'_> {
     }
 }
 
-/// Returns a compare-and-set as a read of the value that it found.
+/// Converts a compare-and-set to a read of the value that it found.
 fn read(pair: &Pair<'_>, found: Cell) -> Call {
     Call {
         argument: Cell::NIL,
@@ -183,7 +185,8 @@ fn read(pair: &Pair<'_>, found: Cell) -> Call {
     }
 }
 
-/// The parts of a compare-and-set, which may have names.
+/// Converts a compare-and-set argument with named fields to `[from to]`. Other values are returned
+/// unchanged.
 pub(super) fn expectation(value: Value) -> Value {
     let from = value.fields("from old expected expect compare").next();
     let to = value.fields("to new replacement update value swap").next();

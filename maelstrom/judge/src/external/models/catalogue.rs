@@ -1,4 +1,4 @@
-//! The models, with the names that people give them and their operations.
+//! Lists the models, with their operations and the common aliases of both.
 
 use super::collection::Collection;
 use super::operations::{Function, Role};
@@ -23,7 +23,7 @@ const CAS: Function = function(
     "compareandset compareandswap compareexchange",
 );
 const REGISTER: &[Function] = &[READ, WRITE, CAS];
-/// The number of `read` among the functions of a register.
+/// The index of `read` among the functions of a register.
 pub(super) const REGISTER_READ: u8 = 0;
 const ENQUEUE: Function = function(
     "enqueue",
@@ -180,7 +180,7 @@ pub static MODELS: [NamedModel; 13] = [
     },
 ];
 
-/// Returns the model of a name, by any of its names and in any letter case.
+/// Returns the model with this name or alias, ignoring case.
 pub fn find(name: &str) -> Option<&'static NamedModel> {
     let wanted = name.trim().to_lowercase().replace('_', "-");
     MODELS

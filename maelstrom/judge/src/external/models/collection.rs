@@ -1,8 +1,8 @@
-//! Queues and stacks, in which most histories put each element once.
+//! Checks queues and stacks.
 //!
-//! Then a few patterns of operations are all that can go wrong, and they are found in the time that it takes to
-//! sort: [`queue`] and [`stack`] have them. A history with repeated elements is searched for an order like that of
-//! any other object.
+//! Most histories add each element only once. Every violation then matches one of a few patterns,
+//! which [`queue`] and [`stack`] find about as fast as a sort. A history with repeated elements
+//! falls back to the general linearizability search.
 
 use super::elements::{Elements, Step};
 use super::judged::Judged;
@@ -14,7 +14,7 @@ use crate::check::object::Model;
 use crate::check::{Analysis, Verdict};
 use crate::edn::Value;
 
-/// A collection, by the element that it hands out next.
+/// A kind of collection, defined by the order in which it returns its elements.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Collection {
     /// First in, first out.
@@ -30,7 +30,8 @@ pub(super) enum Collection {
 pub(super) enum Access {
     /// Adds an element.
     Put(Value),
-    /// Takes one out: this one, or nil from an empty collection. Without an answer it is not known which.
+    /// Removes this element, or returns nil from an empty collection. `None` means that there was
+    /// no response, so the element is unknown.
     Take(Option<Value>),
 }
 
@@ -42,7 +43,7 @@ impl Collection {
         }
     }
 
-    /// Judges the history of a collection.
+    /// Checks the history of a collection.
     pub(super) fn judge(self, object: &Object<'_>) -> Box<dyn Analysis + Send> {
         let attempts = object.attempts();
         let judged = self.steps(&attempts).map(|steps| {
@@ -57,7 +58,8 @@ impl Collection {
         judged.unwrap_or_else(|refused| Box::new(refused))
     }
 
-    /// Judges by patterns; `None` if they do not cover the history.
+    /// Checks the steps for violation patterns. Returns `None` if the patterns cannot decide the
+    /// history.
     fn patterns(self, steps: &[Step<'_>]) -> Option<Judged> {
         let mut elements = match Elements::of(steps) {
             Ok(elements) => elements?,
@@ -79,7 +81,7 @@ impl Collection {
         };
         match misplaced.or_else(|| elements.never_empty(self.name())) {
             None => Some(Judged::default()),
-            // Other operations without an answer may have taken out other elements.
+            // The indeterminate removals may have removed different elements.
             Some(_) if !is_certain => None,
             invalid => invalid,
         }
@@ -87,7 +89,7 @@ impl Collection {
 }
 
 impl Model for Collection {
-    /// The elements in the order in which they were put in; those of a bag are sorted.
+    /// The elements in insertion order, or sorted for a bag.
     type State = Vec<Value>;
     type Op = Access;
 
@@ -122,17 +124,17 @@ impl Model for Collection {
             next
         };
         let mut next: Vec<_> = places.map(without).collect();
-        // It makes no difference which of equal elements is taken out.
+        // Removing any one of several equal elements gives the same state.
         next.dedup();
         next
     }
 
     fn may_explain(&self, unanswered: &Access, op: &Access) -> bool {
         match (unanswered, op) {
-            // Those without an answer need no explanation.
+            // Additions and indeterminate removals need no explanation.
             (_, Access::Put(_) | Access::Take(None)) => false,
             (Access::Put(element), Access::Take(Some(taken))) => taken == element,
-            // Taking out one element helps to empty a bag, and none of the others.
+            // In a bag, a removal can only explain an empty result, not the removal of another element.
             (Access::Take(_), Access::Take(Some(taken))) => {
                 *self != Collection::Bag || taken.is_nil()
             }
@@ -148,7 +150,8 @@ impl Sequential for Collection {
         })
     }
 
-    /// Takes operations apart: a drain takes out one element after the other, until there is none.
+    /// Splits operations into steps. A drain becomes one removal per element, and a final removal
+    /// that finds nothing.
     fn steps<'a>(&self, attempts: &'a [Attempt]) -> Result<Vec<Step<'a>>, Judged> {
         let mut steps = Vec::with_capacity(attempts.len());
         for attempt in attempts {

@@ -1,4 +1,5 @@
-//! Applies `--consistency` and the other options to a model. An option is honoured, or the verdict is unknown.
+//! Applies `--consistency` and the other options to a model. If a model cannot honor an option, the
+//! verdict is unknown.
 
 use super::{Judge, NamedModel, Options};
 use crate::check::txn::model_names;
@@ -11,7 +12,7 @@ pub fn consistency_names() -> Vec<&'static str> {
     names
 }
 
-/// Returns why a model cannot honour these options, if it cannot.
+/// Returns an error message if a model cannot honor these options.
 pub(super) fn unsupported(model: &NamedModel, options: &Options<'_>) -> Option<String> {
     let is = |names: &[&str]| names.contains(&model.name);
     let has_initial = is(&["register", "cas-register", "counter", "string-kv"])
@@ -27,7 +28,7 @@ pub(super) fn unsupported(model: &NamedModel, options: &Options<'_>) -> Option<S
             has_consistency,
         ),
         ("--keys", options.keys.is_some(), has_keys),
-        // The other models always take `nil` for the absence of a value.
+        // The other models always treat `nil` as the absence of a value.
         ("--strict-nil", options.strict_nil, !is(&["counter"])),
         ("--increments-return", has_sums, is(&["counter"])),
         (
@@ -51,18 +52,19 @@ pub(super) fn unsupported(model: &NamedModel, options: &Options<'_>) -> Option<S
     ))
 }
 
-/// Returns whether this is eventual consistency, and the model has a checker for it.
+/// Returns whether `consistency` is eventual consistency and the model has a checker for it.
 pub(super) fn is_eventual(model: &NamedModel, consistency: &str) -> bool {
     matches!(model.name, "set" | "counter") && consistency == "eventual"
 }
 
-/// Returns whether any model that the options ask for depends on the order of different clients' operations in time.
+/// Returns whether any requested consistency model depends on the real-time order of different
+/// clients' operations.
 pub(super) fn needs_real_time(options: &Options<'_>) -> bool {
     let needs = |name: &String| Level::named(name).is_none_or(Level::has_real_time);
     options.consistency.is_empty() || options.consistency.iter().any(needs)
 }
 
-/// Returns whether the options ask only for models that are weaker than linearizability.
+/// Returns whether all requested consistency models are weaker than linearizability.
 pub(super) fn is_weaker(options: &Options<'_>) -> bool {
     let is_linearizable = |name: &String| Level::named(name).is_some_and(Level::is_linearizable);
     !options.consistency.is_empty() && !options.consistency.iter().any(is_linearizable)

@@ -1,4 +1,4 @@
-//! Counters: every read shows the sum of what was added before it.
+//! The counter model: every read must return the sum of the preceding additions.
 
 use super::Settings;
 use super::judged::Judged;
@@ -11,7 +11,8 @@ use crate::check::{Analysis, counter};
 use crate::edn::Value;
 use crate::history::History;
 
-/// Judges a history of `add`, `subtract` and `read`. The consistency `eventual` looks at the last reads only.
+/// Checks a history of `add`, `subtract` and `read`. Under `eventual` consistency, only the final
+/// reads are checked.
 pub(super) fn judge(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysis + Send> {
     let model = match Counter::new(&settings.initial) {
         Ok(model) => model,
@@ -45,7 +46,8 @@ pub(super) fn reordered(objects: &Objects<'_>, settings: &Settings, order: Order
     }
 }
 
-/// The history with additions only, from 0, and with the reads flagged as final that began after everything was added.
+/// Rewrites a history so that the counter starts at 0 and has only additions. Reads that began
+/// after the last addition are marked as final.
 fn with_final_reads(history: &History, initial: i128) -> History {
     let changes = history.clients().filter(|op| op.f != "read");
     let last = changes.map(|op| op.index).max();
@@ -68,17 +70,17 @@ fn with_final_reads(history: &History, initial: i128) -> History {
     flagged
 }
 
-/// What an operation adds. Without a value, it counts one.
+/// Returns the amount that an operation adds. The default amount is 1.
 fn delta(f: &str, value: &Value) -> Option<i128> {
     let amount = match value {
         Value::Nil => 1,
-        // Sums of these cannot overflow.
+        // Sums of 64-bit amounts cannot overflow an `i128`.
         amount => amount.as_int()?.into(),
     };
     Some(if f == "subtract" { -amount } else { amount })
 }
 
-/// An operation on a counter: a read adds nothing.
+/// An operation on a counter. A read has a delta of 0.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Count {
     delta: i128,

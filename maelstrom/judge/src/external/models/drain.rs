@@ -1,5 +1,7 @@
-//! A drain is a sequence of dequeues that ends with an empty one. The other checks of a queue treat those dequeues as
-//! concurrent. This one adds their order.
+//! Checks the order of the elements within a drain.
+//!
+//! A drain is a sequence of dequeues, the last of which finds the queue empty. The other queue
+//! checks treat those dequeues as concurrent.
 
 use std::collections::BTreeMap;
 
@@ -12,10 +14,11 @@ use crate::check::object::Model;
 use crate::check::{Analysis, Verdict};
 use crate::edn::Value;
 
-/// The most steps that are searched for an order. Each state of the search holds a copy of the queue.
+/// The maximum number of steps for which a search is attempted. Each search state holds a copy of
+/// the queue.
 const SEARCHED_STEPS: usize = 60;
 
-/// Checks a history that is valid if the elements of each drain may come in any order.
+/// Checks the order within each drain, given a history that is otherwise valid.
 pub(super) fn check_order(
     collection: Collection,
     steps: &[Step<'_>],
@@ -42,7 +45,7 @@ pub(super) fn check_order(
     }
 }
 
-/// Finds a drain that returned an element before one that was enqueued earlier.
+/// Finds a drain that returned two elements in the opposite order to that in which they were enqueued.
 fn reordered(steps: &[Step<'_>]) -> Option<Judged> {
     let all = Elements::of(steps).ok()??.all;
     let elements: BTreeMap<&Value, _> = all.into_iter().map(|it| (it.value, it)).collect();
@@ -73,7 +76,8 @@ struct InOrder(Collection);
 
 impl Model for InOrder {
     type State = (Vec<Value>, BTreeMap<usize, usize>);
-    /// An access, and for a drain its invocation and the number of its earlier steps.
+    /// An access. A step of a drain also has the drain's invocation index and its own position in
+    /// the drain.
     type Op = (Access, Option<(usize, usize)>);
 
     fn initial(&self) -> Self::State {

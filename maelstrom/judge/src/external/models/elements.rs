@@ -1,7 +1,7 @@
-//! The elements of queues and stacks into which each element is put once.
+//! Tracks the lifetime of each element of a queue or stack, provided that no element is added twice.
 //!
-//! An operation without an answer has no end. One that may have put an element took effect if the element was
-//! seen, and is left out if not. One that may have taken some element out can account for one that is missing.
+//! An operation without a response never ends. Such an addition counts if its element was observed,
+//! and is ignored otherwise. Such a removal can account for one missing element.
 
 use std::collections::BTreeMap;
 
@@ -10,10 +10,10 @@ use super::judged::Judged;
 use super::operations::Attempt;
 use crate::edn::Value;
 
-/// What an operation did to one element.
+/// One addition or removal, and the operation that it belongs to.
 pub(super) type Step<'a> = (Access, &'a Attempt);
 
-/// An element, with the operations that put it and took it out.
+/// An element, with the operations that added and removed it.
 #[derive(Clone, Copy)]
 pub(super) struct Element<'a> {
     pub value: &'a Value,
@@ -22,17 +22,17 @@ pub(super) struct Element<'a> {
 }
 
 impl Element<'_> {
-    /// The moment from which on it was certainly there.
+    /// Returns the time from which the element was certainly present.
     pub(super) fn there_from(&self) -> usize {
         self.put.returned
     }
 
-    /// The moment until which it was certainly there.
+    /// Returns the time until which the element was certainly present.
     pub(super) fn there_until(&self) -> usize {
         self.taken.map_or(usize::MAX, |taken| taken.invoked)
     }
 
-    /// The moment at which it was certainly gone.
+    /// Returns the time from which the element was certainly absent again.
     pub(super) fn gone_from(&self) -> usize {
         self.taken.map_or(usize::MAX, |taken| taken.returned)
     }
@@ -41,18 +41,18 @@ impl Element<'_> {
 /// Everything that happened to a collection.
 pub(super) struct Elements<'a> {
     pub all: Vec<Element<'a>>,
-    /// The operations that found nothing.
+    /// The removals that found the collection empty.
     pub empty: Vec<&'a Attempt>,
-    /// The operations that may have taken any element out, or none.
+    /// The indeterminate removals, each of which may or may not have removed an element.
     pub unknown: Vec<&'a Attempt>,
 }
 
 impl<'a> Elements<'a> {
-    /// Gathers elements; `None` if one was put more than once.
+    /// Collects the elements. Returns `None` if an element is nil or was added more than once.
     ///
     /// # Errors
     ///
-    /// An element was taken out that was not there.
+    /// Returns a violation if an element was removed while it could not have been present.
     pub(super) fn of(steps: &'a [Step<'a>]) -> Result<Option<Elements<'a>>, Judged> {
         let mut elements: BTreeMap<&Value, Element<'a>> = BTreeMap::new();
         for (access, put) in steps {
@@ -84,10 +84,10 @@ impl<'a> Elements<'a> {
         }))
     }
 
-    /// Lets operations without an answer take out elements that would otherwise contradict others: each has a
-    /// deadline, and the first ones go first. Returns whether all deadlines can be kept.
+    /// Assigns the indeterminate removals to elements that were never seen removed, earliest
+    /// deadline first. Returns whether all deadlines can be met.
     ///
-    /// `deadline` is the moment at which an element that was never taken out is in the way.
+    /// `deadline` returns the time by which an element must be gone to avoid a violation.
     pub(super) fn account_for_missing(&mut self, deadline: impl Fn(&Element<'a>) -> usize) -> bool {
         if self.unknown.is_empty() {
             return true;
@@ -113,7 +113,8 @@ impl<'a> Elements<'a> {
         kept
     }
 
-    /// An operation that found nothing although, at each moment while it ran, some element was certainly there.
+    /// Finds a removal that returned nothing although the collection was certainly nonempty for its
+    /// whole duration.
     pub(super) fn never_empty(&self, name: &str) -> Option<Judged> {
         let is_there = |element: &&Element<'_>| element.there_from() < element.there_until();
         let stretches = apart(self.all.iter().filter(is_there).copied().collect());
@@ -124,7 +125,7 @@ impl<'a> Elements<'a> {
                 continue;
             };
             if *until > returned {
-                // Each element that was there longer than all before it.
+                // Keep only the elements that stayed longer than all earlier elements.
                 let mut until = 0;
                 let mut proof = there.clone();
                 proof.retain(|element| {
@@ -142,8 +143,8 @@ impl<'a> Elements<'a> {
     }
 }
 
-/// Splits elements where the collection can have been empty, and returns each part with the moment until which something
-/// was in it.
+/// Splits the elements into groups wherever the collection may have been empty. Returns each group
+/// with the time until which at least one of its elements was present.
 pub(super) fn apart<'a>(mut elements: Vec<Element<'a>>) -> Vec<(usize, Vec<Element<'a>>)> {
     elements.sort_by_key(Element::there_from);
     let mut parts: Vec<(usize, Vec<Element<'a>>)> = Vec::new();
@@ -180,7 +181,7 @@ fn take<'a>(
     Ok(())
 }
 
-/// A violation, with an operation and elements that prove it.
+/// Returns a violation, with the operation and the elements that prove it.
 pub(super) fn invalid<'a>(
     anomaly: &str,
     what: String,

@@ -1,22 +1,22 @@
-//! What the checkers of small models say.
+//! The result type of the simple models' checkers.
 
 use super::operations::Attempt;
 use crate::check::findings::{indented, to_edn};
 use crate::check::{Analysis, Contradiction, Finding, Verdict};
 use crate::edn::Value;
 
-/// A verdict with what was found.
+/// A verdict and its findings.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Judged {
     pub verdict: Verdict,
     pub findings: Vec<Finding>,
-    /// The operations that took effect, by index, in an order that explains the history; empty if it is not
-    /// known.
+    /// The indices of the operations that took effect, in an order that explains the history. Empty
+    /// if no such order is known.
     pub order: Vec<usize>,
 }
 
 impl Judged {
-    /// The history is not what the model allows: these operations show it.
+    /// Returns an invalid verdict, proven by the operations with these indices.
     pub(super) fn invalid(anomaly: &str, text: String, operations: Vec<usize>) -> Judged {
         Judged {
             verdict: Verdict::Invalid,
@@ -25,7 +25,8 @@ impl Judged {
         }
     }
 
-    /// The same, shown by these operations, each with the index of its entry that counts.
+    /// Returns an invalid verdict whose text lists the operations in `proof`. Each operation is
+    /// paired with the index of the entry to cite.
     pub(super) fn shown(anomaly: &str, what: &str, proof: &[(&Attempt, usize)]) -> Judged {
         let lines = proof.iter().map(|(attempt, _)| attempt.line());
         let text = format!("{what}:{}", list(lines));
@@ -34,7 +35,7 @@ impl Judged {
         Judged::invalid(anomaly, text, operations)
     }
 
-    /// There is no verdict, for this reason.
+    /// Returns an unknown verdict with this reason.
     pub(super) fn unknown(text: impl Into<String>) -> Judged {
         Judged {
             verdict: Verdict::Unknown,
@@ -64,7 +65,7 @@ impl Analysis for Judged {
     }
 }
 
-/// An analysis with more remarks.
+/// An analysis with additional remarks.
 #[derive(Debug)]
 pub(super) struct Noted<A: ?Sized>(pub Vec<String>, pub Box<A>);
 
@@ -98,10 +99,10 @@ impl<A: Analysis + ?Sized> Analysis for Noted<A> {
     }
 }
 
-/// The number of operations that an explanation lists.
+/// The maximum number of operations that an explanation lists.
 pub(super) const LISTED: usize = 12;
 
-/// Operations on lines of their own, after the text that they explain.
+/// Formats operations as an indented list, one per line, to append to an explanation.
 pub(super) fn list(lines: impl ExactSizeIterator<Item = String>) -> String {
     indented(lines, LISTED)
 }

@@ -1,7 +1,9 @@
-//! Whether values cross a field: a client saw a value that nobody wrote under the same value of that field.
+//! Looks for evidence that a field is not part of the key.
 //!
-//! If the field were part of the key, such a history would be invalid under every consistency model. That answers most
-//! [questions](super::questions) about keys in one pass, without a checker.
+//! A value *crosses* a field if a client read it, but no operation with the same content in that
+//! field wrote it. If the field were part of the key, such a history would be invalid under every
+//! consistency model. This test answers most [questions](super::questions) about keys in one pass,
+//! without a checker.
 
 use foldhash::HashSet;
 
@@ -13,7 +15,7 @@ use crate::edn::{Cell, Cells, Value};
 use crate::external::reader::{Entry, Transcript};
 use crate::history::Kind;
 
-/// The models of objects that return only values that a client wrote, or the initial one.
+/// The models whose objects return only the initial value or values that a client wrote.
 const RETURN_WHAT_WAS_WRITTEN: [&str; 6] = [
     "register",
     "cas-register",
@@ -28,7 +30,8 @@ fn single(cell: Cell, cells: &Cells) -> Option<Cell> {
     cells.as_seq(cell).is_none().then_some(cell)
 }
 
-/// Returns whether values of an object cross the field of this name; `None` if that cannot be told.
+/// Returns whether any value of an object crosses the field `name`, or `None` if that cannot be
+/// determined.
 pub(super) fn in_object(
     object: &Object<'_>,
     model: &str,
@@ -74,7 +77,8 @@ pub(super) fn in_object(
     Some(false)
 }
 
-/// The same for transactions, given the first and last entry of each. Their steps must be lists such as `[:r k v]`.
+/// Returns whether any value that a transaction read crosses the field `name`, given the first and
+/// last entry of each transaction. Returns `None` unless the steps are lists such as `[:r k v]`.
 pub(super) fn in_transactions<'t>(
     transcript: &Transcript,
     operations: impl Iterator<Item = (&'t Entry, &'t Entry)>,

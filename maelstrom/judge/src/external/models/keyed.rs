@@ -1,5 +1,5 @@
-//! Judging objects one by one. A history is linearizable if, and only if, that of each object is (Herlihy and Wing,
-//! 1990).
+//! Checks each object separately. A history is linearizable if and only if the history of each
+//! object is linearizable (Herlihy and Wing, 1990).
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc;
@@ -10,13 +10,14 @@ use super::{JudgeObject, Settings};
 use crate::check::{Analysis, Finding, OnKey, Verdict};
 use crate::edn::Value;
 
-/// The number of entries from which on the objects are judged by several threads.
+/// The minimum number of entries for which objects are checked in parallel.
 const SHARED_FROM: usize = 20_000;
 
-/// The most threads that judge. More find little to do while the file is still being read.
+/// The maximum number of checker threads. More threads gain little, because reading the file then
+/// dominates.
 const THREADS: usize = 8;
 
-/// The stack of a thread: values in a history may be nested hundreds deep.
+/// The stack size of a checker thread. Values in a history may be nested hundreds of levels deep.
 const STACK_BYTES: usize = 64 << 20;
 
 type Judged = Box<dyn Analysis + Send>;
@@ -42,7 +43,7 @@ pub(super) fn each_object(
     Box::new(Keyed::new(keys.collect(), unchecked))
 }
 
-/// Judges all objects, and returns them with their numbers.
+/// Checks all objects, and returns each analysis with the index of its object.
 fn judge_all(
     objects: &Objects<'_>,
     judge: JudgeObject,
@@ -63,7 +64,7 @@ fn judge_all(
                 let numbers = std::iter::from_fn(numbers).take_while(|next| *next < objects.len());
                 for number in numbers {
                     let judged = judge(&objects.get(number), settings);
-                    // The one who listens goes on to the end.
+                    // The receiver stays open until all workers have finished.
                     let _ = sender.send((number, judged));
                 }
             };
@@ -84,7 +85,7 @@ fn judge_all(
 /// The analysis of a history of several objects.
 #[derive(Debug)]
 struct Keyed {
-    /// Each object with its key, in the order of the keys.
+    /// The key and analysis of each object, sorted by key.
     keys: Vec<(Value, Judged)>,
     /// Why some operations were not checked.
     unchecked: Option<String>,
@@ -97,7 +98,7 @@ impl Keyed {
     }
 }
 
-/// What is said about one object, with its name unless it is there already.
+/// Prefixes a message with the key of its object, unless the message already names the key.
 fn about(key: &Value, text: &str) -> String {
     let name = format!("key {key}");
     match text.contains(&name) {
@@ -106,7 +107,8 @@ fn about(key: &Value, text: &str) -> String {
     }
 }
 
-/// The results of one object. Those of a register are the results of a store with this key.
+/// Returns the results of one object. The register checker reports results by key, so they are
+/// unwrapped.
 fn results(key: &Value, analysis: &Judged) -> Value {
     let results = analysis.to_edn();
     let of_key = results

@@ -1,4 +1,4 @@
-//! Kafka-style logs.
+//! Checks Kafka-style logs.
 
 use super::judged::{Judged, Noted};
 use super::{Options, unknown_operation};

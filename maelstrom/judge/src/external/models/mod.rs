@@ -1,7 +1,8 @@
-//! Judging any history by the name of a model: `register`, `queue`, `list-append` and others.
+//! Checks any history against a named model, such as `register`, `queue` or `list-append`.
 //!
-//! Only the model counts: whether one exists that answers as the history says. How many operations failed, and
-//! how long they took, makes no difference. [`MODELS`] lists the models; [`NamedModel::check`] judges.
+//! The verdict depends only on whether the model could have produced the history's responses.
+//! Failure rates and latencies do not matter. [`MODELS`] lists the models, and
+//! [`NamedModel::check`] checks a history.
 //!
 //! ```
 //! use eddy_judge::check::{Analysis, Verdict, models};
@@ -66,15 +67,15 @@ pub use self::catalogue::{MODELS, find};
 pub use self::consistency::consistency_names;
 pub use self::transactions::NOT_RULED_OUT;
 
-/// A model that a history can be held against.
+/// A model that a history can be checked against.
 pub struct NamedModel {
-    /// The name.
+    /// The canonical name.
     pub name: &'static str,
-    /// Other names of it, such as those of Knossos, Elle and Maelstrom's workloads.
+    /// Alternative names, such as those that Knossos, Elle and Maelstrom use.
     pub aliases: &'static [&'static str],
-    /// What it is, in a few words.
+    /// A short description.
     pub summary: &'static str,
-    /// Its operations, by any of their usual names.
+    /// The model's operations, with their common names.
     functions: &'static [Function],
     judge: Judge,
 }
@@ -85,17 +86,18 @@ type JudgeTogether = fn(&Objects<'_>, &Settings, Order) -> Judged;
 
 type JudgeWhole = fn(&History, &Options<'_>) -> Box<dyn Analysis>;
 
-/// How a model judges.
+/// How a model checks a history.
 enum Judge {
-    /// Each object on its own; and all together in an order that ignores real time, if the model is defined by one.
+    /// Checks each object separately. The second function, if any, checks all objects together in
+    /// an order that ignores real time.
     Objects(JudgeObject, Option<JudgeTogether>),
-    /// All operations together.
+    /// Checks all operations together.
     Whole(JudgeWhole),
-    /// The same for transactions, whose step that writes has this name.
+    /// Checks all transactions together. The string is the name of the write step.
     Transactions(&'static str, JudgeWhole),
 }
 
-/// Where a history says which object an operation concerns.
+/// Where a history records the key of each operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Keys {
     /// In a field of its own, such as `key`.
@@ -110,51 +112,56 @@ pub enum Keys {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum CasReturns {
-    /// The value that it found. It succeeded if that is the expected one.
+    /// The previous value. The operation succeeded if this is the expected value.
     Found,
-    /// The value that it left. It failed if that is not the new one, and is otherwise indeterminate.
+    /// The resulting value. The operation failed if this is not the new value, and is otherwise
+    /// indeterminate.
     Left,
-    /// A version or other data, which only a successful one returns.
+    /// A version or other data, which is returned only on success.
     Version,
 }
 
-/// What a model and a history leave open.
+/// The options of a check.
 #[derive(Clone, Default)]
 #[non_exhaustive]
 pub struct Options<'a> {
-    /// The consistency models that must all hold. The default is strict serializability for transactions, and
-    /// linearizability for objects. For sets and counters, `eventual` requires only that the final reads are right.
+    /// The consistency models that must all hold. The default is strict serializability for
+    /// transactions, and linearizability for objects. For sets and counters, `eventual` requires
+    /// only that the final reads are correct.
     pub consistency: Vec<String>,
-    /// Whether a register without a value reads as `nil`. Otherwise such a read fits every state.
+    /// Whether a read of `nil` means that the register is empty. Otherwise such a read matches
+    /// every state.
     pub strict_nil: bool,
-    /// What each register or counter holds at first; nothing, or 0, if it is `nil`.
+    /// The initial value of each register or counter. `nil` means an empty register, or a counter at 0.
     pub initial: Value,
     /// The sum of all balances of a bank, if it is known.
     pub total: Option<i128>,
     /// Whether accounts of a bank may be overdrawn.
     pub overdrafts: bool,
-    /// Where keys are; `None` if the history tells.
+    /// Where the keys are recorded. `None` infers it from the history.
     pub keys: Option<Keys>,
-    /// Whether increments return the sum, and not their argument; `None` if the history tells.
+    /// Whether increments return the sum rather than their argument. `None` infers it from the history.
     pub increments_return_sums: Option<bool>,
-    /// What a compare-and-set returns, if that is neither a flag nor its argument; `None` if the history tells.
+    /// What a compare-and-set returns, if it is neither a flag nor its argument. `None` infers it
+    /// from the history.
     pub cas_returns: Option<CasReturns>,
     /// Whether a read may return the number 1 as the text `"1"`. Otherwise that is inferred for JSON.
     pub numbers_as_text: bool,
-    /// Whether the verdict is unknown if reading the history needs any option that was not given.
+    /// Whether to return an unknown verdict instead of inferring an option that was not given.
     pub strict: bool,
-    /// Whether the results of what is valid may say no more than that. A long history is then judged faster.
+    /// Whether the results for valid keys may omit all details. This speeds up the check of a long
+    /// history.
     pub verdicts_only: bool,
-    /// Is told the verdict on each key, of models that have keys, as soon as it is known.
+    /// Called with the verdict on each key as soon as it is known, for models that have keys.
     pub on_key: Option<OnKey<'a>>,
-    /// Is called when transactions show no anomaly and a long search for their order begins. A caller that stops
-    /// waiting after that can report [`NOT_RULED_OUT`].
+    /// Called when transactions show no anomaly and a long search for their order begins. A caller
+    /// that stops waiting after that can report [`NOT_RULED_OUT`].
     pub on_search: Option<&'a dyn Fn()>,
 }
 
-/// What a model leaves open: the options that threads can share.
+/// The subset of the options that the checker threads share.
 struct Settings {
-    /// Whether only the final reads have to be right.
+    /// Whether only the final reads have to be correct.
     is_eventual: bool,
     strict_nil: bool,
     initial: Value,
@@ -177,10 +184,10 @@ impl Settings {
 }
 
 impl NamedModel {
-    /// Judges a history by this model alone.
+    /// Checks a history against this model.
     ///
-    /// The verdict is unknown if the history is not well-formed, or has operations that the model does not know:
-    /// the explanation names the first one.
+    /// The verdict is unknown if the history is not well-formed, or contains an operation that the
+    /// model lacks. The explanation then names the first such operation.
     pub fn check(&self, history: &History, options: &Options<'_>) -> Box<dyn Analysis> {
         if let Some(reason) = consistency::unsupported(self, options) {
             return Box::new(Judged::unknown(reason));
@@ -196,8 +203,9 @@ impl NamedModel {
         }
     }
 
-    /// Judges what a file says by this model alone; see [`check`](NamedModel::check). It takes less memory than a history
-    /// does. Remarks tell what was taken for granted.
+    /// Checks a transcript against this model, like [`check`](NamedModel::check). A transcript
+    /// takes less memory than a history. The remarks of the analysis list the assumptions that were
+    /// made.
     pub fn check_transcript(
         &self,
         transcript: &Transcript,
@@ -220,7 +228,7 @@ impl NamedModel {
             }
         }
         let questions = questions::of(self, transcript, options);
-        // A result that is still in question must not be reported when the time runs out.
+        // A result that depends on an open question must not be reported on a timeout.
         let open = || questions.iter().filter(|it| it.stake != Stake::Remark);
         let options = &Options {
             on_key: options
@@ -235,8 +243,9 @@ impl NamedModel {
         ambiguity::doubted(analysis, questions, self, transcript, options)
     }
 
-    /// Returns the options of `eddy check` that select the way in which a transcript is read, quoted for a shell. They
-    /// include the transcript's dialect, and what is inferred beyond `options`.
+    /// Returns the `eddy check` options that specify how a transcript is read, quoted for a shell.
+    /// They cover the transcript's dialect and everything that is inferred in addition to
+    /// `options`.
     pub fn dialect(&self, transcript: &Transcript, options: &Options<'_>) -> Vec<String> {
         let choices = self.choices(transcript, options).into_iter();
         choices.map(|choice| choice.option).collect()
@@ -263,7 +272,8 @@ impl NamedModel {
         choices
     }
 
-    /// Judges a transcript in which operations may have ended and begun at the same time.
+    /// Checks a transcript that may contain ties, where one operation ends at the same time as
+    /// another begins.
     fn judge_with_ties(&self, transcript: &Transcript, options: &Options<'_>) -> Box<dyn Analysis> {
         let Some(line) = transcript
             .guess
@@ -271,7 +281,7 @@ impl NamedModel {
         else {
             return self.judge_transcript(transcript, options);
         };
-        // A key that is invalid only because of a guess is not reported.
+        // Do not report a key that may be invalid only because of how a tie was broken.
         let options = Options {
             on_key: None,
             on_search: None,
@@ -297,7 +307,7 @@ impl NamedModel {
     ) -> Box<dyn Analysis> {
         let mut notes = transcript.notes().to_vec();
         let mut doubt = transcript.doubt.clone();
-        // A history in doubt must not be reported as valid when the time runs out.
+        // A history with an uninterpreted response must not be reported as valid on a timeout.
         let options = &Options {
             on_search: options.on_search.filter(|_| doubt.is_none()),
             ..options.clone()
@@ -317,8 +327,9 @@ impl NamedModel {
                 self.objects(transcript, *judge, *search, options, &mut notes, &mut doubt)
             }
         };
-        // Operations with an unknown answer were checked as indeterminate, so a violation holds whatever it means. The
-        // exception is a check of the final reads, which changes if some of them are left out.
+        // Operations with an uninterpreted response were checked as indeterminate, so a violation
+        // holds whatever the response means. The exception is a check of the final reads, whose
+        // result changes if some reads are left out.
         let needs_final_reads = self.name == "log"
             || (options.consistency.iter()).any(|name| consistency::is_eventual(self, name));
         let analysis = match doubt {
@@ -375,7 +386,7 @@ impl NamedModel {
 const WITHOUT_REAL_TIME: &str = "the history has completions only, so it was checked without real time; if its entries say when \
      operations began and ended, name these fields with --field start=NAME and --field end=NAME or duration=NAME";
 
-/// The verdict on a history with an operation that the model does not have.
+/// Returns the verdict for a history with an operation that the model lacks.
 fn unknown_operation(index: usize, name: &str, model: &str, known: &[&str]) -> Judged {
     Judged::unknown(format!(
         "operation {index} is called {name:?}, and the operations of {model} are {}: if it is one of these, say which, as \
@@ -389,13 +400,13 @@ fn nothing() -> Judged {
     Judged::unknown("the history has no operations, so nothing was tested")
 }
 
-/// Judges all operations together.
+/// Checks all operations together.
 fn whole(history: &History, judge: JudgeWhole, options: &Options<'_>) -> Box<dyn Analysis> {
     let mut clients = history.clients().peekable();
     if clients.peek().is_none() {
         return Box::new(nothing());
     }
-    // Completions alone tell what was done, and not when.
+    // Without invocations, a history has no real-time order.
     let has_times = clients.any(|operation| operation.kind == Kind::Invoke);
     if let Err(not_well_formed) = history.well_formed()
         && has_times

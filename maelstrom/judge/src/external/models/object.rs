@@ -1,4 +1,4 @@
-//! Objects that the search for any sequential model judges.
+//! Checks an object with the general linearizability search, which works for any sequential model.
 
 use std::fmt::Debug;
 
@@ -9,22 +9,23 @@ use crate::check::Analysis;
 use crate::check::object::{Answer, Call, Model, judge as search};
 use crate::edn::Value;
 
-/// The number of situations that a search looks at before it gives up. That takes some seconds and, with small
-/// states, a few hundred megabytes.
+/// The number of configurations that a search visits before it gives up. That takes a few seconds
+/// and, with small states, a few hundred megabytes.
 const BUDGET: usize = 2_000_000;
 
-/// The budget for each call of a history that is too long for [`BUDGET`].
+/// The budget per call for a history that is too long for [`BUDGET`].
 const SITUATIONS_PER_CALL: usize = 10;
 
-/// The longest text about the states of an object that an explanation shows, in characters.
+/// The maximum length of the description of an object's states in an explanation, in characters.
 const STATES_SHOWN: usize = 200;
 
 /// A sequential model whose operations can be read from a history.
 pub(super) trait Sequential: Model<Op: PartialEq + Clone, State: Debug> {
-    /// The operation with its result, if it has one; `None` if no such operation has this value.
+    /// Parses an operation and its result, if any. Returns `None` if the values do not fit the
+    /// operation.
     fn operation(&self, f: &str, argument: &Value, result: Option<&Value>) -> Option<Self::Op>;
 
-    /// A state, for people.
+    /// Describes a state for an explanation.
     fn describe(&self, state: &Self::State) -> String;
 
     /// Returns the cost of copying a state, in elements.
@@ -32,11 +33,11 @@ pub(super) trait Sequential: Model<Op: PartialEq + Clone, State: Debug> {
         1
     }
 
-    /// Returns the atomic steps of operations.
+    /// Splits operations into atomic steps.
     ///
     /// # Errors
     ///
-    /// Names an operation whose value the model cannot read.
+    /// Returns an unknown verdict if the model cannot parse the value of an operation.
     fn steps<'a>(&self, attempts: &'a [Attempt]) -> Result<Vec<(Self::Op, &'a Attempt)>, Judged> {
         let step = |attempt: &'a Attempt| {
             let Attempt {
@@ -57,14 +58,14 @@ pub(super) trait Sequential: Model<Op: PartialEq + Clone, State: Debug> {
     }
 }
 
-/// Judges the history of one object.
+/// Checks the history of one object.
 pub(super) fn judge(model: &impl Sequential, object: &Object<'_>) -> Box<dyn Analysis + Send> {
     let key = object.key().map(|key| format!("key {key}"));
     let name = key.unwrap_or("the history".to_owned());
     Box::new(judge_attempts(model, &object.attempts(), &name))
 }
 
-/// Judges the operations on one object.
+/// Checks the operations on one object.
 pub(super) fn judge_attempts<M: Sequential>(model: &M, attempts: &[Attempt], name: &str) -> Judged {
     match model.steps(attempts) {
         Ok(steps) => judge_steps(model, &steps, name),
@@ -72,7 +73,7 @@ pub(super) fn judge_attempts<M: Sequential>(model: &M, attempts: &[Attempt], nam
     }
 }
 
-/// Judges what operations did to one object; an operation may have done several things.
+/// Checks the atomic steps on one object. An operation may consist of several steps.
 pub(super) fn judge_steps<M: Sequential>(
     model: &M,
     steps: &[(M::Op, &Attempt)],
@@ -111,7 +112,8 @@ pub(super) fn judge_steps<M: Sequential>(
             }
             if needed.len() > 1 {
                 text += "\nThese operations contradict each other, whatever others did:";
-                // Of many, those next to the one without a place tell the most.
+                // If there are too many, list the latest ones, which are closest to the operation
+                // that does not fit.
                 let earlier = needed.len().saturating_sub(LISTED);
                 if earlier > 0 {
                     text += &format!("\n  … {earlier} that began earlier");

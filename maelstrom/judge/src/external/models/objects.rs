@@ -1,4 +1,4 @@
-//! The objects of a file: a lock, a queue or a register of many, each with its operations.
+//! Groups the operations of a file by object, such as a lock, a queue or one of many registers.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -20,45 +20,48 @@ use crate::history::{History, Kind, Operation, Process};
 pub(super) struct Objects<'t> {
     pub transcript: Cow<'t, Transcript>,
     pub functions: &'static [Function],
-    /// The calls on each object, with its key, in the order in which they come. Without a key there is only one object.
+    /// The key and the calls of each object, in order of appearance. A file without keys has a
+    /// single object.
     calls: Vec<(Cell, Vec<Call>)>,
-    /// What was taken for granted, and how to say otherwise.
+    /// The assumptions that were made, and how to override them.
     pub notes: Vec<String>,
-    /// The options that select what was inferred. They are complete only under [`Options::strict`].
+    /// The command-line options that correspond to the inferences. The list is complete only under
+    /// [`Options::strict`].
     pub choices: Vec<Choice>,
-    /// An answer whose meaning is not known, with the options that decide it.
+    /// A message about a response whose meaning is unknown, with the options that would define it.
     pub doubt: Option<String>,
     /// Where the keys are.
     pub keys: Keys,
-    /// The first operation that names no object although others do.
+    /// The index of the first operation that lacks a key, in a file with keys.
     pub without_key: Option<usize>,
-    /// Whether a read that found nothing says so.
+    /// Whether the file explicitly marks reads that found nothing.
     pub tell_nothing: bool,
 }
 
-/// The operations of a file: which entries belong together, and which function of a model they call.
+/// The operations of a file: each invocation paired with its completion and resolved to a function
+/// of the model.
 pub(super) struct Pairing {
     pub functions: &'static [Function],
-    /// The places of the entries of each operation, with the number of its function.
+    /// For each operation, the positions of its two entries and the index of its function.
     operations: Vec<([u32; 2], u8)>,
     /// The options that map the names in the file to functions.
     choices: Vec<Choice>,
 }
 
-/// The invocation of an operation with its completion, as the file has them.
+/// An invocation and its completion, as recorded in the file.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Pair<'t> {
-    /// The number of its function among those of the model.
+    /// The index of its function in the model's list.
     pub function: usize,
     pub role: Role,
-    /// The places of its entries: the same one if it was not completed.
+    /// The positions of the invocation and the completion. They are equal if there is no completion.
     pub places: [u32; 2],
     pub begun: &'t Entry,
     pub ended: &'t Entry,
 }
 
 impl Pair<'_> {
-    /// A further field of the invocation, or else of the completion.
+    /// Returns an additional field of the invocation, falling back to the completion.
     pub fn field(&self, field: Field, transcript: &Transcript) -> Cell {
         match transcript.field(self.begun, field) {
             Cell::ABSENT => transcript.field(self.ended, field),
@@ -66,7 +69,8 @@ impl Pair<'_> {
         }
     }
 
-    /// Whether the file has one value for the whole operation, and that is the answer.
+    /// Returns whether the file records a single value for the whole operation, and that value is
+    /// the response.
     pub fn is_answer(&self, transcript: &Transcript) -> bool {
         let is_flag = || {
             let value = transcript.cells.value(self.begun.value);
@@ -80,7 +84,7 @@ impl Pair<'_> {
 impl Pairing {
     fn of(transcript: &Transcript, model: &NamedModel) -> Result<Pairing, Box<dyn Analysis>> {
         let (counterparts, is_well_formed) = transcript.pairs();
-        // The functions of the file, by the numbers of their names.
+        // A cache of the model's function for each interned operation name.
         let mut known: Vec<Option<u8>> = Vec::new();
         let mut function = |entry: &Entry| {
             let name = entry.function as usize;
@@ -118,7 +122,7 @@ impl Pairing {
         })
     }
 
-    /// The operations in the order of their invocations.
+    /// Returns the operations in invocation order.
     pub fn pairs<'t>(
         &'t self,
         transcript: &'t Transcript,
@@ -133,7 +137,7 @@ impl Pairing {
     }
 }
 
-/// One of the objects.
+/// One object and the calls on it.
 #[derive(Clone, Copy)]
 pub(super) struct Object<'o> {
     pub objects: &'o Objects<'o>,
@@ -142,7 +146,7 @@ pub(super) struct Object<'o> {
 }
 
 impl<'t> Objects<'t> {
-    /// Finds the objects that the operations of a model concern.
+    /// Groups the operations of a transcript by object.
     pub fn of(
         transcript: &'t Transcript,
         model: &NamedModel,
@@ -175,7 +179,7 @@ impl<'t> Objects<'t> {
             survey: &survey,
         };
         let (mut calls, mut without_key) = (Vec::new(), None);
-        // The objects whose key has a part in a field and a part in the value.
+        // The objects with a composite key, of which one part is in a field and the other in the value.
         let mut joined = Vec::new();
         let (mut numbers, mut lists) = (HashMap::default(), BTreeMap::new());
         for pair in pairing.pairs(&transcript) {
@@ -221,12 +225,12 @@ impl<'t> Objects<'t> {
         })
     }
 
-    /// The number of objects.
+    /// Returns the number of objects.
     pub fn len(&self) -> usize {
         self.calls.len()
     }
 
-    /// The object of a number.
+    /// Returns the object with this index.
     pub fn get(&self, number: usize) -> Object<'_> {
         let (key, calls) = &self.calls[number];
         Object {
@@ -238,17 +242,17 @@ impl<'t> Objects<'t> {
 }
 
 impl Object<'_> {
-    /// The key, unless it is the only object and has none.
+    /// Returns the key, or `None` if the file has no keys.
     pub fn key(&self) -> Option<Value> {
         (!self.key.is_absent()).then(|| self.objects.transcript.cells.value(self.key))
     }
 
-    /// What the argument and the answer of a call mean.
+    /// Returns the role of a call's function.
     pub fn role(&self, call: &Call) -> Role {
         self.objects.functions[usize::from(call.function)].role
     }
 
-    /// The operations that took effect or may have, in the order of their invocations.
+    /// Returns the operations that took effect or may have, in invocation order.
     pub fn attempts(&self) -> Vec<Attempt> {
         let Objects {
             transcript,
@@ -276,12 +280,12 @@ impl Object<'_> {
         attempts.collect()
     }
 
-    /// All operations on the object, in the form in which models read them.
+    /// Returns all operations on the object, in canonical form.
     pub fn history(&self) -> History {
         self.history_with(|value| value)
     }
 
-    /// The same, with other values.
+    /// Returns all operations on the object in canonical form, with each value mapped by `value`.
     pub fn history_with(&self, value: impl Fn(Value) -> Value) -> History {
         let (transcript, functions) = (&self.objects.transcript, self.objects.functions);
         let mut entries = Vec::with_capacity(2 * self.calls.len());
@@ -310,7 +314,7 @@ impl Object<'_> {
     }
 }
 
-/// The number of the function of a model that an entry calls.
+/// Returns the index of the model's function that an entry calls.
 fn function_of(
     entry: &Entry,
     transcript: &Transcript,

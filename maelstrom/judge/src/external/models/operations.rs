@@ -1,4 +1,4 @@
-//! The operations of a model, and what a history tells about each of them.
+//! Describes the functions of a model, and the operations of a history that call them.
 
 use crate::edn::{Value, plain};
 use crate::history::Process;
@@ -6,37 +6,38 @@ use crate::history::Process;
 /// An operation of a model.
 #[derive(Clone, Copy, Debug)]
 pub struct Function {
-    /// The name by which checkers know it.
+    /// The canonical name, which the checkers use.
     pub name: &'static str,
-    /// What its argument and its answer mean.
+    /// How its argument and response are interpreted.
     pub role: Role,
-    /// Other usual names, without hyphens and in lower case, separated by spaces.
+    /// Other common names, in lowercase without hyphens, separated by spaces.
     pub spellings: &'static str,
 }
 
 impl Function {
-    /// Whether it takes an element out of a collection, which may be empty.
+    /// Returns whether the function removes an element from a collection, which may be empty.
     pub fn takes(&self) -> bool {
         matches!(self.name, "dequeue" | "pop")
     }
 }
 
-/// What the argument and the answer of an operation mean.
+/// How the argument and the response of an operation are interpreted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Role {
-    /// The answer counts: a read, or taking something out.
+    /// A query, such as a read or a removal. Only the response matters.
     Ask,
-    /// The argument counts. The answer says at most whether it was done.
+    /// An update. The argument matters, and the response at most indicates success or failure.
     Change,
     /// Compare-and-set: from one value to another.
     Swap,
-    /// The same, of something that clients hold: there is no argument but perhaps a name.
+    /// An acquisition or release of a lock. It is like `Change`, but has no argument except perhaps
+    /// a name.
     Hold,
-    /// The argument is added, and the answer may be the sum.
+    /// An increment. The argument is the delta, and the response may be the sum.
     Count,
 }
 
-/// Finds an operation by any of its usual names.
+/// Returns the index of the function with this name or alias.
 pub(super) fn find(functions: &[Function], f: &str) -> Option<usize> {
     let plain = plain(f);
     functions.iter().position(|function| {
@@ -47,24 +48,25 @@ pub(super) fn find(functions: &[Function], f: &str) -> Option<usize> {
 /// An operation that took effect, or may have.
 #[derive(Clone, Debug)]
 pub(super) struct Attempt {
-    /// The name by which models know its function.
+    /// The canonical name of its function.
     pub f: &'static str,
     pub role: Role,
     pub process: Process,
-    /// What it was asked to do.
+    /// The argument of the invocation.
     pub argument: Value,
-    /// What it returned, if it did.
+    /// The result, or `None` if the operation is indeterminate.
     pub result: Option<Value>,
     /// The index of its invocation.
     pub invoked: usize,
-    /// The moment until which it took effect: the index of its completion. Without an answer, that is any time.
+    /// The index of its completion, by which it had taken effect. `usize::MAX` if the operation is
+    /// indeterminate.
     pub returned: usize,
 }
 
-/// The longest value that an explanation shows, in characters.
+/// The maximum length of a value in an explanation, in characters.
 const VALUE_SHOWN: usize = 120;
 
-/// Cuts a text to the length that an explanation shows.
+/// Truncates a text to the maximum length for an explanation.
 pub(super) fn shortened(mut text: String) -> String {
     if let Some((end, _)) = text.char_indices().nth(VALUE_SHOWN) {
         text.truncate(end);
@@ -74,7 +76,7 @@ pub(super) fn shortened(mut text: String) -> String {
 }
 
 impl Attempt {
-    /// The operation in an explanation: `process 2: dequeue 5 (from operation 3 to 8)`.
+    /// Formats the operation for an explanation: `process 2: dequeue 5 (from operation 3 to 8)`.
     pub fn line(&self) -> String {
         let told = self.result.as_ref().filter(|result| !result.is_nil());
         let value = shortened(match told.unwrap_or(&self.argument) {

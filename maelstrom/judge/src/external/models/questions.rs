@@ -1,7 +1,9 @@
-//! The last step of inference: fields whose names are not known, and whose values have the form of keys, outcomes or values.
+//! The last step of inference: examines fields with unknown names whose values look like keys,
+//! outcomes or values.
 //!
-//! Such a field gets no meaning. It becomes a question, which [`ambiguity`](super::ambiguity) puts to the user if the verdict rests
-//! on it. No checker runs here.
+//! No meaning is inferred for such a field. It becomes a question, which
+//! [`ambiguity`](super::ambiguity) shows to the user if the verdict depends on it. No checker runs
+//! here.
 
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -15,16 +17,17 @@ use crate::edn::Cell;
 use crate::external::reader::{AnswerKind, Entry, Field, Transcript, option};
 use crate::history::Kind;
 
-/// The most operations of a history in which each may have an object of its own.
+/// The maximum size of a history in which every operation may plausibly have its own object. It
+/// also limits the number of distinct words in a status field.
 const SINGLE_MAX: usize = 8;
 
 /// A meaning that a field may have.
 #[derive(Clone, Copy)]
 pub(super) struct Meaning {
     pub field: Field,
-    /// Its name in `--field`.
+    /// The name of the meaning in `--field`.
     option: &'static str,
-    /// What such a field does, for a message.
+    /// A description of the meaning, which continues the sentence "if the field x".
     pub effect: &'static str,
 }
 
@@ -46,26 +49,26 @@ const VALUES: Meaning = meaning(Field::Value, "value", "holds the values");
 const ANSWERS: Meaning = meaning(Field::Answer, "answer", "holds the answers");
 const KEYS: Meaning = meaning(Field::Key, "key", "is a key");
 
-/// The verdicts that a question puts in doubt.
+/// The verdicts that a question can change.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Stake {
     Any,
     Invalid,
-    /// None. It is a note on an invalid history.
+    /// No verdict. The question is only a remark on an invalid history.
     Remark,
 }
 
-/// Whether a field has a meaning.
+/// An open question: whether an unknown field has a certain meaning.
 pub(super) struct Question {
-    /// The number of the field's name.
+    /// The interned name of the field.
     pub name: u32,
     pub meaning: Meaning,
     pub stake: Stake,
     /// The options that give the field this meaning.
     pub options: String,
-    /// Where the keys are with this meaning.
+    /// Where the keys are if the field has this meaning.
     pub keys: Option<Keys>,
-    /// Whether the history is certainly invalid with this meaning.
+    /// Whether the history is certainly invalid if the field has this meaning.
     pub is_then_invalid: bool,
 }
 
@@ -101,7 +104,7 @@ pub(super) fn of(
         .collect()
 }
 
-/// One field in all entries.
+/// The values of one field across all entries.
 struct Column<'t> {
     model: &'t NamedModel,
     transcript: &'t Transcript,
@@ -154,7 +157,8 @@ impl<'t> Column<'t> {
         }
     }
 
-    /// Returns the question that the field raises. `objects` are those that the history has without it.
+    /// Returns the question that the field raises. `objects` returns the history's objects with the
+    /// field ignored.
     fn question(
         &self,
         options: &Options<'_>,
@@ -183,7 +187,7 @@ impl<'t> Column<'t> {
             )?;
             return Some(question);
         }
-        // The field adds to the keys that the history has.
+        // The field would extend the existing keys.
         let objects = objects()?;
         match (objects.keys, self.key_field()) {
             (Keys::Field, Some(key)) if key == &**name => return None,
@@ -205,7 +209,8 @@ impl<'t> Column<'t> {
         Some(question)
     }
 
-    /// Whether it is false for some change, and for no read: nearly any history is valid without its reads.
+    /// Returns whether the field is false for some update and for no read. Reads are excluded
+    /// because nearly any history is valid without them.
     fn may_refuse(&self) -> bool {
         let refused = || {
             self.returned()
@@ -215,7 +220,7 @@ impl<'t> Column<'t> {
             && refused().all(|(_, ended)| self.role(ended) != Some(Role::Ask))
     }
 
-    /// Whether no operation has a value, although those of the model need one.
+    /// Returns whether no operation has a value, although the model's operations need one.
     fn lacks_all_values(&self) -> bool {
         let mut functions = self.model.functions.iter();
         let mut entries = self.operations().flat_map(|(begun, ended)| [begun, ended]);
@@ -223,7 +228,8 @@ impl<'t> Column<'t> {
             && entries.all(|entry| entry.value.is_nothing())
     }
 
-    /// Whether only completions have it that say nothing else, and a read among them.
+    /// Returns whether the field appears only in completions that have no other response, including
+    /// at least one read.
     fn may_answer(&self) -> bool {
         let cells = &self.transcript.cells;
         let length = |cell| cells.as_seq(cell).map(<[Cell]>::len);
@@ -232,7 +238,7 @@ impl<'t> Column<'t> {
                 !self.has(begun)
                     && (ended.value.is_nothing() || cells.are_equal(ended.value, begun.value))
             } else if length(ended.value).is_some() {
-                // The steps of a transaction, beside their results.
+                // The value lists the steps of a transaction, and the field may list their results.
                 length(ended.value) == length(self.of(ended))
             } else {
                 ended.value.is_nothing()
@@ -243,7 +249,8 @@ impl<'t> Column<'t> {
             && answered().any(|(_, ended)| self.role(ended).is_none_or(|role| role == Role::Ask))
     }
 
-    /// Whether its values are a few words, one of which is a known refusal or timeout.
+    /// Returns whether the field holds only a few distinct words, one of which is a known rejection
+    /// or timeout.
     fn holds_outcomes(&self) -> bool {
         let (cells, mut words) = (&self.transcript.cells, BTreeSet::new());
         let is_word = |cell: Cell| {
@@ -261,7 +268,7 @@ impl<'t> Column<'t> {
                 .any(|word| self.transcript.answer_kind(&(*word).into()) >= Some(AnswerKind::No))
     }
 
-    /// The name of the field that holds the keys, if one does.
+    /// Returns the name of the field that holds the keys, if any.
     fn key_field(&self) -> Option<&str> {
         let (first, _) = self.operations().next()?;
         [Field::Key, Field::Label]
@@ -269,7 +276,8 @@ impl<'t> Column<'t> {
             .find_map(|it| self.transcript.name_of(first, it))
     }
 
-    /// Whether each client's values ascend, as sequence numbers and clocks do. A few operations can do so by chance.
+    /// Returns whether each client's values increase, like sequence numbers or clocks. At least two
+    /// increases are required, because one can happen by chance.
     fn counts_operations(&self) -> bool {
         let (mut latest, mut steps) = (BTreeMap::new(), 0);
         let ascends = self.operations().all(|(begun, _)| {
@@ -281,8 +289,9 @@ impl<'t> Column<'t> {
         ascends && steps > 1
     }
 
-    /// Whether it may name objects: its values differ and repeat, or are a few names. Names that never repeat are more
-    /// likely to identify requests.
+    /// Returns the verdicts that are in doubt if the field may be a key. It may be a key if its
+    /// values vary and repeat, or if a short history has names in it. Names that never repeat are
+    /// more likely to be request IDs.
     fn stake_as_key(&self) -> Option<Stake> {
         let values = || self.operations().map(|(begun, _)| self.of(begun));
         let is_same_at_end = |(begun, ended): (&Entry, &Entry)| {
@@ -301,8 +310,8 @@ impl<'t> Column<'t> {
         if !varies || !self.repeats() {
             return (varies && are_few_names()).then_some(Stake::Remark);
         }
-        // Transactions have keys of their own, and ascending numbers usually count operations. Such a field is suspected
-        // only if it would explain a violation.
+        // Transactions have their own keys, and increasing numbers are usually sequence numbers.
+        // Such a field is suspected only if it would explain a violation.
         let is_unlikely =
             matches!(self.model.judge, Judge::Transactions(..)) || self.counts_operations();
         Some(if is_unlikely {
@@ -312,7 +321,7 @@ impl<'t> Column<'t> {
         })
     }
 
-    /// What the function of an entry does; nothing for transactions and logs.
+    /// Returns the role of an entry's function, or `None` for transactions and logs.
     fn role(&self, entry: &Entry) -> Option<Role> {
         let functions = self.model.functions;
         Some(functions[find(functions, self.transcript.cells.named(entry.function))?].role)
@@ -331,7 +340,7 @@ impl<'t> Column<'t> {
         self.transcript.named_field(entry, self.name)
     }
 
-    /// The first and the last entry of each operation of a client.
+    /// Returns the first and the last entry of each client operation.
     fn operations(&self) -> impl Iterator<Item = (&Entry, &Entry)> {
         let entries = &self.transcript.entries;
         let pairs = entries.iter().zip(self.counterparts).enumerate();
@@ -341,7 +350,7 @@ impl<'t> Column<'t> {
         pairs.map(|(_, (begun, ended))| (begun, &entries[*ended as usize]))
     }
 
-    /// Whether two operations have the same value in the field.
+    /// Returns whether two operations have the same value in the field.
     fn repeats(&self) -> bool {
         let mut seen = HashSet::default();
         self.operations()

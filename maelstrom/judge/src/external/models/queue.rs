@@ -1,10 +1,11 @@
-//! What can go wrong in a queue into which each element is put once: patterns of two elements (Henzinger, Sezgin and
-//! Vafeiadis, "Aspect-oriented linearizability proofs", 2013).
+//! Finds violations in a queue to which each element is added only once. Each violation involves
+//! two elements (Henzinger, Sezgin and Vafeiadis, "Aspect-oriented linearizability proofs", 2013).
 
 use super::elements::{Element, invalid};
 use super::judged::Judged;
 
-/// Tells when the first of all elements that were put after an element was taken out.
+/// Returns a function that gives the deadline for removing an element: the earliest time at which
+/// an element that was added later is gone.
 pub(super) fn first_out(elements: &[Element<'_>]) -> impl Fn(&Element<'_>) -> usize + use<> {
     let moments = elements
         .iter()
@@ -20,7 +21,7 @@ pub(super) fn first_out(elements: &[Element<'_>]) -> impl Fn(&Element<'_>) -> us
     }
 }
 
-/// Finds two elements of which the later one was taken out before the earlier one.
+/// Finds two elements that were removed in the opposite order to that in which they were added.
 pub(super) fn overtaken(elements: &[Element<'_>]) -> Option<Judged> {
     let (mut ended, mut begun): (Vec<_>, Vec<_>) = (elements.to_vec(), elements.to_vec());
     ended.sort_by_key(Element::there_from);

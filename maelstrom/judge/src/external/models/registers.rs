@@ -1,4 +1,5 @@
-//! Registers, with the help that people need who have not said what they hold at first.
+//! Checks registers, and suggests `--initial` if an unspecified initial value would explain a
+//! violation.
 
 use foldhash::{HashMap, HashSet};
 
@@ -14,7 +15,7 @@ use crate::check::{Analysis, Verdict};
 use crate::edn::{Cell, Value};
 use crate::history::{History, Kind};
 
-/// Judges the history of one register.
+/// Checks the history of one register.
 pub(super) fn judge(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysis + Send> {
     let strict_nil = settings.strict_nil || object.objects.tell_nothing;
     if settings.verdicts_only && settings.initial.is_nil() && is_right(object, strict_nil) {
@@ -36,7 +37,7 @@ pub(super) fn judge(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysi
             swap.line()
         )));
     }
-    // As in a store that holds the register under its key.
+    // The checker expects a key-value store, so add the register's key to each value.
     let key = object.key().unwrap_or_else(|| Value::keyword("register"));
     let history = object.history_with(|value| Value::vector([key.clone(), value]));
     let analysis = judge_from(&history, strict_nil, settings.initial.clone());
@@ -74,7 +75,7 @@ fn judge_from(history: &History, strict_nil: bool, initial: Value) -> LinKvAnaly
     linearizable::check_store(history, &options)
 }
 
-/// The first value that the register held although nothing had begun to set it.
+/// Returns the first value that was observed before any operation had begun to write it.
 fn first_unwritten(history: &History) -> Option<Value> {
     let mut set = HashSet::default();
     for operation in history.iter() {
@@ -96,8 +97,8 @@ fn first_unwritten(history: &History) -> Option<Value> {
     None
 }
 
-/// Whether a register is certainly right. Most registers of a long history are, and to find that out takes neither
-/// their histories nor their values.
+/// Returns whether a register is certainly linearizable. This fast path works on cells, without
+/// building a history or values, and settles most registers of a long history.
 fn is_right(object: &Object<'_>, strict_nil: bool) -> bool {
     let cells = &object.objects.transcript.cells;
     let mut symbols = HashMap::from_iter([(Cell::NIL, NIL)]);

@@ -1,8 +1,8 @@
 //! Searches for an order of the operations on all objects that need not respect real time.
 //!
-//! Sequential consistency is not a local property: each object can have an order while all together have none. The search
-//! is depth first, and tries operations in the order of their completions. It visits each combination of placed operations
-//! and states once.
+//! Sequential consistency is not a local property: each object can have a valid order while the
+//! whole history has none. The search is depth first, and tries operations in completion order. It
+//! visits each combination of placed operations and states once.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{BuildHasher, Hash};
@@ -16,11 +16,11 @@ use super::objects::Objects;
 use super::operations::{Attempt, shortened};
 use crate::check::Verdict;
 
-/// The work after which a search gives up, in elements of states that it has copied. That takes a few seconds, and
-/// a few hundred megabytes.
+/// The work budget of a search, counted in copied state elements. Exhausting it takes a few seconds
+/// and a few hundred megabytes.
 const BUDGET: usize = 10_000_000;
 
-/// The further work that each operation adds to the budget, so that a long history without conflicts is decided.
+/// The additional budget per step, which lets the search finish a long history without conflicts.
 const BUDGET_PER_STEP: usize = 20;
 
 /// What an order of operations must respect.
@@ -39,7 +39,7 @@ struct Step<'a, Op> {
     attempt: &'a Attempt,
 }
 
-/// Decides whether the operations on all objects have one order in which each returns what its client saw.
+/// Decides whether the operations on all objects have a single order that explains every response.
 pub(super) fn judge<M: Sequential>(model: &M, objects: &Objects<'_>, order: Order) -> Judged {
     let attempts: Vec<Vec<Attempt>> = (0..objects.len())
         .map(|object| objects.get(object).attempts())
@@ -77,7 +77,7 @@ pub(super) fn judge<M: Sequential>(model: &M, objects: &Objects<'_>, order: Orde
     Search::new(model, &steps, order).run(objects, &mut left)
 }
 
-/// A step that can come next, with the number of the state that it leaves.
+/// A step that can come next, with the index of the resulting state.
 #[derive(Clone, Copy)]
 struct Move {
     step: usize,
@@ -87,9 +87,9 @@ struct Move {
 /// A step in the current order.
 struct Placed {
     step: usize,
-    /// The number of the state of its object before it.
+    /// The index of its object's state before the step.
     before: usize,
-    /// The moves that have not been tried in its place, the most likely one last.
+    /// The untried moves for this position, with the most likely move last.
     alternatives: Vec<Move>,
 }
 
@@ -97,32 +97,34 @@ struct Search<'a, M: Sequential> {
     model: &'a M,
     steps: &'a [Step<'a, M::Op>],
     order: Order,
-    /// For each step, those that wait for it. Nothing waits for an indeterminate step.
+    /// The steps that wait for each step. Nothing waits for an indeterminate step.
     successors: Vec<Vec<usize>>,
-    /// The steps that are not placed and wait for nothing, by the time of their completion.
+    /// The unplaced steps that wait for nothing, ordered by completion time.
     ready: BTreeSet<(usize, usize)>,
-    /// The number of acknowledged steps that are not placed.
+    /// The number of acknowledged steps that are not placed yet.
     missing: usize,
     path: Vec<Placed>,
-    /// Every state so far, and the number of each.
+    /// Every state seen so far. `numbers` maps each state back to its index.
     states: Vec<M::State>,
     numbers: BTreeMap<M::State, usize>,
-    /// The number of the current state of each object that has left its initial state, which is number 0.
+    /// The index of each object's current state. An absent object is in the initial state, which
+    /// has index 0.
     current: BTreeMap<usize, usize>,
     /// A hash of the placed steps and the current states. At 128 bits, collisions can be ignored.
     fingerprint: u128,
     visited: HashSet<u128>,
 }
 
-/// The point at which the fewest acknowledged steps were missing and none could be placed.
+/// The furthest point that the search reached: no step could be placed, and the fewest acknowledged
+/// steps were missing.
 struct DeadEnd {
     missing: usize,
-    /// The steps that were ready, with the number of the state of their object.
+    /// The steps that were ready, each with the index of its object's state.
     blocked: Vec<Move>,
 }
 
 impl<'a, M: Sequential> Search<'a, M> {
-    /// Prepares a search of steps that are in the order of their invocations.
+    /// Prepares a search. The steps must be in invocation order.
     fn new(model: &'a M, steps: &'a [Step<'a, M::Op>], order: Order) -> Self {
         let (mut successors, mut ready) = (vec![Vec::new(); steps.len()], BTreeSet::new());
         let mut latest: BTreeMap<_, usize> = BTreeMap::new();
@@ -195,9 +197,10 @@ impl<'a, M: Sequential> Search<'a, M> {
         current.copied().unwrap_or(0)
     }
 
-    /// Returns the moves that can come next, the most likely one last.
+    /// Returns the moves that can come next, with the most likely move last.
     fn moves(&mut self, budget: &mut usize) -> Vec<Move> {
-        // A read that fits changes nothing and only lets other steps follow, so nothing else needs to be tried.
+        // A read that matches the state changes nothing and only unblocks other steps, so no
+        // alternative needs to be tried.
         let (reads, changes): (Vec<usize>, Vec<usize>) = (self.ready.iter().rev())
             .map(|(_, step)| *step)
             .partition(|step| self.model.is_read(&self.steps[*step].op));
@@ -239,7 +242,7 @@ impl<'a, M: Sequential> Search<'a, M> {
         self.missing += usize::from(self.steps[placed.step].attempt.result.is_some());
     }
 
-    /// Places a step or takes it back, and sets the state of its object.
+    /// Places a step or undoes it, and sets the state of its object.
     fn toggle(&mut self, step: usize, state: usize) {
         for &step in self.successors[step].iter().chain([&step]) {
             let entry = (self.steps[step].attempt.returned, step);

@@ -1,7 +1,8 @@
-//! What the replies in a file mean that are no plain values.
+//! Interprets responses that are not plain values.
 //!
-//! A read may return `{"value": 5}`, `"5"`, `"not found"` or `"timeout"`, and a change `"OK"` or `"busy"`. Each of these may
-//! also be a value. It is one if a client wrote it.
+//! A read may return `{"value": 5}`, `"5"`, `"not found"` or `"timeout"`, and an update may return
+//! `"OK"` or `"busy"`. Any of these could also be a stored value. A response counts as a value if a
+//! client wrote it.
 
 use std::borrow::Cow;
 
@@ -20,49 +21,53 @@ use crate::external::reader::{
 };
 use crate::history::Kind;
 
-/// What the replies of a file mean.
+/// The meanings of the responses in a file.
 #[derive(Debug)]
 pub(super) struct Replies {
-    /// The answers to each function that changes something.
+    /// The responses to each function that updates an object.
     pub answers: Vec<Answers>,
-    /// The replies to questions that stand for something else: for a value, or for none if it is not known.
+    /// Maps query responses that are not plain values to the value that they represent, or to
+    /// `None` if it is unknown.
     results: HashMap<Cell, Option<Cell>>,
-    /// Whether a read that found nothing says so. Elsewhere, `nil` may mean that the client did not look.
+    /// Whether the file explicitly marks reads that found nothing. Otherwise `nil` may mean that
+    /// the client did not record a result.
     pub tell_nothing: bool,
-    /// What a compare-and-set returns, if that is data and known.
+    /// What a compare-and-set returns, if it returns data of a known kind.
     pub cas_returns: Option<CasReturns>,
     /// Whether a compare-and-set that returned `nil` found an empty register.
     pub cas_may_return_nil: bool,
-    /// The options that select what was inferred. They are complete only under [`Options::strict`].
+    /// The command-line options that correspond to the inferences. The list is complete only under
+    /// [`Options::strict`].
     pub choices: Vec<Choice>,
-    /// The first answer whose meaning is not known, with the options that decide it.
+    /// A message about the first response whose meaning is unknown, with the options that would
+    /// define it.
     pub doubt: Option<String>,
 }
 
-/// What clients wrote, as far as it may be taken for a message.
+/// The written values that could be mistaken for status messages.
 #[derive(Debug, Default)]
 struct Written {
-    /// All but positive numbers.
+    /// All written values except positive integers.
     values: HashSet<Cell>,
     has_texts: bool,
     has_lists: bool,
     has_maps: bool,
-    /// Whether the user said that numbers come back as texts.
+    /// Whether the user specified that reads return numbers as strings.
     numbers_as_text: bool,
 }
 
-/// A reply to a question.
+/// The meaning of a response to a query.
 enum Reply {
-    /// A value, in another form than it was written in.
+    /// A value, in a different form from the one that was written.
     Value(Value),
     /// There is no value.
     Nothing,
-    /// An error, or an acknowledgement without the value.
+    /// An error, or an acknowledgment without the value.
     Unknown,
 }
 
 impl Replies {
-    /// Looks at all replies of a file.
+    /// Interprets all responses of a file.
     pub fn of(
         transcript: &mut Cow<'_, Transcript>,
         pairing: &Pairing,
@@ -99,7 +104,7 @@ impl Replies {
             let answer = transcript.cells.value(answer);
             transcript.dialect.answer_in("cas", &answer).is_some()
         };
-        // Each different reply to a question, with the function that got it.
+        // The distinct query responses that need interpretation, each with its function.
         let (mut questions, mut seen) = (Vec::new(), HashSet::default());
         for pair in pairing
             .pairs(transcript)
@@ -119,7 +124,7 @@ impl Replies {
                 }
                 _ if parts.is_echo(&pair, answer) => answers.add_echo(),
                 Role::Count if is_number => {}
-                // 0 and 1 are not flags if the user said what a compare-and-set returns.
+                // 0 and 1 are not flags if the user specified what a compare-and-set returns.
                 Role::Swap if is_number && options.cas_returns.is_some() && !is_given(answer) => {
                     answers.add_echo()
                 }
@@ -159,7 +164,7 @@ impl Replies {
             );
         }
         replies.read(transcript, &questions, &written, notes);
-        // A map is read by its parts.
+        // A map is interpreted field by field.
         for (cell, function) in questions.iter().filter(|_| options.strict) {
             let answer = transcript.cells.value(*cell);
             if answer.as_map().is_some() && replies.results.contains_key(cell) {
@@ -176,8 +181,8 @@ impl Replies {
         replies
     }
 
-    /// Returns a note on the first answer to a change that holds data, such as the old value of an append. No model checks
-    /// those.
+    /// Returns a note about the first response to an update that contains data, such as the old
+    /// value of an append. No model checks such data.
     fn unchecked(&self, parts: &Parts<'_>, pairing: &Pairing) -> Option<String> {
         let transcript = parts.transcript;
         let mut changes = pairing
@@ -205,8 +210,11 @@ impl Replies {
         })
     }
 
-    /// Infers that a compare-and-set returns the value that it found, or left, if every such answer is a value that was
-    /// written, and one of them is the value that its operation expected, or else set.
+    /// Infers whether a compare-and-set returns the previous or the resulting value.
+    ///
+    /// Every response with data must be a value that was written. If one response equals its
+    /// operation's expected value, the previous value is returned. Otherwise, if one equals the new
+    /// value, the resulting value is returned.
     fn infer_cas(&mut self, parts: &Parts<'_>, pairing: &Pairing, options: &Options<'_>) {
         let (transcript, mut returned, mut inferred) = (parts.transcript, Vec::new(), None);
         let value = |cell| transcript.cells.value(cell);
@@ -253,7 +261,7 @@ impl Replies {
         }
     }
 
-    /// Finds out what the replies to questions stand for.
+    /// Interprets the responses to queries.
     fn read(
         &mut self,
         transcript: &mut Cow<'_, Transcript>,
@@ -266,7 +274,7 @@ impl Replies {
             let answer = transcript.cells.value(cell);
             let given = transcript.dialect.answer_in(function.name, &answer);
             let Some(reply) = written.reply(&answer, given, function.takes(), transcript) else {
-                // A store of strings returns texts that no single client wrote.
+                // A string store returns concatenations that no single client wrote.
                 let may_be_message = given.is_none() && function.name != "get";
                 if may_be_message && answer.as_name().and_then(mentions_outcome).is_some() {
                     self.results.insert(cell, None);
@@ -322,7 +330,7 @@ impl Replies {
         }
     }
 
-    /// The value that a reply to a question stands for; `None` if it tells none.
+    /// Returns the value that a query response represents, or `None` if it carries no value.
     pub fn result(&self, answer: Cell) -> Option<Cell> {
         match self.results.is_empty() {
             true => Some(answer),
@@ -368,7 +376,7 @@ impl Written {
         written
     }
 
-    /// What a reply stands for that no client wrote; `None` if it is a value all the same.
+    /// Interprets a response that no client wrote. Returns `None` if it is a plain value anyway.
     fn reply(
         &self,
         answer: &Value,
@@ -377,7 +385,8 @@ impl Written {
         transcript: &Transcript,
     ) -> Option<Reply> {
         let answer_kind = given.or_else(|| match answer {
-            // Programs return these from an empty queue. A register may begin with them.
+            // Programs return these values for an empty queue, but they can also be a register's
+            // initial value.
             Value::Bool(false) => takes.then_some(AnswerKind::Empty),
             Value::Int(n) => (takes && matches!(n.get(), -1 | 0)).then_some(AnswerKind::Empty),
             Value::Str(text) if text.is_empty() => takes.then_some(AnswerKind::Empty),
@@ -398,7 +407,7 @@ impl Written {
             (Some(AnswerKind::Data), _) => None,
             (Some(AnswerKind::Empty), _) => Some(Reply::Nothing),
             (Some(AnswerKind::No | AnswerKind::Open), _) => Some(Reply::Unknown),
-            // A wrapper may hold another one, as in `{"result": {"value": 5, "err": ""}}`.
+            // Wrappers can be nested, as in `{"result": {"value": 5, "err": ""}}`.
             (_, Some(inner)) if field(inner, Field::Value, transcript).is_some() => {
                 self.reply(inner, None, takes, transcript)
             }
@@ -413,7 +422,8 @@ impl Written {
         }
     }
 
-    /// The numbers that texts show, if clients wrote no texts: stores such as Redis return everything as text.
+    /// Parses strings as numbers if no client wrote a string. Stores such as Redis return
+    /// everything as a string.
     fn as_written(&self, answer: &Value, transcript: &Transcript) -> Option<Value> {
         let number = |text: &Value| Value::integer(text.as_str()?);
         match answer.as_seq() {

@@ -1,4 +1,4 @@
-//! Small objects as sequential models.
+//! Sequential specifications of simple objects.
 
 use std::collections::BTreeSet;
 
@@ -8,12 +8,12 @@ use super::set::elements;
 use crate::check::object::Model;
 use crate::edn::Value;
 
-/// A lock. A state says whether it is held.
+/// A lock. The state is whether the lock is held.
 pub(super) struct Mutex;
 
 impl Model for Mutex {
     type State = bool;
-    /// Whether it is acquired, or released.
+    /// `true` for an acquisition, and `false` for a release.
     type Op = bool;
 
     fn initial(&self) -> bool {
@@ -39,18 +39,18 @@ impl Sequential for Mutex {
     }
 }
 
-/// An operation on one key of a store of strings.
+/// An operation on one key of a string store.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Edit {
-    /// Returned this text; a missing key reads as an empty one.
+    /// A read that returned this string. A missing key reads as the empty string.
     Get(String),
-    /// Replaces the text.
+    /// Replaces the string.
     Put(String),
-    /// Adds to its end.
+    /// Appends to the string.
     Append(String),
 }
 
-/// One key of a store of strings.
+/// One key of a string store.
 pub(super) struct Strings {
     initial: String,
 }
@@ -95,7 +95,7 @@ impl Model for Strings {
     fn may_explain(&self, unanswered: &Edit, op: &Edit) -> bool {
         match (unanswered, op) {
             (Edit::Put(text) | Edit::Append(text), Edit::Get(seen)) => seen.contains(text.as_str()),
-            // Text that was there before is seen, if at all, by a later get.
+            // Only a get can observe the effect of an indeterminate operation.
             _ => false,
         }
     }
@@ -108,7 +108,7 @@ impl Sequential for Strings {
             "append" => Edit::Append(text(argument)),
             _ => match result {
                 Some(seen) => Edit::Get(text(seen)),
-                // Without an answer it says nothing, and the search leaves it out.
+                // A get without a response constrains nothing, and the search skips it.
                 None => Edit::Get(String::new()),
             },
         })
@@ -126,14 +126,14 @@ impl Sequential for Strings {
 /// A register with compare-and-set.
 pub(super) struct Register {
     pub initial: Value,
-    /// Whether a read of `nil` means that it was empty.
+    /// Whether a read of `nil` means that the register was empty.
     pub strict_nil: bool,
 }
 
 /// An operation on a register.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Update {
-    /// The value that it found, if that is known.
+    /// The value that the operation observed, if known.
     found: Option<Value>,
     written: Option<Value>,
 }
@@ -175,14 +175,14 @@ impl Sequential for Register {
     }
 }
 
-/// A set that only grows.
+/// A grow-only set.
 pub(super) struct Set;
 
 /// An operation on a set.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum SetAccess {
     Add(Value),
-    /// Returned these elements, if it returned.
+    /// A read, with the elements that it returned. `None` if there was no response.
     Read(Option<BTreeSet<Value>>),
 }
 

@@ -1,9 +1,10 @@
-//! Sets that only grow, and of which every read shows the whole.
+//! Checks grow-only sets whose reads return all elements.
 //!
-//! The reads of such a set can stand in one order only: by size, each containing the one before. An element was
-//! added after the last read without it, and before the first read with it. That puts all operations on layers,
-//! and there is an order if, and only if, no operation ended before one of a lower layer began. So a history is
-//! judged in the time that it takes to sort its reads.
+//! The reads of such a set have only one possible order: by size, with each read containing the
+//! previous one. An element was added after the last read without it, and before the first read
+//! with it. This assigns every operation to a layer. The history is linearizable if and only if no
+//! operation ended before an operation of a lower layer began. The check therefore costs about as
+//! much as sorting the reads.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +15,8 @@ use super::operations::Attempt;
 use crate::check::{Analysis, set_full};
 use crate::edn::Value;
 
-/// Judges a history of `add` and `read`. The consistency `eventual` asks only that nothing is lost in the end.
+/// Checks a history of `add` and `read`. `eventual` consistency requires only that no element is
+/// lost in the end.
 pub(super) fn judge(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysis + Send> {
     let attempts = object.attempts();
     if !settings.is_eventual {
@@ -23,7 +25,7 @@ pub(super) fn judge(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysi
     if let Some(judged) = unexpected_element(&attempts) {
         return Box::new(judged);
     }
-    // That checker reads lists only.
+    // The `set_full` checker expects lists, not sets.
     let history = object.history_with(|value| match value {
         Value::Set(elements) => Value::vector(*elements),
         other => other,
@@ -54,10 +56,10 @@ fn unexpected_element(attempts: &[Attempt]) -> Option<Judged> {
         })
 }
 
-/// An element by its number, in the order of first appearance.
+/// The index of an element, in order of first appearance.
 type Element = u32;
 
-/// A read with the elements that it shows, ascending.
+/// A read and its elements, in ascending order.
 struct Read<'h> {
     attempt: &'h Attempt,
     shown: Vec<Element>,
@@ -119,16 +121,16 @@ pub(super) fn elements(shown: &Value) -> Option<Vec<&Value>> {
     }
 }
 
-/// An operation on its layer.
+/// An operation and its layer.
 struct Placed<'h> {
     layer: usize,
     attempt: &'h Attempt,
-    /// Whether it need not come before the layers above: the element was there already.
+    /// Whether this is a repeated addition of an element, which need not precede the higher layers.
     is_repeated: bool,
 }
 
-/// Puts operations on layers: reads of the same elements on an even one, and what was added between them on the odd
-/// one below.
+/// Assigns operations to layers. Reads with the same elements share an even layer, and the
+/// additions that they are the first to show go on the odd layer below.
 fn layers<'h>(reads: &[Read<'h>], adds: &[Vec<&'h Attempt>]) -> Result<Vec<Placed<'h>>, Judged> {
     let mut placed = Vec::new();
     let mut first_shown = vec![None; adds.len()];
@@ -155,7 +157,7 @@ fn layers<'h>(reads: &[Read<'h>], adds: &[Vec<&'h Attempt>]) -> Result<Vec<Place
         }));
     }
     for (adds, shown) in adds.iter().zip(first_shown) {
-        // Nothing shows whether an unanswered one took effect.
+        // Skip an indeterminate addition that no read shows, because it may not have taken effect.
         let counts = |add: &&&Attempt| shown.is_some() || add.result.is_some();
         placed.extend(
             adds.iter()
@@ -184,11 +186,12 @@ fn incomparable(first: &Read<'_>, second: &Read<'_>, missing: &Value) -> Judged 
     Judged::invalid("incomparable-reads", text, operations)
 }
 
-/// Checks that no operation ended before one of a lower layer began, and orders them.
+/// Checks that no operation ended before an operation of a lower layer began, and returns a
+/// linearization.
 fn in_order(layers: Vec<Placed<'_>>) -> Judged {
     let begun = |placed: &Placed<'_>| placed.attempt.invoked;
     let mut latest: Option<&Placed<'_>> = None;
-    // Each takes effect as soon as it has begun and those of lower layers have taken effect.
+    // Each operation takes effect as soon as it has begun and all lower layers have taken effect.
     let mut points = Vec::with_capacity(layers.len());
     for layer in layers.chunk_by(|a, b| a.layer == b.layer) {
         for placed in layer {
@@ -214,7 +217,7 @@ fn in_order(layers: Vec<Placed<'_>>) -> Judged {
     }
 }
 
-/// Explains why `lower`, which has to come first, cannot: it began after `upper` had ended.
+/// Explains a violation: `lower` must come first, but began after `upper` had ended.
 fn contradiction(lower: &Placed<'_>, upper: &Placed<'_>) -> Judged {
     let is_read = |placed: &Placed<'_>| placed.attempt.f == "read";
     let (anomaly, what) = match (is_read(lower), is_read(upper)) {

@@ -1,19 +1,20 @@
-//! What can go wrong in a stack onto which each element is pushed once.
+//! Finds violations in a stack onto which each element is pushed only once.
 //!
-//! What happens to one element never hinders the others if it can be pushed first and popped last of all, or
-//! pushed and popped at once. So such elements are left out, one after the other. Where the stack can have been
-//! empty for a moment, what came before and after are histories of their own. If nothing is left in the end,
-//! there is an order of all operations; else what is left has none. (Decrease and conquer, as in Lee and Mathur,
-//! "Efficient Decrease-and-Conquer Linearizability Monitoring", 2025.)
+//! An element does not constrain the others if it can be pushed first and popped last, or popped
+//! right after it is pushed. Such elements are discarded one by one. Wherever the stack may have
+//! been empty, the history splits into two independent parts. The history is linearizable if and
+//! only if no element remains in the end. This follows Lee and Mathur, "Efficient
+//! Decrease-and-Conquer Linearizability Monitoring", 2025.
 
 use super::elements::{Element, apart, invalid};
 use super::judged::Judged;
 use crate::check::object::without_needless;
 
-/// The longest part of a history, in elements, of which the smallest contradiction is looked for.
+/// The maximum number of elements in a counterexample that is minimized.
 const MINIMISED: usize = 500;
 
-/// Tells when an element is in the way: once one that was certainly below it is gone.
+/// Returns the deadline for popping an element: the earliest time at which an element that was
+/// certainly below it is gone.
 pub(super) fn below_is_gone(element: &Element<'_>, all: &[Element<'_>]) -> usize {
     let is_below = |other: &&Element<'_>| {
         other.there_from() < element.put.invoked && other.there_until() > element.there_from()
@@ -22,11 +23,11 @@ pub(super) fn below_is_gone(element: &Element<'_>, all: &[Element<'_>]) -> usize
     gone.min().unwrap_or(usize::MAX)
 }
 
-/// Finds the smallest set of elements that cannot be nested in each other.
+/// Finds a minimal set of elements whose lifetimes cannot be nested.
 pub(super) fn crossed(elements: &[Element<'_>]) -> Option<Judged> {
     let mut smallest = tangled(elements.to_vec())?;
     if smallest.len() <= MINIMISED {
-        // Without one element, the others contradict each other no more than with it.
+        // Discarding an element never creates a violation.
         smallest = without_needless(smallest, |_| false, tangled);
     }
     smallest.sort_by_key(Element::there_from);
@@ -40,11 +41,11 @@ pub(super) fn crossed(elements: &[Element<'_>]) -> Option<Judged> {
     Some(invalid("not-nested", what, None, smallest))
 }
 
-/// Returns elements that cannot be nested in each other; `None` if all can.
+/// Returns elements whose lifetimes cannot be nested, or `None` if there are none.
 fn tangled<'a>(elements: Vec<Element<'a>>) -> Option<Vec<Element<'a>>> {
     let mut parts = vec![elements];
     while let Some(mut part) = parts.pop() {
-        // The others can be pushed and popped at once.
+        // Discard the elements that can be popped right after they are pushed.
         part.retain(|element| element.there_from() < element.there_until());
         let mut split = apart(without_outermost(part));
         if split.len() == 1 {
@@ -55,7 +56,7 @@ fn tangled<'a>(elements: Vec<Element<'a>>) -> Option<Vec<Element<'a>>> {
     None
 }
 
-/// Leaves out elements that can be pushed before all others and popped after them.
+/// Discards elements that can be pushed before all others and popped after them.
 fn without_outermost<'a>(elements: Vec<Element<'a>>) -> Vec<Element<'a>> {
     let mut is_left = vec![true; elements.len()];
     let order_by = |key: &dyn Fn(&Element<'_>) -> usize| {
@@ -67,7 +68,7 @@ fn without_outermost<'a>(elements: Vec<Element<'a>>) -> Vec<Element<'a>> {
     let by_pushed = order_by(&|element| element.there_from());
     let mut by_pop = order_by(&|element| element.there_until());
     by_pop.reverse();
-    // All before these places are left out.
+    // In each of the three orders, the elements before this position have been discarded.
     let mut starts = [0; 3];
     loop {
         for (start, order) in starts.iter_mut().zip([&by_push, &by_pushed, &by_pop]) {
@@ -87,14 +88,14 @@ fn without_outermost<'a>(elements: Vec<Element<'a>>) -> Vec<Element<'a>> {
             let last_popped = first_but(&by_pop[starts[2]..], place);
             first_pushed.is_none_or(|other| element.put.invoked < elements[other].there_from())
                 && last_popped.is_none_or(|other| {
-                    // Nothing that stays says when it would have been popped.
+                    // An element that is never popped can stay at the bottom.
                     element.taken.is_none() || element.gone_from() > elements[other].there_until()
                 })
         };
         let Some(&first) = by_pushed.get(starts[1]) else {
             break;
         };
-        // One that was pushed after another had been is not the first.
+        // An element cannot be first if its push began after another push had ended.
         let candidates = by_push[starts[0]..]
             .iter()
             .copied()

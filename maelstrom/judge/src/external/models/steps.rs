@@ -1,8 +1,8 @@
-//! Transactions in the form in which their checkers read them: operations `txn` with the steps `[:r k v]` and `[:w k v]` or
-//! `[:append k v]`.
+//! Converts transactions to the canonical form that their checkers read: `txn` operations with the
+//! steps `[:r k v]` and either `[:w k v]` or `[:append k v]`.
 //!
-//! Other tools write the names out, call the operation after what it does, have operations with a single step, or answer with
-//! less than all steps.
+//! Other tools spell out the step names, name the operation after its steps, record single-step
+//! operations, or omit steps from the response.
 
 use std::collections::BTreeSet;
 
@@ -12,14 +12,15 @@ use crate::edn::Value;
 use crate::external::reader::{AnswerKind, Choice, Field, Transcript, mentions_outcome, option};
 use crate::history::{History, Kind, Operation};
 
-/// Returns what an answer says.
+/// A function that classifies a response.
 type KindOf<'a> = &'a mut dyn FnMut(&Value) -> Option<AnswerKind>;
 
-/// The field for the key of an operation.
+/// The field that holds the key of an operation.
 #[derive(Clone, Copy)]
 struct KeyField<'a> {
     value: &'a Value,
-    /// Whether the user named the field. It is then also a part of the keys of listed steps.
+    /// Whether the user declared the field as a key. If so, it also qualifies the key of each
+    /// listed step.
     is_given: bool,
 }
 
@@ -42,7 +43,8 @@ impl<'a> KeyField<'a> {
     }
 }
 
-/// Judges a history in that form. `write` names the step that writes, and the transcript knows what answers say.
+/// Converts a history to canonical form and checks it. `write` is the name of the write step, and
+/// `transcript` classifies the responses.
 pub(super) fn judge(
     history: &History,
     write: &str,
@@ -91,7 +93,7 @@ pub(super) fn judge(
     judge(&usual)
 }
 
-/// Returns the options that map the names of steps, where they are not those of Jepsen, and the words in answers.
+/// Returns the options that map step names other than Jepsen's, and status words in responses.
 pub(super) fn choices(transcript: &Transcript, write: &str) -> Vec<Choice> {
     let history = transcript.to_history_of_answers();
     let (mut names, mut words) = (BTreeSet::new(), Vec::new());
@@ -119,7 +121,7 @@ pub(super) fn choices(transcript: &Transcript, write: &str) -> Vec<Choice> {
     names.into_iter().filter_map(choice).chain(words).collect()
 }
 
-/// How a transaction ended if it returned, and its steps with what they read.
+/// Returns the outcome of a completed transaction, and its steps with the values that they read.
 fn transaction(
     begun: &Operation,
     ended: &Operation,
@@ -130,7 +132,7 @@ fn transaction(
     let key = KeyField::of(begun, transcript).or_else(|| KeyField::of(ended, transcript));
     let (asked, answered) = (steps(begun, write, key), steps(ended, write, key));
     let Some(asked) = asked else {
-        // Some clients say what they ask for only once it is done.
+        // Some clients record the steps only in the completion.
         return match (answered, ended.kind) {
             (Some(answered), _) if begun.value.is_nil() => Some((Kind::Ok, answered)),
             (_, Kind::Fail) if begun.value.is_nil() => Some((Kind::Fail, Vec::new())),
@@ -142,7 +144,7 @@ fn transaction(
     }
     let is_read = |step: &Value| parts(step)[0].as_keyword() == Some("r");
     let results: Vec<Value> = match (answered, ended.value.as_seq()) {
-        // The answer to a single write may say whether it was done.
+        // The response to a single write may be a status.
         (Some(answered), _)
             if matches!(&asked[..], [only] if !is_read(only)) && answered != asked =>
         {
@@ -160,7 +162,7 @@ fn transaction(
             answered.iter().map(|step| parts(step)[2].clone()).collect()
         }
         (None, Some(results)) if results.len() == asked.len() => results.to_vec(),
-        // What it read is not known if the answer only says how it ended.
+        // If the response is only a status, the values that were read are unknown.
         (None, _) => {
             let has_reads = asked.iter().any(is_read);
             let is_told = ended.value.is_nil() || !has_reads || answer_kind(&ended.value).is_some();
@@ -181,7 +183,7 @@ fn transaction(
     Some((Kind::Ok, steps.collect()))
 }
 
-/// Returns how a write ended that got this answer; `None` if the answer is a word that is not known.
+/// Returns the outcome of a write with this response, or `None` if the response is an unknown word.
 fn outcome(answer: &Value, answer_kind: KindOf<'_>) -> Option<Kind> {
     let is_data = answer.as_name().is_none_or(|text| {
         text.contains(|c: char| c.is_ascii_digit()) && mentions_outcome(text).is_none()
@@ -191,16 +193,16 @@ fn outcome(answer: &Value, answer_kind: KindOf<'_>) -> Option<Kind> {
         .or(is_data.then_some(Kind::Ok))
 }
 
-/// The function, the key and the value of a step in the usual form.
+/// Returns the function, key and value of a step in canonical form.
 fn parts(step: &Value) -> &[Value] {
     step.as_seq().expect("a step is a vector")
 }
 
-/// The steps of an operation: those that it lists, or the one that it is.
+/// Returns the steps that an operation lists, or the operation itself as a single step.
 fn steps(operation: &Operation, write: &str, key: Option<KeyField<'_>>) -> Option<Vec<Value>> {
     let value = &operation.value;
     let name = step_name(&operation.f, write);
-    // An empty list is a transaction without steps, or what the only step read.
+    // An empty list is either a transaction without steps, or the result of a single read.
     let listed = value
         .as_seq()
         .filter(|steps| !steps.is_empty() || name.is_none());
@@ -215,7 +217,7 @@ fn steps(operation: &Operation, write: &str, key: Option<KeyField<'_>>) -> Optio
     let name = Value::keyword(name?);
     let step = match (key, value.as_seq()) {
         (Some(key), _) => [name, key.value.clone(), value.clone()],
-        // A list in a list is a step that was not understood, and not a key.
+        // A nested list is an unrecognized step, not a key.
         (None, Some([key, ..])) if key.as_seq().is_some_and(|step| step.len() == 3) => return None,
         (None, Some([key, value])) => [name, key.clone(), value.clone()],
         (None, Some([key])) => [name, key.clone(), Value::Nil],
@@ -224,7 +226,7 @@ fn steps(operation: &Operation, write: &str, key: Option<KeyField<'_>>) -> Optio
     Some(vec![Value::vector(step)])
 }
 
-/// A step as `[:r k v]` or `[:w k v]`, if it is one.
+/// Converts a step to `[:r k v]` or `[:w k v]`. Returns `None` if the value is not a step.
 fn usual_step(step: &Value, write: &str) -> Option<Value> {
     let field = |names| step.fields(names).next();
     let (function, key, value) = match step.as_seq() {

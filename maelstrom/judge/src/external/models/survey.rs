@@ -1,7 +1,8 @@
-//! How a file says which object an operation concerns, and what the answers mean.
+//! Infers from all operations of a file where the keys are, and what increments return.
 //!
-//! One operation often leaves that open: `[1 2]` is a key with a value, or a value. All of them together rarely do: if
-//! reads ask for `nil`, there is one object, and if they ask for `[1 nil]`, there are several.
+//! A single operation is often ambiguous: `[1 2]` can be a key and a value, or just a value. The
+//! whole file rarely is. If reads are invoked with `nil`, there is one object, and if they are
+//! invoked with `[1 nil]`, there are several.
 
 use super::objects::{Pair, Pairing};
 use super::operations::{Function, Role};
@@ -10,30 +11,31 @@ use crate::edn::{Cell, Cells};
 use crate::external::reader::{Choice, Field, Transcript, option};
 use crate::history::Kind;
 
-/// What holds for all operations of a file.
+/// The conventions that all operations of a file follow.
 #[derive(Debug)]
 pub(super) struct Survey {
     pub keys: Keys,
-    /// The field that holds the keys, if one does.
+    /// The field that holds the keys, if they are in a field.
     pub key_field: Field,
-    /// Whether increments return the sum, and not their argument.
+    /// Which sum increments return, or `None` if they return their argument.
     pub returns_sums: Option<Sum>,
-    /// The operations of each function.
+    /// Statistics about the operations of each function.
     pub seen: Vec<Seen>,
-    /// Whether the file is as Jepsen writes it: reads return numbers or `nil`, and changes their argument.
+    /// Whether the file follows Jepsen's conventions: reads return numbers or `nil`, and updates
+    /// echo their argument.
     pub is_plain: bool,
 }
 
 /// The sum that an increment returns.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Sum {
-    /// With what it added, as `INCR` of Redis does.
+    /// The sum after the increment, like Redis's `INCR`.
     After,
-    /// Without it, as fetch-and-add does.
+    /// The sum before the increment, like fetch-and-add.
     Before,
 }
 
-/// The form of a value. The first two say nothing about it.
+/// The shape of a value. The first two variants contain no payload.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Form {
     Nothing,
@@ -51,7 +53,7 @@ enum Form {
 /// How many values have each form.
 type Forms = [usize; 6];
 
-/// The forms of a key with a value.
+/// The forms that a key-value pair can have.
 const KEYED: [Form; 3] = [Form::Pair, Form::Nested, Form::Triple];
 
 impl Form {
@@ -70,17 +72,17 @@ impl Form {
     }
 }
 
-/// What was asked for and answered by the operations of one function.
+/// The forms of the arguments and responses of one function.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Seen {
     arguments: Forms,
     answers: Forms,
-    /// The operations whose entry has a single value for the argument and the answer.
+    /// The number of operations whose entry has a single value for both argument and response.
     whole: usize,
 }
 
 impl Seen {
-    /// Whether only completions say what was done.
+    /// Returns whether the arguments are recorded only in completions.
     pub fn is_told_late(&self) -> bool {
         let [_, _, arguments @ ..] = self.arguments;
         let [_, answers @ ..] = self.answers;
@@ -89,8 +91,8 @@ impl Seen {
 }
 
 impl Survey {
-    /// Looks at all operations of a file, of which it may be known where the keys are. Adds to the notes what was taken for
-    /// granted.
+    /// Surveys all operations of a file, and adds its assumptions to `notes`. `keys` is the
+    /// location of the keys, if it is already known.
     pub fn of(
         transcript: &Transcript,
         pairing: &Pairing,
@@ -146,7 +148,8 @@ impl Survey {
         }
     }
 
-    /// Returns the options that select what was found. `is_unusual` says whether the keys are not as Jepsen writes them.
+    /// Returns the options that correspond to the findings. `is_unusual` is true if the keys differ
+    /// from Jepsen's format.
     pub fn choices(
         &self,
         transcript: &Transcript,
@@ -165,7 +168,8 @@ impl Survey {
         } else {
             Choice::standard(keys)
         }];
-        // One object is the default. Saying so would also rule out an unknown field as the key.
+        // A single object is the default. Printing `--keys none` would also rule out an unknown
+        // field as the key.
         choices.retain(|_| self.keys != Keys::None || is_unusual || options.keys.is_some());
         let first = pairing.pairs(transcript).next();
         let label = first.and_then(|first| transcript.name_of(first.begun, Field::Label));
@@ -190,7 +194,7 @@ impl Survey {
         choices
     }
 
-    /// Returns the key that the user named in a field, if the values hold keys too.
+    /// Returns the value of the key field that the user declared, if the values contain keys too.
     pub fn outer_key(&self, pair: &Pair<'_>, transcript: &Transcript) -> Option<Cell> {
         if (self.keys, self.key_field) != (Keys::Value, Field::Key) {
             return None;
@@ -202,7 +206,8 @@ impl Survey {
     }
 }
 
-/// Whether all operations have a field such as `name` or `topic`, and not all the same one.
+/// Returns whether every operation has a field such as `name` or `topic`, and its values are not
+/// all equal.
 fn are_labels_keys(transcript: &Transcript, pairing: &Pairing, notes: &mut Vec<String>) -> bool {
     let pairs = || pairing.pairs(transcript);
     let labels = || pairs().map(|pair| pair.field(Field::Label, transcript));
@@ -221,7 +226,7 @@ fn are_labels_keys(transcript: &Transcript, pairing: &Pairing, notes: &mut Vec<S
     true
 }
 
-/// Whether the values of operations begin with a key.
+/// Infers whether the values of operations begin with a key.
 fn keys_in_values(functions: &[Function], seen: &[Seen], notes: &mut Vec<String>) -> Keys {
     let count = |roles: &[Role], of: fn(&Seen) -> &Forms, forms: &[Form]| -> usize {
         let seen = functions.iter().zip(seen);
@@ -235,7 +240,7 @@ fn keys_in_values(functions: &[Function], seen: &[Seen], notes: &mut Vec<String>
     let unkeyed = [Form::Nothing, Form::OnlyKey, Form::Other];
     let changes_have_keys = changes(&KEYED) > 0 && changes(&unkeyed) == 0;
 
-    // A read, and the like, asks for a key or for nothing.
+    // A query is invoked with either a key or nothing.
     let asked_nothing = arguments(Role::Ask, &[Form::Nothing]);
     if arguments(Role::Ask, &[Form::OnlyKey]) > 0
         || (asked_nothing == 0 && arguments(Role::Ask, &[Form::Pair, Form::Nested]) > 0)
@@ -253,7 +258,7 @@ fn keys_in_values(functions: &[Function], seen: &[Seen], notes: &mut Vec<String>
         {
             return Keys::None;
         }
-        // An entry for a whole operation has no question that would tell.
+        // An entry that describes a whole operation has no separate argument that would settle this.
         let is_whole = seen.iter().map(|seen| seen.whole).sum::<usize>() == asked_nothing;
         let (taken, otherwise) = if is_whole {
             ("as keys with values; if there is one object", "none")
@@ -287,7 +292,7 @@ fn keys_in_values(functions: &[Function], seen: &[Seen], notes: &mut Vec<String>
 const TAKEN_FOR_SUMS: &str = "the answers of increments were read as the sum; if they repeat the argument or only acknowledge it, \
      say --increments-return argument";
 
-/// Finds out whether increments return the sum.
+/// Infers whether increments return the sum.
 fn returned_sum(
     transcript: &Transcript,
     pairing: &Pairing,
@@ -305,9 +310,9 @@ fn returned_sum(
         Some([_, last]) => transcript.cells.whole(*last),
         _ => transcript.cells.whole(value),
     };
-    // The increments that were answered with a number.
+    // The number of increments with a numeric response.
     let mut answered = 0;
-    // Whether some answer is no repetition of the argument, and whether one is less than what was added.
+    // Whether any response differs from its argument, and whether any is less than the amount added.
     let (mut has_answers, mut has_less) = (false, false);
     // Whether the sum may have been below zero.
     let has_subtractions = pairs.clone().any(|pair| {
@@ -315,7 +320,7 @@ fn returned_sum(
         let is_negative = number(pair.begun.value).is_some_and(i64::is_negative);
         function.role == Role::Count && is_negative != (function.name == "subtract")
     });
-    // Whether the function is one of those that usually return the sum.
+    // Whether the function has a name such as `incr`, which usually returns the sum.
     let mut is_increment = false;
     let (mut least_answer, mut largest_answer, mut largest_read) = (i64::MAX, 0, 0);
     let initial = options.initial.as_int().unwrap_or(0);
@@ -347,7 +352,7 @@ fn returned_sum(
     };
     let is_sum = match options.increments_return_sums {
         Some(is_sum) => is_sum,
-        // Always the same answer is an acknowledgement, if reads show that the counter counts.
+        // A constant response is an acknowledgment, provided that reads show the counter changing.
         None if has_answers
             && answered > 2
             && least_answer == largest_answer
@@ -364,7 +369,7 @@ fn returned_sum(
             notes.extend((least_answer == largest_answer).then(|| TAKEN_FOR_SUMS.to_owned()));
             true
         }
-        // Jepsen's clients repeat the argument, and a read then shows more than any answer.
+        // Jepsen's clients echo the argument. In that case, some read exceeds every response.
         None => {
             let is_sum = is_increment && largest_read <= largest_answer;
             notes.extend((is_sum && answered > 1).then(|| TAKEN_FOR_SUMS.to_owned()));

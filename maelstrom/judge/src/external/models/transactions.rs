@@ -1,7 +1,7 @@
-//! Transactions over lists and registers, checked against consistency models.
+//! Checks transactions over lists and registers against consistency models.
 //!
-//! The search for a commit order decides. Elle's method names the anomaly where it can, and finds cycles in histories
-//! that are too hard for the search.
+//! The search for a commit order decides the verdict. Elle's method names the anomaly where it can,
+//! and finds cycles in histories that are too hard for the search.
 
 use super::Options;
 use super::judged::{Judged, Noted};
@@ -11,17 +11,20 @@ use crate::edn::Value;
 use crate::external::exact::{Decision, Level, Search};
 use crate::history::{History, Kind};
 
-/// The consistency model by default: that of a single copy of the data that executes one transaction at a time.
+/// The default consistency model, which behaves like a single node that executes one transaction at
+/// a time.
 const DEFAULT: &str = "strict-serializable";
 
-/// The steps per entry of the history that the search takes before Elle's method runs. A valid history from a real
-/// database needs fewer, and then Elle's method is skipped.
+/// The number of search steps per history entry before Elle's method runs. A valid history from a
+/// real database needs fewer steps, so Elle's method is skipped for it.
 const QUICK_STEPS: usize = 200;
 
-/// The further steps that the search takes before it gives up. They take about a second, and at most 200 MB.
+/// The number of additional steps before the search gives up. They take about a second, and at most
+/// 200 MB.
 const FURTHER_STEPS: usize = 100_000_000;
 
-/// The note on a history in which no anomaly was found before the search had to stop.
+/// The remark that is added if the search had to stop before it found either an anomaly or a valid
+/// order.
 pub const NOT_RULED_OUT: &str = "no anomaly was found, but none was ruled out: the search for an order stopped before it finished";
 
 pub(super) fn list_append(history: &History, options: &Options<'_>) -> Box<dyn Analysis> {
@@ -94,7 +97,7 @@ impl Checker<'_> {
         on_search: Option<&dyn Fn()>,
     ) -> Result<Decision, Box<TxnAnalysis>> {
         let quick = QUICK_STEPS * self.history.len();
-        // Lists show the order of their writes, and leave few choices.
+        // Lists reveal the order of their writes, which leaves the search few choices.
         let shortcut = level.shortcut().filter(|_| self.data == DataType::Register);
         if shortcut.is_some_and(|stronger| self.is_proven(stronger, quick)) {
             return Ok(Decision::Holds);
@@ -144,7 +147,7 @@ impl Checker<'_> {
     }
 }
 
-/// A valid history, with the results that Maelstrom prints for one.
+/// The analysis of a valid history, with the same results that Maelstrom prints.
 #[derive(Debug)]
 struct Valid(DataType);
 

@@ -1,8 +1,9 @@
-//! Decides consistency models that are weaker than linearizability for objects.
+//! Checks objects against consistency models that are weaker than linearizability.
 //!
-//! Sequential consistency and serializability are defined for every object, and [`reorder`](super::reorder) searches for
-//! their orders. The other models are defined by reads and writes, so only registers have them, as transactions of one
-//! step. For other objects they hold if a model that implies them does.
+//! Sequential consistency and serializability are defined for every object, and
+//! [`reorder`](super::reorder) searches for a valid order. The other models are defined in terms of
+//! reads and writes. They apply directly only to registers, whose operations are checked as
+//! single-step transactions. For other objects, such a model holds if a stronger model does.
 
 use std::cell::OnceCell;
 
@@ -26,7 +27,7 @@ const IN_EVERY_ORDER: [&str; 3] = [
     "incomparable-reads",
 ];
 
-/// Objects, and options that ask only for weaker models.
+/// A check of objects for which only consistency models weaker than linearizability were requested.
 pub(super) struct Weaker<'a> {
     pub model: &'a NamedModel,
     pub objects: &'a Objects<'a>,
@@ -49,14 +50,15 @@ impl Weaker<'_> {
             .expect("some model was checked")
     }
 
-    /// Returns `None` if the model holds because the objects are linearizable.
+    /// Checks one consistency model. Returns `None` if it holds because the objects are linearizable.
     fn check_one(&self, name: &str) -> Option<Box<dyn Analysis>> {
         if is_eventual(self.model, name) {
             let settings = Settings {
                 is_eventual: true,
                 ..Settings::new(self.options)
             };
-            // At a timeout, the keys that were reported as valid must be valid under every model.
+            // On a timeout, a key that was already reported as valid must be valid under every
+            // requested model.
             let on_key = self
                 .options
                 .on_key

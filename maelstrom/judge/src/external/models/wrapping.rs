@@ -1,7 +1,7 @@
-//! Arguments that come in a wrapping: `{"key": "x", "value": 5}`, `{"x": 5}`, or the list `[5]` of all arguments.
+//! Unwraps arguments such as `{"key": "x", "value": 5}`, `{"x": 5}`, or the argument list `[5]`.
 //!
-//! A register may hold maps and lists, too. What tells them apart is the reads: if they ask with a map or an empty list, then
-//! that is how arguments are written.
+//! A register may also hold maps and lists as values. The reads settle the ambiguity: if they are
+//! invoked with a map or an empty list, then all arguments are wrapped that way.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -34,11 +34,12 @@ enum Wrapping {
     Entry,
 }
 
-/// Takes arguments out of their wrapping. Returns where the keys are then, if that follows from it.
+/// Unwraps the arguments in place. Returns the resulting location of the keys, if the wrapping
+/// determines it.
 ///
 /// # Errors
 ///
-/// The wrapping has a field that is not known and may hold the keys. The error asks the user about it.
+/// Returns a question for the user if the wrapping has an unknown field that may hold the keys.
 pub(super) fn unwrap(
     transcript: &mut Cow<'_, Transcript>,
     pairing: &Pairing,
@@ -71,7 +72,7 @@ pub(super) fn unwrap(
         let asked = transcript.entries[begun as usize].value;
         for place in [begun, ended] {
             let cell = transcript.entries[place as usize].value;
-            // An answer is wrapped alike if it repeats the key, or the whole argument.
+            // A response is wrapped the same way if it echoes the key or the whole argument.
             let is_wrapped =
                 transcript.cells.are_equal(cell, asked) || (has_keys && role == Role::Ask);
             if is_wrapped {
@@ -91,7 +92,8 @@ pub(super) fn unwrap(
     Ok((!transcript.has(&[Field::Key])).then_some(keys))
 }
 
-/// Returns an unknown field that all maps of arguments have, and whose values differ and repeat, as those of a key do.
+/// Returns an unknown field that looks like a key: every argument map has it, and its values vary
+/// and repeat.
 fn possible_key<'t>(transcript: &'t Transcript, pairing: &Pairing) -> Option<&'t str> {
     let maps: Vec<_> = pairing
         .pairs(transcript)
@@ -109,7 +111,7 @@ fn possible_key<'t>(transcript: &'t Transcript, pairing: &Pairing) -> Option<&'t
     })
 }
 
-/// The wrapping that all arguments have, and whether it holds keys.
+/// Returns the wrapping that all arguments share, and whether it contains keys.
 fn find(
     transcript: &Transcript,
     pairing: &Pairing,
@@ -128,7 +130,7 @@ fn find(
             .any(|pair| asks(&pair))
             .then_some((Wrapping::List, false));
     }
-    // What a whole operation read may be nothing, or a value without a wrapping.
+    // If a read is a single entry, its value is the result, which may be nil or unwrapped.
     let arguments = || {
         pairs()
             .filter(|pair| asks(pair) || !is_question(pair))
@@ -170,7 +172,8 @@ fn find(
 }
 
 impl Wrapping {
-    /// What is in a value: the argument, or `[key argument]`. `None` if it has no such wrapping.
+    /// Unwraps a value to the argument or to `[key argument]`. Returns `None` if the value is not
+    /// wrapped this way.
     fn content(self, value: &Value, has_keys: bool, transcript: &Transcript) -> Option<Value> {
         let part = |meaning| field(value, meaning, transcript).cloned();
         match self {
@@ -206,7 +209,7 @@ fn map_in(cell: Cell, cells: &Cells) -> Option<&Value> {
         .filter(|value| value.as_map().is_some())
 }
 
-/// Returns the options that give the fields of a map these meanings, where they were inferred.
+/// Returns the options for the fields of a map that were inferred to have one of these meanings.
 pub(super) fn inferred_names(
     map: &Value,
     meanings: &[Field],
@@ -220,7 +223,7 @@ pub(super) fn inferred_names(
         .collect()
 }
 
-/// The value of a map that has a meaning.
+/// Returns the value of the map's field that has this meaning.
 pub(super) fn field<'v>(
     map: &'v Value,
     meaning: Field,

@@ -1,7 +1,7 @@
-//! What servers answer: whether something was done.
+//! Classifies a server's response by the outcome that it indicates.
 //!
-//! Some answers say it by themselves, such as `"OK"`, `"busy"` or `{"acquired": false}`. For the others, see
-//! [`answers`](super::infer::answers).
+//! Some responses are self-explanatory, such as `"OK"`, `"busy"` or `{"acquired": false}`. For the
+//! others, see [`answers`](super::infer::answers).
 
 use super::Transcript;
 use super::choice::{Choice, scoped_answer};
@@ -10,23 +10,24 @@ use super::infer::names::classify;
 use crate::edn::{Value, look_up};
 use crate::history::Kind;
 
-/// What an answer says. Of several that one operation has, the last in this order counts.
+/// The outcome that a response indicates. If an operation has several indications, the last variant
+/// in this list wins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum AnswerKind {
-    /// Nothing: it is a value like any other.
+    /// The response is an ordinary value, and indicates no outcome.
     Data,
-    /// It was done.
+    /// The operation took effect.
     Yes,
     /// There is no value.
     Empty,
-    /// It was certainly not done.
+    /// The operation definitely did not take effect.
     No,
-    /// It may have been done, or may still be.
+    /// The operation is indeterminate: it may have taken effect, or may still do so.
     Open,
 }
 
 impl AnswerKind {
-    /// How an operation ended that was told this.
+    /// Returns the outcome of an operation with this kind of response.
     pub fn outcome(self) -> Kind {
         match self {
             AnswerKind::Data | AnswerKind::Yes => Kind::Ok,
@@ -36,7 +37,7 @@ impl AnswerKind {
     }
 }
 
-/// Whole answers, in lower case and without spaces.
+/// The known responses, in lowercase and without spaces. Each must match the whole response.
 const ANSWERS: [(AnswerKind, &str); 4] = [
     (
         AnswerKind::Yes,
@@ -60,8 +61,9 @@ const ANSWERS: [(AnswerKind, &str); 4] = [
     ),
 ];
 
-/// Words that are an answer on their own. Inside a longer text they decide nothing, because `no conflict` and `already
-/// committed` are not refusals. There they only show that the text may be a message.
+/// Words that determine the outcome if they are the whole response. Inside a longer text they only
+/// suggest that it is a status message, because `no conflict` and `already committed` are not
+/// rejections.
 const WORDS: [(AnswerKind, &str); 4] = [
     (AnswerKind::Open, INDETERMINATE),
     (
@@ -73,14 +75,14 @@ const WORDS: [(AnswerKind, &str); 4] = [
     (AnswerKind::Yes, "ok"),
 ];
 
-/// Words for the errors after which nobody knows whether the operation took effect.
+/// Words that indicate an indefinite error, after which the operation may or may not have taken effect.
 const INDETERMINATE: &str = "timeout timedout timed deadline unknown indeterminate unavailable reset broken eof crash \
                              crashed cancelled canceled deadlineexceeded";
 
-/// The longest text that may be a message, in bytes.
+/// The maximum length of a status message, in bytes.
 const MESSAGE_MAX: usize = 300;
 
-/// The status codes of HTTP that stores answer with.
+/// The HTTP status codes that stores commonly return.
 const CODES: [(AnswerKind, &[i64]); 4] = [
     (AnswerKind::Yes, &[200, 201, 204]),
     (AnswerKind::Empty, &[404]),
@@ -88,20 +90,20 @@ const CODES: [(AnswerKind, &[i64]); 4] = [
     (AnswerKind::Open, &[202, 408, 500, 502, 503, 504]),
 ];
 
-/// What one field of an entry or of an answer says.
+/// The outcome that one field of an entry or of a response indicates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Signal {
     Status(AnswerKind),
-    /// A flag, or an error that is known.
+    /// A flag, or a known error.
     Other(AnswerKind),
     UnknownError,
-    /// A flag for success or a status that holds a word which is not known.
+    /// A success flag or a status that contains an unknown word.
     UnknownFlag,
 }
 
 impl Signal {
-    /// Returns the first word among these fields that decides an outcome and is not known: in a flag, or in an error that
-    /// reads like a refusal although no status says that it is one.
+    /// Returns the first unknown word that would determine the outcome. It is either in a flag, or
+    /// in an error that looks like a rejection although no status confirms it.
     pub fn unknown_word(signals: impl Iterator<Item = (Signal, Value)> + Clone) -> Option<Value> {
         let is_refused = (signals.clone())
             .any(|(it, _)| matches!(it, Signal::Status(AnswerKind::No | AnswerKind::Empty)));
@@ -115,8 +117,9 @@ impl Signal {
         signals.into_iter().find(is_unknown).map(|(_, value)| value)
     }
 
-    /// Returns the first error among these fields that makes its operation indeterminate only because it is not known. An
-    /// error that mentions a timeout or the like is left out, because it is indeterminate anyway.
+    /// Returns the first error that makes its operation indeterminate only because the error is
+    /// unknown. Errors that mention a timeout or similar are skipped, because they are indefinite
+    /// anyway.
     pub fn unknown_error(signals: impl Iterator<Item = (Signal, Value)> + Clone) -> Option<Value> {
         let is_refused = signals
             .clone()
@@ -131,7 +134,7 @@ impl Signal {
             })
     }
 
-    /// Returns what several fields say together.
+    /// Combines the signals of several fields into one outcome.
     pub fn together(signals: impl Iterator<Item = Signal>) -> Option<AnswerKind> {
         let (mut most, mut is_refused, mut has_error) = (None, false, false);
         for signal in signals {
@@ -144,18 +147,19 @@ impl Signal {
                 Signal::UnknownFlag => most = Some(AnswerKind::Open),
             }
         }
-        // An error that is not known may have come after the effect.
+        // An unknown error may have occurred after the operation took effect.
         most.max((has_error && !is_refused).then_some(AnswerKind::Open))
     }
 }
 
 impl Transcript {
-    /// What an answer says by itself; `None` if it is something else, such as the number of a version.
+    /// Classifies a response without regard to its operation. Returns `None` for other data, such
+    /// as a version number.
     pub(crate) fn answer_kind(&self, answer: &Value) -> Option<AnswerKind> {
         self.answer_kind_in("", answer)
     }
 
-    /// The same for an answer to one operation, or in one field.
+    /// Classifies a response within `scope`, which is the name of an operation or a field.
     pub(crate) fn answer_kind_in(&self, scope: &str, answer: &Value) -> Option<AnswerKind> {
         self.dialect
             .answer_in(scope, answer)
@@ -175,7 +179,7 @@ impl Transcript {
             })
     }
 
-    /// Returns what a value says in the field of this name and meaning.
+    /// Returns the outcome that `value` indicates in a field with this name and meaning.
     pub(super) fn signal(&self, name: &str, field: Field, value: &Value) -> Option<Signal> {
         let answer_kind = || self.answer_kind_in(name, value);
         let flag = || match value.as_int() {
@@ -210,7 +214,8 @@ impl Transcript {
         })
     }
 
-    /// Returns the options that give the words and field names in an answer the meanings that were inferred.
+    /// Returns the options that correspond to the inferred meanings of the words and field names in
+    /// a response.
     pub(crate) fn inferred_in(&self, scope: &str, answer: &Value) -> Vec<Choice> {
         if self.dialect.answer_in(scope, answer).is_some() {
             return Vec::new();
@@ -234,7 +239,8 @@ impl Transcript {
         choices
     }
 
-    /// The same for the value of a field, which may also be a status code.
+    /// Returns the options that correspond to the inferred meaning of a field's value, which may be
+    /// a status code.
     pub(super) fn inferred_in_field(&self, name: &str, field: Field, value: &Value) -> Vec<Choice> {
         match (self.signal(name, field, value), value.as_int()) {
             (Some(Signal::Status(answer_kind)), Some(_))
@@ -247,20 +253,21 @@ impl Transcript {
         }
     }
 
-    /// Returns the option that gives a field inside a value its meaning, unless the dialect has it.
+    /// Returns the option that corresponds to the inferred meaning of a nested field, unless the
+    /// dialect defines it.
     pub(crate) fn inferred_name(&self, name: &str) -> Option<Choice> {
         let (field, rank) = classify(name);
         Choice::of_field(name, field, rank)
             .filter(|it| it.is_inferred && self.dialect.field(name).is_none())
     }
 
-    /// What a field of this name says.
+    /// Returns the meaning of the field with this name.
     pub(crate) fn meaning(&self, name: &str) -> Field {
         self.dialect.field(name).unwrap_or_else(|| classify(name).0)
     }
 }
 
-/// Returns the part of a list that says whether something was done, beside the value that was found or an explanation.
+/// Returns the status in a list that also contains a value or an explanation.
 fn deciding_part(parts: &[Value]) -> Option<&Value> {
     match parts {
         [flag @ Value::Bool(_), _] | [_, flag @ Value::Bool(_)] => Some(flag),
@@ -269,7 +276,7 @@ fn deciding_part(parts: &[Value]) -> Option<&Value> {
     }
 }
 
-/// Returns whether a text is a word, and not an identifier or a date.
+/// Returns whether a text is a word rather than an identifier or a date.
 pub(super) fn is_word(text: &str) -> bool {
     !text.is_empty() && !text.contains(|c: char| c.is_ascii_digit())
 }
@@ -278,7 +285,7 @@ fn kind_of_words(text: &str) -> Option<AnswerKind> {
     if text.len() > MESSAGE_MAX {
         return None;
     }
-    // A sign belongs to its number, and to nothing else that Redis begins with one.
+    // The lookup ignores punctuation such as the `+` of Redis's `+OK`, but -1 must not match 1.
     let is_negative = text.parse::<i64>().is_ok_and(i64::is_negative);
     // Maelstrom's replies have types such as `write_ok`.
     let is_reply = text.strip_suffix("_ok").is_some_and(|request| {
@@ -290,7 +297,8 @@ fn kind_of_words(text: &str) -> Option<AnswerKind> {
         .or(is_reply.then_some(AnswerKind::Yes))
 }
 
-/// Returns what a word inside a text suggests. That is a reason to ask the user, and never decides an outcome.
+/// Returns the outcome that a word inside a text suggests. This is only a reason to ask the user,
+/// and never determines an outcome.
 pub(crate) fn mentions_outcome(text: &str) -> Option<AnswerKind> {
     WORDS
         .iter()
@@ -298,7 +306,7 @@ pub(crate) fn mentions_outcome(text: &str) -> Option<AnswerKind> {
         .map(|(answer_kind, _)| *answer_kind)
 }
 
-/// Returns whether a text has one of the words in `known`, which are separated by spaces.
+/// Returns whether a text contains one of the space-separated words in `known`.
 fn mentions_any(text: &str, known: &str) -> bool {
     let words = words(text.get(..MESSAGE_MAX).unwrap_or(text));
     known
@@ -306,13 +314,13 @@ fn mentions_any(text: &str, known: &str) -> bool {
         .any(|known| words.iter().any(|word| word == known))
 }
 
-/// What a number says if it is a status code.
+/// Classifies a number as an HTTP status code.
 pub(super) fn code(number: i64) -> Option<AnswerKind> {
     let found = CODES.iter().find(|(_, codes)| codes.contains(&number));
     found.map(|(answer_kind, _)| *answer_kind)
 }
 
-/// Whether a value is what languages write for no error.
+/// Returns whether a value is a common representation of "no error".
 fn is_blank(value: &Value) -> bool {
     value.is_nil()
         || *value == Value::Bool(false)

@@ -1,4 +1,4 @@
-//! Decisions about how to read a file, as the options of `eddy check` that make them.
+//! Represents decisions about how to read a file as the equivalent options of `eddy check`.
 
 use std::borrow::Cow;
 
@@ -7,13 +7,15 @@ use super::dialect::{ANSWERS, ARGUMENT, FIELDS, without_colon};
 use super::field::{Field, Rank};
 use crate::edn::Value;
 
-/// One decision about how to read a file, as the option that makes it.
+/// One decision about how to read a file, and the equivalent option.
 #[derive(Clone, Debug)]
 pub(crate) struct Choice {
     pub option: String,
-    /// Whether `--strict` requires the option. It does not for one that was given, or that Jepsen's format implies.
+    /// Whether `--strict` requires the option. This is false if the option was given, or if
+    /// Jepsen's format implies it.
     pub is_inferred: bool,
-    /// Where the option belongs in a command line, on which the first of two fields with one meaning counts.
+    /// Determines the option's position on the command line, where the first of two fields with the
+    /// same meaning wins.
     pub(super) rank: Rank,
 }
 
@@ -26,7 +28,7 @@ impl Choice {
         }
     }
 
-    /// Returns the option that gives a field the meaning that its name has with this certainty.
+    /// Returns the option that gives the field `name` the meaning `field`, with this rank.
     pub(super) fn of_field(name: &str, field: Field, rank: Rank) -> Option<Choice> {
         let (meaning, _) = FIELDS.iter().find(|(_, known)| *known == field)?;
         let is_argument = field == Field::Value && rank == Rank::Argument;
@@ -46,7 +48,7 @@ impl Choice {
     }
 }
 
-/// Returns a value as an option spells it.
+/// Formats a value as it is written in an option.
 pub(crate) fn spelling(value: &Value) -> String {
     match value {
         Value::Nil => "null".to_owned(),
@@ -54,7 +56,8 @@ pub(crate) fn spelling(value: &Value) -> String {
     }
 }
 
-/// Returns the option that gives an answer a meaning in one scope, or in all if that is empty: `--answer cas:fail=null`.
+/// Returns the option that defines a response within a scope, such as `--answer cas:fail=null`. An
+/// empty scope means everywhere.
 pub(crate) fn scoped_answer(scope: &str, answer_kind: AnswerKind, answer: &Value) -> String {
     let (meaning, _) = ANSWERS
         .iter()
@@ -68,7 +71,7 @@ pub(crate) fn scoped_answer(scope: &str, answer_kind: AnswerKind, answer: &Value
     )
 }
 
-/// An option as a shell takes it: `--answer fail=nope`, `--answer 'fail=not now'`.
+/// Formats an option, quoted for a shell: `--answer fail=nope`, `--answer 'fail=not now'`.
 pub(crate) fn option(name: &str, meaning: &str, word: &str) -> String {
     let mut argument = Cow::from(format!("{meaning}={word}"));
     if !argument

@@ -1,4 +1,4 @@
-//! What the fields, types, operations and answers of a file mean.
+//! Defines the meanings of a file's fields, types, operations and responses.
 
 use std::collections::BTreeMap;
 
@@ -36,10 +36,10 @@ pub(super) const FIELDS: [(&str, Field); 22] = [
     ("ignore", Field::Ignored),
 ];
 
-/// The meaning of a field that holds arguments and never answers.
+/// The `--field` meaning for a field that holds only arguments, never responses.
 pub(super) const ARGUMENT: &str = "argument";
 
-/// The meanings that an answer can be given.
+/// The meanings that a response can be given.
 pub(super) const ANSWERS: [(&str, AnswerKind); 5] = [
     ("ok", AnswerKind::Yes),
     ("fail", AnswerKind::No),
@@ -55,7 +55,8 @@ const TYPES: [(&str, Kind); 4] = [
     ("info", Kind::Info),
 ];
 
-/// The meanings of the names and words in one file. Those that are set take precedence over those that the reader infers.
+/// The meanings of the names and words in one file. Explicit settings take precedence over the
+/// reader's inferences.
 ///
 /// ```
 /// use eddy_judge::history::{Dialect, Transcript};
@@ -73,7 +74,7 @@ pub struct Dialect {
     types: BTreeMap<String, Kind>,
     operations: BTreeMap<String, String>,
     answers: Vec<AnswerMeaning>,
-    /// The operations for which the field for the answer is known to be a status, or an answer.
+    /// The operations for which the answer field is known to hold a status, or known to hold a result.
     answer_fields: Vec<(String, Field)>,
     order: Option<Order>,
     is_order_given: bool,
@@ -81,15 +82,15 @@ pub struct Dialect {
     choices: Vec<Choice>,
 }
 
-/// What gives the order in which the entries of a file happened.
+/// The source of the order in which the entries of a file happened.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Order {
-    /// Their order in the file.
+    /// The position in the file.
     File,
-    /// Their indices.
+    /// The index field.
     Index,
-    /// Their times.
+    /// The timestamps.
     Time,
 }
 
@@ -104,27 +105,29 @@ pub(super) struct FieldMeaning {
     pub field: Field,
     pub rank: Rank,
     pub is_argument: bool,
-    /// Of two fields with the same meaning and rank, the one with the lower number counts.
+    /// Breaks ties between fields with the same meaning and rank. The lower number wins.
     pub number: u32,
 }
 
 #[derive(Clone, Debug)]
 struct AnswerMeaning {
-    /// The operation or the status field to which it applies; `None` for all.
+    /// The operation or status field to which the meaning applies, or `None` for all.
     scope: Option<String>,
     word: String,
     answer_kind: AnswerKind,
 }
 
 impl Dialect {
-    /// Gives the field of this name a meaning: `type`, `process`, `f`, `value`, `argument`, `answer`, `key`, `from`, `to`,
-    /// `status`, `success`, `failure`, `indeterminate`, `found`, `condition`, `error`, `index`, `time`, `start`, `end`,
-    /// `duration`, or `ignore` for none. Several fields can form the key together. With an operation as a prefix, as
-    /// in `read:status`, `status` and `answer` say what the field for the answer holds for that operation.
+    /// Sets the meaning of the field `name`: `type`, `process`, `f`, `value`, `argument`, `answer`,
+    /// `key`, `from`, `to`, `status`, `success`, `failure`, `indeterminate`, `found`, `condition`,
+    /// `error`, `index`, `time`, `start`, `end`, `duration`, or `ignore` for none.
+    ///
+    /// Several fields can form a composite key. `status` and `answer` can be prefixed with an
+    /// operation, as in `read:status`, to specify what the answer field holds for that operation.
     ///
     /// # Errors
     ///
-    /// There is no such meaning, or the field has one already.
+    /// Returns an error if the meaning does not exist, or the field already has a meaning.
     pub fn set_field(&mut self, meaning: &str, name: &str) -> Result<()> {
         let name = without_colon(name);
         if let Some((operation, role)) = meaning.rsplit_once(':') {
@@ -147,13 +150,15 @@ impl Dialect {
         Ok(())
     }
 
-    /// Gives an answer a meaning: `ok` (done), `fail` (certainly not done), `info` (unknown), `empty` (a read found
-    /// nothing), or `value` (a value like any other). Texts are given without quotes, and a final `*` matches any ending.
-    /// A prefix limits the meaning to one operation or status field, as in `cas:fail`.
+    /// Sets the meaning of a response: `ok` (took effect), `fail` (definitely did not take effect),
+    /// `info` (indeterminate), `empty` (a read found nothing), or `value` (an ordinary value).
+    ///
+    /// Strings are given without quotes, and a trailing `*` matches any suffix. A prefix limits the
+    /// meaning to one operation or status field, as in `cas:fail`.
     ///
     /// # Errors
     ///
-    /// There is no such meaning, or the answer has one already.
+    /// Returns an error if the meaning does not exist, or the response already has a meaning.
     pub fn set_answer(&mut self, meaning: &str, answer: &str) -> Result<()> {
         let (scope, name) = meaning.rsplit_once(':').unzip();
         let answer_kind = parse(&ANSWERS, name.unwrap_or(meaning))?;
@@ -172,11 +177,11 @@ impl Dialect {
         Ok(())
     }
 
-    /// Gives a value of the field `type` a meaning: `invoke`, `ok`, `fail` or `info`.
+    /// Sets the meaning of a value of the `type` field: `invoke`, `ok`, `fail` or `info`.
     ///
     /// # Errors
     ///
-    /// There is no such meaning, or the word has one already.
+    /// Returns an error if the meaning does not exist, or the word already has a meaning.
     pub fn set_type(&mut self, meaning: &str, word: &str) -> Result<()> {
         let (kind, word) = (parse(&TYPES, meaning)?, without_colon(word));
         ensure!(
@@ -187,12 +192,12 @@ impl Dialect {
         Ok(())
     }
 
-    /// Says that the operation or transaction step `name` is the one that the model calls `meaning`, such as `add` or `r`.
-    /// Operations with the meaning `ignore` are left out.
+    /// Maps the operation or transaction step `name` to the model's operation `meaning`, such as
+    /// `add` or `r`. Operations that are mapped to `ignore` are dropped.
     ///
     /// # Errors
     ///
-    /// The name has a meaning already.
+    /// Returns an error if the name is already mapped.
     pub fn set_operation(&mut self, meaning: &str, name: &str) -> Result<()> {
         let name = without_colon(name);
         let earlier = self.operations.insert(name.to_owned(), meaning.to_owned());
@@ -201,7 +206,7 @@ impl Dialect {
         Ok(())
     }
 
-    /// Says what gives the order of the entries.
+    /// Sets how the entries are ordered.
     pub fn set_order(&mut self, order: Order) {
         (self.order, self.is_order_given) = (Some(order), true);
         self.given(order.option());
@@ -228,13 +233,13 @@ impl Dialect {
         );
     }
 
-    /// Gives a field a meaning, unless it has one.
+    /// Sets the inferred meaning of a field, unless it already has a meaning.
     pub(super) fn infer_field(&mut self, name: &str, field: Field, rank: Rank) {
         if self.fields.contains_key(name) {
             return;
         }
         let is_argument = field == Field::Value && rank == Rank::Argument;
-        // A second key field is not part of the key unless the user says so.
+        // A second key field is not part of the key unless the user declares it.
         let is_second_key = field == Field::Key
             && self
                 .fields
@@ -258,7 +263,8 @@ impl Dialect {
         meaning.field = field;
     }
 
-    /// Sets the order, unless there is one. `is_unusual` says whether Jepsen's format implies another.
+    /// Sets the inferred order, unless an order is already set. `is_unusual` is true if Jepsen's
+    /// format implies a different order.
     pub(super) fn infer_order(&mut self, order: Order, is_unusual: bool) {
         if self.order.is_none() {
             self.order = Some(order);
@@ -267,7 +273,7 @@ impl Dialect {
         }
     }
 
-    /// Makes the field for the answer a status for one operation, unless the user said what it is.
+    /// Treats the answer field as a status for one operation, unless the user specified its meaning.
     pub(super) fn infer_status_in_answer(&mut self, operation: &str, name: &str) {
         if self.answer_field_of(operation).is_none() {
             self.answer_fields
@@ -280,7 +286,7 @@ impl Dialect {
         }
     }
 
-    /// Gives a type a meaning, unless it has one.
+    /// Sets the inferred meaning of a type word, unless it already has a meaning.
     pub(super) fn infer_type(&mut self, word: &Value, kind: Kind) {
         if self.kind(word).is_none() {
             let word = spelling(word);
@@ -291,7 +297,7 @@ impl Dialect {
         }
     }
 
-    /// Makes a field part of the key, whatever it meant before.
+    /// Makes a field part of the key, overriding any previous meaning.
     pub(super) fn set_key(&mut self, name: &str) {
         self.insert_field(name, Field::Key, Rank::Given, false);
     }
@@ -314,13 +320,13 @@ impl Dialect {
         Some(self.meaning(name)?.field)
     }
 
-    /// The names of the fields that the user gave a meaning.
+    /// Returns the names of the fields that the user declared.
     pub(super) fn names(&self) -> impl Iterator<Item = &str> {
         let given = self.fields.iter().filter(|(_, it)| it.rank == Rank::Given);
         given.map(|(name, _)| &**name)
     }
 
-    /// Returns whether the user said that the field of this name holds keys.
+    /// Returns whether the user declared this field as a key.
     pub(crate) fn is_given_key(&self, name: &str) -> bool {
         self.meaning(name)
             .is_some_and(|it| (it.field, it.rank) == (Field::Key, Rank::Given))
@@ -334,12 +340,12 @@ impl Dialect {
         self.is_order_given
     }
 
-    /// Returns whether some type means that an operation begins.
+    /// Returns whether any type word denotes an invocation.
     pub(super) fn has_invocations(&self) -> bool {
         self.types.values().any(|kind| *kind == Kind::Invoke)
     }
 
-    /// Returns whether the field for the answer is a status for this operation.
+    /// Returns whether the answer field is a status for this operation.
     pub(super) fn has_status_in_answer(&self, operation: &str) -> bool {
         self.answer_field_of(operation) == Some(Field::Status)
     }
@@ -359,7 +365,8 @@ impl Dialect {
         self.types.get(&spelling(word)).copied().or_else(answer)
     }
 
-    /// Returns the name that the model has for an operation or a step, in any letter case.
+    /// Returns the name that an operation or a step is mapped to, ignoring case, or `name` if it is
+    /// not mapped.
     pub(crate) fn operation<'a>(&'a self, name: &'a str) -> &'a str {
         let mut operations = self.operations.iter();
         let alike = || {
@@ -383,7 +390,8 @@ impl Dialect {
         self.answer_in("", answer)
     }
 
-    /// Returns the meaning that was set for an answer to one operation, or in one status field.
+    /// Returns the meaning that the user set for a response within `scope`, which is an operation
+    /// or a status field.
     pub(crate) fn answer_in(&self, scope: &str, answer: &Value) -> Option<AnswerKind> {
         if self.answers.is_empty() {
             return None;

@@ -3,83 +3,85 @@
 use super::Dialect;
 use crate::edn::{Cells, look_up, plain};
 
-/// What a field says.
+/// The meaning of a field.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Field {
-    /// Whether the operation begins, or how it ended.
+    /// The type of the entry: an invocation, or the outcome of a completion.
     Kind,
     Process,
     Function,
     /// The argument of an invocation, and the result of a completion.
     Value,
-    /// The answer, beside the argument.
+    /// The response, in a separate field from the argument.
     Answer,
-    /// The object that is meant.
+    /// The key of the object.
     Key,
-    /// A name that is probably that of the object.
+    /// A name that probably identifies the object.
     Label,
     Time,
-    /// When the operation began and ended and how long it took, in an entry for all of it.
+    /// The start, end and duration in an entry that describes a whole operation.
     Start,
     End,
     Duration,
-    /// How an operation ended that has returned, as a word or a code.
+    /// The outcome of an operation that returned, as a word or a code.
     Status,
-    /// The same as flags: it succeeded, it failed, it may have done either, it found a value.
+    /// The outcome as flags: the operation succeeded, failed, is indeterminate, or found a value.
     Success,
     Failure,
     Open,
     Found,
-    /// A flag for success that only locks and compare-and-set have. Other operations may carry it, always false.
+    /// A success flag that applies only to locks and compare-and-set. Other operations may carry
+    /// it, always as false.
     Condition,
-    /// What went wrong, if anything did.
+    /// The error, if any.
     Error,
-    /// What a compare-and-set expects and sets.
+    /// The expected and the new value of a compare-and-set.
     Expected,
     Replacement,
     Index,
     /// The whole entry in EDN, which Eddy writes into its JSON.
     Edn,
-    /// Something that makes no difference, which is kept under its name.
+    /// A field that does not affect the verdict. It is kept under its name.
     Ignored,
-    /// Something that is not known, which is kept as well.
+    /// An unknown field. It is also kept.
     Other,
 }
 
 /// The number of meanings.
 pub(super) const FIELDS: usize = Field::Other as usize + 1;
 
-/// How certain the meaning of a name is. Of two fields that say the same, the more certain one counts.
+/// How certain the meaning of a field name is. If two fields have the same meaning, the higher rank
+/// wins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Rank {
-    /// It often means something else.
+    /// The name often means something else.
     Possible,
-    /// It holds arguments, and never answers.
+    /// The name is used only for arguments, never for responses.
     Argument,
     Common,
-    /// It is Jepsen's name.
+    /// The name is the one that Jepsen uses.
     Usual,
-    /// The dialect gives it this meaning.
+    /// The user declared the meaning.
     Given,
 }
 
-/// A field by its name.
+/// A field name and its meaning.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Named {
     pub field: Field,
     pub rank: Rank,
-    /// Of two fields with the same meaning and rank, the one with the lower number counts.
+    /// Breaks ties between fields with the same meaning and rank. The lower number wins.
     pub number: u32,
-    /// Whether it holds arguments, and never answers.
+    /// Whether the field holds only arguments, never responses.
     pub is_argument: bool,
-    /// The unit of a time in nanoseconds, if the name tells it.
+    /// The time unit in nanoseconds, if the name includes one.
     pub unit: Option<i64>,
-    /// The number of its name among the texts.
+    /// The interned name.
     pub name: u32,
 }
 
 impl Named {
-    /// Returns the field whose name is the text of this number.
+    /// Looks up an interned field name in the dialect.
     pub fn of(name: u32, dialect: &Dialect, cells: &Cells) -> Named {
         let text = cells.named(name);
         let meaning = dialect.meaning(text);
@@ -101,7 +103,7 @@ impl Named {
     }
 }
 
-/// The units that the name of a time may end in, in nanoseconds.
+/// The unit suffixes of time fields, with their lengths in nanoseconds.
 pub(super) const UNITS: [(i64, &str); 4] = [
     (1, "nanoseconds nanos nano ns"),
     (1_000, "microseconds micros micro us µs"),
@@ -109,7 +111,7 @@ pub(super) const UNITS: [(i64, &str); 4] = [
     (1_000_000_000, "seconds secs sec unix s"),
 ];
 
-/// The words of a name in lower case: those of `startTime_ms` are `start`, `time` and `ms`.
+/// Splits a name into lowercase words: `startTime_ms` becomes `start`, `time` and `ms`.
 pub(super) fn words(name: &str) -> Vec<String> {
     let mut words = vec![String::new()];
     let mut was_lower = false;
@@ -125,7 +127,7 @@ pub(super) fn words(name: &str) -> Vec<String> {
     words
 }
 
-/// Whether a function is a compare-and-set, by its name.
+/// Returns whether a function name denotes a compare-and-set.
 pub(super) fn is_swap(function: &str) -> bool {
     let name = plain(function);
     name == "cas" || name.starts_with("compare")

@@ -1,4 +1,4 @@
-//! From a transcript to a history, and back.
+//! Converts between transcripts and histories.
 
 use std::borrow::Cow;
 use std::time::Duration;
@@ -8,7 +8,7 @@ use super::{Dialect, Entry, Moment, Transcript};
 use crate::edn::{Cell, Value};
 use crate::history::{History, Kind, Operation, Process};
 
-/// The functions of most histories. Their names take no memory.
+/// The most common function names, which are borrowed instead of allocated.
 const FUNCTIONS: [&str; 16] = [
     "read",
     "write",
@@ -29,12 +29,12 @@ const FUNCTIONS: [&str; 16] = [
 ];
 
 impl Transcript {
-    /// Returns the operations as a history, with the names and values that the file has.
+    /// Returns the operations as a history, with the names and values from the file.
     pub fn to_history(&self) -> History {
         self.history(self.has_spans)
     }
 
-    /// Returns the operations as a history in which the value of each completion is its answer.
+    /// Returns the operations as a history in which the value of each completion is its response.
     pub(crate) fn to_history_of_answers(&self) -> History {
         self.history(true)
     }
@@ -44,7 +44,8 @@ impl Transcript {
         let mut history = History::default();
         for entry in &self.entries {
             let f = function(self.cells.named(entry.function));
-            // What the file has in `value` if it has the answer beside it.
+            // If the file has a separate answer field, that field now holds the file's original
+            // `value`.
             let own = self.field(entry, Field::Answer);
             let is_beside = !is_of_answers && !own.is_nothing() && entry.kind != Some(Kind::Invoke);
             let mut value = self.cells.value(if is_beside { own } else { entry.value });
@@ -72,7 +73,7 @@ impl Transcript {
         history
     }
 
-    /// An entry as an operation, without its further fields.
+    /// Converts an entry to an operation, without its additional fields.
     pub(crate) fn operation(&self, entry: &Entry, f: Cow<'static, str>, value: Value) -> Operation {
         Operation {
             index: entry.index as usize,
@@ -87,7 +88,7 @@ impl Transcript {
         }
     }
 
-    /// Takes an operation of a history as it is.
+    /// Adds an operation of a history, without any inference.
     pub(super) fn add(&mut self, operation: &Operation) {
         let cells = &mut self.cells;
         let client = match operation.process {
@@ -122,7 +123,8 @@ impl Transcript {
         self.entries.push(entry);
     }
 
-    /// Whether the keys of logs are numbers. In JSON, the keys of a poll are strings even then.
+    /// Returns whether the keys of logs are numbers. JSON turns them into strings in the result of
+    /// a poll.
     fn sends_to_numbers(&self) -> bool {
         let is_send = |step: &Cell| match self.cells.as_seq(*step) {
             Some([name, key, ..]) => {
@@ -145,7 +147,7 @@ fn function(name: &str) -> Cow<'static, str> {
     }
 }
 
-/// Gives the steps of a transaction the names that a dialect maps them to.
+/// Renames the steps of a transaction as the dialect specifies.
 fn with_steps_renamed(value: Value, dialect: &Dialect) -> Value {
     let Some(steps) = value.as_seq() else {
         return value;
@@ -172,7 +174,8 @@ fn with_steps_renamed(value: Value, dialect: &Dialect) -> Value {
     )
 }
 
-/// Gives the steps of a transaction or of an operation on logs the keywords and keys that JSON lacks, in lower case.
+/// Restores what JSON loses in the steps of a transaction or a log operation: lowercase keywords
+/// and numeric keys.
 fn with_keywords(f: &str, value: Value, has_numbers_as_keys: bool) -> Value {
     let functions = ["txn", "send", "poll"];
     let Some(steps) = value
@@ -194,7 +197,7 @@ fn with_keywords(f: &str, value: Value, has_numbers_as_keys: bool) -> Value {
     }))
 }
 
-/// The logs of a poll, by the keys under which they were sent to.
+/// Converts the keys in the result of a poll back to the numbers that the sends used.
 fn with_numbers(logs: &Value) -> Value {
     let number = |key: &Value| key.as_str().and_then(Value::integer);
     let entries = logs.as_map().into_iter().flatten();

@@ -1,13 +1,14 @@
-//! What a file says about operations, entry by entry.
+//! Reads a history file of any supported format into a [`Transcript`].
 //!
 //! Jepsen writes two entries for each operation: its invocation and its completion. Other tools use one entry with both
 //! times, other names, or other units. The reader has three stages:
 //!
 //! 1. [`parse`] turns text into a table of names and values.
-//! 2. [`infer`] completes the user's [`Dialect`], which says what the names and words mean.
-//! 3. [`apply`] reads the table in that dialect.
+//! 2. [`infer`] completes the user's [`Dialect`], which defines the meanings of the names and words.
+//! 3. [`apply`] interprets the table in that dialect.
 //!
-//! The result has the form of a Jepsen history, in a quarter of the memory that a [`History`] takes.
+//! The result has the structure of a Jepsen history, but takes a quarter of the memory of a
+//! [`History`].
 
 mod answer;
 mod apply;
@@ -39,48 +40,51 @@ pub(crate) use {
     time::Moment,
 };
 
-/// The index of an entry that has none.
+/// The index of an entry for which the file gives no index.
 const NO_INDEX: u32 = u32::MAX;
 
-/// What a file says, in the order in which it happened.
+/// The entries of a history file in compact form, in the order in which they happened.
 #[derive(Clone, Debug, Default)]
 pub struct Transcript {
     pub(crate) cells: Cells,
     pub(crate) entries: Vec<Entry>,
-    /// The fields that not every entry has, those of each entry together.
+    /// The additional fields of all entries. The fields of each entry are adjacent.
     further: Vec<Further>,
-    /// What was taken for granted, in whole sentences without a full stop.
+    /// The assumptions that were made, as sentences without a final period.
     notes: Vec<String>,
-    /// What stands in the way of a verdict.
+    /// A problem that prevents any verdict.
     pub(crate) obstacle: Option<String>,
-    /// An outcome that is not known, with the options that decide it. Such operations are indeterminate.
+    /// A message about an outcome whose meaning is unknown, with the options that would define it.
+    /// Operations with that outcome are indeterminate.
     pub(crate) doubt: Option<String>,
-    /// The line of the first operation that began when others ended, so that the file does not tell what came first.
+    /// The line of the first entry whose order had to be guessed, because operations began and
+    /// ended at the same time.
     pub(crate) guess: Option<u32>,
-    /// Whether the file has completions only: then nothing is known about the times.
+    /// Whether the file has only completions, and therefore no real-time order.
     pub(crate) lacks_invocations: bool,
-    /// Whether entries speak of whole operations.
+    /// Whether any entry describes a whole operation.
     has_spans: bool,
-    /// Whether one of these says when it ended.
+    /// Whether any such entry has an end time.
     has_ends: bool,
-    /// Whether values stand under a name for arguments, so that they are no answers.
+    /// Whether the values come from a field that holds only arguments, so that they cannot be
+    /// responses.
     has_arguments: bool,
-    /// Whether a field says of some operation that it found no value.
+    /// Whether a field explicitly marks some operation as having found no value.
     pub(crate) tells_nothing: bool,
-    /// The number of the name of the time among the texts.
+    /// The interned name of the time field.
     time_name: u32,
-    /// For each meaning, whether a further field has it.
+    /// For each meaning, whether any additional field has it.
     meanings: [bool; field::FIELDS],
     pub(crate) dialect: Dialect,
     pub(crate) is_json: bool,
-    /// Whether steps of transactions may have other names than in Jepsen's histories.
+    /// Whether transaction steps may be named differently from Jepsen's.
     has_odd_steps: bool,
     times: time::Times,
-    /// The lines of the maps that are no operations.
+    /// The lines of the maps that are not operations.
     foreign: Vec<u32>,
-    /// Where a list of operations stands deep inside the first such map, as `jq` names it.
+    /// The `jq` path to a list of operations that is nested in the first such map.
     nested: Option<String>,
-    /// What is known by now of values in the fields for kinds and functions.
+    /// Caches of the values seen so far in the type field and the function field.
     kinds: Vec<(Cell, Option<Kind>)>,
     functions: Vec<(Cell, u32)>,
 }
@@ -88,49 +92,51 @@ pub struct Transcript {
 /// The invocation or the completion of an operation.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Entry {
-    /// A number for a client, once all are known; anything else injects faults.
+    /// The process. Once the clients are numbered, an integer is a client and anything else is the
+    /// nemesis.
     pub process: Cell,
     pub value: Cell,
     pub moment: Moment,
-    /// The number of the function's name among the texts.
+    /// The interned name of the function.
     pub function: u32,
     pub index: u32,
     line: u32,
-    /// Where its further fields begin.
+    /// The position of its first additional field.
     further: u32,
-    /// A number that it shares with the other entry of a whole operation.
+    /// An ID that the invocation and the completion of a whole operation share.
     number: u32,
     pub kind: Option<Kind>,
-    /// Whether the file has one value for the whole operation, which may be the argument or the answer.
+    /// Whether the file has a single value for the whole operation, which may be the argument or
+    /// the response.
     pub is_whole: bool,
-    /// Whether a field says that there was no value, whatever the value is.
+    /// Whether a field marks the operation as having found nothing, regardless of `value`.
     pub found_nothing: bool,
 }
 
-/// Entries are many: every byte counts two million times in a history of a million operations.
+/// A history can have millions of entries, so their size matters.
 const _: () = assert!(size_of::<Entry>() <= 48);
 
-/// A field that not every entry has.
+/// An additional field, which not every entry has.
 #[derive(Clone, Copy, Debug)]
 struct Further {
-    /// The place of the first one of the same entry.
+    /// The position of the first additional field of the same entry.
     first: u32,
     field: Field,
-    /// The number of its name among the texts.
+    /// The interned name.
     name: u32,
     value: Cell,
 }
 
 impl Entry {
-    /// The number of the client; `None` for what injects faults.
+    /// Returns the number of the client, or `None` for the nemesis.
     pub fn client(&self) -> Option<u64> {
         self.process.as_int().map(|client| client as u64)
     }
 }
 
 impl Transcript {
-    /// Returns what was taken for granted where the file leaves something open, and how to say otherwise: whole
-    /// sentences without a full stop.
+    /// Returns the assumptions that were made where the file is ambiguous, and how to override
+    /// them. Each is a sentence without a final period.
     pub fn notes(&self) -> &[String] {
         &self.notes
     }
@@ -140,7 +146,7 @@ impl Transcript {
         self.entries.len()
     }
 
-    /// Returns the number of operations that clients began.
+    /// Returns the number of operations that clients invoked.
     pub fn operations(&self) -> usize {
         let begins = |entry: &&Entry| entry.kind == Some(Kind::Invoke) || self.lacks_invocations;
         let of_clients = self.entries.iter().filter(|entry| entry.client().is_some());
@@ -152,23 +158,24 @@ impl Transcript {
         self.entries.is_empty()
     }
 
-    /// Whether the file is as Jepsen writes it, so that further fields are remarks.
+    /// Returns whether the file is in Jepsen's format, in which additional fields are only
+    /// informational.
     pub(crate) fn is_of_jepsen(&self) -> bool {
         !self.is_json && !self.has_spans
     }
 
-    /// Whether any entry has a further field with one of these meanings.
+    /// Returns whether any entry has an additional field with one of these meanings.
     pub(crate) fn has(&self, meanings: &[Field]) -> bool {
         meanings.iter().any(|field| self.meanings[*field as usize])
     }
 
-    /// The value of a further field.
+    /// Returns the value of the additional field with this meaning.
     pub(crate) fn field(&self, entry: &Entry, field: Field) -> Cell {
         let place = self.place_of(entry, field);
         place.map_or(Cell::ABSENT, |place| self.further[place].value)
     }
 
-    /// The name of a further field.
+    /// Returns the name of the additional field with this meaning.
     pub(crate) fn name_of(&self, entry: &Entry, field: Field) -> Option<&str> {
         Some(
             self.cells
@@ -181,14 +188,15 @@ impl Transcript {
         Some(found? + entry.further as usize)
     }
 
-    /// The further fields of an entry.
+    /// Returns the additional fields of an entry.
     fn further(&self, entry: &Entry) -> impl Iterator<Item = &Further> + Clone {
         let first = entry.further;
         let fields = self.further.get(first as usize..).unwrap_or_default();
         fields.iter().take_while(move |field| field.first == first)
     }
 
-    /// Adds the fields that only some entries have, and returns where they begin.
+    /// Stores the additional fields of an entry, and returns the position of the first, or
+    /// `u32::MAX` if there are none.
     fn add_further(&mut self, fields: impl Iterator<Item = (Named, Cell)>) -> u32 {
         let first = self.further.len() as u32;
         for (Named { field, name, .. }, value) in fields {
@@ -208,7 +216,7 @@ impl Transcript {
 }
 
 impl From<&History> for Transcript {
-    /// Takes a history as it is.
+    /// Converts a history without any inference.
     fn from(history: &History) -> Transcript {
         let mut transcript = Transcript::default();
         history

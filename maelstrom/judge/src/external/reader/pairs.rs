@@ -1,4 +1,4 @@
-//! The invocation of each completion, and histories in which operations are more than that apart.
+//! Pairs invocations with completions, and derives transcripts with weaker real-time constraints.
 
 use foldhash::HashMap;
 
@@ -6,10 +6,12 @@ use super::{Entry, NO_INDEX, Transcript};
 use crate::edn::Cell;
 use crate::history::Kind;
 
-/// For each completion the place of its invocation, and the other way round; for other entries their own place. Also
-/// returns whether each client does one operation at a time, and begins it before it ends.
+/// Returns the position of each entry's counterpart: its invocation or its completion, or the entry
+/// itself if it has none. Also returns whether each client alternates between invocations and
+/// completions.
 ///
-/// Until clients have numbers, it is not known who injects faults: then an `info` needs no invocation.
+/// Until the clients are numbered, the nemesis cannot be identified, so an `info` entry needs no
+/// invocation.
 pub(super) fn pairs(entries: &[Entry], are_numbered: bool) -> (Vec<u32>, bool) {
     let mut counterparts: Vec<u32> = (0..entries.len() as u32).collect();
     let mut open: HashMap<u64, u32> = HashMap::default();
@@ -30,19 +32,20 @@ pub(super) fn pairs(entries: &[Entry], are_numbered: bool) -> (Vec<u32>, bool) {
     (counterparts, is_well_formed)
 }
 
-/// The client of an operation that overlaps with others of the same client.
+/// Returns a dedicated client for an operation that overlaps with other operations of its original
+/// client.
 pub(super) fn own_client(place: usize) -> Cell {
     Cell::int(place as i64).expect("files are shorter")
 }
 
 impl Transcript {
-    /// The invocation of each completion; see [`pairs`].
+    /// Pairs invocations with completions; see [`pairs`].
     pub(crate) fn pairs(&self) -> (Vec<u32>, bool) {
         pairs(&self.entries, true)
     }
 
-    /// The operations of a file that has completions only: each may have begun before all others ended, unless one
-    /// client did everything.
+    /// Adds invocations to a transcript that has only completions. All operations become
+    /// concurrent, unless a single client performed them all.
     pub(crate) fn with_invocations(&self) -> Transcript {
         let is_sequential = self.entries.is_sorted_by(|a, b| a.process == b.process);
         let mut transcript = self.clone();
@@ -69,8 +72,8 @@ impl Transcript {
         transcript
     }
 
-    /// The same operations, without any order between those that ended and those that began at the same time. Each has a
-    /// client of its own.
+    /// Returns a copy in which an operation that ends at the same time as another begins is
+    /// concurrent with it. Each operation gets its own client.
     pub(crate) fn without_guesses(&self) -> Transcript {
         let mut transcript = self.clone();
         let (counterparts, _) = self.pairs();

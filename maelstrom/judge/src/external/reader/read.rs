@@ -14,42 +14,45 @@ impl Transcript {
     ///
     /// # Errors
     ///
-    /// The error names the file and the line that cannot be read, and says what was expected there.
+    /// Returns an error if the file cannot be read or parsed. It names the file and the line, and
+    /// what was expected there.
     pub fn read_file(path: &Path) -> Result<Transcript> {
         Transcript::read_file_in(&Dialect::default(), path)
     }
 
-    /// Reads a file whose fields and answers have the meanings of a dialect.
+    /// Reads a file, interpreting its fields and responses according to a dialect.
     ///
     /// # Errors
     ///
-    /// As for [`Transcript::read_file`]; or the dialect names a field that no entry has.
+    /// Returns the errors of [`Transcript::read_file`], or an error if the dialect names a field
+    /// that no entry has.
     pub fn read_file_in(dialect: &Dialect, path: &Path) -> Result<Transcript> {
         let read = || Transcript::of_table(dialect, source::parse_file(path)?);
         read().with_context(|| format!("history {}", path.display()))
     }
 
-    /// Reads operations from EDN as Jepsen writes it or from JSON, plain or gzipped, under any of the usual names
-    /// and in any layout. The guide to `eddy check` lists the forms.
+    /// Reads operations from Jepsen's EDN or from JSON, plain or gzipped, with any of the usual
+    /// field names and in any layout. The guide to `eddy check` lists the formats.
     ///
     /// # Errors
     ///
-    /// The error names the line that cannot be read and says what was expected there, or says that this is no
-    /// history.
+    /// Returns an error if the content is not a history, or a line cannot be parsed. It names the
+    /// line and what was expected there.
     pub fn read(from: impl Read) -> Result<Transcript> {
         Transcript::read_in(&Dialect::default(), from)
     }
 
-    /// Reads operations whose fields and answers have the meanings of a dialect.
+    /// Reads operations, interpreting their fields and responses according to a dialect.
     ///
     /// # Errors
     ///
-    /// As for [`Transcript::read`]; or the dialect names a field that no entry has.
+    /// Returns the errors of [`Transcript::read`], or an error if the dialect names a field that no
+    /// entry has.
     pub fn read_in(dialect: &Dialect, from: impl Read) -> Result<Transcript> {
         Transcript::read_as(dialect, None, &mut *encoding::stream(from)?)
     }
 
-    /// Reads operations from text, in a notation that may be known.
+    /// Reads operations from text. If `notation` is `None`, it is detected.
     pub(in crate::external) fn read_as(
         dialect: &Dialect,
         notation: Option<Notation>,
@@ -58,7 +61,8 @@ impl Transcript {
         Transcript::of_table(dialect, source::parse(notation, from)?)
     }
 
-    /// Infers the dialect and applies it. Each round of inference looks at the entries as the rounds before it left them.
+    /// Infers the dialect and applies it. Each round of inference sees the results of the previous
+    /// rounds.
     pub(super) fn of_table(given: &Dialect, table: Table) -> Result<Transcript> {
         let dialect = infer::fields(&table, given);
         let mut transcript = apply::entries(table, dialect)?;
@@ -81,7 +85,7 @@ impl Transcript {
         Ok(transcript)
     }
 
-    /// Infers and applies what statuses, flags and errors say.
+    /// Infers the meanings of statuses, flags and errors, and sets the outcomes accordingly.
     pub(super) fn resolve_outcomes(&mut self) {
         use Field::{Condition, Error, Failure, Found, Open, Status, Success};
         let is_remark = self.is_of_jepsen();

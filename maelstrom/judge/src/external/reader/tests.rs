@@ -24,7 +24,7 @@ fn lines(history: &History) -> String {
     history.to_lines(Operation::edn_line)
 }
 
-/// What is wrong with a text, with all causes.
+/// Returns the error message for a text, including all causes.
 fn complaint(text: &str) -> String {
     format!("{:#}", read(text).expect_err(text))
 }
@@ -252,7 +252,8 @@ fn named_processes_are_numbered() {
         .map(|op| op.process.to_string())
         .collect();
     assert_eq!(processes, ["0", "1", "0", ":nemesis"]);
-    // Where others have numbers, a name is a client only if it completes one of their operations.
+    // Among numbered processes, a named process is a client only if it completes a function that
+    // they also call.
     let mixed = format!("{text} {{:type :invoke, :f :read, :process 0}}");
     let history = read(&mixed).unwrap();
     assert_eq!(history.clients().count(), 3);
@@ -344,7 +345,7 @@ fn keys_may_stand_in_a_field_or_be_missing() {
     }
 }
 
-/// A file of a hundred operations with fields of every kind, one entry a line.
+/// Returns a file of 100 operations with fields of every kind, one entry per line.
 fn long_history() -> String {
     let entry = |number: usize| {
         let (process, key) = (number / 2 % 5, number / 2);
@@ -369,7 +370,7 @@ fn two_halves_of_a_file_are_read_as_the_whole() {
     assert!(halves.to_history() == read(&text).unwrap());
     assert_eq!(halves.entries[150].line, 151);
 
-    // What cannot be taken apart is read from the beginning to the end.
+    // A file that cannot be split falls back to sequential parsing.
     for other in [
         text.replace('\n', " "),
         format!("{{\"events\": [\n{}]}}", text.replace("}\n", "},\n")),
@@ -407,7 +408,7 @@ fn endless_entry_is_refused_at_the_limit() {
 fn deep_nesting_and_runs_of_discards_are_refused() {
     for unit in ["#_", "#_ [", "[", "{:a ", "#tag "] {
         let value = unit.repeat(100_000);
-        // Unoptimised frames are large, and test threads have small stacks.
+        // Unoptimized stack frames are large, and test threads have small stacks.
         let reader = std::thread::Builder::new().stack_size(64 << 20);
         let errors = reader.spawn(move || {
             [

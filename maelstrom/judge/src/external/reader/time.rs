@@ -1,10 +1,11 @@
-//! Times, in whatever unit a file has them.
+//! Parses timestamps and durations in any unit, and normalizes them to nanoseconds.
 
 use super::Entry;
 use super::field::UNITS;
 use crate::edn::{Cell, Cells, Instant, Value, look_up, nanoseconds_of_day};
 
-/// From this number on, times without a unit are those of a calendar, in nanoseconds, microseconds or milliseconds.
+/// The thresholds above which a time without a unit is a Unix timestamp in nanoseconds,
+/// microseconds or milliseconds. Each is paired with the unit in nanoseconds.
 const CALENDAR: [(i64, i64); 3] = [
     (100_000_000_000_000_000, 1),
     (100_000_000_000_000, 1_000),
@@ -13,14 +14,15 @@ const CALENDAR: [(i64, i64); 3] = [
 
 const SECOND: i64 = 1_000_000_000;
 
-/// More seconds than these, which reach to the year 2096, do not fit into a [`Moment`].
+/// The maximum number of seconds that fits in a [`Moment`]. As a Unix timestamp, it is in the
+/// year 2096.
 const SECONDS_MAX: f64 = 4e9;
 
-/// From this number on, a time stands for none: nanoseconds reach it in the year 2115.
+/// Times at or above this value mean "never". Unix timestamps in nanoseconds reach it in the year 2115.
 const NEVER: f64 = 4.6e18;
 
-/// When an entry was written, in nanoseconds. While a file is read, the lowest bit says whether the number had a
-/// fraction: the unit of the others follows from it.
+/// The time of an entry, in nanoseconds. While a file is being read, the lowest bit records whether
+/// the number had a fractional part. Such numbers determine the unit of the others.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Moment(i64);
 
@@ -31,7 +33,7 @@ impl Moment {
         self == Moment::NONE
     }
 
-    /// The nanoseconds since the beginning of the run; 0 before it, and if they are not known.
+    /// Returns the nanoseconds since the start of the run, or 0 if the time is earlier or unknown.
     pub fn nanoseconds(self) -> u64 {
         self.0.max(0) as u64
     }
@@ -41,11 +43,11 @@ impl Moment {
     }
 }
 
-/// A time or a duration as a file has it.
+/// A time or a duration as it is written in a file.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Stamp {
     number: Number,
-    /// Its unit in nanoseconds, if the field or the value tells it.
+    /// The unit in nanoseconds, if the field name or the value specifies it.
     unit: Option<i64>,
 }
 
@@ -56,7 +58,8 @@ enum Number {
 }
 
 impl Stamp {
-    /// Reads a number, a number with its unit, a date, a time of day, or seconds with nanoseconds as Rust writes them.
+    /// Parses a number with an optional unit, a date, a time of day, or Rust's format of seconds
+    /// and nanoseconds.
     pub fn of(cell: Cell, unit: Option<i64>, cells: &Cells) -> Option<Stamp> {
         let Some(n) = cell.as_int() else {
             return Stamp::of_value(&cells.value(cell), unit);
@@ -89,7 +92,7 @@ impl Stamp {
             Some(seconds * i128::from(SECOND) + part("nanos nanos_since_epoch").unwrap_or(0))
         };
         let of_day = || nanoseconds_of_day(text).filter(|_| text.contains(':'));
-        // Go's logs have slashes, and its times the name of the zone after the offset.
+        // Go's logs have slashes in dates, and Go's times have the zone name after the offset.
         let date = text.trim_end_matches(" UTC").replace('/', "-");
         let date = Instant::parse(&date).map(|moment| moment.0);
         let nanos = date.or_else(of_day).or_else(in_parts)?;
@@ -106,14 +109,15 @@ impl Stamp {
         }
     }
 
-    /// Whether this is what programs write as the end of an operation that began then and has none: 0, -1, or the
-    /// greatest number.
+    /// Returns whether this end time is a placeholder for an operation that began at `start` and
+    /// never ended: 0, -1, or the maximum integer.
     pub fn is_never_after(self, start: Stamp) -> bool {
         let end = self.as_float();
         end >= NEVER || (end <= 0.0 && end < start.as_float())
     }
 
-    /// The time that lies a duration later (1) or earlier (-1); `None` if only one of the two units is known.
+    /// Adds a duration if `sign` is 1, or subtracts it if `sign` is -1. Returns `None` if only one
+    /// of the two units is known.
     pub fn moved(self, by: Stamp, sign: i64) -> Option<Stamp> {
         let of_calendar = match self.as_float() {
             1e9..SECONDS_MAX => Some(SECOND),
@@ -123,7 +127,7 @@ impl Stamp {
             (None, None) => (1, 1),
             (unit, other) => (unit.or(of_calendar)?, other?),
         };
-        // A duration is rounded up: what lasts longer proves less.
+        // Round the duration up, because a longer operation imposes fewer constraints.
         let steps = by.as_float() * other as f64 / unit as f64;
         let number = match self.number {
             Number::Whole(n) if by.unit.is_some() || steps.fract() == 0.0 => {
@@ -135,12 +139,13 @@ impl Stamp {
     }
 }
 
-/// What the numbers of a file say about their unit.
+/// The evidence about the unit of a file's times.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Times {
-    /// Whether the name of a field or a calendar tells the unit.
+    /// Whether a field name or a date specifies the unit.
     has_unit: bool,
-    /// The unit of all numbers, if one has a fraction: seconds, unless they are too large for that.
+    /// The unit of all times if any has a fractional part: seconds, unless the numbers are too
+    /// large for that.
     of_fractions: Option<i64>,
 }
 
@@ -168,8 +173,8 @@ impl Times {
         Moment(((x * unit as f64) as i64).saturating_mul(2) | 1)
     }
 
-    /// Turns all moments into nanoseconds since the beginning of the run: since the earliest one, if they are those of a
-    /// calendar.
+    /// Converts all times to nanoseconds since the start of the run. For Unix timestamps, the
+    /// earliest one is the start.
     pub fn settle(self, entries: &mut [Entry]) {
         let mut first = i64::MAX;
         for moment in known(entries) {

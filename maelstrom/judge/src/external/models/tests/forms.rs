@@ -1,17 +1,18 @@
-//! The forms in which other tools and people write histories; the text files beside this one have them.
+//! Tests the history formats of other tools and of hand-written files. The cases are in the text
+//! files in this directory.
 
 use super::*;
 use crate::edn;
 use crate::history::{Dialect, Order};
 
-/// One case of the file.
+/// A test case from one of the text files.
 struct Case {
     name: String,
     model: &'static NamedModel,
     options: Options<'static>,
     dialect: Dialect,
     verdict: String,
-    /// What the explanation or a note has to say.
+    /// A fragment that the explanation or a remark must contain.
     says: String,
     text: String,
 }
@@ -141,7 +142,7 @@ fn histories_of_other_tools_get_the_right_verdict() {
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
-/// The remarks on a history.
+/// Returns the remarks on a history.
 fn notes(model: &str, text: &str, options: &Options<'_>) -> String {
     let transcript = Transcript::read(text.as_bytes()).expect(text);
     let judged = find(model)

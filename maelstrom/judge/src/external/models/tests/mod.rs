@@ -1,4 +1,4 @@
-//! Each model catches what it does not allow, and accepts a near twin.
+//! Tests that each model rejects its violations and accepts similar valid histories.
 
 mod forms;
 mod oracle;
@@ -8,7 +8,8 @@ use super::*;
 use crate::check::Verdict;
 use crate::check::tests::history;
 
-/// The verdict on a history of one client's operations: `f value result`, one after the other.
+/// Returns the verdict on a sequence of operations, written as `f argument -> result` and separated
+/// by semicolons.
 fn verdict(model: &str, operations: &str) -> Verdict {
     judge(model, operations, &Options::default()).verdict()
 }

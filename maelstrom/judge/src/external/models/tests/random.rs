@@ -1,4 +1,4 @@
-//! The quick checkers of queues and sets say what the search for an order says, on small random histories.
+//! Compares the specialized checkers with the general linearizability search on small random histories.
 
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
@@ -18,8 +18,8 @@ use crate::history::{Kind, Operation, Process};
 
 static TEMPLATE: LazyLock<Operation> = LazyLock::new(|| operation("0 invoke read nil"));
 
-/// A history of up to eight operations, one for each process. `effect` applies an operation to the object and
-/// returns its result.
+/// Generates a history of fewer than eight operations, each by its own process. `effect` applies an
+/// operation to the object and returns its result.
 fn draw(
     rng: &mut ChaCha8Rng,
     operation: impl Fn(&mut ChaCha8Rng, usize) -> (&'static str, Value),
@@ -70,7 +70,7 @@ fn draw(
     history
 }
 
-/// The operations on the only object of a history.
+/// Returns the operations of a history that has a single object.
 fn attempts(model: &str, history: &History) -> Vec<Attempt> {
     let (transcript, options) = (Transcript::from(history), Options::default());
     let objects = Objects::of(&transcript, find(model).expect(model), &options);
@@ -97,7 +97,8 @@ fn compare(verdicts: impl Fn(&mut ChaCha8Rng) -> (Verdict, Verdict, History)) {
     );
 }
 
-/// Compares the verdicts on collections that hand out the element at a place.
+/// Compares the verdicts for a collection. Given its length, `place` returns the position of the
+/// element to remove.
 fn collections(name: &str, collection: Collection, place: fn(usize) -> usize) {
     compare(|rng| {
         let mut held: Vec<Value> = Vec::new();
@@ -168,7 +169,7 @@ fn registers_are_judged_alike_with_and_without_their_results() {
     });
 }
 
-/// A set that only grows: an operation adds an element, or reads all.
+/// A grow-only set. An `Ok` operation adds an element, and an `Err` operation reads the whole set.
 struct GrowingSet;
 
 impl Model for GrowingSet {

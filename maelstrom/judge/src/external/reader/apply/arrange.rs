@@ -1,4 +1,4 @@
-//! What all entries of a file mean together: a history as Jepsen writes it.
+//! Validates and completes the entries of a file, so that they form a history in Jepsen's format.
 
 use std::collections::BTreeSet;
 
@@ -15,7 +15,8 @@ impl Transcript {
     ///
     /// # Errors
     ///
-    /// Names the first entry that lacks something that no other entry tells, with its line.
+    /// Returns an error with a line number if an entry lacks information that cannot be derived
+    /// from other entries.
     pub(super) fn settle(&mut self) -> Result<()> {
         self.given_fields()?;
         self.other_maps()?;
@@ -23,11 +24,11 @@ impl Transcript {
         self.kinds_of_entries()
     }
 
-    /// Fills in what entries leave out, and removes the operations that the dialect ignores.
+    /// Fills in omitted fields, and removes the operations that the dialect ignores.
     ///
     /// # Errors
     ///
-    /// Names the first operation without a name, with its line.
+    /// Returns an error with a line number if an operation has no name.
     pub(in crate::external) fn complete(&mut self) -> Result<()> {
         self.letter_case();
         self.fill_in()?;
@@ -38,7 +39,7 @@ impl Transcript {
         Ok(())
     }
 
-    /// Gives each entry an index, so that indices ascend.
+    /// Assigns strictly increasing indices to the entries.
     pub(in crate::external) fn number(&mut self) {
         let mut next = 0;
         for entry in &mut self.entries {
@@ -50,7 +51,7 @@ impl Transcript {
         }
     }
 
-    /// A field that the dialect names and no entry has was probably mistyped.
+    /// Rejects a field that the user declared but no entry has, because its name is probably mistyped.
     fn given_fields(&self) -> Result<()> {
         match self.dialect.names().find(|name| !self.cells.has_name(name)) {
             Some(name) => bail!("--field names {name:?}, and no entry has such a field"),
@@ -58,7 +59,8 @@ impl Transcript {
         }
     }
 
-    /// Maps that are no operations may stand before or after them, and are passed over.
+    /// Adds a note about skipped maps that are not operations, such as a header. Fails if the file
+    /// has only such maps.
     fn other_maps(&mut self) -> Result<()> {
         let Some(line) = self.foreign.first() else {
             return Ok(());
@@ -82,7 +84,8 @@ impl Transcript {
         Ok(())
     }
 
-    /// A file without any kinds tells what was done, and how it ended.
+    /// Requires either all entries or none to have a type. If none has, every entry is a successful
+    /// completion.
     fn kinds_of_entries(&mut self) -> Result<()> {
         let missing = self.entries.iter().find(|entry| entry.kind.is_none());
         if let Some(missing) = missing {
@@ -102,7 +105,7 @@ impl Transcript {
         Ok(())
     }
 
-    /// Completions have what they leave out from their invocations.
+    /// Copies omitted fields from each invocation to its completion.
     fn fill_in(&mut self) -> Result<()> {
         let lacks_something = |entry: &Entry| entry.function == 0 || entry.value.is_absent();
         if !self.entries.iter().any(lacks_something) {
@@ -141,7 +144,7 @@ impl Transcript {
         Ok(())
     }
 
-    /// Whether a value is a list of reads and writes: `[[:r 1 nil] [:append 2 3]]`.
+    /// Returns whether a value is a list of reads and writes, such as `[[:r 1 nil] [:append 2 3]]`.
     fn is_transaction(&self, value: Cell) -> bool {
         let is_step = |step: &Cell| match self.cells.as_seq(*step) {
             None => self
@@ -162,8 +165,8 @@ impl Transcript {
             .is_some_and(|steps| steps.iter().all(is_step))
     }
 
-    /// Some programs write all names in capital letters. Other functions that differ in the case of their letters are
-    /// the same, if one of them is in lower case.
+    /// Converts a function name to lowercase if it is all uppercase, or if the file also has its
+    /// lowercase spelling.
     fn letter_case(&mut self) {
         let functions = self.functions.iter().map(|(_, function)| *function);
         let functions: BTreeSet<u32> = functions.collect();

@@ -1,4 +1,4 @@
-//! One entry of a file, from its fields to what it says.
+//! Converts the fields of one row into an entry of the transcript.
 
 mod kind;
 mod times;
@@ -9,15 +9,16 @@ use crate::external::reader::parse::format::path_to_entries;
 use crate::external::reader::{Dialect, Entry, Moment, NO_INDEX, Transcript};
 use crate::history::Kind;
 
-/// The fields of an entry, while it is read. Those that are taken say what the entry means; the others are only kept.
+/// The fields of an entry under construction. Interpreted fields are taken out, and the rest become
+/// additional fields.
 #[derive(Debug)]
 pub(super) struct Draft {
     pub line: u32,
     /// Whether the dialect has a word for invocations.
     has_invocations: bool,
-    /// The fields as they come, after an absent one.
+    /// The fields in file order, after a sentinel that represents an absent field.
     fields: Vec<(Named, Cell)>,
-    /// For each meaning the place of the field that has it, or of the absent one.
+    /// For each meaning, the position of the field that has it, or 0 for the sentinel.
     places: [usize; FIELDS],
 }
 
@@ -45,7 +46,7 @@ impl Draft {
         self.places = [0; FIELDS];
     }
 
-    /// Whether the entry says who does something, or what is done and something about it.
+    /// Returns whether the entry has a process, or a function and at least one value, key or time.
     pub fn is_operation(&self) -> bool {
         use Field::{Answer, End, Key, Start, Time, Value};
         let has = |field| !self.at(field).is_absent();
@@ -53,7 +54,8 @@ impl Draft {
             || (has(Field::Function) && [Value, Answer, Key, Start, End, Time].into_iter().any(has))
     }
 
-    /// Adds a field. If two say the same, the one with the more certain name counts, else the first.
+    /// Adds a field. If two fields have the same meaning, the higher rank wins, and then the lower
+    /// number.
     pub fn set(&mut self, named: Named, value: Cell) {
         let place = &mut self.places[named.field as usize];
         let (before, told) = &self.fields[*place];
@@ -67,7 +69,7 @@ impl Draft {
         self.fields[self.places[field as usize]].0
     }
 
-    /// Gives a field another meaning.
+    /// Changes the meaning of a field.
     fn rename(&mut self, from: Field, field: Field) {
         let (named, value) = (self.named(from), self.take(from));
         self.set(Named { field, ..named }, value);
@@ -82,11 +84,12 @@ impl Draft {
         std::mem::replace(&mut self.fields[place].1, Cell::ABSENT)
     }
 
-    /// Puts the entry into a transcript. One that speaks of a whole operation becomes two.
+    /// Adds the entry to a transcript. An entry that describes a whole operation becomes an
+    /// invocation and a completion.
     ///
     /// # Errors
     ///
-    /// Names the field that cannot be understood.
+    /// Returns an error that names the field if a field cannot be interpreted.
     pub fn finish(&mut self, to: &mut Transcript) -> Result<(), String> {
         if self.at(Field::Function).is_absent() {
             self.unfold(to);
@@ -120,7 +123,7 @@ impl Draft {
             value,
             moment: began,
             function: to.function(function),
-            // Some count from -1, which stands for none.
+            // Some tools write -1 for a missing index.
             index: index.map_or(NO_INDEX, |index| u32::try_from(index).unwrap_or(NO_INDEX)),
             line: self.line,
             further: to.add_further(self.further()),
@@ -139,7 +142,7 @@ impl Draft {
             kind: Some(Kind::Invoke),
             ..entry
         });
-        // The client of an operation without an end may go on at once.
+        // An operation without an end is indeterminate, and its client may continue immediately.
         let kind = match (kind, ended) {
             (None | Some(Kind::Ok), None) => Kind::Info,
             (kind, _) => kind.unwrap_or(Kind::Ok),
@@ -152,7 +155,8 @@ impl Draft {
         Ok(())
     }
 
-    /// The fields that were not taken. Of several that say the same, one counts, unless all of them can.
+    /// Returns the fields that were not taken. If several have the same meaning, only one keeps it,
+    /// except for statuses, flags and errors.
     fn further(&self) -> impl Iterator<Item = (Named, Cell)> {
         let fields = self.fields.iter().enumerate();
         let fields = fields.filter(|(_, (_, value))| !value.is_absent());
@@ -168,7 +172,7 @@ impl Draft {
         })
     }
 
-    /// Takes the fields of a request that is a map, such as `{"input": {"op": "put", "key": "x"}}`.
+    /// Flattens a request that is a nested map, such as `{"input": {"op": "put", "key": "x"}}`.
     fn unfold(&mut self, to: &mut Transcript) {
         let request = to.fields_of(self.at(Field::Value));
         let says_what = |named: &Named| matches!(named.field, Field::Function | Field::Kind);
@@ -178,7 +182,7 @@ impl Draft {
         self.take(Field::Value);
         to.has_arguments = true;
         for (named, value) in request {
-            // What it is now stands outside.
+            // The entry's own type is in the outer map, so a nested `type` names the function.
             let field = match named.field {
                 Field::Kind => Field::Function,
                 field => field,
@@ -187,8 +191,8 @@ impl Draft {
         }
     }
 
-    /// Gives the operation the name that the dialect maps it to. It may be a variant of an enum, as serde writes one:
-    /// `{"Insert": 5}` or `{"Insert": {"key": "x", "value": 5}}`.
+    /// Renames the operation as the dialect specifies. The operation may be an enum variant in
+    /// serde's format: `{"Insert": 5}` or `{"Insert": {"key": "x", "value": 5}}`.
     fn rename_operation(&mut self, to: &mut Transcript) {
         let is_named = !self.at(Field::Function).is_absent();
         let holder = if is_named {
@@ -201,7 +205,8 @@ impl Draft {
         let (name, content) = variant
             .and_then(|map| map.iter().next())
             .map_or((&operation, None), |(name, content)| (name, Some(content)));
-        // Go writes the constants of an enumeration as numbers, and Porcupine's register tells its two operations by a bool.
+        // Go writes enum constants as numbers, and Porcupine's register distinguishes its two
+        // operations by a bool.
         let is_constant = name.as_int().is_some() || matches!(name, Value::Bool(_));
         let constant = (is_named && is_constant).then(|| name.to_string());
         let text = name
@@ -246,7 +251,7 @@ impl Draft {
         to.has_arguments = true;
     }
 
-    /// Makes one key of all fields that the user named as keys.
+    /// Combines all fields that the user declared as keys into one composite key.
     fn join_keys(&mut self, cells: &mut Cells) {
         let is_part = |named: &Named| (named.field, named.rank) == (Field::Key, Rank::Given);
         if self
@@ -267,7 +272,8 @@ impl Draft {
         self.set(self.named(Field::Key), cells.sequence(&parts, true));
     }
 
-    /// The argument or the answer. The parts of a compare-and-set may be fields of their own: both, or only what it expects.
+    /// Takes the argument or the response. A compare-and-set may have separate fields for both of
+    /// its values, or only for the expected value.
     fn value(&mut self, function: Cell, cells: &mut Cells) -> Cell {
         let (value, from) = (self.take(Field::Value), self.at(Field::Expected));
         let is_swap = || cells.as_name(function).is_some_and(is_swap);
@@ -285,7 +291,7 @@ impl Draft {
         cells.sequence(&[from, to], true)
     }
 
-    /// Notes a map that is no operation, and where in it operations may be.
+    /// Records a map that is not an operation, and the path to any operations that may be nested in it.
     fn pass_over(&self, to: &mut Transcript) {
         to.foreign.push(self.line);
         if to.entries.is_empty() && to.nested.is_none() {
@@ -298,7 +304,7 @@ impl Draft {
 }
 
 impl Transcript {
-    /// The fields of a map.
+    /// Returns the fields of a map.
     fn fields_of(&mut self, cell: Cell) -> Vec<(Named, Cell)> {
         let map = self.cells.as_other(cell).and_then(Value::as_map).cloned();
         let fields = map.iter().flatten().filter_map(|(key, value)| {
@@ -309,7 +315,7 @@ impl Transcript {
         fields.collect()
     }
 
-    /// The number of a function's name among the texts. It may be any value, and most are keywords.
+    /// Interns the name of a function. The name can be any value, but is usually a keyword.
     fn function(&mut self, cell: Cell) -> u32 {
         if let Some((_, number)) = self.functions.iter().find(|(known, _)| *known == cell) {
             return *number;
@@ -327,8 +333,8 @@ impl Transcript {
     }
 }
 
-/// The key and value of a record such as `#jepsen.independent.Tuple[5 1]`, which other versions of Jepsen write
-/// without the tag.
+/// Converts a record such as `#jepsen.independent.Tuple[5 1]` to a plain key-value pair, as other
+/// versions of Jepsen write it.
 fn untagged(cell: Cell, cells: &mut Cells) -> Cell {
     let Some(Value::Tagged(tagged)) = cells.as_other(cell) else {
         return cell;

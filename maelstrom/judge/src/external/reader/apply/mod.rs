@@ -1,5 +1,5 @@
-//! The third stage: from a table and a complete dialect to a [`Transcript`]. Its rules are fixed, and only the
-//! dialect gives a field or a word its meaning.
+//! The third stage: builds a [`Transcript`] from a table and a complete dialect. It infers nothing,
+//! so only the dialect gives a field or a word its meaning.
 
 mod arrange;
 mod draft;
@@ -15,11 +15,11 @@ use super::parse::Table;
 use super::parse::source::at_line;
 use super::{Dialect, Transcript};
 
-/// Reads the rows of a table as entries, in the order of the file.
+/// Converts the rows of a table to entries, in file order.
 ///
 /// # Errors
 ///
-/// Names the first entry that does not fit the dialect, with its line.
+/// Returns an error with a line number if an entry does not fit the dialect.
 pub(super) fn entries(table: Table, dialect: Dialect) -> Result<Transcript> {
     let mut transcript = Transcript {
         cells: table.cells,

@@ -1,4 +1,4 @@
-//! The order in which the entries of a file happened.
+//! Sorts the entries of a file into the order in which they happened.
 
 use std::collections::BTreeMap;
 
@@ -14,11 +14,11 @@ impl Transcript {
         self.entries.iter().any(|entry| entry.index != NO_INDEX)
     }
 
-    /// Sorts the entries by index, if the dialect says so.
+    /// Sorts the entries by index, if the dialect requires it.
     ///
     /// # Errors
     ///
-    /// The entries lack what the dialect's order needs.
+    /// Returns an error if the entries cannot be ordered as the dialect requires.
     pub(in crate::external) fn apply_order_by_index(&mut self) -> Result<()> {
         let order = self.dialect.order();
         ensure!(
@@ -35,11 +35,11 @@ impl Transcript {
         Ok(())
     }
 
-    /// Sorts the entries by time, if the dialect says so.
+    /// Sorts the entries by time, if the dialect requires it.
     ///
     /// # Errors
     ///
-    /// An entry of a client has no time.
+    /// Returns an error if a client's entry has no time.
     pub(in crate::external) fn apply_order_by_time(&mut self) -> Result<()> {
         if self.dialect.order() != Some(Order::Time) {
             return Ok(());
@@ -56,7 +56,8 @@ impl Transcript {
         Ok(())
     }
 
-    /// Gives each whole operation a client of its own, if some of one client overlap: its times say all about it.
+    /// Assigns each whole operation its own client if any client's operations overlap. The times
+    /// alone then order them.
     fn separate_clients(&mut self) {
         let backwards = self.ends_before_it_begins();
         if let Some(line) = backwards {
@@ -73,7 +74,7 @@ impl Transcript {
         self.notes.push(note.to_owned());
     }
 
-    /// The line of the first whole operation whose completion comes before its invocation.
+    /// Returns the line of the first whole operation that ends before it begins.
     fn ends_before_it_begins(&self) -> Option<u32> {
         let mut has_begun = vec![false; self.entries.len()];
         let mut whole = self.entries.iter().filter(|entry| entry.is_whole);
@@ -86,7 +87,7 @@ impl Transcript {
     }
 }
 
-/// Sorts entries by index, unless those that have one are in order.
+/// Sorts entries by index, unless the entries that have an index are already in order.
 pub(in crate::external) fn sort_by_index(entries: &mut [Entry]) {
     let indices = entries.iter().map(|entry| entry.index);
     if !indices.filter(|index| *index != NO_INDEX).is_sorted() {
@@ -94,9 +95,10 @@ pub(in crate::external) fn sort_by_index(entries: &mut [Entry]) {
     }
 }
 
-/// Sorts entries by time. Returns the line of the first entry whose place the times leave open.
+/// Sorts entries by time. Returns the line of the first entry whose position had to be guessed
+/// because of a tie.
 pub(in crate::external) fn sort_by_time(entries: &mut [Entry]) -> Option<u32> {
-    // Faults may come without a time.
+    // Nemesis entries may lack a time, so they inherit the previous entry's time.
     let mut latest = Moment::NONE;
     for entry in entries.iter_mut() {
         if !entry.moment.is_none() {
@@ -108,15 +110,18 @@ pub(in crate::external) fn sort_by_time(entries: &mut [Entry]) -> Option<u32> {
     untie(entries)
 }
 
-/// Orders entries with the same time so that as many operations overlap as possible: one ends only when its client goes on
-/// to the next. Returns the line of the first entry whose place is a guess, since several clients go on at the same time.
+/// Orders entries with equal times so that as many operations as possible overlap. An operation
+/// ends only when its client begins the next one.
+///
+/// If several clients do that at the same time, their order is a guess. Returns the line of the
+/// first such entry.
 fn untie(entries: &mut [Entry]) -> Option<u32> {
     let mut guess = None;
     for tied in entries.chunk_by_mut(|a, b| a.moment == b.moment) {
         if tied.len() < 2 {
             continue;
         }
-        // In even rounds clients begin operations, and in odd ones they end them to go on.
+        // Clients invoke operations in even rounds, and complete them in odd rounds.
         let mut rounds: Vec<(usize, u64, Entry)> = Vec::with_capacity(tied.len());
         let mut latest: BTreeMap<u64, usize> = BTreeMap::new();
         for entry in tied.iter() {

@@ -1,7 +1,8 @@
-//! How operations ended, and what they returned.
+//! Determines the outcome and the result of each operation.
 //!
-//! Jepsen says the first in `type` and the second in `value`. Others return in any case, and say the rest in fields of their
-//! own: `result`, `status`, `ok`, `error`, `timeout`.
+//! Jepsen records the outcome in `type` and the result in `value`. Other tools always record a
+//! plain return, and put the details in separate fields such as `result`, `status`, `ok`, `error`
+//! and `timeout`.
 
 use std::collections::BTreeMap;
 
@@ -61,18 +62,19 @@ impl Signals {
     }
 }
 
-/// How the operations of one function ended that have returned.
+/// A summary of the outcomes of one function's operations that returned.
 #[derive(Clone, Copy, Debug, Default)]
 struct Tally {
     returned: usize,
     has_ok: bool,
-    /// The number of the name of their flag for success.
+    /// The interned name of their success flag.
     flag: Option<u32>,
 }
 
 impl Transcript {
-    /// Makes the answer of each completion its value, and keeps in the field for the answer what the value was. For some
-    /// functions, the dialect says that this field is a status instead.
+    /// Swaps the value and the answer field of each completion, so that the value is the response.
+    /// For functions whose answer field the dialect defines as a status, marks the field as a
+    /// status instead.
     pub(in crate::external) fn apply_answers(&mut self, counterparts: &[u32]) {
         let mut are_statuses: HashMap<u32, bool> = HashMap::default();
         for (place, begun) in counterparts.iter().enumerate() {
@@ -98,7 +100,7 @@ impl Transcript {
         }
     }
 
-    /// Sets how the operations ended that have returned.
+    /// Sets the outcome of each operation that returned.
     pub(in crate::external) fn apply_signals(&mut self, signals: &Signals) {
         let mut tallies: BTreeMap<u32, Tally> = BTreeMap::new();
         for place in 0..self.entries.len() {
@@ -114,7 +116,7 @@ impl Transcript {
                 Some(signal)
             });
             let answer_kind = Signal::together(own);
-            // A write that finds no value is done all the same, unless its status is that.
+            // An operation with `found: false` still succeeded, unlike one with a "not found" status.
             let found_nothing = answer_kind == Some(AnswerKind::Empty);
             let kind = answer_kind
                 .filter(|_| !(found_nothing && is_missing))
@@ -143,7 +145,7 @@ impl Transcript {
 }
 
 impl Entry {
-    /// Whether it is the completion of a client's operation that is not known to have gone wrong.
+    /// Returns whether this is a client's completion that is not known to have failed or timed out.
     pub(in crate::external) fn has_returned(&self) -> bool {
         self.kind == Some(Kind::Ok) && self.client().is_some()
     }

@@ -1,4 +1,4 @@
-//! Who did what: clients have numbers, and everything else injects faults.
+//! Assigns a process to each entry. Clients get numbers, and all other entries belong to the nemesis.
 
 use std::collections::BTreeSet;
 use std::collections::btree_map::{self, BTreeMap};
@@ -11,7 +11,7 @@ use crate::external::reader::parse::source::at_line;
 use crate::external::reader::{Entry, Transcript};
 use crate::history::Kind;
 
-/// Who an entry says that it is.
+/// The process as an entry records it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Who {
     Number(u64),
@@ -21,8 +21,8 @@ enum Who {
 }
 
 impl Transcript {
-    /// Gives each client a number. Among numbers, a name injects faults as in Jepsen, unless it completes an operation
-    /// that a numbered client also has.
+    /// Assigns each client a number. As in Jepsen, a named process among numbered ones is the
+    /// nemesis, unless it completes a function that a numbered client also calls.
     pub(in crate::external) fn processes(&mut self) -> Result<()> {
         let is_number = |entry: &Entry| entry.process.as_int().is_some_and(|number| number >= 0);
         if self.entries.iter().all(is_number) {
@@ -64,7 +64,7 @@ impl Transcript {
                     Some(*numbers.entry(name).or_insert(next))
                 }
                 Who::Nemesis => None,
-                // A fault, or the end of an operation that then stays open.
+                // This is a fault, or the completion of an operation that then stays open.
                 Who::Nobody if entry.kind == Some(Kind::Info) => None,
                 Who::Nobody => {
                     let why = "an operation needs a :process, as others here have one";
@@ -79,7 +79,7 @@ impl Transcript {
         Ok(())
     }
 
-    /// Returns the processes that have names, and complete an operation that a process with a number has too.
+    /// Returns the named processes that complete a function that a numbered process also calls.
     fn named_clients(&self, known: &BTreeMap<u64, Who>) -> BTreeSet<u64> {
         let (mut of_numbers, mut of_names) = (HashSet::default(), BTreeSet::new());
         if !known.values().any(|who| matches!(who, Who::Name(_))) {
@@ -126,7 +126,8 @@ impl Transcript {
         })
     }
 
-    /// Gives each operation a client of its own, and finds the one that each completion must belong to.
+    /// Assigns each operation its own client, and matches each completion with its only possible
+    /// invocation.
     fn anonymous(&mut self) -> Result<()> {
         let mut open: Vec<(u64, Entry)> = Vec::new();
         let mut next = 0;
@@ -159,7 +160,7 @@ impl Transcript {
         Ok(())
     }
 
-    /// Whether a completion can belong to an invocation.
+    /// Returns whether a completion can belong to an invocation.
     fn completes(&self, completion: &Entry, begun: &Entry) -> bool {
         if self.has_spans {
             return completion.number == begun.number;
@@ -170,7 +171,8 @@ impl Transcript {
             && self.can_answer(completion.value, begun.value)
     }
 
-    /// Whether a completion with this value can belong to an invocation with that one.
+    /// Returns whether a completion with the value `answer` can belong to an invocation with the
+    /// value `asked`.
     fn can_answer(&self, answer: Cell, asked: Cell) -> bool {
         match (self.cells.as_seq(answer), self.cells.as_seq(asked)) {
             _ if asked.is_nothing() || answer.is_nothing() => true,

@@ -1,7 +1,8 @@
-//! Infers what the answers to one operation, or the values of one status field, say about outcomes.
+//! Infers outcomes from the responses to one operation, or from the values of one status field.
 //!
-//! An answer that is not a known spelling leaves the outcome indeterminate, and raises a doubt. An indeterminate operation
-//! may or may not have taken effect, so a violation that remains does not depend on the answer.
+//! An unrecognized response makes the operation indeterminate, and is reported to the user. An
+//! indeterminate operation may or may not have taken effect, so any remaining violation is
+//! independent of that response.
 
 use foldhash::HashMap;
 
@@ -11,13 +12,13 @@ use crate::external::reader::choice::{Choice, option, scoped_answer};
 use crate::external::reader::{Field, Transcript};
 use crate::history::Kind;
 
-/// More different texts than these are data, such as tokens, and not words for yes and no.
+/// The maximum number of distinct status words. If there are more, they are data, such as tokens.
 const WORDS_MAX: usize = 4;
 
-/// What the answers to a function may be, besides yes and no.
+/// The data that the responses to a function may contain, besides success and failure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Besides {
-    /// Nothing: they are a field for the status.
+    /// No data, because the responses come from a status field.
     Nothing,
     /// The token of a lock.
     Token,
@@ -27,39 +28,40 @@ pub(crate) enum Besides {
     Anything,
 }
 
-/// How one answer is read.
+/// The interpretation of one response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Reading {
     /// The user gave it this meaning.
     Given(AnswerKind),
-    /// It is a known spelling.
+    /// It is a known word or code.
     Known(AnswerKind),
-    /// It is not known, and looks like a message.
+    /// It is unknown, and looks like a status message.
     Message,
-    /// It is not known, and consists of letters only.
+    /// It is unknown, and contains no digits.
     Word,
-    /// It is not known, and looks like an identifier or a record.
+    /// It is unknown, and looks like an identifier or a record.
     Data,
 }
 
-/// All answers to one function, or in one field.
+/// All responses to one function, or all values of one status field.
 #[derive(Clone, Debug)]
 pub(crate) struct Answers {
     /// The name of the function or the field.
     scope: String,
     besides: Besides,
-    /// The reading of each answer, except for `nil` and for numbers that may be data.
+    /// The interpretation of each response, except for `nil` and for numbers that may be data.
     readings: HashMap<Cell, Reading>,
-    /// Those answers in the order of their first appearance.
+    /// The keys of `readings`, in order of first appearance.
     order: Vec<Cell>,
-    /// The number of answers that are not known.
+    /// The number of distinct unknown responses.
     unknown: usize,
     has_yes: bool,
-    /// Whether any answer may mean success.
+    /// Whether any response may mean success.
     has_success: bool,
     has_zero: bool,
     has_nil: bool,
-    /// The least and the greatest number, and whether all are status codes.
+    /// The smallest and the largest numeric response, and whether all numeric responses are status
+    /// codes.
     numbers: Option<(i64, i64, bool)>,
 }
 
@@ -79,22 +81,23 @@ impl Answers {
         }
     }
 
-    /// Notes that an operation was answered with its own argument, as Jepsen's clients do when it was done.
+    /// Records a response that echoes the argument, which is how Jepsen's clients report success.
     pub fn add_echo(&mut self) {
         self.has_success = true;
     }
 
-    /// Returns whether some answer is a word for success, such as `OK`.
+    /// Returns whether any response is a word for success, such as `OK`.
     pub fn has_yes(&self) -> bool {
         self.has_yes
     }
 
-    /// Notes that other operations are told when they succeed, so that `nil` may be a refusal.
+    /// Records that other operations get an explicit confirmation on success, so `nil` may be a
+    /// rejection.
     pub fn expect_confirmation(&mut self) {
         self.has_success = true;
     }
 
-    /// Notes an answer.
+    /// Records a response.
     pub fn add(&mut self, answer: Cell, transcript: &Transcript) {
         let answer = answer.or(Cell::NIL);
         if self.readings.contains_key(&answer) {
@@ -148,7 +151,7 @@ impl Answers {
         self.has_success = true;
     }
 
-    /// How an operation ended that got this answer; `None` if the answer is data.
+    /// Returns the outcome of an operation with this response, or `None` if the response is data.
     pub fn outcome(&self, answer: Cell) -> Option<Kind> {
         match self.meaning(answer.or(Cell::NIL)) {
             Some(AnswerKind::Data) => None,
@@ -157,12 +160,12 @@ impl Answers {
         }
     }
 
-    /// What an answer means; `None` if that cannot be inferred.
+    /// Returns the meaning of a response, or `None` if it cannot be inferred.
     pub(super) fn meaning(&self, answer: Cell) -> Option<AnswerKind> {
         let is_flag = matches!(self.besides, Besides::Token | Besides::Found);
         let Some(reading) = self.readings.get(&answer) else {
             return match (answer.as_int(), self.numbers) {
-                // If others were told that they succeeded, `nil` may be a refusal.
+                // If other operations got an explicit confirmation, `nil` may be a rejection.
                 _ if answer.is_nothing() => (self.besides == Besides::Anything
                     || !self.has_success)
                     .then_some(AnswerKind::Yes),
@@ -185,7 +188,8 @@ impl Answers {
         }
     }
 
-    /// What a number means as the answer to a lock or a compare-and-set, given the range of all such numbers.
+    /// Interprets a numeric response to a lock or a compare-and-set, given the range of all such
+    /// responses.
     fn flag(&self, number: i64, least: i64, greatest: i64) -> Option<AnswerKind> {
         match (number, least, greatest) {
             (0, 0, 1) | (-1, -1, 0) => Some(AnswerKind::No),
@@ -196,7 +200,7 @@ impl Answers {
         }
     }
 
-    /// The distinct answers, apart from numbers that can only be data.
+    /// Returns the distinct responses, except for numbers that can only be data.
     fn distinct(&self) -> impl Iterator<Item = Cell> {
         let (least, greatest) = self
             .numbers
@@ -215,11 +219,11 @@ impl Answers {
             .chain(self.has_nil.then_some(Cell::NIL))
     }
 
-    /// The options that give the answers the meanings that were inferred.
+    /// Returns the options that correspond to the inferred meanings of the responses.
     pub fn choices(&self, transcript: &Transcript) -> Vec<Choice> {
         let choices = |answer: Cell| {
             let value = transcript.cells.value(answer);
-            // A record or a list is read by its parts.
+            // A map or a list is interpreted part by part.
             if value.as_map().is_some() || value.as_seq().is_some() {
                 return transcript.inferred_in(&self.scope, &value);
             }
@@ -234,11 +238,12 @@ impl Answers {
         self.distinct().flat_map(choices).collect()
     }
 
-    /// The first answer whose meaning is not known, with the options that give it one.
+    /// Returns a message about the first response whose meaning is unknown, with the options that
+    /// would define it.
     pub fn doubt(&self, transcript: &Transcript, ignores_nil: bool) -> Option<String> {
         let is_unknown =
             |it: &Cell| self.meaning(*it).is_none() && !(ignores_nil && it.is_nothing());
-        // If 0 is one of several codes, the others are the ones to explain.
+        // If 0 is one of several unknown codes, ask about the other codes first.
         let answer = self
             .distinct()
             .filter(is_unknown)
@@ -256,7 +261,7 @@ impl Answers {
             Besides::Nothing => format!("in the field {:?}", self.scope),
             _ => format!("as the answer to {}", self.scope),
         };
-        // `null` and numbers mean other things to other operations.
+        // `null` and numbers can mean different things for different operations.
         let is_general = value.as_name().is_some() || self.besides == Besides::Nothing;
         Some(doubt(
             if is_general { "" } else { &self.scope },
@@ -265,7 +270,8 @@ impl Answers {
         ))
     }
 
-    /// Returns the name of a flag that is false and not known, in a map with which a lock or a compare-and-set was answered.
+    /// Returns the name of an unknown field that is false, in the response to a lock or a
+    /// compare-and-set.
     fn unknown_flag<'v>(&self, answer: &'v Value, transcript: &Transcript) -> Option<&'v str> {
         let map = answer
             .as_map()
@@ -277,7 +283,8 @@ impl Answers {
         names.find(|name| transcript.meaning(name) == Field::Other)
     }
 
-    /// Returns a note on the first error inside an answer that was read as indeterminate because it is not known.
+    /// Returns a note about the first unknown error inside a response that made its operation
+    /// indeterminate.
     pub fn error_note(&self, transcript: &Transcript) -> Option<String> {
         self.order.iter().find_map(|answer| {
             let answer = transcript.cells.value(*answer);
@@ -286,7 +293,7 @@ impl Answers {
         })
     }
 
-    /// A note on answers that were read as a success although they do not say so.
+    /// Returns a note if ambiguous responses were interpreted as success.
     pub fn note(&self) -> Option<String> {
         let answer = match (self.besides, self.numbers) {
             (Besides::Found, _) if self.has_nil && !self.has_success && self.order.is_empty() => {
@@ -302,7 +309,8 @@ impl Answers {
     }
 }
 
-/// Asks what an answer means. `place` says where it appears, and `scope` where the options apply.
+/// Returns a message that asks what a response means. `place` describes where the response appears,
+/// and `scope` limits the suggested options.
 pub(super) fn doubt(scope: &str, answer: &Value, place: &str) -> String {
     let [ok, fail, info] = [AnswerKind::Yes, AnswerKind::No, AnswerKind::Open]
         .map(|answer_kind| scoped_answer(scope, answer_kind, answer));
@@ -313,7 +321,8 @@ pub(super) fn doubt(scope: &str, answer: &Value, place: &str) -> String {
     )
 }
 
-/// Says how an unknown error was read, and how to read it as a refusal.
+/// Returns a note that explains how an unknown error was interpreted, and how to declare it a
+/// rejection.
 pub(super) fn error_note(error: &Value) -> String {
     format!(
         "the error {} is not known, so its operation may have taken effect; if it is a refusal, say {}",
@@ -322,12 +331,12 @@ pub(super) fn error_note(error: &Value) -> String {
     )
 }
 
-/// Returns a status, a flag or an error inside a map that decides the outcome and is not known.
+/// Returns an unknown status, flag or error inside a map that would determine the outcome.
 fn unknown_word_in(answer: &Value, transcript: &Transcript) -> Option<Value> {
     Signal::unknown_word(signals_in(answer, transcript)?)
 }
 
-/// Returns what the fields of a map say about the outcome, each with its value.
+/// Returns the signal and the value of each field of a map that indicates an outcome.
 fn signals_in(
     answer: &Value,
     transcript: &Transcript,

@@ -1,11 +1,12 @@
-//! Fields whose usual meaning does not fit the file: a `type` that names operations, or a `return` that is not a time.
+//! Corrects fields whose usual meaning does not fit the file, such as a `type` that names
+//! operations, or a `return` that is not a time.
 
 use super::{known_type, meanings, values_of};
 use crate::external::reader::dialect::Dialect;
 use crate::external::reader::field::{Field, Rank};
 use crate::external::reader::parse::Table;
 
-/// Returns the names with an inferred meaning, the most certain one first.
+/// Returns the names that were inferred to have this meaning, highest rank first.
 fn inferred(table: &Table, dialect: &Dialect, field: Field) -> Vec<u32> {
     let meaning = |name: &u32| dialect.meaning(table.cells.named(*name));
     let mut names = table.names();
@@ -14,7 +15,8 @@ fn inferred(table: &Table, dialect: &Dialect, field: Field) -> Vec<u32> {
     names
 }
 
-/// Some tools put the operation under `type`, and the type under a name such as `event`, `action` or `status`.
+/// Detects files that put the operation under `type`, and the type under a name such as `event`,
+/// `action` or `status`.
 pub(super) fn infer_operation_field(table: &Table, dialect: &mut Dialect) {
     let shapes = meanings(table, dialect);
     let is_operation = |shape: &[Field]| {
@@ -35,7 +37,7 @@ pub(super) fn infer_operation_field(table: &Table, dialect: &mut Dialect) {
     let Some(&name) = types.iter().find(|name| !holds_types(name)) else {
         return;
     };
-    // Other shapes, such as those of faults, do not matter.
+    // Other shapes, such as those of nemesis entries, do not matter.
     let beside = || {
         let shapes = table.shapes.iter().zip(&shapes);
         shapes
@@ -64,7 +66,8 @@ pub(super) fn infer_operation_field(table: &Table, dialect: &mut Dialect) {
     }
 }
 
-/// If invocations are entries of their own and have no start, a field such as `return` is not the end of an operation.
+/// Reinterprets end fields such as `return`. They are not end times if invocations are separate
+/// entries that are not timed by a start field.
 pub(super) fn infer_ends(table: &Table, dialect: &mut Dialect) {
     let is_timed_by_start =
         |shape: &Vec<Field>| shape.contains(&Field::Start) && !shape.contains(&Field::Time);

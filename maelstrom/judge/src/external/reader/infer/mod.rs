@@ -1,7 +1,8 @@
 //! The second stage: completes a [`Dialect`] from the names and words in a table. It accepts exact, known spellings only.
 //!
-//! [`names`], [`layout`] and this module decide what fields and types mean. The [`order`] of the entries and the meaning of
-//! [`outcomes`] and [`answers`] are inferred from the entries that result. [`unknown`] examines the fields that are left.
+//! [`names`], [`layout`] and this module infer the meanings of fields and types. The [`order`] of
+//! the entries and the meanings of [`outcomes`] and [`answers`] are then inferred from the
+//! resulting entries. [`unknown`] examines the remaining fields.
 
 pub(super) mod answers;
 mod layout;
@@ -21,7 +22,7 @@ use super::parse::Table;
 use crate::edn::{Cell, Value, look_up};
 use crate::history::Kind;
 
-/// The spellings of the type of an entry.
+/// The known spellings of each entry type.
 const TYPES: [(Kind, &str); 4] = [
     (
         Kind::Invoke,
@@ -62,7 +63,7 @@ fn infer_field(name: &str, dialect: &mut Dialect) {
     }
 }
 
-/// Returns the fields of each shape.
+/// Returns the meanings of the fields of each shape.
 fn meanings(table: &Table, dialect: &Dialect) -> Vec<Vec<Field>> {
     let field = |name: &u32| {
         dialect
@@ -76,7 +77,8 @@ fn meanings(table: &Table, dialect: &Dialect) -> Vec<Vec<Field>> {
         .collect()
 }
 
-/// Returns the distinct values of the fields that `select` picks by their meaning and that of the others in their entry.
+/// Returns the distinct values of the selected fields. `select` receives the meaning of a field and
+/// the meanings of all fields in its entry.
 fn values(table: &Table, dialect: &Dialect, select: impl Fn(Field, &[Field]) -> bool) -> Vec<Cell> {
     let shapes = meanings(table, dialect);
     values_of(table, |shape, name| {
@@ -85,7 +87,8 @@ fn values(table: &Table, dialect: &Dialect, select: impl Fn(Field, &[Field]) -> 
     })
 }
 
-/// Returns the distinct values of the fields that `select` picks by the number of their shape and of their name.
+/// Returns the distinct values of the selected fields. `select` receives the index of a shape and
+/// an interned name.
 fn values_of(table: &Table, select: impl Fn(usize, u32) -> bool) -> Vec<Cell> {
     let columns: Vec<Vec<usize>> = (table.shapes.iter().enumerate())
         .map(|(shape, names)| {
@@ -98,7 +101,7 @@ fn values_of(table: &Table, select: impl Fn(usize, u32) -> bool) -> Vec<Cell> {
     if columns.iter().all(Vec::is_empty) {
         return values;
     }
-    // Most rows repeat one of the last two values, and that is faster to test than the set.
+    // Most rows repeat one of the last two values, and comparing with them is faster than a set lookup.
     let mut recent = [Cell::ABSENT; 2];
     for row in table.rows() {
         for value in columns[row.shape].iter().map(|at| row.values[*at]) {
@@ -111,7 +114,8 @@ fn values_of(table: &Table, select: impl Fn(usize, u32) -> bool) -> Vec<Cell> {
     values
 }
 
-/// Names the fields inside requests such as `{"input": {"op": "put"}}` and `{"op": {"Insert": {"key": 1}}}`.
+/// Infers the meanings of the fields inside requests such as `{"input": {"op": "put"}}` and
+/// `{"op": {"Insert": {"key": 1}}}`.
 fn infer_requests(table: &Table, dialect: &mut Dialect) {
     if !table.cells.has_others() {
         return;
@@ -135,10 +139,10 @@ fn infer_requests(table: &Table, dialect: &mut Dialect) {
         .for_each(|name| infer_field(name, dialect));
 }
 
-/// Returns the type that a value is a known spelling of.
+/// Returns the entry type that a value spells, if the spelling is known.
 fn known_type(table: &Table, cell: Cell) -> Option<Kind> {
     match (cell.as_int(), cell) {
-        // Porcupine numbers its events, or says whether one is a return.
+        // Porcupine records the type as a number, or as a bool that is true for a return.
         (Some(0), _) | (_, Cell::FALSE) => Some(Kind::Invoke),
         (Some(1), _) | (_, Cell::TRUE) => Some(Kind::Ok),
         _ => look_up(&TYPES, table.cells.as_name(cell)?),
@@ -149,7 +153,7 @@ fn infer_types(table: &Table, dialect: &mut Dialect) {
     let known = |cell: Cell| Some((table.cells.value(cell), known_type(table, cell)?));
     let words = values(table, dialect, |field, _| field == Field::Kind);
     let mut types: Vec<_> = words.into_iter().filter_map(known).collect();
-    // A status can say that an operation begins, unless the entry has a type or describes a whole operation.
+    // A status can mark an invocation, unless the entry has a type or describes a whole operation.
     if meanings(table, dialect).concat().contains(&Field::Status) {
         let statuses = values(table, dialect, |field, _| field == Field::Status).into_iter();
         let has_spans = meanings(table, dialect).concat().contains(&Field::Start);

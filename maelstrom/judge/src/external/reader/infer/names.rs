@@ -1,9 +1,9 @@
-//! The known spellings of the names of fields. The list is closed: other names need `--field`.
+//! The known field names. Any other name must be declared with `--field`.
 
 use crate::edn::look_up;
 use crate::external::reader::field::{Field, Rank, UNITS, words};
 
-/// The names of Jepsen.
+/// Jepsen's field names.
 const USUAL: [(&str, Field); 7] = [
     ("type", Field::Kind),
     ("process", Field::Process),
@@ -14,7 +14,7 @@ const USUAL: [(&str, Field); 7] = [
     ("index", Field::Index),
 ];
 
-/// Other names, in lower case and without `_` and the like.
+/// Other common names, in lowercase and without separators such as `_`.
 const COMMON: [(Field, &str); 18] = [
     (Field::Kind, "kind event eventtype phase state"),
     (
@@ -75,7 +75,7 @@ const COMMON: [(Field, &str); 18] = [
     ),
 ];
 
-/// Names of arguments.
+/// Names that are used only for arguments.
 const ARGUMENTS: [(Field, &str); 3] = [
     (Field::Value, "arg args argument arguments input in params"),
     (
@@ -88,13 +88,14 @@ const ARGUMENTS: [(Field, &str); 3] = [
     ),
 ];
 
-/// Names that count if an entry has no better one.
+/// Names that are used only if an entry has no better match.
 const POSSIBLE: [(Field, &str); 2] = [
     (Field::Process, "pid opid operationid requestid reqid"),
     (Field::Value, "data payload body ops operations"),
 ];
 
-/// Words that name the start or the end only beside one for a time or a unit: `req_time`, `ret_ns`.
+/// Words that denote a time only when combined with a time word or a unit, as in `req_time` and
+/// `ret_ns`.
 const MOMENTS: [(Field, &str); 3] = [
     (Field::Start, "request req send inv submit issue issued"),
     (
@@ -104,11 +105,12 @@ const MOMENTS: [(Field, &str); 3] = [
     (Field::Time, "created logged event"),
 ];
 
-/// Words that only say that a field is a time, alone or beside one for the start or the end: `wall_ts`, `t_start`.
+/// Generic words that mark a field as a time, alone or combined with a word for the start or the
+/// end, as in `wall_ts` and `t_start`.
 const TIME_WORDS: &str =
     "timestamp timeofday datetime time ts at t when date clock wall relative monotonic";
 
-/// What a field of this name says, and how certainly.
+/// Returns the meaning of a field name, and how certain that meaning is.
 pub(in crate::external) fn classify(name: &str) -> (Field, Rank) {
     if name == "edn" {
         return (Field::Edn, Rank::Usual);
@@ -131,7 +133,7 @@ pub(in crate::external) fn classify(name: &str) -> (Field, Rank) {
     })
 }
 
-/// The meaning of a name such as `lock_id` or `queueName`: that of the thing that it identifies.
+/// Classifies a name such as `lock_id` or `queueName` by the thing that it identifies.
 fn identifier(words: &[String]) -> Option<Field> {
     let name = words.concat();
     let mut things = ["id", "name", "key"].into_iter();
@@ -142,14 +144,15 @@ fn identifier(words: &[String]) -> Option<Field> {
     }
 }
 
-/// The meaning of a name for a time. A unit is a word of its own: `end_ms`, `tsMs`, `time (ms)`.
+/// Classifies the name of a time field. A unit must be a separate word, as in `end_ms`, `tsMs` and
+/// `time (ms)`.
 fn time(mut words: Vec<String>) -> Option<Field> {
     let whole = words.concat();
     let has_unit = look_up(&UNITS, words.last()?).is_some();
     words.truncate(words.len() - usize::from(has_unit));
     words.retain(|word| word != "unix" && TIME_WORDS.split(' ').all(|time| time != word));
     let rest = words.concat();
-    // Some write the words as one: `starttime`.
+    // Some tools join the words, as in `starttime`.
     let stems = TIME_WORDS
         .split(' ')
         .filter_map(|time| rest.strip_suffix(time));

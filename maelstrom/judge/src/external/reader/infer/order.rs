@@ -1,4 +1,4 @@
-//! Infers what gives the order of the entries: their indices, their times, or the file.
+//! Infers how the entries are ordered: by index, by time, or by position in the file.
 
 use std::collections::BTreeSet;
 
@@ -11,8 +11,8 @@ use crate::external::reader::pairs::pairs;
 use crate::external::reader::{Entry, NO_INDEX, Transcript};
 
 impl Transcript {
-    /// Decides whether the indices give the order. Those that repeat count the entries of each client, and those of whole
-    /// operations do not say what overlaps.
+    /// Decides whether to order the entries by index. Repeated indices are per-client counters and
+    /// cannot be used. Neither can the indices of whole operations, which do not show overlaps.
     pub(in crate::external) fn infer_order_by_index(&mut self) {
         if self.dialect.order().is_some() || self.has_spans || !self.has_indices() {
             return;
@@ -36,7 +36,8 @@ impl Transcript {
         }
     }
 
-    /// Decides whether the times give the order, if nothing else does. The clients must have their numbers.
+    /// Decides whether to order the entries by time, if no order is set yet. The clients must
+    /// already be numbered.
     pub(in crate::external) fn infer_order_by_time(&mut self) {
         let is_open = self.dialect.order().is_none();
         self.obstacle = (self.unknown_spans()).or_else(|| is_open.then(|| self.unknown_time())?);
@@ -73,14 +74,14 @@ impl Transcript {
         ));
     }
 
-    /// Returns whether the times give no other order than the file does.
+    /// Returns whether the file is already in time order, or lacks some times.
     fn is_in_time(&self) -> bool {
         let clients = || self.entries.iter().filter(|entry| entry.client().is_some());
         clients().is_sorted_by_key(|entry| entry.moment)
             || clients().any(|entry| entry.moment.is_none())
     }
 
-    /// Returns whether the history is well-formed in the order of the file, and not in that of the times.
+    /// Returns whether the history is well-formed in file order, but not in time order.
     fn times_break_operations(&self) -> bool {
         let mut latest = HashMap::default();
         let each_client_ascends = self
@@ -96,7 +97,8 @@ impl Transcript {
     }
 }
 
-/// Whether each stretch of ascending times has clients of its own, as if one log had been written after the other.
+/// Returns whether each run of ascending times has its own clients, as if per-client logs had been
+/// concatenated.
 fn are_apart(entries: &[Entry]) -> bool {
     let mut ended: BTreeSet<u64> = BTreeSet::new();
     let mut timed = entries
@@ -117,7 +119,7 @@ fn are_apart(entries: &[Entry]) -> bool {
     true
 }
 
-/// Whether each client does one operation at a time, and begins it before it ends.
+/// Returns whether each client alternates between invocations and completions.
 fn is_well_formed(entries: &[Entry]) -> bool {
     pairs(entries, false).1
 }

@@ -1,4 +1,4 @@
-//! Infers what the fields for answers, statuses, flags and errors say about outcomes.
+//! Infers outcomes from the answer, status, flag and error fields.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,27 +12,28 @@ use crate::external::reader::field::{Field, is_swap};
 use crate::external::reader::{Further, Transcript};
 use crate::history::Kind;
 
-/// What the completions of one function have in `value` and in a field for the answer.
+/// A summary of the `value` field and the answer field in one function's completions.
 #[derive(Clone, Copy, Debug, Default)]
 struct Columns {
-    /// Whether `value` says more than the invocation did.
+    /// Whether `value` ever differs from the invocation's, and so holds a result.
     has_values: bool,
-    /// Whether the other field may hold more than a word for the outcome.
+    /// Whether the answer field may hold anything other than a status word.
     has_answers: bool,
-    /// The number of the name of that field.
+    /// The interned name of the answer field.
     name: Option<u32>,
 }
 
-/// What one field for the status holds.
+/// The values of one status field.
 #[derive(Clone, Debug)]
 struct Statuses {
     answers: Answers,
-    /// The functions that ever have a status in it. For the others, `nil` there says nothing.
+    /// The functions that ever have a status in this field. For other functions, `nil` in it has no
+    /// meaning.
     functions: BTreeSet<u32>,
 }
 
 impl Transcript {
-    /// Finds the functions for which the field for the answer is a status, because `value` holds their answers already.
+    /// Finds the functions whose answer field is a status, because `value` already holds their results.
     pub(in crate::external) fn infer_statuses_in_answers(&mut self, counterparts: &[u32]) {
         let mut columns: BTreeMap<u32, Columns> = BTreeMap::new();
         let mut are_words: HashMap<Cell, bool> = HashMap::default();
@@ -76,12 +77,12 @@ impl Transcript {
         }
     }
 
-    /// Returns the meaning of every value of a status, flag or error field. Adds the inferred ones to the dialect's options,
-    /// and notes the first word that is not known.
+    /// Returns the meaning of every value of a status, flag or error field. Also adds the inferred
+    /// meanings to the dialect's options, and records the first unknown word.
     pub(in crate::external) fn infer_signals(&mut self) -> Signals {
         let (statuses, conditional) = (self.statuses(), self.conditional_functions());
         let (mut signals, mut choices) = (Signals::default(), Vec::new());
-        // In Jepsen's histories, an operation that ended ok may have an error as a remark.
+        // In Jepsen's histories, an `ok` operation may carry an error that is only informational.
         let has_errors = !self.is_of_jepsen();
         for entry in self.entries.iter().filter(|entry| entry.has_returned()) {
             for field in self.further(entry) {
@@ -133,7 +134,8 @@ impl Transcript {
         signals
     }
 
-    /// Returns the first value that `find` picks from the flags and errors of a completion, if any of them is not known.
+    /// Returns the first value that `find` selects from the flags and errors of a completion.
+    /// Returns `None` immediately if all words are known.
     fn find_in_signals(
         &self,
         signals: &Signals,
@@ -150,7 +152,7 @@ impl Transcript {
         })
     }
 
-    /// The fields for statuses, by the numbers of their names.
+    /// Returns the status fields by interned name.
     fn statuses(&self) -> BTreeMap<u32, Statuses> {
         let (mut statuses, mut blank) = (BTreeMap::new(), BTreeSet::new());
         for entry in self.entries.iter().filter(|entry| entry.has_returned()) {
@@ -169,7 +171,8 @@ impl Transcript {
             }
         }
         for (name, function) in blank {
-            // A compare-and-set can be refused, so where others get a status, `nil` does not show that it succeeded.
+            // A compare-and-set can be rejected. If other operations have a status, its `nil` does
+            // not prove success.
             let may_be_refused = is_swap(self.cells.named(function));
             if let Some(status) = statuses
                 .get_mut(&name)
@@ -182,7 +185,8 @@ impl Transcript {
         statuses
     }
 
-    /// The functions for which a flag such as `swapped` counts: those that are called so, and those for which it is ever true.
+    /// Returns the functions to which a flag such as `swapped` applies: those named like a lock
+    /// acquisition or a compare-and-set, and those for which the flag is ever true.
     fn conditional_functions(&self) -> BTreeSet<u32> {
         let (mut seen, mut conditional) = (BTreeSet::new(), BTreeSet::new());
         let is_called_so = |function| {

@@ -1,7 +1,7 @@
-//! Fields whose names are not known, and what they may mean.
+//! Examines fields with unknown names for possible meanings.
 //!
-//! Most such fields make no difference. One that holds the times, the keys or the answers decides the verdict, so a history
-//! is not judged as if it were not there.
+//! Most such fields are irrelevant. But a field that holds the times, the keys or the responses
+//! determines the verdict, so it must not be silently ignored.
 
 use std::collections::BTreeSet;
 
@@ -14,7 +14,7 @@ use crate::external::reader::{Entry, Field, Transcript};
 use crate::history::Kind;
 
 impl Transcript {
-    /// The names of the fields that are not known, in the order in which they first come.
+    /// Returns the interned names of the unknown fields, in order of first appearance.
     pub(crate) fn unknown_fields(&self) -> Vec<u32> {
         let mut seen = BTreeSet::new();
         let fields = self
@@ -25,20 +25,20 @@ impl Transcript {
         names.filter(|name| seen.insert(*name)).collect()
     }
 
-    /// The value of a further field by its name.
+    /// Returns the value of the additional field with this name.
     pub(crate) fn named_field(&self, entry: &Entry, name: u32) -> Cell {
         let found = self.further(entry).find(|field| field.name == name);
         found.map_or(Cell::ABSENT, |field| field.value)
     }
 
-    /// The same history, with a meaning for a field that is not known: the key, a flag for success, or the value.
+    /// Returns a copy of the transcript in which the unknown field `name` has this meaning.
     pub(crate) fn with_field(&self, name: u32, meaning: Field) -> Transcript {
         let mut other = self.clone();
         other.meanings[meaning as usize] = true;
         for field in other.further.iter_mut().filter(|field| field.name == name) {
             field.field = meaning;
         }
-        // A second key field joins the first.
+        // A second key field is combined with the first.
         for entry in self.entries.iter().filter(|_| meaning == Field::Key) {
             if let Some(place) = self.place_of(entry, Field::Key) {
                 let parts = [self.named_field(entry, name), self.further[place].value];
@@ -68,13 +68,14 @@ impl Transcript {
         other
     }
 
-    /// The time that a further field may hold.
+    /// Parses an additional field as a time.
     fn time_in(&self, entry: &Entry, name: u32) -> Option<f64> {
         Stamp::of(self.named_field(entry, name), None, &self.cells).map(Stamp::as_float)
     }
 
-    /// Finds out whether entries speak of whole operations, and say in fields of unknown names when these began or ended.
-    /// Without both times all operations would overlap, and nearly every history would be valid.
+    /// Returns a message if the entries seem to describe whole operations, but the start or end
+    /// field is unknown. Without both times, all operations would overlap, and nearly every history
+    /// would be valid.
     pub(in crate::external) fn unknown_spans(&self) -> Option<String> {
         let advice = "entries for whole operations need both times";
         if self.has_spans && !self.has_ends {
@@ -90,7 +91,8 @@ impl Transcript {
         let fields = || self.further(first).filter(|it| it.field != Field::Ignored);
         let names = || fields().map(|field| field.name);
         let times = |a, b| entries().map(move |entry| [a, b].map(|it| self.time_in(entry, it)));
-        // Each operation begins before it ends, and one begins after the first has ended.
+        // Two fields look like a start and an end if no operation ends before it begins, and some
+        // operation begins after the first one has ended.
         let are_ends = |&[a, b]: &[u32; 2]| {
             times(a, b).all(|[a, b]| a.is_some() && (a <= b || b.is_none()))
                 && times(a, b).any(|[a, b]| a < b)
@@ -108,8 +110,9 @@ impl Transcript {
         has_end.then(|| format!("{advice}: name the first one with --field start=NAME"))
     }
 
-    /// Finds out whether the file lists one client or one operation after the other, with a number or a date in each entry
-    /// that ascends for each client and that is not known to be the time.
+    /// Returns a message if an unknown field may be the time. That is suspected if the file is
+    /// grouped by client or by operation, and the field holds numbers or dates that increase for
+    /// each client.
     pub(in crate::external) fn unknown_time(&self) -> Option<String> {
         if !self.has(&[Field::Other]) || self.entries.iter().any(|it| !it.moment.is_none()) {
             return None;
@@ -133,7 +136,7 @@ impl Transcript {
             let ascends =
                 |own: &&[&Entry]| time(&own[0]).is_some() && own.iter().map(time).is_sorted();
             let moves = |own: &&[&Entry]| time(&own[0]) < own.last().and_then(time);
-            // Numbers that begin anew with each client count its own entries.
+            // Numbers that restart for each client are sequence numbers, not times.
             let differ = clients.iter().any(|own| time(&own[0]) != time(&entries[0]));
             clients.iter().all(ascends)
                 && clients.iter().any(moves)

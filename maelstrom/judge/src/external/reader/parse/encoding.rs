@@ -1,6 +1,6 @@
-//! From the bytes of a file to text in UTF-8: decompressed, and decoded as its first bytes tell.
+//! Decompresses a file and decodes it to UTF-8, detecting the format from its first bytes.
 //!
-//! Histories are read with it, and so are the other files that people write: lists of nodes, suites.
+//! This is used for histories and for other files that users write, such as node lists and suites.
 
 use std::fs::File;
 use std::io::{self, Cursor, Read};
@@ -11,7 +11,8 @@ use anyhow::{Error, Result, anyhow, bail, ensure};
 
 use super::format::no_history;
 
-/// What other programs compress with: the first bytes, the name, and the command that decompresses.
+/// The unsupported compression formats: the magic bytes, the name, and the command that
+/// decompresses them.
 const COMPRESSED: [(&[u8], &str, &str); 5] = [
     (b"\x28\xb5\x2f\xfd", "zstd", "zstd -dc"),
     (b"\xfd7zXZ\0", "xz", "xz -dc"),
@@ -20,13 +21,15 @@ const COMPRESSED: [(&[u8], &str, &str); 5] = [
     (b"\x04\x22\x4d\x18", "lz4", "lz4 -dc"),
 ];
 
-/// The number of bytes that tell an encoding.
+/// The number of leading bytes that identify an encoding.
 const MARK: u64 = 8;
 
-/// The longest text that [`read_text`] returns, in bytes. Suites, schedules and lists of nodes are far shorter.
+/// The maximum length of a text that [`read_text`] returns, in bytes. Suites, schedules and node
+/// lists are far shorter.
 pub const MAX_TEXT_BYTES: usize = 16 << 20;
 
-/// How often a file may be gzipped. A download can add one layer, but a file that unpacks to itself has no end.
+/// The maximum number of gzip layers. A download can add one, and the limit stops a file that
+/// decompresses to itself.
 const GZIP_LAYERS: usize = 3;
 
 /// The number of bytes of UTF-16 that are decoded at a time.
@@ -36,7 +39,8 @@ const UTF16_PIECE: u64 = 1 << 16;
 ///
 /// # Errors
 ///
-/// The file cannot be read, is in another encoding, or is longer than [`MAX_TEXT_BYTES`].
+/// Returns an error if the file cannot be read, is in another encoding, or is longer than
+/// [`MAX_TEXT_BYTES`].
 pub fn read_text(path: &Path) -> Result<String> {
     let mut bytes = Vec::new();
     stream(File::open(path)?)?
@@ -50,11 +54,11 @@ pub fn read_text(path: &Path) -> Result<String> {
     String::from_utf8(bytes).map_err(|error| invalid(error.as_bytes(), error.utf8_error(), 0))
 }
 
-/// Returns what remains to be read, as bytes in UTF-8.
+/// Wraps a reader so that it yields decompressed UTF-8.
 ///
 /// # Errors
 ///
-/// Says which encoding or compression stands in the way, and what to do about it.
+/// Returns an error with advice if the encoding or compression is not supported.
 pub(in crate::external) fn stream<'a>(from: impl Read + 'a) -> Result<Box<dyn Read + 'a>> {
     decode(Box::new(from), GZIP_LAYERS)
 }
@@ -100,7 +104,7 @@ fn decode<'a>(mut from: Box<dyn Read + 'a>, gzip_layers: usize) -> Result<Box<dy
     }))
 }
 
-/// Decodes UTF-16 piece by piece, so that the limits on entries and texts apply to it too.
+/// Decodes UTF-16 in chunks, so that the size limits on entries and texts also apply to it.
 struct Utf16<R> {
     source: R,
     unit: fn([u8; 2]) -> u16,
@@ -121,7 +125,7 @@ impl<R: Read> Read for Utf16<R> {
             .chunks_exact(2)
             .map(|pair| (self.unit)([pair[0], pair[1]]))
             .collect();
-        // The second half of a surrogate pair may be in the next piece.
+        // The second half of a surrogate pair may be in the next chunk.
         units.pop_if(|unit| !is_last && (0xd800..0xdc00).contains(unit));
         self.undecoded.drain(..2 * units.len());
         let text = String::from_utf16(&units)
@@ -133,7 +137,7 @@ impl<R: Read> Read for Utf16<R> {
     }
 }
 
-/// A gzipped file, which says so if it is damaged.
+/// A gzip decoder whose errors explain that the file is damaged.
 struct Gunzip<R: Read>(flate2::read::MultiGzDecoder<R>);
 
 impl<R: Read> Read for Gunzip<R> {
@@ -147,7 +151,8 @@ impl<R: Read> Read for Gunzip<R> {
     }
 }
 
-/// Why bytes are no text, of which so many lines came before.
+/// Returns the error for bytes that are not valid UTF-8. `lines_before` is the number of lines that
+/// precede them.
 pub(super) fn invalid(bytes: &[u8], error: Utf8Error, lines_before: u32) -> Error {
     let valid = error.valid_up_to();
     let is_text = |byte: &u8| *byte >= b' ' || byte.is_ascii_whitespace();
@@ -162,7 +167,7 @@ pub(super) fn invalid(bytes: &[u8], error: Utf8Error, lines_before: u32) -> Erro
     )
 }
 
-/// The number of line ends, as any system writes them.
+/// Counts the line endings, which can be LF, CRLF or CR.
 pub(super) fn lines(bytes: &[u8]) -> u32 {
     let ends = bytes.iter().enumerate().filter(|(at, byte)| {
         **byte == b'\n' || (**byte == b'\r' && bytes.get(at + 1) != Some(&b'\n'))

@@ -1,4 +1,4 @@
-//! What a text is: EDN, JSON, or no history.
+//! Detects whether a text is EDN, JSON, or not a history.
 
 use anyhow::{Error, Result, anyhow};
 
@@ -7,14 +7,14 @@ use crate::edn::{Notation, Value};
 use crate::external::reader::field::Field;
 use crate::external::reader::infer::names::classify;
 
-/// The longest part of a text that an error shows, in characters.
+/// The maximum length of an excerpt in an error message, in characters.
 const SHOWN: usize = 40;
 
-/// The number of lines before the first operation that may be something else, such as a title.
+/// The maximum number of lines, such as a title, that may precede the first operation.
 const TITLE_LINES: usize = 20;
 
-/// Tells the notation by the first operation, and where to begin: after lines of prose, if there are any. A text
-/// without any operation is EDN: that of a run in which nothing happened.
+/// Detects the notation from the first operation. Returns it with the offset after any leading
+/// lines of prose. A text without operations counts as the EDN history of an empty run.
 pub(super) fn recognise(text: &str) -> Result<(Notation, usize)> {
     let mut start = 0;
     for line in [""]
@@ -43,7 +43,7 @@ pub(super) fn recognise(text: &str) -> Result<(Notation, usize)> {
     Err(no_history(&format!("it begins with {shown:?}")))
 }
 
-/// The notation of a map.
+/// Detects the notation of a map.
 fn notation(map: &str) -> Notation {
     let key = map[1..].trim_start().strip_prefix('"');
     let after_key = key.and_then(|key| Some(key.split_once('"')?.1));
@@ -57,7 +57,7 @@ fn notation(map: &str) -> Notation {
     }
 }
 
-/// The way from a value to the entries somewhere in it, as `jq` takes it: `.history[]`.
+/// Returns the `jq` path to a list of entries that is nested in a value, such as `.history[]`.
 pub(in crate::external) fn path_to_entries(value: &Value) -> Option<String> {
     if let Some(items) = value.as_seq() {
         return Some(format!("[]{}", path_to_entries(items.first()?)?));
@@ -71,7 +71,7 @@ pub(in crate::external) fn path_to_entries(value: &Value) -> Option<String> {
     fields.find_map(|(name, value)| Some(format!(".{name}{}", path_to_entries(value)?)))
 }
 
-/// An error that says what Eddy reads.
+/// Returns the error for a file that is not a history. It describes the formats that Eddy reads.
 pub(in crate::external) fn no_history(found: &str) -> Error {
     anyhow!(
         "this is not a history: {found}. Eddy reads the invocations and completions of operations as EDN, such as \

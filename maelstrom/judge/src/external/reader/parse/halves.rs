@@ -1,4 +1,4 @@
-//! Reading the two halves of a long file at the same time.
+//! Parses the two halves of a large file in parallel.
 
 use std::fs::File;
 use std::io::{Read, Seek, SeekFrom};
@@ -13,18 +13,20 @@ use super::scan::Position;
 use super::source::Pieces;
 use crate::edn::Notation;
 
-/// The size of a file in bytes from which on two threads read it.
+/// The minimum size of a file that is parsed on two threads, in bytes.
 pub(super) const LONG: u64 = 8 << 20;
 
-/// The bytes in the middle of a file in which an entry has to begin.
+/// The number of bytes after the midpoint that are searched for the start of an entry.
 const MIDDLE: u64 = 1 << 16;
 
-/// The stack of the second thread: values may be nested hundreds deep.
+/// The stack size of the second thread. Values may be nested hundreds of levels deep.
 const STACK_BYTES: usize = 64 << 20;
 
-/// Reads a file of at least `long` bytes. Returns nothing if it has to be read from the beginning to the end: because it is compressed or in
-/// another encoding, because no line in the middle begins with an entry, or because something in it is wrong, which
-/// then has to be said.
+/// Parses a file of at least `long` bytes on two threads.
+///
+/// Returns `None` if the file must be parsed sequentially instead. That is the case if it is
+/// smaller, compressed or in another encoding, or if no line near the middle begins with an entry.
+/// It is also the case for a syntax error, which the sequential parser then reports.
 pub(in crate::external) fn read(path: &Path, long: u64) -> Result<Option<Table>> {
     let file = File::open(path)?;
     let metadata = file.metadata()?;
@@ -46,7 +48,7 @@ pub(in crate::external) fn read(path: &Path, long: u64) -> Result<Option<Table>>
         let first = first.read(&mut before, notation, 0);
         (first, second.map(|second| second.join()))
     });
-    // Without an error, and not in a list that belongs to a map.
+    // Both halves must parse, and the split must not be inside a list that belongs to an enclosing map.
     let (Ok((mut table, (end, false))), Ok(Ok(Ok((rest, _))))) = (first, second) else {
         return Ok(None);
     };
@@ -54,7 +56,7 @@ pub(in crate::external) fn read(path: &Path, long: u64) -> Result<Option<Table>>
     Ok(Some(table))
 }
 
-/// Where the first line after an offset begins that begins with a map.
+/// Returns the position of the first line after `offset` that begins with a map.
 fn entry_after(path: &Path, offset: u64) -> Result<Option<u64>> {
     let mut file = File::open(path)?;
     file.seek(SeekFrom::Start(offset))?;

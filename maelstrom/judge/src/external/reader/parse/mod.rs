@@ -1,4 +1,5 @@
-//! The first stage: from the bytes of a file to a [`Table`] of names and values, none of which has a meaning yet.
+//! The first stage: parses the bytes of a file into a [`Table`] of names and values, without
+//! interpreting them.
 
 pub(super) mod encoding;
 pub(super) mod format;
@@ -13,11 +14,11 @@ use crate::edn::{Cell, Cells};
 /// The number of rows in a block. Blocks are freed as they are applied, so a table adds little to the peak memory.
 const BLOCK_ROWS: usize = 1 << 16;
 
-/// The maps of a file, in the order of the text.
+/// The maps of a file, in file order.
 #[derive(Debug, Default)]
 pub(in crate::external) struct Table {
     pub cells: Cells,
-    /// The distinct lists of field names, as numbers of texts. Most files have one or two.
+    /// The distinct lists of interned field names. Most files have one or two.
     pub shapes: Vec<Vec<u32>>,
     shape_numbers: HashMap<Vec<u32>, u32>,
     pub blocks: Vec<Block>,
@@ -66,7 +67,7 @@ impl Table {
             .flat_map(|block| block.rows(&self.shapes))
     }
 
-    /// Returns the distinct names of fields, in the order in which they first appear.
+    /// Returns the distinct field names, in order of first appearance.
     pub fn names(&self) -> Vec<u32> {
         let mut seen = HashSet::default();
         let names = self.shapes.iter().flatten().copied();
@@ -102,7 +103,7 @@ impl Table {
         number
     }
 
-    /// Adds the rows of the rest of the file, which has `lines` lines before it.
+    /// Appends the rows of the rest of the file, which starts after `lines` lines.
     fn append(&mut self, rest: Table, lines: u32) {
         let renamed = self.cells.append(&rest.cells);
         let shapes: Vec<u32> = (rest.shapes.iter())

@@ -1,9 +1,10 @@
-//! From text to the fields of entries, in EDN and in JSON.
+//! Scans EDN or JSON text into the fields of entries.
 //!
-//! The entries of a file look alike: the same fields in the same order. So the name of a field is mostly the one that
-//! stood at the same place in the entry before.
+//! The entries of a file usually have the same fields in the same order. The scanner therefore
+//! first tries the name that the previous entry had at the same position.
 //!
-//! The scanner looks at the spelling of a name only to tell an entry from a document that contains a list of entries.
+//! The scanner interprets a name only to distinguish an entry from a document that contains a list
+//! of entries.
 
 use foldhash::HashMap;
 
@@ -15,21 +16,22 @@ use crate::external::reader::infer::names::classify;
 #[derive(Debug, Default)]
 pub(super) struct FieldNames {
     known: HashMap<Cell, Name>,
-    /// For each place in an entry the field that was there last, with all text between the value before it and its own.
+    /// For each position in an entry, the field that was last seen there, with the text between the
+    /// previous value and its value.
     order: Vec<(Vec<u8>, Name)>,
-    /// The same for the field `edn`, which holds an entry of its own.
+    /// The names inside the field `edn`, which holds a nested entry.
     of_edn: Option<Box<FieldNames>>,
 }
 
-/// The most fields of an entry whose order is remembered.
+/// The maximum number of fields per entry whose order is cached.
 const ORDER_MAX: usize = 256;
 
 /// The name of a field.
 #[derive(Clone, Copy, Debug)]
 struct Name {
-    /// Its number among the texts.
+    /// The interned name.
     text: u32,
-    /// What a field of this name usually is.
+    /// The usual meaning of this name.
     usual: (Field, Rank),
 }
 
@@ -41,13 +43,14 @@ pub(super) struct Fields {
     pub values: Vec<Cell>,
 }
 
-/// Where a scanner is, and whether the entries there are in a list that belongs to a map: `{"events": [{…}, …], …}`.
+/// The position of a scanner, and whether it is inside a list of entries that belongs to an
+/// enclosing map: `{"events": [{…}, …], …}`.
 pub(super) type Position = (Place, bool);
 
 /// The beginning of a text.
 pub(super) const START: Position = (Place { at: 0, line: 1 }, false);
 
-/// Reads entries one after the other.
+/// Reads entries one at a time.
 pub(super) struct Scanner<'t> {
     pub reader: Reader<'t>,
     is_in_document: bool,
@@ -69,8 +72,8 @@ impl<'t> Scanner<'t> {
         (self.reader.place, self.is_in_document)
     }
 
-    /// Skips what may stand between entries: brackets around all of them, comments, tags of records, and the lines
-    /// ```` ``` ```` around a file that a README or a chat shows. Returns the next byte.
+    /// Skips the text between entries: enclosing brackets, comments, record tags, and Markdown code
+    /// fences that were copied from a README or a chat. Returns the next byte.
     pub fn between(&mut self) -> Result<Option<u8>, ParseError> {
         while let Some(byte) = self.reader.next_token()? {
             if byte == b'{' {
@@ -95,7 +98,7 @@ impl<'t> Scanner<'t> {
         Ok(None)
     }
 
-    /// Reads the fields of the next entry; `false` at the end.
+    /// Reads the fields of the next entry. Returns `false` at the end of the text.
     pub fn entry(
         &mut self,
         cells: &mut Cells,
@@ -141,7 +144,8 @@ impl<'t> Scanner<'t> {
                 return self.entry(cells, names, fields);
             }
             let value = self.reader.value(cells).map_err(|error| match notation {
-                // A bracket that is missing shows much later. The line to look at is the first one.
+                // A missing bracket is detected much later, so report the line on which the entry
+                // starts.
                 Notation::Edn => ParseError {
                     offset: start.at,
                     ..error
@@ -156,7 +160,7 @@ impl<'t> Scanner<'t> {
                 fields.values.push(value);
             }
         }
-        // Eddy writes the entry also as EDN into its JSON, and that counts.
+        // Eddy's JSON also contains each entry as EDN, which takes precedence.
         if let Some(edn) = cells.as_name(edn).map(str::to_owned) {
             let place = Place { at: 0, ..start };
             let mut scanner = Scanner::new(&edn, Notation::Edn, (place, false));
@@ -169,7 +173,7 @@ impl<'t> Scanner<'t> {
         Ok(true)
     }
 
-    /// Whether a list of entries follows in a field, which is then entered.
+    /// Enters the value of a field if it is a list of entries, and returns whether it did.
     fn enters_list(&mut self, field: Field) -> Result<bool, ParseError> {
         let before = self.reader.place;
         if matches!(self.reader.next_token()?, Some(b'[' | b'(')) {
@@ -185,8 +189,8 @@ impl<'t> Scanner<'t> {
         Ok(false)
     }
 
-    /// Whether the map that follows is an entry, and not a step of a transaction or an account. In a field that says
-    /// nothing else, a function is enough.
+    /// Returns whether the next map is an entry, rather than a transaction step or an account.
+    /// Inside a field with no known meaning, a function, type or value is sufficient evidence.
     fn is_entry(&mut self, is_function_enough: bool) -> Result<bool, ParseError> {
         let (before, mut cells) = (self.reader.place, Cells::default());
         let map = self.reader.value(&mut cells)?;
@@ -201,7 +205,7 @@ impl<'t> Scanner<'t> {
         }))
     }
 
-    /// Passes over what follows a list of entries in the map that it belongs to, up to the next such list.
+    /// Skips the rest of the enclosing map after a list of entries, up to the next such list.
     fn rest_of_document(&mut self) -> Result<(), ParseError> {
         let (mut cells, mut names) = (Cells::default(), FieldNames::default());
         while self.name(&mut cells, &mut names, 0)?.is_some() {
@@ -214,7 +218,7 @@ impl<'t> Scanner<'t> {
         Ok(())
     }
 
-    /// Reads the name of a field, and the colon after it; `None` at the end of a map or of the text.
+    /// Reads a field name and the colon after it. Returns `None` at the end of a map or of the text.
     fn name(
         &mut self,
         cells: &mut Cells,
@@ -241,7 +245,7 @@ impl<'t> Scanner<'t> {
             }
         });
         self.reader.colon()?;
-        // The text may be skipped next time if it has no line to count, and cannot be the beginning of a longer name.
+        // Cache the text only if it contains no line break, and cannot be the prefix of a longer name.
         let text = &rest[..rest.len() - self.reader.rest().len()];
         let is_whole = text.ends_with(' ') || text.ends_with("\":");
         if is_whole

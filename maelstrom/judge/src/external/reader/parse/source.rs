@@ -1,4 +1,4 @@
-//! Reading a file piece by piece, so that its text is never in memory as a whole.
+//! Parses a file in chunks, so that its whole text is never in memory.
 
 use std::fs::File;
 use std::io::Read;
@@ -11,14 +11,15 @@ use super::scan::{FieldNames, Fields, Position, START, Scanner};
 use super::{Table, encoding, format};
 use crate::edn::{Notation, ParseError};
 
-/// The number of bytes that are read at a time: they fit into the processor's cache.
+/// The number of bytes that are read at a time. A chunk of this size fits in the CPU cache.
 const PIECE: usize = 1 << 19;
 
-/// The longest entry of a history, in bytes: one map or object, with the comments before it. An entry is parsed in
-/// memory, where it can take twenty times its size. 64 MiB holds a read of several million elements.
+/// The maximum size of a history entry in bytes: one map or object, including the comments before
+/// it. An entry is parsed in memory, where it can take twenty times its size. 64 MiB holds a read
+/// of several million elements.
 pub const MAX_ENTRY_BYTES: usize = 64 << 20;
 
-/// Parses a file, on two threads if it is long.
+/// Parses a file, on two threads if it is large.
 pub(in crate::external) fn parse_file(path: &Path) -> Result<Table> {
     match halves::read(path, LONG)? {
         Some(table) => Ok(table),
@@ -26,7 +27,7 @@ pub(in crate::external) fn parse_file(path: &Path) -> Result<Table> {
     }
 }
 
-/// Parses text in UTF-8, in a notation that may be known.
+/// Parses UTF-8 text. If `notation` is `None`, it is detected.
 pub(in crate::external) fn parse(
     notation: Option<Notation>,
     source: &mut dyn Read,
@@ -44,14 +45,14 @@ pub(in crate::external) fn parse(
     })
 }
 
-/// The part of a text that was read and not yet understood.
+/// A buffer of text that has been read but not yet parsed.
 pub(super) struct Pieces {
     bytes: Vec<u8>,
     is_complete: bool,
 }
 
 impl Pieces {
-    /// Begins to read.
+    /// Reads the first chunk.
     pub fn first(source: &mut dyn Read) -> Result<Pieces> {
         let mut pieces = Pieces {
             bytes: Vec::new(),
@@ -61,7 +62,7 @@ impl Pieces {
         Ok(pieces)
     }
 
-    /// Reads on: twice as much as is left, if that is a large entry.
+    /// Reads another chunk. For a large entry, this doubles the buffer.
     fn more(&mut self, source: &mut dyn Read) -> Result<()> {
         let wanted = self.bytes.len().min(MAX_ENTRY_BYTES - self.bytes.len());
         let wanted = wanted.max(PIECE);
@@ -71,7 +72,7 @@ impl Pieces {
         Ok(())
     }
 
-    /// The text that is there, without the beginning of a character at its end.
+    /// Returns the buffered text, without an incomplete character at its end.
     pub fn text(&self, lines_before: u32) -> Result<&str> {
         match std::str::from_utf8(&self.bytes) {
             Ok(text) => Ok(text),
@@ -83,7 +84,7 @@ impl Pieces {
         }
     }
 
-    /// Reads all entries, in the order of the text, and returns them with the place of its end.
+    /// Parses all entries in file order, and returns them with the position of the end of the text.
     pub fn read(
         mut self,
         source: &mut dyn Read,
@@ -121,7 +122,7 @@ impl Pieces {
                 })?;
                 return Ok((table, end));
             }
-            // What could not be understood may go on in the next piece.
+            // The unparsed rest may continue in the next chunk.
             self.bytes.drain(..place.at);
             place.at = 0;
             if self.bytes.len() >= MAX_ENTRY_BYTES {
@@ -132,8 +133,8 @@ impl Pieces {
     }
 }
 
-/// The error for an entry that has not ended after [`MAX_ENTRY_BYTES`]. A syntax error in a long file looks the same
-/// to the reader, so the message includes what the parser reported.
+/// Returns the error for an entry that has not ended after [`MAX_ENTRY_BYTES`]. A syntax error in a
+/// long file looks the same to the reader, so the message includes the parser's error.
 fn too_long(bytes: &[u8], line: u32, fault: Option<ParseError>) -> anyhow::Error {
     let blank = bytes.len() - bytes.trim_ascii_start().len();
     let limit = MAX_ENTRY_BYTES >> 20;
@@ -145,7 +146,7 @@ fn too_long(bytes: &[u8], line: u32, fault: Option<ParseError>) -> anyhow::Error
     at_line(line + encoding::lines(&bytes[..blank]), message)
 }
 
-/// An error with its line.
+/// Returns an error with a line number as its context.
 pub(in crate::external) fn at_line(line: u32, why: impl Into<String>) -> anyhow::Error {
     anyhow!(why.into()).context(format!("line {line}"))
 }

@@ -1,4 +1,4 @@
-//! Banks, which are defined by a condition on each read.
+//! The oracle for banks, which checks a condition on each read.
 
 use rand::seq::IndexedRandom;
 use rand_chacha::ChaCha8Rng;
@@ -18,7 +18,7 @@ const BALANCES: [&[i64]; 7] = [
     &[5, 5, 0],
 ];
 
-/// The operations with odd numbers are reads.
+/// Generates a case in which the odd-numbered operations are reads.
 pub(super) fn case(_: &str, options: &Options<'_>, rng: &mut ChaCha8Rng) -> Case {
     let spans = spans(rng, 6);
     let balances: Vec<&[i64]> = spans

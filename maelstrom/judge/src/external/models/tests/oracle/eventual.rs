@@ -1,11 +1,11 @@
-//! Eventual consistency of counters and sets, which is a condition on the last reads.
+//! The oracles for eventually consistent counters and sets, which check a condition on the final reads.
 
 use super::objects::Step;
 use super::{Span, any_execution};
 use crate::check::Verdict;
 use crate::history::Kind;
 
-/// Returns the successful reads of one object, in the order of their invocations.
+/// Returns the successful reads of one object, in invocation order.
 fn reads(steps: &[Step], key: usize) -> impl Iterator<Item = &Step> {
     let is_read = move |it: &&Step| it.key == key && it.f == "read" && it.span.outcome == Kind::Ok;
     steps.iter().filter(is_read)
@@ -27,7 +27,8 @@ pub(super) fn final_reads(steps: &[Step], key: usize) -> impl Iterator<Item = &S
         .filter(move |read| changes(steps, key).all(|it| it.span.end < read.span.start))
 }
 
-/// Every final read must return the sum of the acknowledged changes and some of the indeterminate ones.
+/// Requires every final read to return the sum of the acknowledged updates and any subset of the
+/// indeterminate updates.
 pub(super) fn counter(steps: &[Step], initial: i64) -> Verdict {
     let is_possible = |read: &Step| {
         let changes: Vec<&Step> = changes(steps, read.key).collect();
@@ -47,7 +48,8 @@ pub(super) fn counter(steps: &[Step], initial: i64) -> Verdict {
     )
 }
 
-/// Reads must show only added elements, and the last one every element that was acknowledged or read before it began.
+/// Requires that reads show only added elements, and that the last read shows every element that
+/// was acknowledged or read before it began.
 pub(super) fn set(steps: &[Step]) -> Verdict {
     let holds = |key| {
         let was_added = |element: &i64, read: &Step| {
@@ -70,7 +72,7 @@ pub(super) fn set(steps: &[Step]) -> Verdict {
     Verdict::from_valid((0..2).all(holds))
 }
 
-/// Returns whether a set was read. For eventual consistency, the last read must also show something.
+/// Returns whether a set was read. For eventual consistency, the last read must also be nonempty.
 pub(super) fn is_set_tested(steps: &[Step], key: usize, is_eventual: bool) -> bool {
     let last = reads(steps, key).last();
     last.is_some_and(|read| !is_eventual || !shown(read).is_empty())

@@ -1,4 +1,5 @@
-//! Logs, by the definition in the manual: one content of each log, causality, order within each process, and delivery.
+//! The oracle for logs. It follows the manual's definition: agreement on each log's content,
+//! causality, order within each process, and delivery.
 
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
@@ -36,7 +37,7 @@ impl Operation {
         self.span.outcome == Kind::Ok
     }
 
-    /// Returns what the client saw of a poll.
+    /// Returns the records that a successful poll returned.
     fn records(&self) -> impl Iterator<Item = Record> {
         self.polled
             .iter()
@@ -87,8 +88,8 @@ impl Operation {
     }
 }
 
-/// Generates the operations of a server that mostly works: it may reorder operations, reuse an offset, or return wrong
-/// messages. Most histories end with a poll of everything.
+/// Generates the operations of a server that mostly works: it may reorder operations, reuse an
+/// offset, or return wrong messages. Most histories end with a poll that reads all logs.
 fn generate(rng: &mut ChaCha8Rng) -> Vec<Operation> {
     let mut spans = spans(rng, 6);
     if rng.random_bool(0.8) {
@@ -163,14 +164,14 @@ fn generate(rng: &mut ChaCha8Rng) -> Vec<Operation> {
     operations
 }
 
-/// The operations in the order of their invocations, and every record that a client saw.
+/// The operations in invocation order, and every record that a client saw.
 struct Logs<'a> {
     operations: &'a [Operation],
     known: Vec<Record>,
 }
 
 impl Logs<'_> {
-    /// Each offset holds one message, and each message has one offset.
+    /// Returns whether each offset holds one message, and each message has one offset.
     fn agree(&self) -> bool {
         self.known.iter().all(|a| {
             let mut same_log = self.known.iter().filter(|b| a.key == b.key);
@@ -178,7 +179,7 @@ impl Logs<'_> {
         })
     }
 
-    /// The operations have an order that respects real time, in which every message is sent before it is polled.
+    /// Returns whether some order that respects real time sends every message before it is polled.
     fn are_causal(&self) -> bool {
         let spans: Vec<Span> = self.operations.iter().map(|it| it.span).collect();
         any_execution(
@@ -194,7 +195,8 @@ impl Logs<'_> {
         )
     }
 
-    /// A send comes after the acknowledged earlier sends of its process.
+    /// Returns whether each send has a higher offset than its process's earlier acknowledged sends
+    /// to that log.
     fn sends_ascend(&self) -> bool {
         let offset =
             |it: &Operation| Some(self.known.iter().find(|known| it.sends(**known))?.offset);
@@ -208,7 +210,8 @@ impl Logs<'_> {
         })
     }
 
-    /// A process reads each log in order and without gaps, until an assignment takes the log away or rewinds it.
+    /// Returns whether a process reads a log in order and without gaps, until the log is unassigned
+    /// or rewound.
     fn polls_are_consecutive(&self, process: usize, key: usize) -> bool {
         let mut position = None;
         for operation in self
@@ -236,7 +239,7 @@ impl Logs<'_> {
         true
     }
 
-    /// Some poll returns each acknowledged message.
+    /// Returns whether each acknowledged message appears in some poll.
     fn are_delivered(&self) -> bool {
         let polled = || self.operations.iter().flat_map(Operation::records);
         self.known
@@ -244,7 +247,9 @@ impl Logs<'_> {
             .all(|known| polled().any(|it| it == *known))
     }
 
-    /// A process that last rewound its logs, and ends with three empty polls, has got as far as every earlier send.
+    /// Returns whether a process has caught up with every send before its last assignment. This is
+    /// required only if that assignment rewound its logs and the process ends with three empty
+    /// polls.
     fn are_reached(&self, process: usize) -> bool {
         let own = Vec::from_iter(
             self.operations

@@ -1,7 +1,8 @@
 //! Compares the checkers with brute-force oracles, written from the definitions, on small random histories.
 //!
-//! Every model of the catalogue is run with every consistency model and every option that it accepts. `ORACLE_CASES` sets
-//! the number of further histories of each model. Every case has its own seed, which a failure prints.
+//! Every model in the catalog is run with every consistency model and every option that it accepts.
+//! `ORACLE_CASES` sets the number of additional random histories per model. Every case has its own
+//! seed, which is printed on failure.
 
 mod bank;
 mod eventual;
@@ -39,7 +40,7 @@ impl Span {
     }
 }
 
-/// Generates the spans of up to `most` operations of three processes, in the order of their invocations.
+/// Generates the spans of up to `most` operations by three processes, in invocation order.
 fn spans(rng: &mut ChaCha8Rng, most: usize) -> Vec<Span> {
     let count = rng.random_range(2..=most);
     let (mut spans, mut open) = (Vec::<Span>::new(), [None::<usize>; 3]);
@@ -82,7 +83,7 @@ fn to_edn(spans: &[Span], fields: impl Fn(usize, Kind) -> String) -> String {
     lines.into_values().collect()
 }
 
-/// Returns the fields of an entry of the object `key`, with the key where the options expect it.
+/// Formats the fields of an entry on the object `key`, placing the key where the options expect it.
 fn keyed(options: &Options<'_>, key: usize, f: &str, value: &str) -> String {
     match options.keys {
         Some(Keys::None) => format!(":f :{f} :value {value}"),
@@ -113,8 +114,8 @@ fn any_order(
     })
 }
 
-/// Returns whether `accepts` holds for some order of the successful operations and some of the indeterminate ones that
-/// respects `precedes`.
+/// Returns whether `accepts` holds for some execution that respects `precedes`. An execution is an
+/// order of all successful operations and any subset of the indeterminate operations.
 fn any_execution(
     spans: &[Span],
     precedes: impl Fn(usize, usize) -> bool,
@@ -130,7 +131,7 @@ fn any_execution(
     })
 }
 
-/// Returns whether no operation comes after one that it must precede.
+/// Returns whether `order` is consistent with `precedes`.
 fn respects(order: &[usize], precedes: impl Fn(usize, usize) -> bool) -> bool {
     (0..order.len()).all(|at| {
         order[..at]
@@ -139,7 +140,7 @@ fn respects(order: &[usize], precedes: impl Fn(usize, usize) -> bool) -> bool {
     })
 }
 
-/// A history with the verdict that the definition gives.
+/// A history and the verdict that it must get by definition.
 struct Case {
     text: String,
     verdict: Verdict,

@@ -1,4 +1,5 @@
-//! Linearizability, sequential consistency and serializability of objects, by trying every order of the operations.
+//! The oracle for linearizability, sequential consistency and serializability of objects. It tries
+//! every order of the operations.
 
 use rand::RngExt;
 use rand::seq::IndexedRandom;
@@ -34,11 +35,11 @@ pub(super) struct Step {
     pub f: &'static str,
     pub key: usize,
     pub argument: [i64; 2],
-    /// What it returned, where the empty list is `nil`; `None` if any result fits.
+    /// The result, in which the empty list represents `nil`. `None` matches any result.
     pub result: Option<Vec<i64>>,
 }
 
-/// Returns every state and result that a step can have. Every state is a list of numbers.
+/// Returns every possible next state and result of a step. Every state is a list of numbers.
 fn apply(model: &str, state: &[i64], step: &Step) -> Vec<(Vec<i64>, Vec<i64>)> {
     let [value, to] = step.argument;
     let becomes = |state: Vec<i64>| vec![(state, Vec::new())];
@@ -91,7 +92,7 @@ impl Setting<'_> {
         self.model.ends_with("register")
     }
 
-    /// Returns whether a compare-and-set returns a value of the register, and so never fails.
+    /// Returns whether a compare-and-set returns the register's value, and therefore never fails.
     fn cas_returns_values(&self) -> bool {
         matches!(
             self.options.cas_returns,
@@ -211,7 +212,8 @@ impl Setting<'_> {
         vec![step]
     }
 
-    /// Returns whether the steps can run in an order that keeps `precedes` and the order within each operation.
+    /// Returns whether the steps can run in an order that respects `precedes` and the order within
+    /// each operation.
     fn has_order(&self, steps: &[Step], precedes: fn(Span, Span) -> bool) -> bool {
         let spans: Vec<Span> = steps.iter().map(|step| step.span).collect();
         let states = [self.start.clone(), self.start.clone()];
@@ -270,10 +272,10 @@ impl Setting<'_> {
     }
 }
 
-/// The order of operations that implies a consistency model.
+/// A constraint on the order of operations that is sufficient for a consistency model.
 struct Definition {
     precedes: fn(Span, Span) -> bool,
-    /// Whether the model also implies the order.
+    /// Whether the constraint is also necessary.
     is_exact: bool,
 }
 
@@ -319,7 +321,7 @@ pub(super) fn case(model: &str, options: &Options<'_>, rng: &mut ChaCha8Rng) -> 
     if names.is_empty() {
         names.push("linearizable");
     }
-    // The models of transactions are defined for unique values only.
+    // The transactional models are defined only for unique values.
     let as_transactions =
         setting.is_register() && names.iter().any(|name| !Definition::of(name).is_exact);
     let operations = setting.generate(as_transactions || rng.random_bool(0.6), rng);

@@ -16,7 +16,8 @@ pub(super) const INITIAL: i64 = 9;
 /// Sets one option.
 type Setter = fn(&NamedModel, &mut Options<'static>);
 
-/// Every value of every option that can change a verdict. [`describe`] fails to compile if [`Options`] gains one.
+/// Every value of every option that can change a verdict. [`describe`] fails to compile if
+/// [`Options`] gains a field.
 const OPTIONS: [Setter; 13] = [
     |model, it| {
         it.initial = match model.name {
@@ -38,7 +39,7 @@ const OPTIONS: [Setter; 13] = [
     |_, it| it.numbers_as_text = true,
 ];
 
-/// The consistency models that have a checker of their own for objects.
+/// The consistency models that have a dedicated checker for objects.
 const OF_OBJECTS: [&str; 4] = ["linearizable", "sequential", "serializable", "eventual"];
 
 static NAMES: LazyLock<Vec<&str>> = LazyLock::new(consistency_names);
@@ -55,7 +56,7 @@ pub(super) fn describe(options: &Options<'_>) -> String {
         cas_returns,
         numbers_as_text,
         verdicts_only,
-        // `--strict` only turns verdicts into unknown, and the tests of forms cover it.
+        // `--strict` only turns verdicts into unknown, and the tests in `forms` cover it.
         strict: _,
         on_key: _,
         on_search: _,

@@ -1,4 +1,5 @@
-//! The consistency models of transactions, by their definitions over a commit order.
+//! The oracle for transactional consistency models. It checks their definitions against every
+//! commit order.
 
 use std::collections::BTreeSet;
 
@@ -27,7 +28,7 @@ pub(super) struct Txns {
     pub steps: Vec<Vec<Step>>,
 }
 
-/// A read of the first `versions` writers of a key in the commit order.
+/// A read that reflects the first `versions` writers of a key in the commit order.
 struct Read {
     txn: usize,
     step: usize,
@@ -65,7 +66,7 @@ impl Relation {
         Relation(std::array::from_fn(row))
     }
 
-    /// Returns this relation, optionally followed by the next.
+    /// Returns the union of this relation and its composition with `next`.
     fn then_maybe(self, next: Relation) -> Relation {
         self.or(self.then(next))
     }
@@ -102,7 +103,7 @@ impl Txns {
             .collect()
     }
 
-    /// Returns the value of a key after the writes of these transactions, and then `own`.
+    /// Returns the value of a key after the writes of `writers`, followed by the writes in `own`.
     fn value(&self, writers: &[usize], key: usize, own: &[usize]) -> Vec<usize> {
         let written = writers
             .iter()
@@ -126,7 +127,7 @@ impl Txns {
         .filter(|(.., step)| step.is_read)
     }
 
-    /// Matches each read with an earlier committed version; `None` if some read has none.
+    /// Matches each read with an earlier committed version. Returns `None` if some read has no match.
     fn committed_reads(&self, order: &[usize]) -> Option<Vec<Read>> {
         let mut reads = Vec::new();
         for (txn, step, &Step { key, ref value, .. }) in self.reads() {
@@ -148,7 +149,7 @@ impl Txns {
         Some(reads)
     }
 
-    /// Read uncommitted: the writes of committed transactions are in one order.
+    /// Checks read uncommitted: the writes of committed transactions must be consistent with one order.
     fn has_no_dirty_write(&self, order: &[usize]) -> bool {
         let position = |txn: usize| order.iter().position(|it| *it == txn);
         self.reads().all(|(txn, step, read)| {
@@ -225,7 +226,7 @@ impl Txns {
         let commit = Relation::of(order, |a, b| {
             order.iter().find(|it| [a, b].contains(it)) == Some(&a)
         });
-        // The dependencies of the first steps of each transaction.
+        // The dependencies that arise from the first `steps` steps of each transaction.
         let wr_until = |steps: usize| {
             Relation::of(order, |a, b| {
                 reads
@@ -362,7 +363,8 @@ impl Txns {
     }
 }
 
-/// Returns the name under which the oracle knows a model. The list of names has each alias after its model.
+/// Resolves an alias to the name that the oracle uses. In the list of names, each alias follows its
+/// model.
 pub(super) fn definition(name: &str) -> &'static str {
     let is_alias = |name: &str| {
         name.contains("PL-")

@@ -1,15 +1,16 @@
-//! Whether an entry begins an operation or ends it.
+//! Determines the type of an entry: invocation or completion.
 
 use super::{Draft, Field, Transcript};
 use crate::edn::Cell;
 use crate::history::Kind;
 
 impl Draft {
-    /// Whether the operation begins, or how it ended. What else a status says, [`outcome`](super::super::outcome) finds out.
+    /// Returns the type of the entry. [`outcome`](super::super::outcome) later refines it with the
+    /// status fields.
     pub(super) fn kind(&mut self, to: &mut Transcript) -> Result<Option<Kind>, String> {
         let (named, cell) = (self.named(Field::Kind), self.take(Field::Kind));
         let found = match to.kind(cell) {
-            // A second field may tell how an operation ended that has returned.
+            // A second type field may give the outcome of an operation that returned.
             Some(Kind::Ok) => self.second_kind(to).max(Some(Kind::Ok)),
             Some(kind) => Some(kind),
             None => self.second_kind(to).or_else(|| self.kind_by_status(to)),
@@ -24,17 +25,18 @@ impl Draft {
         Ok(found)
     }
 
-    /// What further fields for the kind say.
+    /// Returns the type that any additional type fields specify.
     fn second_kind(&self, to: &mut Transcript) -> Option<Kind> {
         let fields = self.fields.iter();
         let others = fields.filter(|(named, cell)| named.field == Field::Kind && !cell.is_absent());
         others.filter_map(|(_, cell)| to.kind(*cell)).max()
     }
 
-    /// An operation that has a status or a flag for success has returned, unless the status says that it begins.
+    /// Derives the type from a status or a success flag. Either marks a completion, unless the
+    /// status means "invoked".
     fn kind_by_status(&self, to: &mut Transcript) -> Option<Kind> {
         let status = self.at(Field::Status);
-        // For a whole operation, 0 is a code.
+        // In an entry for a whole operation, 0 is a status code and not an invocation.
         let is_code = to.cells.as_name(status).is_none() && !self.at(Field::Start).is_absent();
         match to.kind(status) {
             Some(Kind::Invoke) if !is_code => Some(Kind::Invoke),
@@ -45,7 +47,7 @@ impl Draft {
 }
 
 impl Transcript {
-    /// What an entry says of an operation, by the name of it.
+    /// Looks up the entry type that a cell spells, with a cache.
     fn kind(&mut self, cell: Cell) -> Option<Kind> {
         if let Some((_, kind)) = self.kinds.iter().find(|(known, _)| *known == cell) {
             return *kind;

@@ -1,12 +1,12 @@
-//! The times of an entry: one moment, or the start and the end of a whole operation.
+//! Reads the times of an entry: one timestamp, or the start and the end of a whole operation.
 
 use super::{Draft, Field, Moment, Named, Transcript};
 use crate::external::reader::time::Stamp;
 use crate::history::Kind;
 
 impl Draft {
-    /// Whether an entry speaks of a whole operation, with the times at which it began and ended. Beside the `time` of a file
-    /// with invocations, a start or an end is only a remark.
+    /// Returns whether the entry describes a whole operation, with its start and end times. In a
+    /// file with invocations, a start or an end is ignored if the entry also has a `time`.
     pub(super) fn is_whole_operation(&self, kind: Option<Kind>, has_invocations: bool) -> bool {
         let has = |field| !self.at(field).is_absent();
         if kind == Some(Kind::Invoke) {
@@ -18,7 +18,8 @@ impl Draft {
         }
     }
 
-    /// Without a field for the time, an invocation happens at its start and a completion at its end.
+    /// If the entry has no time field, uses the start as the time of an invocation, and the end as
+    /// the time of a completion.
     pub(super) fn single_time(&mut self, kind: Option<Kind>) {
         let field = if kind == Some(Kind::Invoke) {
             Field::Start
@@ -30,14 +31,14 @@ impl Draft {
         }
     }
 
-    /// The time of an entry that begins an operation or ends it.
+    /// Takes the time of an invocation or a completion.
     pub(super) fn moment(&mut self, to: &mut Transcript) -> Result<Moment, String> {
         to.time_name = to.time_name.max(self.named(Field::Time).name);
         let stamp = self.stamp(Field::Time, to)?;
         Ok(stamp.map_or(Moment::NONE, |stamp| to.times.moment(stamp)))
     }
 
-    /// When a whole operation began, and when it ended if it did.
+    /// Takes the start time of a whole operation, and its end time if it has one.
     pub(super) fn span(&mut self, to: &mut Transcript) -> Result<(Moment, Option<Moment>), String> {
         let has = |field| !self.at(field).is_absent();
         let (start, end) = match (has(Field::Start), has(Field::End), has(Field::Duration)) {
