@@ -1,9 +1,9 @@
-//! The checkers on long histories: time, memory, and how both grow.
+//! Measures the time and memory that the checkers need for long histories, and how both grow.
 //!
-//! Each history is generated and judged in a process of its own, so that its peak memory is known. Time is
-//! processor time, because a checker runs on one thread. The *slope* between two sizes is the
-//! exponent of growth, log(time ratio) / log(size ratio): 1 for linear time, about 1.1 for *n* log *n*,
-//! and 2 for quadratic time.
+//! Each history is generated and checked in a separate process, so that its peak memory can be
+//! measured. Times are CPU time, because a checker runs on one thread. The *slope* between two
+//! sizes is the growth exponent, log(time ratio) / log(size ratio): 1 for linear time, about 1.1
+//! for *n* log *n*, and 2 for quadratic time.
 
 use std::fs;
 use std::str::FromStr;
@@ -22,15 +22,16 @@ use crate::this_program;
 /// other load on the machine.
 const SLOPE_MAX: f64 = 1.5;
 
-/// The size from which on the slope counts. Below, a history fits into the caches and the next one does not.
+/// The minimum size for which the slope is checked. A smaller history fits in the CPU caches while
+/// the next size does not, which inflates the slope.
 const SLOPE_FROM: usize = 100_000;
 
-/// The memory that judging a history may take, the history included, in MiB.
+/// The memory limit for checking a history, including the history itself, in MiB.
 const MEMORY_MAX: f64 = 1024.0;
 
 const MIB: f64 = (1 << 20) as f64;
 
-/// A history to judge in this process.
+/// A history to generate and check.
 #[derive(Clone)]
 pub struct Job {
     shape: String,
@@ -49,12 +50,12 @@ impl FromStr for Job {
     }
 }
 
-/// What it took to judge a history.
+/// The cost of checking a history.
 #[derive(Clone, Copy)]
 struct Cost {
-    /// Numbers, texts and names in the history's arguments and results.
+    /// The number of scalars in the history's arguments and results.
     values: f64,
-    /// Processor time of the checkers, in seconds.
+    /// The CPU time of the checkers, in seconds.
     seconds: f64,
     /// Memory of the history, in MiB.
     history: f64,
@@ -63,11 +64,11 @@ struct Cost {
 }
 
 impl Job {
-    /// Judges the history in this process, and returns the cost as a line of numbers.
+    /// Checks the history in this process, and returns the cost as a line of numbers.
     ///
     /// # Errors
     ///
-    /// The verdict is wrong, or the memory of the process cannot be read.
+    /// Returns an error if the verdict is wrong, or the memory use of the process cannot be read.
     pub fn perform(&self) -> Result<String> {
         let shape = Shape::named(&self.shape).context("there is no such history")?;
         let (history, workload) = (shape.history(self.operations), shape.workload());
@@ -77,7 +78,7 @@ impl Job {
             .sum();
         let settings = Settings::of_history(&*workload);
         let before = status("VmRSS")?;
-        // From here on, the peak is that of the checkers.
+        // Reset the peak, so that it reflects only the time while the checkers run.
         fs::write("/proc/self/clear_refs", "5").context("resetting the peak of memory")?;
         let begin = processor_time();
         let results = check::check(&history, &*workload, &settings, None);
@@ -94,7 +95,7 @@ impl Job {
         Ok(format!("{values} {} {history} {peak}", time.as_secs_f64()))
     }
 
-    /// Judges the history in a new process.
+    /// Checks the history in a child process.
     fn perform_apart(&self) -> Result<Cost> {
         let Job { shape, operations } = self;
         let mut command = this_program()?;
@@ -122,7 +123,7 @@ impl Job {
     }
 }
 
-/// The number of values in a value that contain no other.
+/// Counts the scalars in a value.
 fn scalars(value: &Value) -> u64 {
     match value {
         Value::List(items) | Value::Vector(items) => items.iter().map(scalars).sum(),
@@ -133,12 +134,12 @@ fn scalars(value: &Value) -> u64 {
     }
 }
 
-/// Measures histories of these sizes, given in ascending order: all kinds, or those of these names.
-/// Returns whether all targets are met.
+/// Measures the named kinds of history, or all kinds if `names` is empty. `sizes` must be in
+/// ascending order. Returns whether all targets are met.
 ///
 /// # Errors
 ///
-/// There is no history of a name, or a process fails.
+/// Returns an error if a name is unknown, or a child process fails.
 pub fn measure(names: &[String], sizes: &[usize], rounds: u32) -> Result<bool> {
     for name in names {
         ensure!(

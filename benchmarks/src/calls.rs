@@ -1,4 +1,4 @@
-//! The cost of calls: two nodes in one process, without a network.
+//! Measures the cost of RPCs between two nodes in one process, without a network.
 
 use std::cell::RefCell;
 use std::io::{self, Write};
@@ -15,14 +15,14 @@ use tokio::task::JoinSet;
 
 use crate::figures::{Table, Target, per_second, processor_time};
 
-/// Calls in a round.
+/// The number of calls per round.
 const CALLS: u64 = 200_000;
 
 /// Measures calls and adds their rows to the table.
 ///
 /// # Errors
 ///
-/// A node stops early or a call fails.
+/// Returns an error if a node stops early or a call fails.
 pub fn measure(table: &mut Table, rounds: u32) -> anyhow::Result<()> {
     let widths = [1, 100];
     let mut rates = widths.map(|_| Vec::new());
@@ -41,7 +41,7 @@ pub fn measure(table: &mut Table, rounds: u32) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Returns the processor time of all calls, made by `concurrency` tasks.
+/// Returns the CPU time of all calls, made by `concurrency` tasks.
 fn time_of_calls(concurrency: u64) -> anyhow::Result<Duration> {
     let runtime = Builder::new_current_thread()
         .enable_time()

@@ -1,7 +1,7 @@
 //! Nodes that send messages to each other all the time, independently of clients.
 //!
-//! The number of messages does not affect the size of the history, so a long run shows how much memory
-//! the workbench itself retains.
+//! The number of messages does not affect the size of the history, so a long run shows how much
+//! memory the harness itself retains.
 
 use std::time::Duration;
 
@@ -40,7 +40,7 @@ struct Chat {}
 pub struct Chatter {
     /// The time between two rounds.
     pub interval: Duration,
-    /// The number of nodes to which a node sends each round: those after it, in a ring.
+    /// The number of nodes that each node sends to per round. They are its successors in a ring.
     pub receivers: usize,
 }
 

@@ -1,9 +1,12 @@
-//! The checkers beside their peers: porcupine-rs, todc and adya, on the same histories.
+//! Compares Eddy's checkers with porcupine-rs, todc and adya on the same histories.
 //!
-//! Eddy is measured from the file to the verdict, as `eddy check` works. The peers are libraries that judge values in
-//! memory. They are in a package of their own, `benchmarks/judges`. Each history is generated and judged in a process of its own,
-//! by one checker after the other, so that other load on the machine affects all of them. A checker that has not answered
-//! after ten seconds, or a minute for a million operations, is stopped.
+//! Eddy is measured from reading the file to the verdict, as in `eddy check`. The other checkers
+//! are libraries that work on values in memory. They are built in a separate package,
+//! `benchmarks/judges`.
+//!
+//! Each history is generated and checked in a separate process. The checkers take turns, so that
+//! other load on the machine affects all of them. A checker is stopped after ten seconds, or after
+//! a minute for transactions and for a million operations.
 
 use std::io::Read;
 use std::process::{Command, Stdio};
@@ -14,7 +17,7 @@ use anyhow::{Context, Result, ensure};
 use crate::figures::median;
 use crate::program;
 
-/// A kind of history, with the arguments of `judges`; the seed comes last.
+/// A kind of history. `history` holds the arguments for `judges`, to which the seed is appended.
 struct Row {
     name: &'static str,
     history: &'static str,
@@ -24,7 +27,7 @@ struct Row {
 }
 
 impl Row {
-    /// The model that Eddy holds the history against.
+    /// Returns the model that Eddy checks the history against.
     fn model(&self) -> &'static str {
         if self.history.starts_with("lists") {
             "list-append"
@@ -34,7 +37,8 @@ impl Row {
     }
 }
 
-/// A row of registers: operations, clients, keys, values (0: each its own), unanswered calls, stale reads.
+/// Returns a row for registers. The numbers in `history` are the operations, clients, keys, values
+/// (0 for unique values), unanswered calls and stale reads.
 const fn registers(name: &'static str, history: &'static str, is_valid: bool) -> Row {
     Row {
         name,
@@ -111,11 +115,11 @@ const ROWS: [Row; 14] = [
     transactions("1,000,000 transactions", "lists 1000000"),
 ];
 
-/// Prints the processor time and the peak memory of each checker: medians over as many seeds as there are rounds.
+/// Prints the median CPU time and peak memory of each checker, with one seed per round.
 ///
 /// # Errors
 ///
-/// A program is missing, or the verdict of Eddy is wrong.
+/// Returns an error if a program is missing, or Eddy's verdict is wrong.
 pub fn measure(rounds: u32) -> Result<()> {
     println!("{:<58} {:>18}  peers", "seconds / MiB, ? in time", "eddy");
     for row in &ROWS {
@@ -136,7 +140,8 @@ fn text((seconds, mebibytes): (f64, f64)) -> String {
     format!("{seconds:.3} / {mebibytes:.0}")
 }
 
-/// Returns the median time and memory of a checker, or nothing if it did not always answer in time.
+/// Returns the median time and memory of a checker, or `None` if it timed out or gave a wrong
+/// verdict in any round.
 fn judged(checker: &str, row: &Row, rounds: u32) -> Result<Option<(f64, f64)>> {
     let (mut seconds, mut mebibytes) = (Vec::new(), Vec::new());
     let file = std::env::temp_dir().join(format!("eddy-bench-{}.edn", std::process::id()));
@@ -175,7 +180,7 @@ fn judged(checker: &str, row: &Row, rounds: u32) -> Result<Option<(f64, f64)>> {
     Ok(Some((median(&seconds), median(&mebibytes))))
 }
 
-/// Returns what `judges` prints, unless it takes too long.
+/// Runs `judges` and returns its output, or `None` if it times out or prints nothing.
 fn answer<'a>(arguments: impl Iterator<Item = &'a str>, limit: Duration) -> Result<Option<String>> {
     let mut child = Command::new(program("../judges/release/judges")?)
         .args(arguments)

@@ -1,4 +1,4 @@
-//! Replies per second through pipes: this runtime beside others.
+//! Measures echo throughput over pipes, for this runtime and others.
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::process::{Child, Command, Stdio};
@@ -13,10 +13,10 @@ use crate::program;
 
 const INIT: &str = r#"{"id":0,"src":"c0","dest":"n1","body":{"type":"init","node_id":"n1","node_ids":["n1"],"msg_id":1}}"#;
 
-/// The number of process starts in a round.
+/// The number of process starts per round.
 const STARTS: usize = 20;
 
-/// A node that echoes.
+/// An echo node under measurement.
 struct Contender {
     name: &'static str,
     place: &'static str,
@@ -29,7 +29,7 @@ struct Contender {
 ///
 /// # Errors
 ///
-/// A node is missing or sends wrong replies.
+/// Returns an error if a node is missing or sends wrong replies.
 pub fn measure(table: &mut Table, rounds: u32, requests: usize) -> Result<()> {
     let contender = |name, place, in_order| Contender {
         name,
@@ -105,7 +105,7 @@ fn spawn(place: &str) -> Result<Child> {
 
 /// Returns the time from the first request to the last reply.
 ///
-/// Replies are verified afterwards, so that this program does not slow down the measured one.
+/// Replies are verified afterward, so that verification does not slow down the node under measurement.
 fn exchange(contender: &Contender, input: &[u8], requests: usize) -> Result<Duration> {
     let mut child = spawn(contender.place)?;
     let mut stdin = child.stdin.take().context("stdin was piped")?;
@@ -147,8 +147,8 @@ fn read_lines(pipe: &mut impl Read, output: &mut Vec<u8>, count: usize) -> std::
     Ok(())
 }
 
-/// Checks that every request has exactly one reply, the right one, and that the order is kept if it
-/// must be.
+/// Checks that every request has exactly one correct reply. If `in_order` is set, also checks the
+/// order of the replies.
 fn verify(output: &[u8], requests: usize, in_order: bool) -> Result<()> {
     #[derive(Deserialize)]
     struct Message<'a> {

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-/// The target of a figure.
+/// The target for a metric.
 #[derive(Clone, Copy)]
 pub enum Target {
     /// No target.
@@ -21,7 +21,7 @@ pub struct Table {
 }
 
 impl Table {
-    /// Adds a row with the median, the least and the most of the figures, and the target.
+    /// Adds a row with the median, minimum and maximum of the samples, and the target.
     pub fn row(&mut self, what: &str, unit: &str, figures: &[f64], target: Target) {
         if !std::mem::replace(&mut self.begun, true) {
             println!(
@@ -71,11 +71,11 @@ impl Table {
     }
 }
 
-/// Returns the median; of an even number of figures, the upper one of the middle two.
+/// Returns the median. For an even number of samples, it is the larger of the middle two.
 ///
 /// # Panics
 ///
-/// If there are no figures.
+/// Panics if there are no samples.
 pub fn median(figures: &[f64]) -> f64 {
     let mut sorted = figures.to_vec();
     sorted.sort_by(f64::total_cmp);
@@ -87,12 +87,12 @@ pub fn per_second(count: u64, time: Duration) -> f64 {
     count as f64 / time.as_secs_f64()
 }
 
-/// Converts to milliseconds with fractions.
+/// Converts a duration to fractional milliseconds.
 pub fn milliseconds(time: Duration) -> f64 {
     time.as_secs_f64() * 1000.0
 }
 
-/// Returns the processor time of this process so far.
+/// Returns the CPU time of this process so far.
 ///
 /// If one thread does all the work, this approximates the elapsed time on an idle core, even on a busy
 /// machine.
@@ -101,7 +101,8 @@ pub fn processor_time() -> Duration {
     Duration::try_from(time).expect("processor time is not negative")
 }
 
-/// Formats numbers from 1000 on as integers in groups of three digits, others with up to two decimals.
+/// Formats a number as an integer with thousands separators if it is at least 1000, and otherwise
+/// with up to two decimals.
 fn number(x: f64) -> String {
     if x < 1000.0 {
         let text = format!("{x:.2}");

@@ -1,4 +1,4 @@
-//! `make test-broadcast` on a fresh clone, beside building only the node on a fresh clone.
+//! Compares the time of `make test-broadcast` on a fresh clone with the time to build only the node.
 
 use std::path::Path;
 use std::process::Command;
@@ -12,7 +12,8 @@ use crate::run;
 const NODE: &str = "cargo build --release -p broadcast";
 const FIRST_RUN: &str = "make test-broadcast";
 
-/// Variables that would let a clone reuse another build, or choose another harness than a new user gets.
+/// Environment variables that would let a clone reuse another build, or select a different harness
+/// than a new user gets.
 const INHERITED: [&str; 6] = [
     "CARGO_TARGET_DIR",
     "RUSTC_WRAPPER",
@@ -26,7 +27,7 @@ const INHERITED: [&str; 6] = [
 ///
 /// # Errors
 ///
-/// This is not a Git checkout, or a command fails.
+/// Returns an error if this is not a Git checkout, or a command fails.
 pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
     let (mut node, mut first_run) = (Vec::new(), Vec::new());
     for _ in 0..rounds {

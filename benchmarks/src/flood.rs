@@ -1,4 +1,4 @@
-//! Broadcast by flooding: every node forwards each new value to all neighbours except the sender.
+//! Broadcast by flooding: every node forwards each new value to all neighbors except the sender.
 //!
 //! In a total topology of N nodes this takes about N² messages per value, which makes it a good load.
 
@@ -15,7 +15,7 @@ use serde_json::value::RawValue;
 pub enum Request {
     /// The topology of the cluster.
     Topology {
-        /// The neighbours of each node.
+        /// The neighbors of each node.
         topology: BTreeMap<String, Vec<String>>,
     },
     /// A client's value.
@@ -36,7 +36,7 @@ pub enum Request {
 #[derive(Serialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum Reply {
-    /// The topology is known.
+    /// The topology is stored.
     TopologyOk,
     /// The value is stored and forwarded.
     BroadcastOk,
@@ -53,14 +53,15 @@ struct Forward {
     message: u64,
 }
 
-/// A node that forwards every value that it does not know yet.
+/// A node that forwards each value the first time it receives it.
 #[derive(Default)]
 pub struct Flood {
     neighbours: RefCell<Vec<String>>,
     known: RefCell<Known>,
 }
 
-/// The known values, and the same as the content of a JSON list, which makes reads cheap.
+/// The known values, both as a set and as the serialized content of a JSON list, which makes reads
+/// cheap.
 #[derive(Default)]
 struct Known {
     values: BTreeSet<u64>,

@@ -1,5 +1,5 @@
-//! The nodes that `make bench` uses as load: cheap to run, with many messages, so that the measured cost
-//! is that of the runtime or the workbench.
+//! The nodes that `make bench` uses as load. They send many messages and do little else, so the
+//! measurements reflect the cost of the runtime or the harness.
 
 mod chatter;
 mod flood;

@@ -1,7 +1,8 @@
-//! `make bench`: the performance of the runtime and the workbench, beside its targets.
+//! `make bench`: measures the performance of the runtime and the harness, and compares it with the
+//! targets.
 //!
-//! Every figure is the median of several rounds. Programs to be compared run alternately, so that other
-//! load on the machine affects all of them. Memory is measured in a separate process.
+//! Every result is the median of several rounds. Programs that are compared run alternately, so
+//! that other load on the machine affects all of them. Memory is measured in a separate process.
 
 #![allow(
     clippy::disallowed_methods,
@@ -111,7 +112,7 @@ enum Part {
 }
 
 impl Part {
-    /// Whether the part is measured: only on request if it takes minutes.
+    /// Returns whether to measure this part. Parts that take minutes run only on request.
     fn is_selected(self, parts: &[Part]) -> bool {
         match parts.is_empty() {
             true => !matches!(
@@ -177,7 +178,7 @@ fn measure(options: &Options) -> Result<bool> {
     Ok(are_met && table.all_met())
 }
 
-/// Returns the path of a program that `make bench` built; `place` is relative to the build directory.
+/// Returns the path of a program that `make bench` built. `place` is relative to the build directory.
 fn program(place: &str) -> Result<PathBuf> {
     let program = build_directory()?.join(place);
     ensure!(

@@ -1,4 +1,4 @@
-//! Memory: per pending call, and of a long simulation compared with a short one.
+//! Measures the memory per pending call, and compares the memory of a long simulation with a short one.
 
 use std::fs;
 use std::io;
@@ -28,10 +28,11 @@ const NODES: u64 = 25;
 /// Messages between nodes per millisecond of virtual time: one for each ordered pair of nodes.
 const MESSAGES_PER_MS: u64 = NODES * (NODES - 1);
 
-/// The approximate number of operations; the same for every length, so that histories have one size.
+/// The approximate number of operations. It is independent of the length of the run, so that all
+/// histories have the same size.
 const OPERATIONS: f64 = 200.0;
 
-/// A figure that is measured in a separate process.
+/// A metric that is measured in a separate process.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Alone {
     /// Bytes per pending call.
@@ -59,7 +60,7 @@ impl Alone {
         }
     }
 
-    /// Measures the figure in this process.
+    /// Measures the metric in this process.
     pub fn measure(self, messages: u64) -> Result<f64> {
         match self {
             Alone::PendingCalls => pending_calls(),
@@ -67,7 +68,7 @@ impl Alone {
         }
     }
 
-    /// Measures the figure in a new process.
+    /// Measures the metric in a child process.
     fn measure_apart(self, messages: u64) -> Result<f64> {
         let mut command = this_program()?;
         command.args(["--alone", self.name(), "--messages", &messages.to_string()]);
@@ -83,7 +84,7 @@ impl Alone {
 ///
 /// # Errors
 ///
-/// A process fails, or `/proc/self/status` cannot be read.
+/// Returns an error if a child process fails, or `/proc/self/status` cannot be read.
 pub fn measure(table: &mut Table, messages: u64) -> Result<()> {
     if !cfg!(target_os = "linux") {
         println!("memory: skipped, because it needs /proc on Linux");
@@ -115,7 +116,8 @@ pub fn status(field: &str) -> Result<u64> {
 }
 
 fn long_simulation(messages: u64) -> Result<f64> {
-    // 5 % longer than the messages take: a run ends when no operation is due before its time limit.
+    // Run 5% longer than the messages need, because a run ends early if no operation is due before
+    // its time limit.
     let lasting = Duration::from_millis(messages.div_ceil(MESSAGES_PER_MS)).mul_f64(1.05);
     let rate = OPERATIONS / lasting.as_secs_f64();
     let run = Simulation::new(1)
@@ -190,7 +192,7 @@ impl Node for Patient {
                 caller.log(&format!("unexpected reply: {answer:?}"));
             });
             if n % 1000 == 0 {
-                // Let the output be written, so that it does not count as memory of calls.
+                // Let the output drain, so that its buffers are not counted as memory of the calls.
                 tokio::task::yield_now().await;
             }
         }

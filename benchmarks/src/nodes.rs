@@ -1,4 +1,5 @@
-//! The node programs that `make bench` does not build beforehand: those in `nodes/`, and solutions of earlier commits.
+//! Finds or builds the node programs that `make bench` does not build in advance: the programs in
+//! `nodes/`, and solutions from earlier commits.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -25,8 +26,8 @@ pub fn build_go(file: &str) -> Result<PathBuf> {
     Ok(node)
 }
 
-/// Returns the interpreter itself. The `python3` on the `PATH` may be a wrapper script that takes longer to start than
-/// the test takes to simulate.
+/// Returns the path of the actual Python interpreter. The `python3` on the `PATH` may be a wrapper
+/// script that takes longer to start than the test takes to simulate.
 pub fn find_python() -> Result<PathBuf> {
     let path =
         run(Command::new("python3").args(["-c", "import sys; print(sys.executable, end='')"]))
@@ -47,7 +48,7 @@ pub fn build_at_commit(solution: &str, commit: &str) -> Result<Option<PathBuf>> 
     }
     let directory = build_directory()?.with_file_name(commit);
     fs::create_dir_all(&directory).with_context(|| format!("creating {}", directory.display()))?;
-    // The files get the time of the commit, so Cargo builds them only once.
+    // The extracted files have the commit's timestamp, so Cargo builds them only once.
     let archive = directory.join("sources.tar");
     run(git().args(["archive", commit, "--output"]).arg(&archive))?;
     run(Command::new("tar")

@@ -12,11 +12,12 @@ use glomers::Context;
 use crate::figures::{Table, Target};
 use crate::program;
 
-/// Measures a strategy whose cost does not depend on timing and one whose cost does, and adds their rows to the table.
+/// Measures two strategies and adds their rows to the table. The cost of `rounds` depends on
+/// timing, and the cost of `tree` does not.
 ///
 /// # Errors
 ///
-/// The program is missing, or a run is not valid.
+/// Returns an error if the program is missing, or a run is not valid.
 pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
     for (name, variant) in [("tree", Variant::Tree), ("rounds", Variant::Rounds)] {
         let mut differences = Vec::new();
@@ -32,7 +33,7 @@ pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
     Ok(())
 }
 
-/// Returns a test whose links are so slow that a late process makes little difference.
+/// Returns a test with a network latency so high that scheduling delays make little difference.
 fn test(seed: u64) -> Test {
     Test::new(Broadcast)
         .seed(seed)

@@ -1,4 +1,5 @@
-//! Eddy on real processes: throughput, and the time that a run takes beyond its time limit.
+//! Measures Eddy on real processes: its throughput, and the time that a run takes beyond its time
+//! limit.
 
 use std::fs::File;
 use std::process::{Command, Stdio};
@@ -17,23 +18,23 @@ use crate::program;
 /// The time limit of a run.
 const TIME_LIMIT: Duration = Duration::from_secs(5);
 
-/// The number of nodes in a flood.
+/// The number of nodes in the flooding test.
 const FLOODERS: usize = 25;
 
 /// A rate above the capacity of any node, in operations per second.
 const SATURATING_RATE: f64 = 1e6;
 
-/// The number of recorded events of a flood.
+/// The maximum number of message events that a run records.
 const RECORDED_EVENTS: usize = 1_000_000;
 
-/// Operations per second of upstream Maelstrom with five echo nodes on two cores.
+/// Maelstrom's throughput with five echo nodes on two cores, in operations per second.
 const UPSTREAM_ECHO: f64 = 1900.0;
 
 /// Measures processes and adds their rows to the table.
 ///
 /// # Errors
 ///
-/// A program is missing or a run fails.
+/// Returns an error if a program is missing or a run fails.
 pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
     let (mut echoes, mut floods, mut overheads) = ([vec![], vec![]], [vec![], vec![]], vec![]);
     for round in 0..rounds {
@@ -82,12 +83,12 @@ pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
     Ok(())
 }
 
-/// What happens to the messages of a run, besides the events that are measured.
+/// Whether a run writes a message log.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Messages {
-    /// They are counted only.
+    /// The messages are only counted.
     Dropped,
-    /// They are written to a log while the run goes on.
+    /// The messages are written to a log during the run.
     Logged,
 }
 
@@ -129,8 +130,9 @@ fn saturate(
     Ok(outcome)
 }
 
-/// Returns messages between nodes per second, from the first one on. Messages after the time limit do
-/// not count, because nodes only catch up then.
+/// Returns the rate of messages between nodes, per second, starting at the first such message.
+/// Messages after the time limit do not count, because the nodes are then only draining their
+/// backlog.
 fn throughput(outcome: &Outcome) -> Result<f64> {
     let between_nodes =
         |event: &&Event| event.message.src.index().max(event.message.dest.index()) < FLOODERS;
@@ -147,7 +149,7 @@ fn throughput(outcome: &Outcome) -> Result<f64> {
     Ok(per_second(received, last.time - first.time))
 }
 
-/// Returns how many seconds longer than its time limit `eddy test` takes, from start to exit.
+/// Returns the number of seconds by which `eddy test` exceeds its time limit, from start to exit.
 fn overhead() -> Result<f64> {
     let place = tempfile::tempdir().context("a temporary directory")?;
     let begin = Instant::now();

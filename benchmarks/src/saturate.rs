@@ -1,5 +1,5 @@
-//! lin-kv and kafka at saturation on real processes: throughput, latency, and what the processors and
-//! the disk do meanwhile.
+//! Measures lin-kv and kafka at saturation on real processes: throughput, latency, and CPU and disk
+//! utilization.
 
 use std::fs;
 use std::sync::Arc;
@@ -24,15 +24,15 @@ const TIME_LIMIT: Duration = Duration::from_secs(5);
 /// A rate above the capacity of any node, in operations per second.
 const SATURATING_RATE: f64 = 1e6;
 
-/// The registers that the clients of lin-kv use.
+/// The number of keys that the lin-kv clients use.
 const KEYS: u64 = 100;
 
-/// Measures both programs, or those of these names, and prints a table for each. A client waits for its
-/// answer before it asks again.
+/// Measures the named programs, or both if `names` is empty, and prints a table for each. Each
+/// client waits for a response before it sends its next request.
 ///
 /// # Errors
 ///
-/// There is no program of a name, a program is missing, or a run fails.
+/// Returns an error if a name is unknown, a program is missing, or a run fails.
 pub fn measure(names: &[String], clients: &[usize], rounds: u32) -> Result<()> {
     let programs: [(&str, usize, AnyWorkload); 2] = [
         ("lin-kv", 5, Arc::new(Saturated(Arc::new(LinKv)))),
@@ -74,20 +74,20 @@ pub fn measure(names: &[String], clients: &[usize], rounds: u32) -> Result<()> {
     Ok(())
 }
 
-/// What is measured in one run.
+/// The metrics of one run.
 struct Figures {
-    /// Operations per second that ended ok.
+    /// Successful operations per second.
     rate: f64,
     p50_ms: f64,
     p99_ms: f64,
-    /// Processor time of all nodes, and of the bench, per second.
+    /// The average number of cores used by all nodes and, below, by the harness.
     node_cores: f64,
     own_cores: f64,
-    /// Processor time of everything else on this machine, per second.
+    /// The average number of cores used by all other programs on this machine.
     other_cores: f64,
-    /// The share of the time in which the busiest disk had requests, from any program.
+    /// The fraction of the time for which the busiest disk was serving requests from any program.
     disk_busy: f64,
-    /// Requests to that disk to write its cache.
+    /// Cache flushes of that disk per operation.
     syncs_per_operation: f64,
 }
 
@@ -138,14 +138,14 @@ fn run(
     })
 }
 
-/// The counters of the processors and the disks at one moment.
+/// A snapshot of the CPU and disk counters.
 struct Usage {
     time: Instant,
-    /// Processor time of this process.
+    /// The CPU time of this process.
     own: Duration,
-    /// Processor time of the processes that have ended and that this one started.
+    /// The CPU time of the child processes that have exited.
     children: Duration,
-    /// Processor time of all processes.
+    /// The CPU time of all processes.
     machine: Duration,
     disks: Vec<Disk>,
 }
@@ -179,7 +179,7 @@ fn machine_time() -> Result<Duration> {
     duration(fields.map(|(_, field)| field))
 }
 
-/// Adds numbers of clock ticks.
+/// Sums numbers of clock ticks, and converts them to a duration.
 fn duration<'a>(fields: impl Iterator<Item = &'a str>) -> Result<Duration> {
     let ticks: u64 = fields
         .map(|field| field.parse::<u64>())
@@ -195,7 +195,7 @@ struct Disk {
     syncs: u64,
 }
 
-/// The counters of all disks, in the order in which Linux lists them.
+/// Returns the counters of all disks, in the order in which Linux lists them.
 fn disks() -> Result<Vec<Disk>> {
     let stats = fs::read_to_string("/proc/diskstats").context("/proc/diskstats")?;
     let disk = |line: &str| {
@@ -209,7 +209,7 @@ fn disks() -> Result<Vec<Disk>> {
     Ok(stats.lines().map(disk).collect())
 }
 
-/// How the counters of the busiest disk grew.
+/// Returns the increase in the counters of the busiest disk.
 fn busiest(before: &[Disk], after: &[Disk]) -> Disk {
     let grown = before.iter().zip(after).map(|(before, after)| Disk {
         busy_ms: after.busy_ms.saturating_sub(before.busy_ms),
@@ -244,7 +244,7 @@ impl Workload for Saturated {
 
     fn phases(&self, settings: &Settings) -> Phases {
         match self.name() {
-            // Its own generator needs ten clients at least.
+            // The workload's own generator needs at least ten clients.
             "lin-kv" => Phases::main(Stagger::new(settings.rate, AnyThread(access))),
             _ => Phases {
                 last: None,
@@ -266,7 +266,7 @@ impl Workload for Saturated {
     }
 }
 
-/// Reads and writes registers, equally often.
+/// Generates a read or a write of a random key, with equal probability.
 fn access(rng: &mut ChaCha8Rng) -> Invocation {
     let key = Value::from(rng.random_range(0..KEYS));
     let (f, value) = match rng.random_bool(0.5) {

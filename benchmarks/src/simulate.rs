@@ -1,4 +1,4 @@
-//! `eddy test --simulate` on Go and Python nodes, beside the same tests in real time.
+//! Compares `eddy test --simulate` on Go and Python nodes with the same tests in real time.
 
 use std::path::Path;
 use std::process::Command;
@@ -22,7 +22,7 @@ const RAFT: &str =
 
 const REPLAYS: usize = 20;
 
-/// A test of one node.
+/// A test of one node program.
 #[derive(Clone, Copy)]
 struct Test<'a> {
     node: &'a Path,
@@ -42,7 +42,7 @@ struct Run {
 ///
 /// # Errors
 ///
-/// Go, Python or a built program is missing, or a run is not valid.
+/// Returns an error if Go, Python or a built program is missing, or a run is not valid.
 pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
     let go = nodes::build_go("broadcast.go")?;
     let python = nodes::find_python()?;
@@ -98,7 +98,7 @@ pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
     Ok(())
 }
 
-/// Adds the speed-up over real time. Returns the real-time run and a simulated one.
+/// Adds a row with the speedup over real time. Returns the real-time run and one simulated run.
 fn compare_speed(
     table: &mut Table,
     name: &str,
@@ -143,7 +143,7 @@ fn compare_metrics(table: &mut Table, real: &Run, simulated: &Run) -> Result<()>
     Ok(())
 }
 
-/// Returns how many of the replays have the same messages as a first run.
+/// Returns the number of replays that have the same messages as the first run.
 fn identical_replays(test: Test<'_>) -> Result<usize> {
     let messages = || {
         let run = test.run("--simulate --seed 1")?;

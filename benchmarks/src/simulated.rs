@@ -1,4 +1,4 @@
-//! Eddy in virtual time. A simulation runs on one thread, so processor time is the measure.
+//! Measures Eddy in virtual time. A simulation runs on one thread, so all times are CPU time.
 
 use std::cell::Cell;
 use std::rc::Rc;
@@ -18,17 +18,17 @@ use crate::figures::{Table, Target, median, per_second, processor_time};
 /// The sizes of the clusters in which the cost of one message is measured.
 const SIZES: [usize; 4] = [25, 400, 1000, 4000];
 
-/// The messages that the nodes of such a cluster send in a run.
+/// The total number of messages that such a cluster sends in a run.
 const MESSAGES: u32 = 600_000;
 
-/// The growth of this cost between the smallest and the largest cluster that is acceptable.
+/// The maximum acceptable ratio between the cost of a message in a larger cluster and in the smallest.
 const MAX_GROWTH: f64 = 1.3;
 
 /// Measures simulations and adds their rows to the table.
 ///
 /// # Errors
 ///
-/// A run fails or is not valid.
+/// Returns an error if a run fails or is not valid.
 pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
     let (mut rates, mut times, mut ratios) = (Vec::new(), Vec::new(), Vec::new());
     let busy = Load::of(workload::Broadcast)
@@ -79,8 +79,8 @@ pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
     Ok(())
 }
 
-/// Returns the processor time of one message in a cluster of this size, in microseconds, without the start
-/// of the nodes. Every node sends equal messages to the next one.
+/// Returns the CPU time per message in a cluster of this size, in microseconds, excluding node
+/// startup. Every node sends identical messages to its successor.
 fn message_cost(seed: u32, size: usize) -> Result<f64> {
     let (started, lasting) = (secs(2), secs(20));
     let chatter = Chatter {
@@ -107,7 +107,7 @@ fn message_cost(seed: u32, size: usize) -> Result<f64> {
     Ok((end - begin).as_secs_f64() * 1e6 / messages)
 }
 
-/// Runs and checks a simulation. Returns it with its total processor time.
+/// Runs and checks a simulation. Returns the run and its total CPU time.
 fn simulate(seed: u32, load: Load) -> Result<(Run, Duration)> {
     let begin = processor_time();
     let run = Simulation::new(u64::from(seed))

@@ -1,6 +1,6 @@
-//! Chance from a seed.
+//! A small seeded random number generator.
 
-/// A generator of pseudo-random numbers: SplitMix64 (Steele, Lea and Flood 2014).
+/// The SplitMix64 pseudorandom number generator (Steele, Lea and Flood 2014).
 pub struct Dice(u64);
 
 impl Dice {
@@ -9,7 +9,7 @@ impl Dice {
         Dice(seed)
     }
 
-    /// Draws a number below `bound`. Its bias is negligible for small bounds.
+    /// Returns a random number below `bound`. The bias is negligible for small bounds.
     pub fn below(&mut self, bound: usize) -> usize {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mixed = (self.0 ^ self.0 >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);

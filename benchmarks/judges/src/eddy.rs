@@ -1,4 +1,4 @@
-//! Eddy's judge.
+//! Runs Eddy's checkers on the generated histories.
 
 use std::fs::File;
 use std::io::{BufWriter, Write};
@@ -28,7 +28,7 @@ fn push(history: &mut History, process: u64, kind: Kind, f: &'static str, value:
     });
 }
 
-/// The calls as a history, as Jepsen records it.
+/// Converts calls to a history in Jepsen's format.
 pub fn history(calls: &[Call]) -> History {
     let mut entries: Vec<(usize, Kind, &Call)> = Vec::with_capacity(2 * calls.len());
     for call in calls {
@@ -54,12 +54,12 @@ pub fn history(calls: &[Call]) -> History {
     history
 }
 
-/// Whether the registers are linearizable; `None` if it is undecided.
+/// Returns whether the registers are linearizable, or `None` if the verdict is unknown.
 pub fn registers(history: &History) -> Option<bool> {
     verdict(&linearizable::check(history))
 }
 
-/// Transactions as a history.
+/// Generates a history of list-append transactions.
 pub fn transactions(transactions: usize, seed: u64) -> History {
     let mut history = History::default();
     each_entry(transactions, seed, |entry| {
@@ -89,7 +89,8 @@ pub fn transactions(transactions: usize, seed: u64) -> History {
     history
 }
 
-/// Whether transactions over lists are strictly serializable.
+/// Returns whether list-append transactions are strictly serializable, or `None` if the verdict is
+/// unknown.
 pub fn lists(history: &History) -> Option<bool> {
     verdict(&list_append::check(
         history,
@@ -97,7 +98,7 @@ pub fn lists(history: &History) -> Option<bool> {
     ))
 }
 
-/// Writes a history into a file, in EDN.
+/// Writes a history to a file as EDN.
 pub fn write(history: &History, path: &str) -> Result<()> {
     let mut file = BufWriter::new(File::create(path)?);
     for operation in history.iter() {
@@ -106,7 +107,7 @@ pub fn write(history: &History, path: &str) -> Result<()> {
     Ok(file.flush()?)
 }
 
-/// Judges a file by a model, as `eddy check` does.
+/// Returns a function that checks a file against a model, as `eddy check` does.
 pub fn judge_file(path: &str, model: &str) -> Box<dyn FnOnce() -> Option<bool>> {
     let (path, model) = (path.to_owned(), models::find(model));
     Box::new(move || {
@@ -117,7 +118,7 @@ pub fn judge_file(path: &str, model: &str) -> Box<dyn FnOnce() -> Option<bool>> 
     })
 }
 
-/// Reads transactions over lists from a file, and judges them.
+/// Returns a function that reads list-append transactions from a file and checks them.
 pub fn file(path: &str) -> Box<dyn FnOnce() -> Option<bool>> {
     let path = path.to_owned();
     Box::new(move || lists(&eddy_judge::history::read_file(path.as_ref()).ok()?))

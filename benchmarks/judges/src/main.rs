@@ -1,5 +1,5 @@
-//! Judges one generated history with one checker, and prints the verdict, the processor time in seconds and the
-//! peak memory in MiB. `bench check` runs it for each checker in turn.
+//! Checks one generated history with one checker, and prints the verdict, the CPU time in seconds
+//! and the peak memory in MiB. `bench check` runs this program for each checker in turn.
 //!
 //! ```text
 //! judges eddy|porcupine-rs|todc registers OPERATIONS CLIENTS KEYS VALUES UNANSWERED STALE SEED
@@ -9,7 +9,7 @@
 //! judges write PATH registers|lists …
 //! ```
 //!
-//! `write` writes the history of the other commands into a file, in EDN.
+//! `write` generates the same history as the other commands, and writes it to a file as EDN.
 
 mod dice;
 mod eddy;
@@ -83,7 +83,7 @@ fn parse(numbers: &[String]) -> Result<Vec<usize>> {
     numbers.iter().map(parse).collect()
 }
 
-/// Judges, and prints the verdict and what it took.
+/// Runs a check, and prints its verdict, CPU time and peak memory.
 fn report(judge: Box<dyn FnOnce() -> Option<bool>>) -> Result<()> {
     let begin = processor_time();
     let verdict = match judge() {
@@ -96,13 +96,13 @@ fn report(judge: Box<dyn FnOnce() -> Option<bool>>) -> Result<()> {
     Ok(())
 }
 
-/// The processor time of all threads of this process.
+/// Returns the CPU time of all threads of this process.
 fn processor_time() -> Duration {
     let time = clock_gettime(ClockId::ProcessCPUTime);
     Duration::try_from(time).expect("processor time is not negative")
 }
 
-/// The peak memory of this process in MiB, the history included.
+/// Returns the peak memory of this process in MiB, including the history.
 fn peak_memory() -> Result<f64> {
     let status = std::fs::read_to_string("/proc/self/status").context("reading the memory use")?;
     let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:"));

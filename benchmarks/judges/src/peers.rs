@@ -1,4 +1,4 @@
-//! Other checkers: porcupine-rs and todc-utils for registers, adya for transactions.
+//! Runs other checkers: porcupine-rs and todc-utils for registers, and adya for transactions.
 
 use std::time::Duration;
 
@@ -11,8 +11,8 @@ use todc_utils::specifications::Specification;
 use crate::registers::{Call, Op};
 use crate::transactions::{Step, each_entry};
 
-/// A register for both checkers of linearizability. A call that was never answered may come last of all, where
-/// nothing can notice it.
+/// The register model for both linearizability checkers. An indeterminate call can be linearized
+/// last, where no other call observes it.
 #[derive(Clone, Debug)]
 struct Register;
 
@@ -65,7 +65,7 @@ impl Specification for Register {
     }
 }
 
-/// Judges registers with porcupine-rs.
+/// Returns a function that checks registers with porcupine-rs.
 pub fn porcupine(calls: &[Call]) -> impl FnOnce() -> Option<bool> + use<> {
     let operation = |call: &Call| Operation::<Register> {
         client_id: Some(call.process),
@@ -82,7 +82,8 @@ pub fn porcupine(calls: &[Call]) -> impl FnOnce() -> Option<bool> + use<> {
     }
 }
 
-/// Judges registers with todc-utils, which has no keys: one after the other.
+/// Returns a function that checks registers with todc-utils. That library has no keys, so each key
+/// is checked in turn.
 pub fn todc(calls: &[Call]) -> impl FnOnce() -> Option<bool> + use<> {
     let keys = calls.iter().map(|call| call.key + 1).max().unwrap_or(0);
     let mut actions: Vec<Vec<(usize, usize, Action<Answered>)>> = vec![Vec::new(); keys as usize];
@@ -110,7 +111,7 @@ pub fn todc(calls: &[Call]) -> impl FnOnce() -> Option<bool> + use<> {
     }
 }
 
-/// Judges transactions over lists with adya.
+/// Returns a function that checks list-append transactions with adya.
 pub fn adya(transactions: usize, seed: u64) -> impl FnOnce() -> Option<bool> {
     let (mut operations, mut names) = (Vec::new(), Interner::default());
     each_entry(transactions, seed, |entry| {
@@ -144,7 +145,7 @@ pub fn adya(transactions: usize, seed: u64) -> impl FnOnce() -> Option<bool> {
     move || verdict(&history)
 }
 
-/// Reads transactions over lists from a file, and judges them with adya.
+/// Returns a function that reads list-append transactions from a file and checks them with adya.
 pub fn adya_file(path: &str) -> Box<dyn FnOnce() -> Option<bool>> {
     let path = path.to_owned();
     Box::new(move || {

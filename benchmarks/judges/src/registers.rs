@@ -1,4 +1,4 @@
-//! Calls of concurrent clients on correct registers, and calls with one stale read.
+//! Generates the calls of concurrent clients on linearizable registers, optionally with one stale read.
 
 use std::collections::BTreeMap;
 
@@ -6,14 +6,14 @@ use anyhow::{Result, bail};
 
 use crate::dice::Dice;
 
-/// What a call did.
+/// An operation and its result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Op {
     /// Read this value; `None` before the first write.
     Read(Option<u32>),
     /// Wrote this value.
     Write(u32),
-    /// Replaced the first value by the second.
+    /// Replaced the first value with the second.
     Cas(u32, u32),
 }
 
@@ -32,27 +32,27 @@ pub struct Call {
     pub key: u32,
     pub process: u32,
     pub op: Op,
-    /// When it was invoked; all moments of a history differ.
+    /// The time of the invocation. All times in a history are distinct.
     pub invoked: usize,
-    /// When it returned; `None` if it was never answered.
+    /// The time of the response, or `None` if there was none.
     pub returned: Option<usize>,
 }
 
-/// What a history of registers is like.
+/// The parameters of a register history.
 #[derive(Clone, Copy, Debug)]
 pub struct Registers {
     pub operations: usize,
     pub clients: usize,
     pub keys: usize,
-    /// The number of different values; 0 if each write has its own.
+    /// The number of distinct values, or 0 if every write has a unique value.
     pub values: usize,
-    /// The number of writes that are never answered. Every second one takes effect.
+    /// The number of writes that get no response. Half of them take effect.
     pub unanswered: usize,
-    /// Whether a read near the end shows a value that had been overwritten.
+    /// Whether one read near the end is stale.
     pub stale: bool,
 }
 
-/// A client, with the call that it has begun and whether that has taken effect.
+/// A client, its pending call, and whether that call has taken effect.
 struct Client {
     process: u32,
     call: Option<usize>,
@@ -60,7 +60,7 @@ struct Client {
 }
 
 impl Registers {
-    /// What the numbers of a command say; the last one is the seed.
+    /// Parses the numbers from the command line. The last number is the seed, which is ignored here.
     pub fn of(numbers: &[usize]) -> Result<Registers> {
         let &[operations, clients, keys, values, unanswered, stale, _] = numbers else {
             bail!("registers have seven numbers, not {numbers:?}");
@@ -75,7 +75,7 @@ impl Registers {
         })
     }
 
-    /// Returns the calls in the order of their invocations. Operations that fail are left out.
+    /// Generates the calls in invocation order. Failed operations are omitted.
     pub fn calls(&self, seed: u64) -> Vec<Call> {
         let mut dice = Dice::new(seed);
         let mut calls: Vec<Call> = Vec::with_capacity(self.operations);
@@ -165,8 +165,9 @@ impl Registers {
     }
 }
 
-/// The latest value that a read of this time cannot have returned: all calls that set it had returned before
-/// another one began that set another value, and that one had returned before the read began.
+/// Returns the most recent value that would be stale for `read`. A value is stale if all its writes
+/// had returned before a write of another value began, and that write had returned before the read
+/// began.
 fn overwritten(calls: &[Call], refused: &[bool], read: Call) -> Option<u32> {
     let mut last_return: BTreeMap<u32, usize> = BTreeMap::new();
     let mut latest: [Option<(usize, u32)>; 2] = [None; 2];

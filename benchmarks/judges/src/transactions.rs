@@ -1,12 +1,12 @@
-//! Transactions over lists that are executed one at a time.
+//! Generates strictly serializable histories of list-append transactions.
 
 use crate::dice::Dice;
 
-/// The keys in use at a time, and the appends after which a key is replaced.
+/// The number of active keys, and the number of appends after which a key is replaced.
 const KEYS: usize = 10;
 const APPENDS_PER_KEY: u32 = 32;
 
-/// A read of a key with the elements that it showed, or an append of an element.
+/// A read of a key with the elements that it returned, or an append of an element to a key.
 #[derive(Clone, Debug)]
 pub enum Step {
     Read(u32, Vec<u32>),
@@ -20,7 +20,7 @@ pub struct Entry {
     pub steps: Vec<Step>,
 }
 
-/// Yields the entries of so many transactions of ten clients.
+/// Generates `transactions` transactions by ten clients, and calls `yield_entry` with each entry.
 pub fn each_entry(transactions: usize, seed: u64, mut yield_entry: impl FnMut(Entry)) {
     let mut dice = Dice::new(seed);
     let mut lists: Vec<(u32, Vec<u32>)> = (0..KEYS as u32).map(|key| (key, Vec::new())).collect();
@@ -37,7 +37,7 @@ pub fn each_entry(transactions: usize, seed: u64, mut yield_entry: impl FnMut(En
                 steps,
             });
         } else if begun < transactions {
-            // It takes effect as it begins, which is as good a moment as any.
+            // The transaction takes effect at its invocation, which is a valid linearization point.
             let steps = (0..=dice.below(4)).map(|_| {
                 let (key, list) = &mut lists[dice.below(KEYS)];
                 if dice.below(2) == 0 {

@@ -1,4 +1,5 @@
-//! Echo on the crate `maelstrom-node`, as in its documentation, for comparison.
+//! An echo node built on the `maelstrom-node` crate, following its documentation. It serves as a
+//! comparison.
 
 use std::sync::Arc;
 

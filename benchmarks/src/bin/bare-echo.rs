@@ -1,5 +1,5 @@
-//! Echo without a runtime: the least work that a node can do with serde_json, and thus about the upper
-//! bound for a runtime.
+//! An echo node without a runtime. It does the least work possible with serde_json, so its
+//! throughput is roughly the upper bound for any runtime.
 //!
 //! It does not validate its input, answers only `init` and `echo`, and has no errors, tasks, timers or
 //! calls.

@@ -1,4 +1,4 @@
-//! The binary of [`Flood`](bench::Flood).
+//! Runs a [`Flood`](bench::Flood) node.
 
 fn main() -> std::process::ExitCode {
     glomers::run(|_| bench::Flood::default())

@@ -1,4 +1,4 @@
-//! Counters and ids.
+//! Simulated counter and ID services.
 
 use eddy::edn::Value;
 use eddy::history::Kind;
@@ -39,7 +39,7 @@ impl Service for Counter {
     }
 }
 
-/// A source of unique ids.
+/// A source of unique IDs.
 #[derive(Default)]
 pub struct Ids(u64);
 
@@ -50,7 +50,8 @@ impl Service for Ids {
 
     fn answer(&mut self, _: usize, _: &Request, _: &mut Dice) -> (Kind, Value) {
         self.0 += 1;
-        // Ids of different nodes arrive in no order; an odd factor maps no two numbers to one.
+        // Scramble the IDs, because IDs from different nodes are unordered. Multiplying by an odd
+        // number is a bijection.
         let id = self.0.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 1;
         (Kind::Ok, id.into())
     }

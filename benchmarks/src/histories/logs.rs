@@ -1,4 +1,4 @@
-//! Append-only logs, as kafka's clients use them.
+//! Simulated append-only logs for the kafka workload.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -9,23 +9,23 @@ use eddy::history::Kind;
 use super::pool::{Dice, Pool};
 use super::{CLIENTS, Request, Service};
 
-/// Messages of one key in one poll, at most.
+/// The maximum number of messages per key in one poll.
 const POLLED_MAX: usize = 100;
 
-/// Where a new assignment begins: so many messages before the end.
+/// The number of messages before the end of the log at which a new assignment starts.
 const BACKLOG: usize = 4;
 
-/// The logs of all keys, and where each client is in them.
+/// The logs of all keys, and each client's position in them.
 pub struct Logs {
     pool: Pool,
-    /// The messages of each key are 1, 2, 3, …; this is the log, by offset.
+    /// The log of each key, indexed by offset. The messages of a key are 1, 2, 3, and so on.
     logs: BTreeMap<u64, Vec<u64>>,
     /// The keys assigned to each client, with the offset that it polls next.
     positions: Vec<BTreeMap<u64, usize>>,
     finale: Finale,
 }
 
-/// How far the client is that reads everything in the end.
+/// The progress of the final client, which reads all logs.
 enum Finale {
     Assign,
     Poll,
@@ -33,7 +33,7 @@ enum Finale {
 }
 
 impl Logs {
-    /// Creates logs.
+    /// Creates empty logs.
     pub fn new() -> Logs {
         Logs {
             pool: Pool::new(4, 1024),
@@ -143,7 +143,7 @@ impl Service for Logs {
     }
 }
 
-/// A transaction of one step.
+/// Returns a transaction with a single step.
 fn step(parts: impl Into<Arc<[Value]>>) -> Value {
     Value::Vector([Value::Vector(parts.into())].into())
 }

@@ -1,9 +1,9 @@
-//! Long histories as runs of Eddy record them: operations of concurrent clients on a service that keeps
-//! its promises, or breaks a certain one.
+//! Generates long histories like those that Eddy records: concurrent clients use a service that is
+//! either correct or has one specific bug.
 //!
-//! A [`Service`] draws operations and lets them take effect; [`record`] decides when each operation
-//! begins, takes effect and ends. Everything follows from a fixed seed, so the same name and length
-//! always yield the same history.
+//! A [`Service`] generates operations and applies them. [`record`] decides when each operation
+//! begins, takes effect and ends. The seed is fixed, so the same name and length always yield the
+//! same history.
 
 mod counters;
 mod logs;
@@ -21,7 +21,7 @@ use eddy::workload::{self, AnyWorkload};
 
 use pool::Dice;
 
-/// Clients that perform operations at the same time.
+/// The number of concurrent clients.
 const CLIENTS: usize = 10;
 
 /// The time between two entries of a history.
@@ -31,7 +31,7 @@ const STEP: Duration = Duration::from_micros(50);
 pub struct Shape {
     /// The name on the command line.
     pub name: &'static str,
-    /// What clients do, and how much of it the history holds.
+    /// A description of the operations, for the printed table.
     pub description: &'static str,
     /// The verdict that the checker must give.
     pub verdict: Verdict,
@@ -114,40 +114,41 @@ pub const SHAPES: [Shape; 10] = [
 ];
 
 impl Shape {
-    /// Returns the kind of history of this name.
+    /// Returns the kind of history with this name.
     pub fn named(name: &str) -> Option<&'static Shape> {
         SHAPES.iter().find(|shape| shape.name == name)
     }
 
-    /// Returns the workload that the history is of.
+    /// Returns the workload whose checker applies to this history.
     pub fn workload(&self) -> AnyWorkload {
         (self.workload)()
     }
 
-    /// Generates a history of so many operations.
+    /// Generates a history with this number of operations.
     pub fn history(&self, operations: usize) -> History {
         record(&mut *(self.service)(operations), operations)
     }
 }
 
-/// A service, together with what clients ask of it.
+/// A simulated service, and the generator of its clients' requests.
 trait Service {
-    /// Draws the next operation of a client: its function and its argument.
+    /// Generates the next request of a client.
     fn ask(&mut self, client: usize, dice: &mut Dice) -> Request;
 
-    /// Lets an operation take effect. Returns how it ends, and its result.
+    /// Applies a request, and returns its outcome and result.
     fn answer(&mut self, client: usize, request: &Request, dice: &mut Dice) -> (Kind, Value);
 
-    /// One of this many operations is never answered. Every second one of them takes effect.
+    /// Returns *n* such that one in *n* operations gets no response. Half of those operations take
+    /// effect.
     fn lost_one_in(&self) -> u64 {
         u64::MAX
     }
 
-    /// Takes note that a client goes on as another process.
+    /// Called when a client restarts as a new process after an indeterminate operation.
     fn replace(&mut self, _client: usize) {}
 
-    /// Returns the next operation after all others, which one client performs alone; `None` if
-    /// there are no more.
+    /// Returns the next request of the final phase, in which a single client runs alone, or `None`
+    /// if the phase is over.
     fn ask_last(&mut self) -> Option<Request> {
         None
     }
@@ -169,14 +170,14 @@ impl Request {
     }
 }
 
-/// What a client does.
+/// The state of a client.
 enum State {
     Idle,
     Asked(Request),
     Answered(&'static str, Kind, Value),
 }
 
-/// Records operations of clients on a service, and then its last operations.
+/// Records the concurrent operations of the clients, followed by the final phase.
 fn record(service: &mut dyn Service, operations: usize) -> History {
     let mut dice = Dice::new(operations as u64);
     let mut history = History::default();

@@ -1,6 +1,6 @@
-//! Chance, and the active keys that operations are drawn from.
+//! A seeded random number generator, and the pool of active keys that operations sample from.
 
-/// A generator of pseudo-random numbers: SplitMix64 (Steele, Lea and Flood 2014).
+/// The SplitMix64 pseudorandom number generator (Steele, Lea and Flood 2014).
 pub struct Dice(u64);
 
 impl Dice {
@@ -16,26 +16,27 @@ impl Dice {
         mixed ^ mixed >> 31
     }
 
-    /// Draws a number below `bound`. Its bias is negligible for the small bounds here.
+    /// Returns a random number below `bound`. The bias is negligible for the small bounds used here.
     pub fn below(&mut self, bound: u64) -> u64 {
         self.next() % bound
     }
 
-    /// Returns true with this chance.
+    /// Returns true with probability 1 / `times`.
     pub fn one_in(&mut self, times: u64) -> bool {
         self.below(times) == 0
     }
 
-    /// Draws *i* with probability 2^-(*i* + 1), and at most `max`.
+    /// Returns *i* with probability 2^-(*i* + 1), capped at `max`.
     fn geometric(&mut self, max: usize) -> usize {
         (self.next().trailing_zeros() as usize).min(max)
     }
 }
 
-/// A fixed number of active keys, each replaced by a fresh one after a number of writes. As in Eddy's
-/// workloads, one place is drawn half of the time, the next one a quarter of the time, and so on.
+/// A fixed number of active keys, each of which is replaced after a number of writes. As in Eddy's
+/// workloads, the first slot is chosen half of the time, the second a quarter of the time, and so
+/// on.
 pub struct Pool {
-    /// The key in each place, and the number of writes to it.
+    /// The key in each slot, and the number of writes to it.
     places: Vec<(u64, u64)>,
     next_key: u64,
     writes_max: u64,
@@ -51,12 +52,12 @@ impl Pool {
         }
     }
 
-    /// Draws a key to read.
+    /// Samples a key to read.
     pub fn read(&mut self, dice: &mut Dice) -> u64 {
         self.places[dice.geometric(self.places.len() - 1)].0
     }
 
-    /// Draws a key to write, with the value to write: 1, 2, 3, … per key.
+    /// Samples a key to write, and returns it with the next value for that key: 1, 2, 3, and so on.
     pub fn write(&mut self, dice: &mut Dice) -> (u64, u64) {
         let last = self.places.len() - 1;
         let (key, writes) = &mut self.places[dice.geometric(last)];

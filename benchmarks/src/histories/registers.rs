@@ -1,4 +1,4 @@
-//! Registers, each used for a number of operations and then replaced by a fresh one.
+//! Simulated registers. Each is used for a fixed number of operations and then replaced.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +8,7 @@ use eddy::history::Kind;
 use super::pool::Dice;
 use super::{Request, Service};
 
-/// Operations on each key.
+/// The number of operations on each key.
 const OPERATIONS_PER_KEY: u64 = 100;
 
 /// A key-value store.
@@ -16,7 +16,7 @@ pub struct Registers {
     asked: u64,
     /// The value of each key before and after its latest change.
     values: BTreeMap<u64, [Value; 2]>,
-    /// One of this many reads shows the value before the latest change; none if it is 0.
+    /// One in this many reads returns the previous value. 0 disables stale reads.
     stale_one_in: u64,
 }
 

@@ -1,4 +1,4 @@
-//! Sets that only grow.
+//! Simulated grow-only sets.
 
 use eddy::edn::Value;
 use eddy::history::Kind;
@@ -6,7 +6,7 @@ use eddy::history::Kind;
 use super::pool::Dice;
 use super::{Request, Service};
 
-/// A set of which few reads are made, since each lists all of it.
+/// A correct set. Reads are rare, because each returns all elements.
 pub struct Complete {
     add: &'static str,
     asked: usize,
@@ -16,7 +16,7 @@ pub struct Complete {
 }
 
 impl Complete {
-    /// Creates a set to which the function `add` adds. Five reads are spread over the operations.
+    /// Creates a set whose insert function is named `add`. Five reads are spread over the operations.
     pub fn new(add: &'static str, operations: usize) -> Complete {
         Complete {
             add,

@@ -1,4 +1,4 @@
-//! Transactions over lists and over registers.
+//! Simulated transactions over lists and registers.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +8,7 @@ use eddy::history::Kind;
 use super::pool::{Dice, Pool};
 use super::{Request, Service};
 
-/// Draws a transaction of 1 to 4 steps, in which `write` names the function that writes.
+/// Generates a transaction of 1 to 4 steps. `write` is the name of the write step.
 fn draw(pool: &mut Pool, write: &str, dice: &mut Dice) -> Request {
     let steps = (0..=dice.below(4)).map(|_| {
         let (f, key, value) = match dice.one_in(2) {
@@ -23,8 +23,8 @@ fn draw(pool: &mut Pool, write: &str, dice: &mut Dice) -> Request {
     Request::new("txn", Value::Vector(steps.collect()))
 }
 
-/// Performs the steps of a transaction one after the other. `perform` takes a key and the value to
-/// write, or `nil` for a read, and returns the value that the result shows.
+/// Executes the steps of a transaction in order. `perform` takes a key and the value to write, or
+/// `nil` for a read, and returns the step's result.
 fn perform(request: &Request, mut perform: impl FnMut(u64, &Value) -> Value) -> (Kind, Value) {
     let steps = request.argument.as_seq().unwrap_or_default().iter();
     let steps = steps.map(|step| {
@@ -37,11 +37,11 @@ fn perform(request: &Request, mut perform: impl FnMut(u64, &Value) -> Value) -> 
     (Kind::Ok, Value::Vector(steps.collect()))
 }
 
-/// Lists, to which transactions append.
+/// Lists that transactions read and append to.
 pub struct Lists {
     pool: Pool,
     lists: BTreeMap<u64, Vec<Value>>,
-    /// One of this many reads misses up to two of the latest elements; none if it is 0.
+    /// One in this many reads misses up to two of the latest elements. 0 disables stale reads.
     stale_one_in: u64,
 }
 
@@ -80,14 +80,14 @@ impl Service for Lists {
     }
 }
 
-/// Registers.
+/// Registers that transactions read and write.
 pub struct Registers {
     pool: Pool,
     values: BTreeMap<u64, Value>,
 }
 
 impl Registers {
-    /// Creates registers.
+    /// Creates empty registers.
     pub fn new() -> Registers {
         Registers {
             pool: Pool::new(10, 16),

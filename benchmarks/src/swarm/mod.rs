@@ -1,4 +1,5 @@
-//! `eddy test NAME --swarm` on programs with known bugs, which it should find, and on correct ones.
+//! Runs `eddy test NAME --swarm` on programs with known bugs, which it should find, and on correct
+//! programs.
 
 mod search;
 
@@ -22,7 +23,7 @@ const RAFT_FLAWS: [&str; 10] = [
     "vote-twice",
 ];
 
-/// The argument with which that Raft is correct.
+/// The argument that runs `raft.py` without a flaw.
 const NO_FLAW: &str = "none";
 
 /// The arguments of `nodes/flawed/node.go`, with their challenges.
@@ -36,7 +37,7 @@ const GO_FLAWS: [(&str, &str); 4] = [
 /// A commit whose `lin-kv` can serve a stale read after a leader is elected again.
 const STALE_READ_COMMIT: &str = "e9065ed";
 
-/// Our programs, with the challenge or workload as which each is tested.
+/// The solutions, each with the challenge or workload that it is tested against.
 const SOLUTIONS: [(&str, &str); 13] = [
     ("echo", "1"),
     ("unique-ids", "2"),
@@ -66,7 +67,8 @@ struct Bug<'a> {
 ///
 /// # Errors
 ///
-/// A name is unknown, Go, Python or a built program is missing, or a swarm ends without an assessment.
+/// Returns an error if a name is unknown, if Go, Python or a built program is missing, or if a
+/// swarm ends without an assessment.
 pub fn measure(table: &mut Table, names: &[String], seeds: u64) -> Result<()> {
     check_names(names)?;
     let is_selected = |name: &str| names.is_empty() || names.iter().any(|given| given == name);
@@ -165,7 +167,8 @@ fn find_flaws<'a>(table: &mut Table, what: &str, subjects: &'a [Subject]) -> Res
     Ok(bugs)
 }
 
-/// Adds a row for each shrunk failure. The targets hold for each of them, so the worst results are compared.
+/// Adds a row for each shrunk failure. The targets apply to every failure, so they are compared
+/// with the worst results.
 fn shrink_rafts(table: &mut Table, bugs: &[Bug<'_>]) -> Result<()> {
     if bugs.is_empty() {
         return Ok(());
@@ -215,7 +218,8 @@ fn find_stale_read(table: &mut Table) -> Result<()> {
     Ok(())
 }
 
-/// Adds the number of seeds that fail a correct program. A swarm stops at a failure, so another one takes the rest.
+/// Adds a row with the number of seeds for which a correct program fails. A swarm stops at its
+/// first failure, so a new swarm continues with the remaining seeds.
 fn count_false_alarms(table: &mut Table, subject: &Subject, seeds: u64) -> Result<()> {
     let (mut first, mut alarms) = (1, 0);
     while first <= seeds {

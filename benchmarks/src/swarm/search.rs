@@ -13,7 +13,7 @@ use serde_json::Value;
 
 use crate::program;
 
-/// The exit code of Eddy for a program that fails.
+/// Eddy's exit code for a program that fails.
 const NOT_SOLVED: i32 = 1;
 
 /// A program under test.
@@ -59,7 +59,7 @@ impl Subject {
         self.search_with(&["--json"])
     }
 
-    /// Searches these seeds, up to the first that fails.
+    /// Searches these seeds, and stops at the first failure.
     pub fn search_seeds(&self, seeds: RangeInclusive<u64>) -> Result<Search> {
         let seeds = format!("--seeds={}..{}", seeds.start(), seeds.end());
         self.search_with(&["--json", &seeds])
@@ -83,7 +83,7 @@ impl Subject {
         })
     }
 
-    /// Fails unless a run has failed or the program is assessed as solved.
+    /// Runs a swarm. Returns an error if it neither finds a failure nor assesses the program as solved.
     fn search_with(&self, options: &[&str]) -> Result<Search> {
         let output = self.swarm(options, temporary_directory()?.path())?;
         let search: Search = serde_json::from_slice(&output.stdout)
@@ -119,7 +119,7 @@ impl Search {
         (failure.anomalies != ["aborted"]).then_some(failure.seed)
     }
 
-    /// Returns what was found, in a few words.
+    /// Returns a short description of the outcome.
     pub fn outcome(&self) -> String {
         match (self.seed_of_bug(), &self.failure) {
             (Some(seed), _) => format!("found by seed {seed}"),
