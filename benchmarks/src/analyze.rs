@@ -13,9 +13,9 @@ use eddy::check;
 use eddy::edn::Value;
 use eddy::workload::Settings;
 
-use crate::figures::{median, processor_time};
 use crate::histories::{SHAPES, Shape};
 use crate::memory::status;
+use crate::metrics::{median, processor_time};
 use crate::this_program;
 
 /// The steepest slope that counts as *n* log *n*. Besides the logarithm, it leaves room for cache misses and for
@@ -96,7 +96,7 @@ impl Job {
     }
 
     /// Checks the history in a child process.
-    fn perform_apart(&self) -> Result<Cost> {
+    fn perform_in_child(&self) -> Result<Cost> {
         let Job { shape, operations } = self;
         let mut command = this_program()?;
         command.args(["--judge", &format!("{shape}:{operations}")]);
@@ -106,13 +106,13 @@ impl Job {
             output.status.success(),
             "{shape}, {operations} operations: {errors}"
         );
-        let figures = String::from_utf8(output.stdout)?;
-        let figures: Vec<f64> = figures
+        let numbers = String::from_utf8(output.stdout)?;
+        let numbers: Vec<f64> = numbers
             .split_whitespace()
             .map(str::parse)
             .collect::<Result<_, _>>()?;
-        let [values, seconds, history, peak] = figures[..] else {
-            anyhow::bail!("expected four figures, not {figures:?}");
+        let [values, seconds, history, peak] = numbers[..] else {
+            anyhow::bail!("expected four figures, not {numbers:?}");
         };
         Ok(Cost {
             values,
@@ -152,20 +152,20 @@ pub fn measure(names: &[String], sizes: &[usize], rounds: u32) -> Result<bool> {
         "{:<18} {:>10} {:>12} {:>10} {:>6} {:>12} {:>9}",
         "history", "operations", "values", "seconds", "slope", "history MiB", "peak MiB"
     );
-    let mut are_met = true;
+    let mut all_met = true;
     for shape in &SHAPES {
         if names.is_empty() || names.iter().any(|name| name == shape.name) {
-            are_met &= measure_shape(shape, sizes, rounds)?;
+            all_met &= measure_shape(shape, sizes, rounds)?;
         }
     }
     println!(
         "targets: slope ≤ {SLOPE_MAX} from {SLOPE_FROM} operations on, peak ≤ {MEMORY_MAX} MiB"
     );
-    Ok(are_met)
+    Ok(all_met)
 }
 
 fn measure_shape(shape: &Shape, sizes: &[usize], rounds: u32) -> Result<bool> {
-    let mut are_met = true;
+    let mut all_met = true;
     let mut smaller: Option<(usize, f64)> = None;
     for &operations in sizes {
         let job = Job {
@@ -173,26 +173,26 @@ fn measure_shape(shape: &Shape, sizes: &[usize], rounds: u32) -> Result<bool> {
             operations,
         };
         let costs: Vec<Cost> = (0..rounds)
-            .map(|_| job.perform_apart())
+            .map(|_| job.perform_in_child())
             .collect::<Result<_>>()?;
-        let figure = |of: fn(&Cost) -> f64| median(&costs.iter().map(of).collect::<Vec<_>>());
-        let (seconds, peak) = (figure(|cost| cost.seconds), figure(|cost| cost.peak));
+        let median_of = |of: fn(&Cost) -> f64| median(&costs.iter().map(of).collect::<Vec<_>>());
+        let (seconds, peak) = (median_of(|cost| cost.seconds), median_of(|cost| cost.peak));
         let slope = smaller
             .map(|(size, time)| (seconds / time).ln() / (operations as f64 / size as f64).ln());
         let is_steep = smaller.is_some_and(|(size, _)| size >= SLOPE_FROM)
             && slope.is_some_and(|slope| slope > SLOPE_MAX);
         let missed = is_steep || peak > MEMORY_MAX;
-        are_met &= !missed;
+        all_met &= !missed;
         println!(
             "{:<18} {operations:>10} {:>12} {seconds:>10.3} {:>6} {:>12.0} {peak:>9.0}{}",
             shape.name,
-            figure(|cost| cost.values),
+            median_of(|cost| cost.values),
             slope.map_or(String::new(), |slope| format!("{slope:.2}")),
-            figure(|cost| cost.history),
+            median_of(|cost| cost.history),
             if missed { "  MISSED" } else { "" },
         );
         smaller = Some((operations, seconds));
     }
     println!("  {}", shape.description);
-    Ok(are_met)
+    Ok(all_met)
 }

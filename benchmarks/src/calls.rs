@@ -13,7 +13,7 @@ use tokio::runtime::Builder;
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinSet;
 
-use crate::figures::{Table, Target, per_second, processor_time};
+use crate::metrics::{Table, Target, per_second, processor_time};
 
 /// The number of calls per round.
 const CALLS: u64 = 200_000;
@@ -70,8 +70,8 @@ fn time_of_calls(concurrency: u64) -> anyhow::Result<Duration> {
             link(callees_inbox, to_caller),
         );
         let mut nodes = JoinSet::new();
-        nodes.spawn_local(glomers::serve(callee, seams(), |_| Speaker::default()));
-        nodes.spawn_local(glomers::serve(caller, seams(), |_| Speaker { task }));
+        nodes.spawn_local(glomers::serve(callee, seams(), |_| Adder::default()));
+        nodes.spawn_local(glomers::serve(caller, seams(), |_| Adder { task }));
         time.await.context("a call failed")
     })
 }
@@ -93,7 +93,7 @@ impl Write for Wire {
 
 /// A node that answers calls, and makes calls if it has a task.
 #[derive(Default)]
-struct Speaker {
+struct Adder {
     /// The concurrency of the calls, and the channel for their total time.
     task: RefCell<Option<(u64, oneshot::Sender<Duration>)>>,
 }
@@ -117,7 +117,7 @@ enum Reply {
     AddOk { sum: u64 },
 }
 
-impl Node for Speaker {
+impl Node for Adder {
     type Request = Request;
     type Reply = Reply;
 

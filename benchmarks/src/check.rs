@@ -14,7 +14,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 
-use crate::figures::median;
+use crate::metrics::median;
 use crate::program;
 
 /// A kind of history. `history` holds the arguments for `judges`, to which the seed is appended.
@@ -123,13 +123,13 @@ const ROWS: [Row; 14] = [
 pub fn measure(rounds: u32) -> Result<()> {
     println!("{:<58} {:>18}  peers", "seconds / MiB, ? in time", "eddy");
     for row in &ROWS {
-        let ours = judged("eddy", row, rounds)?.context("eddy did not answer in time")?;
+        let ours = measure_checker("eddy", row, rounds)?.context("eddy did not answer in time")?;
         let mut line = format!("{:<58} {:>18}", row.name, text(ours));
         for &peer in row.peers {
-            let figures = judged(peer, row, rounds)?;
-            let ratio = figures.map(|(seconds, _)| format!(" ({:.1} times)", seconds / ours.0));
-            let figures = figures.map_or("?".to_owned(), text);
-            line += &format!("  {peer} {figures}{}", ratio.unwrap_or_default());
+            let cost = measure_checker(peer, row, rounds)?;
+            let ratio = cost.map(|(seconds, _)| format!(" ({:.1} times)", seconds / ours.0));
+            let cost = cost.map_or("?".to_owned(), text);
+            line += &format!("  {peer} {cost}{}", ratio.unwrap_or_default());
         }
         println!("{line}");
     }
@@ -142,7 +142,7 @@ fn text((seconds, mebibytes): (f64, f64)) -> String {
 
 /// Returns the median time and memory of a checker, or `None` if it timed out or gave a wrong
 /// verdict in any round.
-fn judged(checker: &str, row: &Row, rounds: u32) -> Result<Option<(f64, f64)>> {
+fn measure_checker(checker: &str, row: &Row, rounds: u32) -> Result<Option<(f64, f64)>> {
     let (mut seconds, mut mebibytes) = (Vec::new(), Vec::new());
     let file = std::env::temp_dir().join(format!("eddy-bench-{}.edn", std::process::id()));
     for seed in 1..=rounds {
@@ -155,13 +155,13 @@ fn judged(checker: &str, row: &Row, rounds: u32) -> Result<Option<(f64, f64)>> {
                         .context("the temporary folder has an odd name")?,
                     row.model(),
                 );
-                let written = answer(["write", path].into_iter().chain(generated), row.limit);
+                let written = run_judges(["write", path].into_iter().chain(generated), row.limit);
                 let line = written
-                    .and_then(|_| answer(["eddy", "file", path, model].into_iter(), row.limit));
+                    .and_then(|_| run_judges(["eddy", "file", path, model].into_iter(), row.limit));
                 std::fs::remove_file(&file).context("the history was not written")?;
                 line?
             }
-            peer => answer([peer].into_iter().chain(generated), row.limit)?,
+            peer => run_judges([peer].into_iter().chain(generated), row.limit)?,
         };
         let Some(line) = line else {
             return Ok(None);
@@ -169,8 +169,8 @@ fn judged(checker: &str, row: &Row, rounds: u32) -> Result<Option<(f64, f64)>> {
         let [verdict, time, memory] = line.split_whitespace().collect::<Vec<_>>()[..] else {
             anyhow::bail!("{checker} printed {line:?}");
         };
-        let right = if row.is_valid { "valid" } else { "invalid" };
-        if verdict != right {
+        let expected = if row.is_valid { "valid" } else { "invalid" };
+        if verdict != expected {
             ensure!(checker != "eddy", "{}, seed {seed}: {verdict}", row.history);
             return Ok(None);
         }
@@ -181,7 +181,10 @@ fn judged(checker: &str, row: &Row, rounds: u32) -> Result<Option<(f64, f64)>> {
 }
 
 /// Runs `judges` and returns its output, or `None` if it times out or prints nothing.
-fn answer<'a>(arguments: impl Iterator<Item = &'a str>, limit: Duration) -> Result<Option<String>> {
+fn run_judges<'a>(
+    arguments: impl Iterator<Item = &'a str>,
+    limit: Duration,
+) -> Result<Option<String>> {
     let mut child = Command::new(program("../judges/release/judges")?)
         .args(arguments)
         .stdout(Stdio::piped())

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, bail, ensure};
 use serde::Deserialize;
 
-use crate::figures::{Table, Target, median, milliseconds, per_second};
+use crate::metrics::{Table, Target, median, milliseconds, per_second};
 use crate::program;
 
 const INIT: &str = r#"{"id":0,"src":"c0","dest":"n1","body":{"type":"init","node_id":"n1","node_ids":["n1"],"msg_id":1}}"#;
@@ -19,7 +19,7 @@ const STARTS: usize = 20;
 /// An echo node under measurement.
 struct Contender {
     name: &'static str,
-    place: &'static str,
+    path: &'static str,
     /// Whether replies must keep the order of requests.
     in_order: bool,
     rates: Vec<f64>,
@@ -31,9 +31,9 @@ struct Contender {
 ///
 /// Returns an error if a node is missing or sends wrong replies.
 pub fn measure(table: &mut Table, rounds: u32, requests: usize) -> Result<()> {
-    let contender = |name, place, in_order| Contender {
+    let contender = |name, path, in_order| Contender {
         name,
-        place,
+        path,
         in_order,
         rates: Vec::new(),
     };
@@ -93,8 +93,8 @@ fn requests_of_about_100_bytes(count: usize) -> Vec<u8> {
     input
 }
 
-fn spawn(place: &str) -> Result<Child> {
-    let program = program(place)?;
+fn spawn(path: &str) -> Result<Child> {
+    let program = program(path)?;
     Command::new(&program)
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
@@ -107,7 +107,7 @@ fn spawn(place: &str) -> Result<Child> {
 ///
 /// Replies are verified afterward, so that verification does not slow down the node under measurement.
 fn exchange(contender: &Contender, input: &[u8], requests: usize) -> Result<Duration> {
-    let mut child = spawn(contender.place)?;
+    let mut child = spawn(contender.path)?;
     let mut stdin = child.stdin.take().context("stdin was piped")?;
     let mut stdout = BufReader::new(child.stdout.take().context("stdout was piped")?);
     writeln!(stdin, "{INIT}")?;
@@ -189,9 +189,9 @@ fn verify(output: &[u8], requests: usize, in_order: bool) -> Result<()> {
 }
 
 /// Returns the time from the start of a process to its `init_ok`.
-fn start(place: &str) -> Result<Duration> {
+fn start(path: &str) -> Result<Duration> {
     let begin = Instant::now();
-    let mut child = spawn(place)?;
+    let mut child = spawn(path)?;
     let mut stdin = child.stdin.take().context("stdin was piped")?;
     let mut stdout = BufReader::new(child.stdout.take().context("stdout was piped")?);
     writeln!(stdin, "{INIT}")?;

@@ -6,7 +6,7 @@ use std::time::Instant;
 
 use anyhow::{Context, Result};
 
-use crate::figures::{Table, Target};
+use crate::metrics::{Table, Target};
 use crate::run;
 
 const NODE: &str = "cargo build --release -p broadcast";

@@ -56,7 +56,7 @@ struct Forward {
 /// A node that forwards each value the first time it receives it.
 #[derive(Default)]
 pub struct Flood {
-    neighbours: RefCell<Vec<String>>,
+    neighbors: RefCell<Vec<String>>,
     known: RefCell<Known>,
 }
 
@@ -77,9 +77,9 @@ impl Flood {
         }
         let comma = if listed.is_empty() { "" } else { "," };
         write!(listed, "{comma}{message}").expect("writing to a string cannot fail");
-        let neighbours = self.neighbours.borrow();
-        for neighbour in neighbours.iter().filter(|name| *name != cx.sender()) {
-            cx.send(neighbour, &Forward { message });
+        let neighbors = self.neighbors.borrow();
+        for neighbor in neighbors.iter().filter(|name| *name != cx.sender()) {
+            cx.send(neighbor, &Forward { message });
         }
     }
 }
@@ -91,8 +91,8 @@ impl Node for Flood {
     async fn handle(&self, request: Request, cx: &Context) -> Result<Option<Reply>> {
         Ok(match request {
             Request::Topology { mut topology } => {
-                let neighbours = topology.remove(cx.id()).unwrap_or_default();
-                self.neighbours.replace(neighbours);
+                let neighbors = topology.remove(cx.id()).unwrap_or_default();
+                self.neighbors.replace(neighbors);
                 Some(Reply::TopologyOk)
             }
             Request::Broadcast { message } => {

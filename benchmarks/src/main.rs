@@ -14,10 +14,10 @@ mod analyze;
 mod calls;
 mod check;
 mod echo;
-mod figures;
 mod first_run;
 mod histories;
 mod memory;
+mod metrics;
 mod nodes;
 mod parity;
 mod processes;
@@ -32,7 +32,7 @@ use std::process::{Command, ExitCode};
 use anyhow::{Context, Result, ensure};
 use clap::{Parser, ValueEnum};
 
-use figures::Table;
+use metrics::Table;
 
 #[derive(Parser)]
 #[command(about = "Measures the runtime and the workbench")]
@@ -79,7 +79,7 @@ struct Options {
 
     /// Measures one figure that needs a separate process
     #[arg(long, hide = true)]
-    alone: Option<memory::Alone>,
+    alone: Option<memory::IsolatedMetric>,
 }
 
 /// A part of the table.
@@ -151,7 +151,7 @@ fn measure(options: &Options) -> Result<bool> {
         println!("{}", job.perform()?);
         return Ok(true);
     }
-    let (mut table, mut are_met) = (Table::default(), true);
+    let (mut table, mut all_met) = (Table::default(), true);
     for &part in Part::value_variants() {
         if !part.is_selected(&options.parts) {
             continue;
@@ -171,16 +171,16 @@ fn measure(options: &Options) -> Result<bool> {
                 saturate::measure(&options.programs, &options.clients, options.rounds)?;
             }
             Part::Analyze => {
-                are_met &= analyze::measure(&options.histories, &options.sizes, options.rounds)?;
+                all_met &= analyze::measure(&options.histories, &options.sizes, options.rounds)?;
             }
         }
     }
-    Ok(are_met && table.all_met())
+    Ok(all_met && table.all_met())
 }
 
-/// Returns the path of a program that `make bench` built. `place` is relative to the build directory.
-fn program(place: &str) -> Result<PathBuf> {
-    let program = build_directory()?.join(place);
+/// Returns the path of a program that `make bench` built. `path` is relative to the build directory.
+fn program(path: &str) -> Result<PathBuf> {
+    let program = build_directory()?.join(path);
     ensure!(
         program.exists(),
         "{} is missing: run `make bench`",

@@ -16,7 +16,7 @@ use serde_json::json;
 use tokio::runtime::Builder;
 use tokio::sync::{mpsc, oneshot};
 
-use crate::figures::{Table, Target};
+use crate::metrics::{Table, Target};
 use crate::this_program;
 
 /// The number of concurrent calls.
@@ -34,49 +34,49 @@ const OPERATIONS: f64 = 200.0;
 
 /// A metric that is measured in a separate process.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Alone {
+pub enum IsolatedMetric {
     /// Bytes per pending call.
     PendingCalls,
     /// Peak memory of a simulation with a given number of messages, in MiB.
     LongSimulation,
 }
 
-impl FromStr for Alone {
+impl FromStr for IsolatedMetric {
     type Err = String;
 
-    fn from_str(name: &str) -> Result<Alone, String> {
-        [Alone::PendingCalls, Alone::LongSimulation]
+    fn from_str(name: &str) -> Result<IsolatedMetric, String> {
+        [IsolatedMetric::PendingCalls, IsolatedMetric::LongSimulation]
             .into_iter()
             .find(|alone| alone.name() == name)
             .ok_or_else(|| format!("unknown figure {name}"))
     }
 }
 
-impl Alone {
+impl IsolatedMetric {
     fn name(self) -> &'static str {
         match self {
-            Alone::PendingCalls => "pending-calls",
-            Alone::LongSimulation => "long-simulation",
+            IsolatedMetric::PendingCalls => "pending-calls",
+            IsolatedMetric::LongSimulation => "long-simulation",
         }
     }
 
     /// Measures the metric in this process.
     pub fn measure(self, messages: u64) -> Result<f64> {
         match self {
-            Alone::PendingCalls => pending_calls(),
-            Alone::LongSimulation => long_simulation(messages),
+            IsolatedMetric::PendingCalls => pending_calls(),
+            IsolatedMetric::LongSimulation => long_simulation(messages),
         }
     }
 
     /// Measures the metric in a child process.
-    fn measure_apart(self, messages: u64) -> Result<f64> {
+    fn measure_in_child(self, messages: u64) -> Result<f64> {
         let mut command = this_program()?;
         command.args(["--alone", self.name(), "--messages", &messages.to_string()]);
         let output = command.output().context("restarting this program")?;
         let errors = String::from_utf8_lossy(&output.stderr);
         ensure!(output.status.success(), "{}: {errors}", self.name());
-        let figure = String::from_utf8(output.stdout)?;
-        figure.trim().parse().context("a figure is a number")
+        let metric = String::from_utf8(output.stdout)?;
+        metric.trim().parse().context("a figure is a number")
     }
 }
 
@@ -90,11 +90,11 @@ pub fn measure(table: &mut Table, messages: u64) -> Result<()> {
         println!("memory: skipped, because it needs /proc on Linux");
         return Ok(());
     }
-    let bytes = Alone::PendingCalls.measure_apart(messages)?;
+    let bytes = IsolatedMetric::PendingCalls.measure_in_child(messages)?;
     let what = "memory per pending call, each in its own task";
     table.row(what, "bytes", &[bytes], Target::None);
-    let short = Alone::LongSimulation.measure_apart(messages / 10)?;
-    let long = Alone::LongSimulation.measure_apart(messages)?;
+    let short = IsolatedMetric::LongSimulation.measure_in_child(messages / 10)?;
+    let long = IsolatedMetric::LongSimulation.measure_in_child(messages)?;
     let what = format!("peak memory of a simulation of {messages} messages");
     table.row(&what, "MiB", &[long], Target::None);
     let what = "  relative to one with a tenth of the messages";
@@ -118,14 +118,14 @@ pub fn status(field: &str) -> Result<u64> {
 fn long_simulation(messages: u64) -> Result<f64> {
     // Run 5% longer than the messages need, because a run ends early if no operation is due before
     // its time limit.
-    let lasting = Duration::from_millis(messages.div_ceil(MESSAGES_PER_MS)).mul_f64(1.05);
-    let rate = OPERATIONS / lasting.as_secs_f64();
+    let duration = Duration::from_millis(messages.div_ceil(MESSAGES_PER_MS)).mul_f64(1.05);
+    let rate = OPERATIONS / duration.as_secs_f64();
     let run = Simulation::new(1)
         .nodes(NODES as usize, |_: &Context| Chatter {
             interval: Duration::from_millis(1),
             receivers: NODES as usize - 1,
         })
-        .run(Load::of(workload::Echo).rate(rate).time_limit(lasting));
+        .run(Load::of(workload::Echo).rate(rate).time_limit(duration));
     if let Some(failure) = run.failure() {
         bail!("the simulation aborted: {failure:#}");
     }
@@ -151,19 +151,19 @@ fn pending_calls() -> Result<f64> {
             log: Rc::new(|_| {}),
             ..Seams::simulated(1)
         };
-        let (done, figure) = oneshot::channel();
-        let patient = Patient {
+        let (done, metric) = oneshot::channel();
+        let patient = Caller {
             done: Some(done).into(),
         };
         let node = tokio::task::spawn_local(glomers::serve(link, seams, |_| patient));
-        let figure = figure.await.context("the node stopped early")?;
+        let metric = metric.await.context("the node stopped early")?;
         node.abort();
-        figure
+        metric
     })
 }
 
 /// A node that makes calls that are never answered.
-struct Patient {
+struct Caller {
     done: std::cell::RefCell<Option<oneshot::Sender<Result<f64>>>>,
 }
 
@@ -173,7 +173,7 @@ enum Request {
     Nothing,
 }
 
-impl Node for Patient {
+impl Node for Caller {
     type Request = Request;
     type Reply = ();
 

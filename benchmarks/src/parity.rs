@@ -9,7 +9,7 @@ use eddy::simulation::{ms, secs};
 use eddy::workload::Broadcast;
 use glomers::Context;
 
-use crate::figures::{Table, Target};
+use crate::metrics::{Table, Target};
 use crate::program;
 
 /// Measures two strategies and adds their rows to the table. The cost of `rounds` depends on

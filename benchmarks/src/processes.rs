@@ -12,7 +12,7 @@ use eddy::net::{Event, EventKind};
 use eddy::seed::Seed;
 use eddy::workload::{AnyWorkload, Broadcast, Echo, Settings, Topology};
 
-use crate::figures::{Table, Target, per_second};
+use crate::metrics::{Table, Target, per_second};
 use crate::program;
 
 /// The time limit of a run.
@@ -28,7 +28,7 @@ const SATURATING_RATE: f64 = 1e6;
 const RECORDED_EVENTS: usize = 1_000_000;
 
 /// Maelstrom's throughput with five echo nodes on two cores, in operations per second.
-const UPSTREAM_ECHO: f64 = 1900.0;
+const MAELSTROM_ECHO_RATE: f64 = 1900.0;
 
 /// Measures processes and adds their rows to the table.
 ///
@@ -38,14 +38,14 @@ const UPSTREAM_ECHO: f64 = 1900.0;
 pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
     let (mut echoes, mut floods, mut overheads) = ([vec![], vec![]], [vec![], vec![]], vec![]);
     for round in 0..rounds {
-        for (place, messages) in [Messages::Dropped, Messages::Logged]
+        for (variant, messages) in [Messages::Dropped, Messages::Logged]
             .into_iter()
             .enumerate()
         {
             let outcome = saturate(Arc::new(Echo), "echo", 5, round, messages)?;
-            echoes[place].push(per_second(outcome.operations() as u64, TIME_LIMIT));
+            echoes[variant].push(per_second(outcome.operations() as u64, TIME_LIMIT));
             let outcome = saturate(Arc::new(Broadcast), "flood", FLOODERS, round, messages)?;
-            floods[place].push(throughput(&outcome)?);
+            floods[variant].push(throughput(&outcome)?);
         }
         overheads.push(overhead()?);
     }
@@ -54,13 +54,13 @@ pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
         "eddy's runner on processes, echo at saturation (5 nodes, 10n)",
         "op/s",
         &echoes,
-        Target::AtLeast(10.0 * UPSTREAM_ECHO),
+        Target::AtLeast(10.0 * MAELSTROM_ECHO_RATE),
     );
     table.row(
         "  with messages.jsonl, as eddy test writes it",
         "op/s",
         &logged_echoes,
-        Target::AtLeast(10.0 * UPSTREAM_ECHO),
+        Target::AtLeast(10.0 * MAELSTROM_ECHO_RATE),
     );
     table.row(
         "eddy's runner on processes, flood, total topology (25 nodes)",
@@ -100,10 +100,10 @@ fn saturate(
     seed: u32,
     messages: Messages,
 ) -> Result<Outcome> {
-    let place = tempfile::tempdir().context("a temporary directory")?;
+    let directory = tempfile::tempdir().context("a temporary directory")?;
     let nodes: Vec<String> = (0..count).map(|node| format!("n{node}")).collect();
     let command = internal::Command::new(&program(node)?, Vec::new())?;
-    let mut host = ProcessHost::new(command, &nodes, &place.path().join("node-logs"))?;
+    let mut host = ProcessHost::new(command, &nodes, &directory.path().join("node-logs"))?;
     let mut settings = Settings {
         rate: SATURATING_RATE,
         concurrency: 10 * count,
@@ -114,7 +114,7 @@ fn saturate(
     let log = match messages {
         Messages::Dropped => None,
         Messages::Logged => {
-            let file = File::create(place.path().join("messages.jsonl"))?;
+            let file = File::create(directory.path().join("messages.jsonl"))?;
             Some(MessageLog::new(file))
         }
     };
@@ -151,7 +151,7 @@ fn throughput(outcome: &Outcome) -> Result<f64> {
 
 /// Returns the number of seconds by which `eddy test` exceeds its time limit, from start to exit.
 fn overhead() -> Result<f64> {
-    let place = tempfile::tempdir().context("a temporary directory")?;
+    let directory = tempfile::tempdir().context("a temporary directory")?;
     let begin = Instant::now();
     let status = Command::new(program("eddy")?)
         .args([
@@ -165,7 +165,7 @@ fn overhead() -> Result<f64> {
         ])
         .args(["--rate", "100", "--bin"])
         .arg(program("echo")?)
-        .current_dir(place.path())
+        .current_dir(directory.path())
         .stdout(Stdio::null())
         .stderr(Stdio::null())
         .status()

@@ -15,7 +15,7 @@ use eddy::seed::{ChaCha8Rng, Seed};
 use eddy::workload::{AnyWorkload, Client, Kafka, LinKv, Phases, Rules, Settings, Workload};
 use rand::RngExt;
 
-use crate::figures::{median, processor_time};
+use crate::metrics::{median, processor_time};
 use crate::program;
 
 /// The time limit of a run.
@@ -55,9 +55,9 @@ pub fn measure(names: &[String], clients: &[usize], rounds: u32) -> Result<()> {
         println!("|---|---|---|---|---|---|---|---|---|");
         for &clients in clients {
             let runs = (0..rounds).map(|round| run(&workload, name, nodes, clients, round));
-            let runs: Vec<Figures> = runs.collect::<Result<_>>()?;
+            let runs: Vec<Metrics> = runs.collect::<Result<_>>()?;
             let of =
-                |figure: fn(&Figures) -> f64| median(&runs.iter().map(figure).collect::<Vec<_>>());
+                |metric: fn(&Metrics) -> f64| median(&runs.iter().map(metric).collect::<Vec<_>>());
             println!(
                 "| {clients} | {:.0} | {:.1} ms | {:.1} ms | {:.2} | {:.2} | {:.2} | {:.0} % | {:.3} |",
                 of(|run| run.rate),
@@ -75,7 +75,7 @@ pub fn measure(names: &[String], clients: &[usize], rounds: u32) -> Result<()> {
 }
 
 /// The metrics of one run.
-struct Figures {
+struct Metrics {
     /// Successful operations per second.
     rate: f64,
     p50_ms: f64,
@@ -97,11 +97,11 @@ fn run(
     count: usize,
     clients: usize,
     seed: u32,
-) -> Result<Figures> {
-    let place = tempfile::tempdir().context("a temporary directory")?;
+) -> Result<Metrics> {
+    let directory = tempfile::tempdir().context("a temporary directory")?;
     let nodes: Vec<String> = (0..count).map(|node| format!("n{node}")).collect();
     let command = internal::Command::new(&program(node)?, Vec::new())?;
-    let mut host = ProcessHost::new(command, &nodes, &place.path().join("node-logs"))?;
+    let mut host = ProcessHost::new(command, &nodes, &directory.path().join("node-logs"))?;
     let settings = Settings {
         rate: SATURATING_RATE,
         concurrency: clients,
@@ -126,7 +126,7 @@ fn run(
         Ok(latency.as_secs_f64() * 1000.0)
     };
     let operations = latencies.len() as f64;
-    Ok(Figures {
+    Ok(Metrics {
         rate: operations / TIME_LIMIT.as_secs_f64(),
         p50_ms: milliseconds(0.5)?,
         p99_ms: milliseconds(0.99)?,

@@ -8,7 +8,7 @@ use std::time::Instant;
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 
-use crate::figures::{Table, Target, median};
+use crate::metrics::{Table, Target, median};
 use crate::{nodes, program};
 
 /// The options of the Gossip Glomers challenges.

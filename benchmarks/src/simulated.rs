@@ -13,7 +13,7 @@ use eddy::workload::{self, Topology};
 use glomers::Context;
 use tokio::time::sleep;
 
-use crate::figures::{Table, Target, median, per_second, processor_time};
+use crate::metrics::{Table, Target, median, per_second, processor_time};
 
 /// The sizes of the clusters in which the cost of one message is measured.
 const SIZES: [usize; 4] = [25, 400, 1000, 4000];
@@ -82,9 +82,9 @@ pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
 /// Returns the CPU time per message in a cluster of this size, in microseconds, excluding node
 /// startup. Every node sends identical messages to its successor.
 fn message_cost(seed: u32, size: usize) -> Result<f64> {
-    let (started, lasting) = (secs(2), secs(20));
+    let (started, duration) = (secs(2), secs(20));
     let chatter = Chatter {
-        interval: lasting * size as u32 / MESSAGES,
+        interval: duration * size as u32 / MESSAGES,
         receivers: 1,
     };
     let begin = Rc::new(Cell::new(None));
@@ -96,7 +96,7 @@ fn message_cost(seed: u32, size: usize) -> Result<f64> {
             sleep(started).await;
             mark.set(Some(processor_time()));
         })
-        .run(Load::of(workload::Echo).rate(1.0).time_limit(lasting));
+        .run(Load::of(workload::Echo).rate(1.0).time_limit(duration));
     let end = processor_time();
     if let Some(failure) = run.failure() {
         bail!("the simulation failed: {failure:#}");

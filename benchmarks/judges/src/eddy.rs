@@ -108,7 +108,7 @@ pub fn write(history: &History, path: &str) -> Result<()> {
 }
 
 /// Returns a function that checks a file against a model, as `eddy check` does.
-pub fn judge_file(path: &str, model: &str) -> Box<dyn FnOnce() -> Option<bool>> {
+pub fn check_file(path: &str, model: &str) -> Box<dyn FnOnce() -> Option<bool>> {
     let (path, model) = (path.to_owned(), models::find(model));
     Box::new(move || {
         let transcript = Transcript::read_file(path.as_ref()).ok()?;

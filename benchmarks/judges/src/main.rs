@@ -11,10 +11,10 @@
 //!
 //! `write` generates the same history as the other commands, and writes it to a file as EDN.
 
-mod dice;
 mod eddy;
 mod peers;
 mod registers;
+mod rng;
 mod transactions;
 
 use std::time::Duration;
@@ -36,7 +36,7 @@ fn main() -> Result<()> {
         });
     }
     if let ("eddy", "file", [path, model]) = (&**checker, &**object, numbers) {
-        return report(eddy::judge_file(path, model));
+        return report(eddy::check_file(path, model));
     }
     if let ("write", path, [object, numbers @ ..]) = (&**checker, &**object, numbers) {
         let history = match (&**object, &parse(numbers)?[..]) {
@@ -49,7 +49,7 @@ fn main() -> Result<()> {
         return eddy::write(&history, path);
     }
     let numbers = parse(numbers)?;
-    let judge: Box<dyn FnOnce() -> Option<bool>> = match (&**checker, &**object, &numbers[..]) {
+    let check: Box<dyn FnOnce() -> Option<bool>> = match (&**checker, &**object, &numbers[..]) {
         (_, "registers", &[.., seed]) => {
             let calls = Registers::of(&numbers)?.calls(seed as u64);
             match &**checker {
@@ -71,7 +71,7 @@ fn main() -> Result<()> {
         }
         _ => bail!("no such history, or not for {checker}: {arguments:?}"),
     };
-    report(judge)
+    report(check)
 }
 
 fn parse(numbers: &[String]) -> Result<Vec<usize>> {
@@ -84,9 +84,9 @@ fn parse(numbers: &[String]) -> Result<Vec<usize>> {
 }
 
 /// Runs a check, and prints its verdict, CPU time and peak memory.
-fn report(judge: Box<dyn FnOnce() -> Option<bool>>) -> Result<()> {
+fn report(check: Box<dyn FnOnce() -> Option<bool>>) -> Result<()> {
     let begin = processor_time();
-    let verdict = match judge() {
+    let verdict = match check() {
         Some(true) => "valid",
         Some(false) => "invalid",
         None => "unknown",

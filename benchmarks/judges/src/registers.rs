@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use anyhow::{Result, bail};
 
-use crate::dice::Dice;
+use crate::rng::Rng;
 
 /// An operation and its result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -77,7 +77,7 @@ impl Registers {
 
     /// Generates the calls in invocation order. Failed operations are omitted.
     pub fn calls(&self, seed: u64) -> Vec<Call> {
-        let mut dice = Dice::new(seed);
+        let mut rng = Rng::new(seed);
         let mut calls: Vec<Call> = Vec::with_capacity(self.operations);
         let mut refused: Vec<bool> = Vec::with_capacity(self.operations);
         let mut state: Vec<Option<u32>> = vec![None; self.keys];
@@ -90,19 +90,19 @@ impl Registers {
         let (mut moment, mut next_value, mut lost) = (0, 0, 0);
         let (mut next_process, mut is_stale) = (self.clients as u32, !self.stale);
         while calls.len() < self.operations || clients.iter().any(|client| client.call.is_some()) {
-            let client = &mut clients[dice.below(self.clients)];
+            let client = &mut clients[rng.below(self.clients)];
             moment += 1;
             let Some(number) = client.call else {
                 if calls.len() == self.operations {
                     continue;
                 }
-                let key = dice.below(self.keys) as u32;
+                let key = rng.below(self.keys) as u32;
                 let mut value = || match self.values {
                     0 => {
                         next_value += 1;
                         next_value
                     }
-                    values => dice.below(values) as u32,
+                    values => rng.below(values) as u32,
                 };
                 let op = match (moment % 3, state[key as usize]) {
                     (0, _) => Op::Read(None),

@@ -1,6 +1,6 @@
 //! Generates strictly serializable histories of list-append transactions.
 
-use crate::dice::Dice;
+use crate::rng::Rng;
 
 /// The number of active keys, and the number of appends after which a key is replaced.
 const KEYS: usize = 10;
@@ -22,13 +22,13 @@ pub struct Entry {
 
 /// Generates `transactions` transactions by ten clients, and calls `yield_entry` with each entry.
 pub fn each_entry(transactions: usize, seed: u64, mut yield_entry: impl FnMut(Entry)) {
-    let mut dice = Dice::new(seed);
+    let mut rng = Rng::new(seed);
     let mut lists: Vec<(u32, Vec<u32>)> = (0..KEYS as u32).map(|key| (key, Vec::new())).collect();
     let mut next_key = KEYS as u32;
     let mut clients: Vec<Option<Vec<Step>>> = vec![None; 10];
     let (mut begun, mut open) = (0, 0);
     while begun < transactions || open > 0 {
-        let process = dice.below(clients.len());
+        let process = rng.below(clients.len());
         if let Some(steps) = clients[process].take() {
             open -= 1;
             yield_entry(Entry {
@@ -38,9 +38,9 @@ pub fn each_entry(transactions: usize, seed: u64, mut yield_entry: impl FnMut(En
             });
         } else if begun < transactions {
             // The transaction takes effect at its invocation, which is a valid linearization point.
-            let steps = (0..=dice.below(4)).map(|_| {
-                let (key, list) = &mut lists[dice.below(KEYS)];
-                if dice.below(2) == 0 {
+            let steps = (0..=rng.below(4)).map(|_| {
+                let (key, list) = &mut lists[rng.below(KEYS)];
+                if rng.below(2) == 0 {
                     return Step::Read(*key, list.clone());
                 }
                 if list.len() as u32 == APPENDS_PER_KEY {

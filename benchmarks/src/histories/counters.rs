@@ -3,7 +3,7 @@
 use eddy::edn::Value;
 use eddy::history::Kind;
 
-use super::pool::Dice;
+use super::pool::Rng;
 use super::{CLIENTS, Request, Service};
 
 /// A counter.
@@ -14,14 +14,14 @@ pub struct Counter {
 }
 
 impl Service for Counter {
-    fn ask(&mut self, _: usize, dice: &mut Dice) -> Request {
-        match dice.one_in(2) {
+    fn next_request(&mut self, _: usize, rng: &mut Rng) -> Request {
+        match rng.one_in(2) {
             true => Request::new("read", Value::Nil),
-            false => Request::new("add", dice.below(10) as i64 - 5),
+            false => Request::new("add", rng.below(10) as i64 - 5),
         }
     }
 
-    fn answer(&mut self, _: usize, request: &Request, _: &mut Dice) -> (Kind, Value) {
+    fn apply(&mut self, _: usize, request: &Request, _: &mut Rng) -> (Kind, Value) {
         if request.f == "read" {
             return (Kind::Ok, self.sum.into());
         }
@@ -33,7 +33,7 @@ impl Service for Counter {
         200
     }
 
-    fn ask_last(&mut self) -> Option<Request> {
+    fn final_request(&mut self) -> Option<Request> {
         self.last_reads += 1;
         (self.last_reads <= CLIENTS).then(|| Request::new("read", Value::Nil))
     }
@@ -44,11 +44,11 @@ impl Service for Counter {
 pub struct Ids(u64);
 
 impl Service for Ids {
-    fn ask(&mut self, _: usize, _: &mut Dice) -> Request {
+    fn next_request(&mut self, _: usize, _: &mut Rng) -> Request {
         Request::new("generate", Value::Nil)
     }
 
-    fn answer(&mut self, _: usize, _: &Request, _: &mut Dice) -> (Kind, Value) {
+    fn apply(&mut self, _: usize, _: &Request, _: &mut Rng) -> (Kind, Value) {
         self.0 += 1;
         // Scramble the IDs, because IDs from different nodes are unordered. Multiplying by an odd
         // number is a bijection.

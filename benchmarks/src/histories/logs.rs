@@ -6,7 +6,7 @@ use std::sync::Arc;
 use eddy::edn::Value;
 use eddy::history::Kind;
 
-use super::pool::{Dice, Pool};
+use super::pool::{Pool, Rng};
 use super::{CLIENTS, Request, Service};
 
 /// The maximum number of messages per key in one poll.
@@ -22,11 +22,11 @@ pub struct Logs {
     logs: BTreeMap<u64, Vec<u64>>,
     /// The keys assigned to each client, with the offset that it polls next.
     positions: Vec<BTreeMap<u64, usize>>,
-    finale: Finale,
+    final_phase: FinalPhase,
 }
 
 /// The progress of the final client, which reads all logs.
-enum Finale {
+enum FinalPhase {
     Assign,
     Poll,
     Over,
@@ -39,13 +39,13 @@ impl Logs {
             pool: Pool::new(4, 1024),
             logs: BTreeMap::new(),
             positions: vec![BTreeMap::new(); CLIENTS],
-            finale: Finale::Assign,
+            final_phase: FinalPhase::Assign,
         }
     }
 
     fn assign(&mut self, client: usize, keys: &[Value]) {
         let positions = &mut self.positions[client];
-        if let Finale::Poll = self.finale {
+        if let FinalPhase::Poll = self.final_phase {
             *positions = self.logs.keys().map(|&key| (key, 0)).collect();
             return;
         }
@@ -83,28 +83,28 @@ impl Logs {
         };
         let log = self.logs.entry(number(key)).or_default();
         log.push(message.as_int().unwrap_or_default() as u64);
-        let place = Value::Vector([(log.len() - 1).into(), message.clone()].into());
-        step([f.clone(), key.clone(), place])
+        let record = Value::Vector([(log.len() - 1).into(), message.clone()].into());
+        step([f.clone(), key.clone(), record])
     }
 }
 
 impl Service for Logs {
-    fn ask(&mut self, client: usize, dice: &mut Dice) -> Request {
-        if self.positions[client].is_empty() || dice.one_in(64) {
-            let key = self.pool.read(dice);
+    fn next_request(&mut self, client: usize, rng: &mut Rng) -> Request {
+        if self.positions[client].is_empty() || rng.one_in(64) {
+            let key = self.pool.read(rng);
             return Request::new("assign", Value::Vector([text(key)].into()));
         }
-        if dice.one_in(2) {
+        if rng.one_in(2) {
             return Request::new("poll", step([Value::keyword("poll")]));
         }
-        let (key, message) = self.pool.write(dice);
+        let (key, message) = self.pool.write(rng);
         Request::new(
             "send",
             step([Value::keyword("send"), text(key), message.into()]),
         )
     }
 
-    fn answer(&mut self, client: usize, request: &Request, _: &mut Dice) -> (Kind, Value) {
+    fn apply(&mut self, client: usize, request: &Request, _: &mut Rng) -> (Kind, Value) {
         let value = match request.f {
             "assign" => {
                 self.assign(client, request.argument.as_seq().unwrap_or_default());
@@ -120,25 +120,25 @@ impl Service for Logs {
         1000
     }
 
-    fn replace(&mut self, client: usize) {
+    fn restart(&mut self, client: usize) {
         self.positions[client].clear();
     }
 
-    fn ask_last(&mut self) -> Option<Request> {
-        match self.finale {
-            Finale::Assign => {
-                self.finale = Finale::Poll;
+    fn final_request(&mut self) -> Option<Request> {
+        match self.final_phase {
+            FinalPhase::Assign => {
+                self.final_phase = FinalPhase::Poll;
                 let keys = self.logs.keys().map(|&key| text(key));
                 Some(Request::new("assign", Value::Vector(keys.collect())))
             }
-            Finale::Poll => {
+            FinalPhase::Poll => {
                 let ends = |(key, next): (&u64, &usize)| self.logs[key].len() == *next;
                 if self.positions[0].iter().all(ends) {
-                    self.finale = Finale::Over;
+                    self.final_phase = FinalPhase::Over;
                 }
                 Some(Request::new("poll", step([Value::keyword("poll")])))
             }
-            Finale::Over => None,
+            FinalPhase::Over => None,
         }
     }
 }

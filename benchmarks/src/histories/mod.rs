@@ -19,7 +19,7 @@ use eddy::edn::Value;
 use eddy::history::{History, Kind, Operation, Process};
 use eddy::workload::{self, AnyWorkload};
 
-use pool::Dice;
+use pool::Rng;
 
 /// The number of concurrent clients.
 const CLIENTS: usize = 10;
@@ -133,10 +133,10 @@ impl Shape {
 /// A simulated service, and the generator of its clients' requests.
 trait Service {
     /// Generates the next request of a client.
-    fn ask(&mut self, client: usize, dice: &mut Dice) -> Request;
+    fn next_request(&mut self, client: usize, rng: &mut Rng) -> Request;
 
     /// Applies a request, and returns its outcome and result.
-    fn answer(&mut self, client: usize, request: &Request, dice: &mut Dice) -> (Kind, Value);
+    fn apply(&mut self, client: usize, request: &Request, rng: &mut Rng) -> (Kind, Value);
 
     /// Returns *n* such that one in *n* operations gets no response. Half of those operations take
     /// effect.
@@ -145,11 +145,11 @@ trait Service {
     }
 
     /// Called when a client restarts as a new process after an indeterminate operation.
-    fn replace(&mut self, _client: usize) {}
+    fn restart(&mut self, _client: usize) {}
 
     /// Returns the next request of the final phase, in which a single client runs alone, or `None`
     /// if the phase is over.
-    fn ask_last(&mut self) -> Option<Request> {
+    fn final_request(&mut self) -> Option<Request> {
         None
     }
 }
@@ -173,23 +173,23 @@ impl Request {
 /// The state of a client.
 enum State {
     Idle,
-    Asked(Request),
-    Answered(&'static str, Kind, Value),
+    Invoked(Request),
+    Applied(&'static str, Kind, Value),
 }
 
 /// Records the concurrent operations of the clients, followed by the final phase.
 fn record(service: &mut dyn Service, operations: usize) -> History {
-    let mut dice = Dice::new(operations as u64);
+    let mut rng = Rng::new(operations as u64);
     let mut history = History::default();
     let mut clients: Vec<(u64, State)> = (0..CLIENTS as u64).map(|id| (id, State::Idle)).collect();
     let (mut begun, mut busy) = (0, 0);
     while begun < operations || busy > 0 {
-        let client = dice.below(CLIENTS as u64) as usize;
+        let client = rng.below(CLIENTS as u64) as usize;
         let (process, state) = &mut clients[client];
         *state = match std::mem::replace(state, State::Idle) {
             State::Idle if begun == operations => continue,
             State::Idle => {
-                let request = service.ask(client, &mut dice);
+                let request = service.next_request(client, &mut rng);
                 push(
                     &mut history,
                     *process,
@@ -200,11 +200,11 @@ fn record(service: &mut dyn Service, operations: usize) -> History {
                 );
                 begun += 1;
                 busy += 1;
-                State::Asked(request)
+                State::Invoked(request)
             }
-            State::Asked(request) if dice.one_in(service.lost_one_in()) => {
-                if dice.one_in(2) {
-                    service.answer(client, &request, &mut dice);
+            State::Invoked(request) if rng.one_in(service.lost_one_in()) => {
+                if rng.one_in(2) {
+                    service.apply(client, &request, &mut rng);
                 }
                 push(
                     &mut history,
@@ -214,16 +214,16 @@ fn record(service: &mut dyn Service, operations: usize) -> History {
                     request.argument,
                     false,
                 );
-                service.replace(client);
+                service.restart(client);
                 *process += CLIENTS as u64;
                 busy -= 1;
                 State::Idle
             }
-            State::Asked(request) => {
-                let (kind, value) = service.answer(client, &request, &mut dice);
-                State::Answered(request.f, kind, value)
+            State::Invoked(request) => {
+                let (kind, value) = service.apply(client, &request, &mut rng);
+                State::Applied(request.f, kind, value)
             }
-            State::Answered(f, kind, value) => {
+            State::Applied(f, kind, value) => {
                 push(&mut history, *process, kind, f, value, false);
                 busy -= 1;
                 State::Idle
@@ -232,8 +232,8 @@ fn record(service: &mut dyn Service, operations: usize) -> History {
     }
     // As in Eddy's final phases, a fresh client reads.
     let process = clients[0].0 + CLIENTS as u64;
-    while let Some(request) = service.ask_last() {
-        let (kind, value) = service.answer(0, &request, &mut dice);
+    while let Some(request) = service.final_request() {
+        let (kind, value) = service.apply(0, &request, &mut rng);
         push(
             &mut history,
             process,
@@ -290,7 +290,7 @@ mod tests {
     }
 
     #[test]
-    fn same_history_is_generated_twice() {
+    fn generation_is_deterministic() {
         let kafka = Shape::named("kafka").unwrap();
         assert_eq!(kafka.history(500), kafka.history(500));
     }

@@ -1,12 +1,12 @@
 //! A seeded random number generator, and the pool of active keys that operations sample from.
 
 /// The SplitMix64 pseudorandom number generator (Steele, Lea and Flood 2014).
-pub struct Dice(u64);
+pub struct Rng(u64);
 
-impl Dice {
+impl Rng {
     /// Creates a generator.
-    pub fn new(seed: u64) -> Dice {
-        Dice(seed)
+    pub fn new(seed: u64) -> Rng {
+        Rng(seed)
     }
 
     fn next(&mut self) -> u64 {
@@ -37,7 +37,7 @@ impl Dice {
 /// on.
 pub struct Pool {
     /// The key in each slot, and the number of writes to it.
-    places: Vec<(u64, u64)>,
+    slots: Vec<(u64, u64)>,
     next_key: u64,
     writes_max: u64,
 }
@@ -46,21 +46,21 @@ impl Pool {
     /// Creates a pool.
     pub fn new(keys: u64, writes_max: u64) -> Pool {
         Pool {
-            places: (0..keys).map(|key| (key, 0)).collect(),
+            slots: (0..keys).map(|key| (key, 0)).collect(),
             next_key: keys,
             writes_max,
         }
     }
 
     /// Samples a key to read.
-    pub fn read(&mut self, dice: &mut Dice) -> u64 {
-        self.places[dice.geometric(self.places.len() - 1)].0
+    pub fn read(&mut self, rng: &mut Rng) -> u64 {
+        self.slots[rng.geometric(self.slots.len() - 1)].0
     }
 
     /// Samples a key to write, and returns it with the next value for that key: 1, 2, 3, and so on.
-    pub fn write(&mut self, dice: &mut Dice) -> (u64, u64) {
-        let last = self.places.len() - 1;
-        let (key, writes) = &mut self.places[dice.geometric(last)];
+    pub fn write(&mut self, rng: &mut Rng) -> (u64, u64) {
+        let last = self.slots.len() - 1;
+        let (key, writes) = &mut self.slots[rng.geometric(last)];
         if *writes == self.writes_max {
             (*key, *writes) = (self.next_key, 0);
             self.next_key += 1;

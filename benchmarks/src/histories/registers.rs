@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use eddy::edn::Value;
 use eddy::history::Kind;
 
-use super::pool::Dice;
+use super::pool::Rng;
 use super::{Request, Service};
 
 /// The number of operations on each key.
@@ -13,7 +13,7 @@ const OPERATIONS_PER_KEY: u64 = 100;
 
 /// A key-value store.
 pub struct Registers {
-    asked: u64,
+    requests: u64,
     /// The value of each key before and after its latest change.
     values: BTreeMap<u64, [Value; 2]>,
     /// One in this many reads returns the previous value. 0 disables stale reads.
@@ -24,7 +24,7 @@ impl Registers {
     /// Creates a store.
     pub fn new(stale_one_in: u64) -> Registers {
         Registers {
-            asked: 0,
+            requests: 0,
             values: BTreeMap::new(),
             stale_one_in,
         }
@@ -32,26 +32,26 @@ impl Registers {
 }
 
 impl Service for Registers {
-    fn ask(&mut self, _: usize, dice: &mut Dice) -> Request {
-        let key = self.asked / OPERATIONS_PER_KEY;
-        self.asked += 1;
+    fn next_request(&mut self, _: usize, rng: &mut Rng) -> Request {
+        let key = self.requests / OPERATIONS_PER_KEY;
+        self.requests += 1;
         let keyed = |argument| Value::Vector([key.into(), argument].into());
-        let mut value = || Value::from(dice.below(5));
+        let mut value = || Value::from(rng.below(5));
         let (a, b) = (value(), value());
-        match dice.below(6) {
+        match rng.below(6) {
             0 => Request::new("write", keyed(a)),
             1 | 2 => Request::new("cas", keyed(Value::Vector([a, b].into()))),
             _ => Request::new("read", keyed(Value::Nil)),
         }
     }
 
-    fn answer(&mut self, _: usize, request: &Request, dice: &mut Dice) -> (Kind, Value) {
+    fn apply(&mut self, _: usize, request: &Request, rng: &mut Rng) -> (Kind, Value) {
         let Some([key, argument]) = request.argument.as_seq() else {
             unreachable!("every request has a key and an argument");
         };
         let number = key.as_int().unwrap_or_default() as u64;
         let [before, now] = self.values.entry(number).or_default();
-        let is_stale = self.stale_one_in > 0 && dice.one_in(self.stale_one_in);
+        let is_stale = self.stale_one_in > 0 && rng.one_in(self.stale_one_in);
         let to = match (request.f, argument.as_seq()) {
             ("read", _) => {
                 let shown = if is_stale { before } else { now };

@@ -3,13 +3,13 @@
 use eddy::edn::Value;
 use eddy::history::Kind;
 
-use super::pool::Dice;
+use super::pool::Rng;
 use super::{Request, Service};
 
 /// A correct set. Reads are rare, because each returns all elements.
 pub struct Complete {
     add: &'static str,
-    asked: usize,
+    requests: usize,
     operations_per_read: usize,
     elements: Vec<Value>,
     is_over: bool,
@@ -20,7 +20,7 @@ impl Complete {
     pub fn new(add: &'static str, operations: usize) -> Complete {
         Complete {
             add,
-            asked: 0,
+            requests: 0,
             operations_per_read: operations.div_ceil(5),
             elements: Vec::new(),
             is_over: false,
@@ -29,15 +29,15 @@ impl Complete {
 }
 
 impl Service for Complete {
-    fn ask(&mut self, _: usize, _: &mut Dice) -> Request {
-        self.asked += 1;
-        match self.asked.is_multiple_of(self.operations_per_read) {
+    fn next_request(&mut self, _: usize, _: &mut Rng) -> Request {
+        self.requests += 1;
+        match self.requests.is_multiple_of(self.operations_per_read) {
             true => Request::new("read", Value::Nil),
-            false => Request::new(self.add, self.asked),
+            false => Request::new(self.add, self.requests),
         }
     }
 
-    fn answer(&mut self, _: usize, request: &Request, _: &mut Dice) -> (Kind, Value) {
+    fn apply(&mut self, _: usize, request: &Request, _: &mut Rng) -> (Kind, Value) {
         if request.f == "read" {
             return (Kind::Ok, Value::Vector(self.elements.as_slice().into()));
         }
@@ -45,7 +45,7 @@ impl Service for Complete {
         (Kind::Ok, request.argument.clone())
     }
 
-    fn ask_last(&mut self) -> Option<Request> {
+    fn final_request(&mut self) -> Option<Request> {
         let is_over = std::mem::replace(&mut self.is_over, true);
         (!is_over).then(|| Request::new("read", Value::Nil))
     }
@@ -54,20 +54,20 @@ impl Service for Complete {
 /// A set that keeps only its four latest elements.
 #[derive(Default)]
 pub struct Forgetful {
-    asked: usize,
+    requests: usize,
     elements: Vec<Value>,
 }
 
 impl Service for Forgetful {
-    fn ask(&mut self, _: usize, dice: &mut Dice) -> Request {
-        self.asked += 1;
-        match dice.one_in(2) {
+    fn next_request(&mut self, _: usize, rng: &mut Rng) -> Request {
+        self.requests += 1;
+        match rng.one_in(2) {
             true => Request::new("read", Value::Nil),
-            false => Request::new("add", self.asked),
+            false => Request::new("add", self.requests),
         }
     }
 
-    fn answer(&mut self, _: usize, request: &Request, _: &mut Dice) -> (Kind, Value) {
+    fn apply(&mut self, _: usize, request: &Request, _: &mut Rng) -> (Kind, Value) {
         if request.f == "read" {
             return (Kind::Ok, Value::Vector(self.elements.as_slice().into()));
         }

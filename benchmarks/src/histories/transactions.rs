@@ -5,16 +5,16 @@ use std::collections::BTreeMap;
 use eddy::edn::Value;
 use eddy::history::Kind;
 
-use super::pool::{Dice, Pool};
+use super::pool::{Pool, Rng};
 use super::{Request, Service};
 
 /// Generates a transaction of 1 to 4 steps. `write` is the name of the write step.
-fn draw(pool: &mut Pool, write: &str, dice: &mut Dice) -> Request {
-    let steps = (0..=dice.below(4)).map(|_| {
-        let (f, key, value) = match dice.one_in(2) {
-            true => ("r", pool.read(dice), Value::Nil),
+fn generate(pool: &mut Pool, write: &str, rng: &mut Rng) -> Request {
+    let steps = (0..=rng.below(4)).map(|_| {
+        let (f, key, value) = match rng.one_in(2) {
+            true => ("r", pool.read(rng), Value::Nil),
             false => {
-                let (key, value) = pool.write(dice);
+                let (key, value) = pool.write(rng);
                 (write, key, value.into())
             }
         };
@@ -57,16 +57,16 @@ impl Lists {
 }
 
 impl Service for Lists {
-    fn ask(&mut self, _: usize, dice: &mut Dice) -> Request {
-        draw(&mut self.pool, "append", dice)
+    fn next_request(&mut self, _: usize, rng: &mut Rng) -> Request {
+        generate(&mut self.pool, "append", rng)
     }
 
-    fn answer(&mut self, _: usize, request: &Request, dice: &mut Dice) -> (Kind, Value) {
+    fn apply(&mut self, _: usize, request: &Request, rng: &mut Rng) -> (Kind, Value) {
         perform(request, |key, value| {
             let list = self.lists.entry(key).or_default();
             if value.is_nil() {
-                let is_stale = self.stale_one_in > 0 && dice.one_in(self.stale_one_in);
-                let missed = if is_stale { 1 + dice.below(2) } else { 0 };
+                let is_stale = self.stale_one_in > 0 && rng.one_in(self.stale_one_in);
+                let missed = if is_stale { 1 + rng.below(2) } else { 0 };
                 let shown = list.len().saturating_sub(missed as usize);
                 return Value::Vector(list[..shown].into());
             }
@@ -97,11 +97,11 @@ impl Registers {
 }
 
 impl Service for Registers {
-    fn ask(&mut self, _: usize, dice: &mut Dice) -> Request {
-        draw(&mut self.pool, "w", dice)
+    fn next_request(&mut self, _: usize, rng: &mut Rng) -> Request {
+        generate(&mut self.pool, "w", rng)
     }
 
-    fn answer(&mut self, _: usize, request: &Request, _: &mut Dice) -> (Kind, Value) {
+    fn apply(&mut self, _: usize, request: &Request, _: &mut Rng) -> (Kind, Value) {
         perform(request, |key, value| {
             let register = self.values.entry(key).or_default();
             if !value.is_nil() {

@@ -5,7 +5,7 @@ mod search;
 
 use anyhow::{Result, ensure};
 
-use crate::figures::{Table, Target};
+use crate::metrics::{Table, Target};
 use crate::{nodes, program};
 use search::{Shrunk, Subject};
 

@@ -4,14 +4,14 @@
 //! stands if both dialects agree. A file with several open questions gets no verdict, so at most
 //! one additional dialect is checked.
 
-use super::judged::{Judged, Noted};
-use super::questions::{Question, Stake};
+use super::check_result::{CheckResult, WithRemarks};
+use super::questions::{Impact, Question};
 use super::{NamedModel, Options};
 use crate::check::{Analysis, Verdict};
 use crate::external::reader::{Transcript, option};
 
 /// Returns `analysis`, or an unknown verdict that lists the open questions on which the result depends.
-pub(super) fn doubted(
+pub(super) fn withhold_if_ambiguous(
     analysis: Box<dyn Analysis>,
     mut questions: Vec<Question>,
     model: &NamedModel,
@@ -20,15 +20,15 @@ pub(super) fn doubted(
 ) -> Box<dyn Analysis> {
     let verdict = analysis.verdict();
     questions.retain(|question| match verdict {
-        Verdict::Invalid => !question.is_then_invalid,
-        Verdict::Valid | Verdict::Unknown => question.stake == Stake::Any,
+        Verdict::Invalid => !question.implies_invalid,
+        Verdict::Valid | Verdict::Unknown => question.impact == Impact::Any,
     });
     let (remarks, open): (Vec<_>, Vec<_>) = (questions.iter())
-        .partition(|question| question.stake == Stake::Remark || verdict == Verdict::Unknown);
+        .partition(|question| question.impact == Impact::Remark || verdict == Verdict::Unknown);
     let name = |question: &Question| transcript.cells.named(question.name);
     let condition = |it: &Question| format!("if the field {:?} {}", name(it), it.meaning.effect);
     let ignore = |question: &Question| option("field", "ignore", name(question));
-    let doubt = match open[..] {
+    let unresolved = match open[..] {
         [] => None,
         [only] => Some(verdict_if(only, model, transcript, options))
             .filter(|other| ![verdict, Verdict::Unknown].contains(other))
@@ -57,11 +57,14 @@ pub(super) fn doubted(
             ))
         }
     };
-    if let Some(doubt) = doubt {
-        return Box::new(Judged::unknown(doubt));
+    if let Some(unresolved) = unresolved {
+        return Box::new(CheckResult::unknown(unresolved));
     }
     let remark = |it: &Question| format!("{}, say {}", condition(it), it.options);
-    Box::new(Noted(remarks.into_iter().map(remark).collect(), analysis))
+    Box::new(WithRemarks(
+        remarks.into_iter().map(remark).collect(),
+        analysis,
+    ))
 }
 
 /// Returns the verdict under the assumption that the field has the meaning that `question` suggests.
@@ -71,7 +74,7 @@ fn verdict_if(
     transcript: &Transcript,
     options: &Options<'_>,
 ) -> Verdict {
-    if question.is_then_invalid {
+    if question.implies_invalid {
         return Verdict::Invalid;
     }
     let options = Options {
@@ -82,5 +85,5 @@ fn verdict_if(
         ..options.clone()
     };
     let other = transcript.with_field(question.name, question.meaning.field);
-    model.judge_transcript(&other, &options).verdict()
+    model.run_checker(&other, &options).verdict()
 }

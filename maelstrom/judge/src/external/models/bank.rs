@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::Settings;
-use super::judged::Judged;
+use super::check_result::CheckResult;
 use super::objects::Object;
 use super::operations::Attempt;
 use crate::check::Analysis;
@@ -33,7 +33,7 @@ struct Balances<'h> {
 ///
 /// Every read must show the same accounts with the same total, and no negative balance unless
 /// overdrafts are allowed. If the settings give no total, the first read determines it.
-pub(super) fn judge(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysis + Send> {
+pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysis + Send> {
     let attempts = object.attempts();
     let mut reads = Vec::new();
     for read in &attempts {
@@ -42,14 +42,14 @@ pub(super) fn judge(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysi
         };
         let Some(balances) = balances(read, shown) else {
             let text = read.line();
-            return Box::new(Judged::unknown(format!(
+            return Box::new(CheckResult::unknown(format!(
                 "a read must map accounts to balances, or list them: {text}"
             )));
         };
         reads.push(balances);
     }
     let Some(first) = reads.first() else {
-        return Box::new(Judged::unknown(
+        return Box::new(CheckResult::unknown(
             "no read shows any balances, so nothing was tested",
         ));
     };
@@ -73,9 +73,9 @@ pub(super) fn judge(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysi
         if settings.total.is_none() && anomaly != "negative-balance" {
             proof.push((first.read, first.read.returned));
         }
-        return Box::new(Judged::shown(anomaly, &what, &proof));
+        return Box::new(CheckResult::with_proof(anomaly, &what, &proof));
     }
-    Box::new(Judged::default())
+    Box::new(CheckResult::default())
 }
 
 /// Parses the result of a read: a map from account to balance, a list of balances, or a list of

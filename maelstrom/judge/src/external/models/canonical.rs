@@ -13,7 +13,7 @@
 //!
 //! A rejected operation becomes `fail`, and an operation with an unknown outcome becomes `info`.
 
-use super::catalogue::REGISTER_READ;
+use super::catalog::REGISTER_READ;
 use super::objects::Pair;
 use super::operations::Role;
 use super::replies::Replies;
@@ -29,7 +29,7 @@ pub(super) struct Call {
     /// The value of its completion.
     pub result: Cell,
     /// The positions of the invocation and the completion. They are equal if there is no completion.
-    pub places: [u32; 2],
+    pub positions: [u32; 2],
     /// The index of its function in the model's list.
     pub function: u8,
     /// The outcome, which is `info` if there is no completion.
@@ -53,13 +53,13 @@ impl Parts<'_> {
             Keys::None => return Some(Cell::ABSENT),
             Keys::Field => pair.field(self.survey.key_field, self.transcript),
             Keys::Value => {
-                let told = match pair.begun.value.is_nothing() {
-                    true => pair.ended.value,
-                    false => pair.begun.value,
+                let recorded = match pair.invocation.value.is_nothing() {
+                    true => pair.completion.value,
+                    false => pair.invocation.value,
                 };
-                match self.transcript.cells.as_seq(told) {
+                match self.transcript.cells.as_seq(recorded) {
                     Some(parts) => *parts.first()?,
-                    None => told,
+                    None => recorded,
                 }
             }
         };
@@ -68,22 +68,26 @@ impl Parts<'_> {
 
     /// Returns the argument without the key. Some clients record the argument only in the completion.
     pub fn argument(&self, pair: &Pair<'_>) -> Cell {
-        let is_told_late = matches!(pair.role, Role::Change | Role::Swap)
-            && pair.begun.value.is_nothing()
-            && self.survey.seen[pair.function].is_told_late();
-        let told = if is_told_late { pair.ended } else { pair.begun };
+        let is_recorded_late = matches!(pair.role, Role::Update | Role::Cas)
+            && pair.invocation.value.is_nothing()
+            && self.survey.seen[pair.function].is_recorded_late();
+        let recorded = if is_recorded_late {
+            pair.completion
+        } else {
+            pair.invocation
+        };
         match (pair.role, self.survey.keys) {
-            (Role::Ask | Role::Hold, _) => Cell::NIL,
-            (_, Keys::Value) => self.after_key(told.value),
-            _ => told.value,
+            (Role::Query | Role::Lock, _) => Cell::NIL,
+            (_, Keys::Value) => self.after_key(recorded.value),
+            _ => recorded.value,
         }
     }
 
     /// Returns the response without the key, which many clients include in it.
     pub fn answer(&self, pair: &Pair<'_>, key: Cell) -> Cell {
-        let (cells, answer) = (&self.transcript.cells, pair.ended.value);
+        let (cells, answer) = (&self.transcript.cells, pair.completion.value);
         match cells.as_seq(answer) {
-            _ if pair.ended.found_nothing && pair.role == Role::Ask => Cell::NIL,
+            _ if pair.completion.found_nothing && pair.role == Role::Query => Cell::NIL,
             Some([first, ..])
                 if self.survey.keys == Keys::Value && cells.are_equal(*first, key) =>
             {
@@ -96,8 +100,8 @@ impl Parts<'_> {
     /// Returns whether the response to an update merely echoes the argument.
     pub fn is_echo(&self, pair: &Pair<'_>, answer: Cell) -> bool {
         let asked = match pair.role {
-            Role::Hold if pair.is_answer(self.transcript) => return false,
-            Role::Hold => pair.begun.value,
+            Role::Lock if pair.is_answer(self.transcript) => return false,
+            Role::Lock => pair.invocation.value,
             _ => self.argument(pair),
         };
         !asked.is_nothing() && self.transcript.cells.are_equal(answer, asked)
@@ -110,18 +114,20 @@ impl Parts<'_> {
             true => Some(Kind::Ok),
             false => replies.answers[pair.function].outcome(answer),
         };
-        let (outcome, result) = match (pair.ended.kind, pair.role) {
+        let (outcome, result) = match (pair.completion.kind, pair.role) {
             (None | Some(Kind::Invoke), _) => (Kind::Info, argument),
-            (Some(Kind::Fail), Role::Ask) if pair.ended.found_nothing => (Kind::Ok, Cell::NIL),
-            (Some(Kind::Ok), Role::Ask) => match replies.result(answer) {
+            (Some(Kind::Fail), Role::Query) if pair.completion.found_nothing => {
+                (Kind::Ok, Cell::NIL)
+            }
+            (Some(Kind::Ok), Role::Query) => match replies.result(answer) {
                 Some(result) => (Kind::Ok, result),
                 None => (Kind::Info, argument),
             },
-            (Some(Kind::Ok), Role::Count) => match self.sum(answer, argument) {
+            (Some(Kind::Ok), Role::Increment) => match self.sum(answer, argument) {
                 Some(sum) => (Kind::Ok, sum),
                 None => (outcome().unwrap_or(Kind::Ok), Cell::NIL),
             },
-            (Some(Kind::Ok), Role::Swap) => {
+            (Some(Kind::Ok), Role::Cas) => {
                 let is_value = answer.is_nothing() && replies.cas_may_return_nil;
                 let outcome = outcome().filter(|_| !is_value);
                 match outcome.or_else(|| self.swapped(answer, argument, replies.cas_returns)) {
@@ -135,7 +141,7 @@ impl Parts<'_> {
         Call {
             argument,
             result,
-            places: pair.places,
+            positions: pair.positions,
             function: pair.function as u8,
             outcome,
         }
@@ -145,9 +151,9 @@ impl Parts<'_> {
     /// read that value.
     fn swapped(&self, answer: Cell, argument: Cell, returns: Option<CasReturns>) -> Option<Kind> {
         let [answer, argument] = [answer, argument].map(|it| self.transcript.cells.value(it));
-        let argument = expectation(argument);
+        let argument = cas_arguments(argument);
         match (returns, argument.as_seq()) {
-            _ if expectation(answer.clone()) == argument => Some(Kind::Ok),
+            _ if cas_arguments(answer.clone()) == argument => Some(Kind::Ok),
             (None, _) => Some(Kind::Info),
             (Some(CasReturns::Found), Some([from, _])) => (answer == *from).then_some(Kind::Ok),
             (Some(CasReturns::Left), Some([_, to])) => (answer == *to).then_some(Kind::Info),
@@ -179,7 +185,7 @@ fn read(pair: &Pair<'_>, found: Cell) -> Call {
     Call {
         argument: Cell::NIL,
         result: found.or(Cell::NIL),
-        places: pair.places,
+        positions: pair.positions,
         function: REGISTER_READ,
         outcome: Kind::Ok,
     }
@@ -187,7 +193,7 @@ fn read(pair: &Pair<'_>, found: Cell) -> Call {
 
 /// Converts a compare-and-set argument with named fields to `[from to]`. Other values are returned
 /// unchanged.
-pub(super) fn expectation(value: Value) -> Value {
+pub(super) fn cas_arguments(value: Value) -> Value {
     let from = value.fields("from old expected expect compare").next();
     let to = value.fields("to new replacement update value swap").next();
     match from.zip(to) {

@@ -4,9 +4,9 @@
 //! which [`queue`] and [`stack`] find about as fast as a sort. A history with repeated elements
 //! falls back to the general linearizability search.
 
-use super::elements::{Elements, Step};
-use super::judged::Judged;
-use super::object::{Sequential, judge_steps};
+use super::check_result::CheckResult;
+use super::elements::{CollectionStep, Elements};
+use super::object::{Sequential, check_steps};
 use super::objects::Object;
 use super::operations::Attempt;
 use super::{drain, queue, stack};
@@ -44,43 +44,43 @@ impl Collection {
     }
 
     /// Checks the history of a collection.
-    pub(super) fn judge(self, object: &Object<'_>) -> Box<dyn Analysis + Send> {
+    pub(super) fn check(self, object: &Object<'_>) -> Box<dyn Analysis + Send> {
         let attempts = object.attempts();
-        let judged = self.steps(&attempts).map(|steps| {
+        let checked = self.steps(&attempts).map(|steps| {
             let name = format!("the {}", self.name());
-            let judged = self.patterns(&steps);
-            let judged = judged.unwrap_or_else(|| judge_steps(&self, &steps, &name));
-            if judged.verdict == Verdict::Valid && attempts.iter().any(|it| it.f == "drain") {
+            let checked = self.patterns(&steps);
+            let checked = checked.unwrap_or_else(|| check_steps(&self, &steps, &name));
+            if checked.verdict == Verdict::Valid && attempts.iter().any(|it| it.f == "drain") {
                 return drain::check_order(self, &steps, &name);
             }
-            Box::new(judged)
+            Box::new(checked)
         });
-        judged.unwrap_or_else(|refused| Box::new(refused))
+        checked.unwrap_or_else(|refused| Box::new(refused))
     }
 
     /// Checks the steps for violation patterns. Returns `None` if the patterns cannot decide the
     /// history.
-    fn patterns(self, steps: &[Step<'_>]) -> Option<Judged> {
+    fn patterns(self, steps: &[CollectionStep<'_>]) -> Option<CheckResult> {
         let mut elements = match Elements::of(steps) {
             Ok(elements) => elements?,
             Err(invalid) => return Some(invalid),
         };
         let all = elements.all.clone();
         let is_accounted = match self {
-            Collection::Queue => elements.account_for_missing(queue::first_out(&all)),
+            Collection::Queue => elements.account_for_missing(queue::removal_deadline(&all)),
             Collection::Bag => elements.account_for_missing(|_| usize::MAX),
             Collection::Stack => {
-                elements.account_for_missing(|element| stack::below_is_gone(element, &all))
+                elements.account_for_missing(|element| stack::pop_deadline(element, &all))
             }
         };
         let is_certain = elements.unknown.is_empty() || !is_accounted;
         let misplaced = match self {
             Collection::Queue => queue::overtaken(&elements.all),
             Collection::Bag => None,
-            Collection::Stack => stack::crossed(&elements.all),
+            Collection::Stack => stack::nesting_violation(&elements.all),
         };
-        match misplaced.or_else(|| elements.never_empty(self.name())) {
-            None => Some(Judged::default()),
+        match misplaced.or_else(|| elements.false_empty_result(self.name())) {
+            None => Some(CheckResult::default()),
             // The indeterminate removals may have removed different elements.
             Some(_) if !is_certain => None,
             invalid => invalid,
@@ -100,30 +100,30 @@ impl Model for Collection {
     fn step(&self, held: &Vec<Value>, op: &Access) -> Vec<Vec<Value>> {
         let taken = match op {
             Access::Put(element) => {
-                let place = match self {
+                let position = match self {
                     Collection::Bag => held.partition_point(|other| other < element),
                     _ => held.len(),
                 };
                 let mut next = held.clone();
-                next.insert(place, element.clone());
+                next.insert(position, element.clone());
                 return vec![next];
             }
             Access::Take(Some(Value::Nil)) if held.is_empty() => return vec![Vec::new()],
             Access::Take(taken) => taken,
         };
-        let places = match self {
+        let positions = match self {
             Collection::Queue => 0..held.len().min(1),
             Collection::Bag => 0..held.len(),
             Collection::Stack => held.len().saturating_sub(1)..held.len(),
         };
-        let places =
-            places.filter(|&place| taken.as_ref().is_none_or(|taken| held[place] == *taken));
-        let without = |place| {
+        let positions = positions
+            .filter(|&position| taken.as_ref().is_none_or(|taken| held[position] == *taken));
+        let without = |position| {
             let mut next = held.clone();
-            next.remove(place);
+            next.remove(position);
             next
         };
-        let mut next: Vec<_> = places.map(without).collect();
+        let mut next: Vec<_> = positions.map(without).collect();
         // Removing any one of several equal elements gives the same state.
         next.dedup();
         next
@@ -152,7 +152,7 @@ impl Sequential for Collection {
 
     /// Splits operations into steps. A drain becomes one removal per element, and a final removal
     /// that finds nothing.
-    fn steps<'a>(&self, attempts: &'a [Attempt]) -> Result<Vec<Step<'a>>, Judged> {
+    fn steps<'a>(&self, attempts: &'a [Attempt]) -> Result<Vec<CollectionStep<'a>>, CheckResult> {
         let mut steps = Vec::with_capacity(attempts.len());
         for attempt in attempts {
             let (f, result) = (attempt.f, attempt.result.as_ref());
@@ -163,7 +163,7 @@ impl Sequential for Collection {
             }
             let Some(elements) = result.and_then(Value::as_seq) else {
                 let text = attempt.line();
-                return Err(Judged::unknown(format!(
+                return Err(CheckResult::unknown(format!(
                     "the result of a drain is unknown, so any element may be missing: {text}"
                 )));
             };

@@ -1,7 +1,7 @@
 //! Applies `--consistency` and the other options to a model. If a model cannot honor an option, the
 //! verdict is unknown.
 
-use super::{Judge, NamedModel, Options};
+use super::{Checker, NamedModel, Options};
 use crate::check::txn::model_names;
 use crate::external::exact::Level;
 
@@ -16,8 +16,8 @@ pub fn consistency_names() -> Vec<&'static str> {
 pub(super) fn unsupported(model: &NamedModel, options: &Options<'_>) -> Option<String> {
     let is = |names: &[&str]| names.contains(&model.name);
     let has_initial = is(&["register", "cas-register", "counter", "string-kv"])
-        || matches!(model.judge, Judge::Transactions(..));
-    let has_keys = matches!(model.judge, Judge::Objects(..));
+        || matches!(model.checker, Checker::Transactions(..));
+    let has_keys = matches!(model.checker, Checker::Objects(..));
     let has_consistency = !is(&["bank", "log"]);
     let has_sums = options.increments_return_sums.is_some();
     let (option, ..) = [

@@ -1,7 +1,7 @@
 //! The counter model: every read must return the sum of the preceding additions.
 
 use super::Settings;
-use super::judged::Judged;
+use super::check_result::CheckResult;
 use super::object::{self, Sequential};
 use super::objects::{Object, Objects};
 use super::operations::Attempt;
@@ -13,13 +13,13 @@ use crate::history::History;
 
 /// Checks a history of `add`, `subtract` and `read`. Under `eventual` consistency, only the final
 /// reads are checked.
-pub(super) fn judge(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysis + Send> {
+pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysis + Send> {
     let model = match Counter::new(&settings.initial) {
         Ok(model) => model,
         Err(unknown) => return Box::new(unknown),
     };
     if !settings.is_eventual {
-        return object::judge(&model, object);
+        return object::check(&model, object);
     }
     let is_malformed = |it: &Attempt| {
         model
@@ -27,11 +27,11 @@ pub(super) fn judge(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysi
             .is_none()
     };
     if object.attempts().iter().any(is_malformed) {
-        return object::judge(&model, object);
+        return object::check(&model, object);
     }
     let analysis = counter::check(&with_final_reads(&object.history(), model.initial));
     if analysis.final_reads.is_empty() {
-        return Box::new(Judged::unknown(
+        return Box::new(CheckResult::unknown(
             "no read began after the last addition, so nothing was tested",
         ));
     }
@@ -39,9 +39,9 @@ pub(super) fn judge(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysi
 }
 
 /// Searches for an order of the operations on all counters that need not respect real time.
-pub(super) fn reordered(objects: &Objects<'_>, settings: &Settings, order: Order) -> Judged {
+pub(super) fn reordered(objects: &Objects<'_>, settings: &Settings, order: Order) -> CheckResult {
     match Counter::new(&settings.initial) {
-        Ok(model) => reorder::judge(&model, objects, order),
+        Ok(model) => reorder::check(&model, objects, order),
         Err(unknown) => unknown,
     }
 }
@@ -93,13 +93,13 @@ struct Counter {
 }
 
 impl Counter {
-    fn new(initial: &Value) -> Result<Counter, Judged> {
+    fn new(initial: &Value) -> Result<Counter, CheckResult> {
         match initial {
             Value::Nil => Ok(Counter { initial: 0 }),
             Value::Int(initial) => Ok(Counter {
                 initial: initial.get(),
             }),
-            other => Err(Judged::unknown(format!(
+            other => Err(CheckResult::unknown(format!(
                 "a counter begins with a whole number, not with {other}"
             ))),
         }

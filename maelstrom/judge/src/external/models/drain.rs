@@ -6,10 +6,10 @@
 use std::collections::BTreeMap;
 
 use super::NOT_RULED_OUT;
+use super::check_result::{CheckResult, WithRemarks};
 use super::collection::{Access, Collection};
-use super::elements::{Elements, Step, invalid};
-use super::judged::{Judged, Noted};
-use super::object::{Sequential, judge_steps};
+use super::elements::{CollectionStep, Elements, invalid};
+use super::object::{Sequential, check_steps};
 use crate::check::object::Model;
 use crate::check::{Analysis, Verdict};
 use crate::edn::Value;
@@ -21,11 +21,11 @@ const SEARCHED_STEPS: usize = 60;
 /// Checks the order within each drain, given a history that is otherwise valid.
 pub(super) fn check_order(
     collection: Collection,
-    steps: &[Step<'_>],
+    steps: &[CollectionStep<'_>],
     name: &str,
 ) -> Box<dyn Analysis + Send> {
     let reordered = reordered(steps).filter(|_| collection == Collection::Queue);
-    let judged = reordered.or_else(|| {
+    let checked = reordered.or_else(|| {
         let mut numbered = Vec::new();
         for steps in steps.chunk_by(|a, b| a.1.invoked == b.1.invoked) {
             numbered.extend((0..).zip(steps).map(|(rank, (access, attempt))| {
@@ -33,20 +33,20 @@ pub(super) fn check_order(
                 ((access.clone(), turn), *attempt)
             }));
         }
-        (steps.len() <= SEARCHED_STEPS).then(|| judge_steps(&InOrder(collection), &numbered, name))
+        (steps.len() <= SEARCHED_STEPS).then(|| check_steps(&InOrder(collection), &numbered, name))
     });
-    match judged.filter(|judged| judged.verdict != Verdict::Unknown) {
-        Some(judged) => Box::new(judged),
+    match checked.filter(|checked| checked.verdict != Verdict::Unknown) {
+        Some(checked) => Box::new(checked),
         None => {
             let note =
                 format!("the order within each drain was checked only in part, so {NOT_RULED_OUT}");
-            Box::new(Noted(vec![note], Box::new(Judged::default())))
+            Box::new(WithRemarks(vec![note], Box::new(CheckResult::default())))
         }
     }
 }
 
 /// Finds a drain that returned two elements in the opposite order to that in which they were enqueued.
-fn reordered(steps: &[Step<'_>]) -> Option<Judged> {
+fn reordered(steps: &[CollectionStep<'_>]) -> Option<CheckResult> {
     let all = Elements::of(steps).ok()??.all;
     let elements: BTreeMap<&Value, _> = all.into_iter().map(|it| (it.value, it)).collect();
     for drain in steps.chunk_by(|a, b| a.1.invoked == b.1.invoked) {

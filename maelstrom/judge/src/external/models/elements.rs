@@ -5,13 +5,13 @@
 
 use std::collections::BTreeMap;
 
+use super::check_result::CheckResult;
 use super::collection::Access;
-use super::judged::Judged;
 use super::operations::Attempt;
 use crate::edn::Value;
 
 /// One addition or removal, and the operation that it belongs to.
-pub(super) type Step<'a> = (Access, &'a Attempt);
+pub(super) type CollectionStep<'a> = (Access, &'a Attempt);
 
 /// An element, with the operations that added and removed it.
 #[derive(Clone, Copy)]
@@ -23,17 +23,17 @@ pub(super) struct Element<'a> {
 
 impl Element<'_> {
     /// Returns the time from which the element was certainly present.
-    pub(super) fn there_from(&self) -> usize {
+    pub(super) fn present_from(&self) -> usize {
         self.put.returned
     }
 
     /// Returns the time until which the element was certainly present.
-    pub(super) fn there_until(&self) -> usize {
+    pub(super) fn present_until(&self) -> usize {
         self.taken.map_or(usize::MAX, |taken| taken.invoked)
     }
 
     /// Returns the time from which the element was certainly absent again.
-    pub(super) fn gone_from(&self) -> usize {
+    pub(super) fn absent_from(&self) -> usize {
         self.taken.map_or(usize::MAX, |taken| taken.returned)
     }
 }
@@ -53,7 +53,7 @@ impl<'a> Elements<'a> {
     /// # Errors
     ///
     /// Returns a violation if an element was removed while it could not have been present.
-    pub(super) fn of(steps: &'a [Step<'a>]) -> Result<Option<Elements<'a>>, Judged> {
+    pub(super) fn of(steps: &'a [CollectionStep<'a>]) -> Result<Option<Elements<'a>>, CheckResult> {
         let mut elements: BTreeMap<&Value, Element<'a>> = BTreeMap::new();
         for (access, put) in steps {
             let Access::Put(value) = access else { continue };
@@ -93,45 +93,48 @@ impl<'a> Elements<'a> {
             return true;
         }
         let found_empty = |element: &Element<'_>| {
-            let begun = |empty: &&&Attempt| empty.invoked > element.there_from();
+            let begun = |empty: &&&Attempt| empty.invoked > element.present_from();
             let returned = self.empty.iter().filter(begun).map(|empty| empty.returned);
             returned.min().unwrap_or(usize::MAX)
         };
         let mut missing: Vec<(usize, usize)> = Vec::new();
-        for (place, element) in self.all.iter().enumerate() {
+        for (position, element) in self.all.iter().enumerate() {
             if element.taken.is_none() {
-                missing.push((deadline(element).min(found_empty(element)), place));
+                missing.push((deadline(element).min(found_empty(element)), position));
             }
         }
         missing.sort_unstable();
         self.unknown.sort_by_key(|unknown| unknown.invoked);
         let mut kept = true;
-        for (i, (deadline, place)) in missing.into_iter().enumerate() {
-            self.all[place].taken = self.unknown.get(i).copied();
-            kept &= self.all[place].there_until() < deadline || deadline == usize::MAX;
+        for (i, (deadline, position)) in missing.into_iter().enumerate() {
+            self.all[position].taken = self.unknown.get(i).copied();
+            kept &= self.all[position].present_until() < deadline || deadline == usize::MAX;
         }
         kept
     }
 
     /// Finds a removal that returned nothing although the collection was certainly nonempty for its
     /// whole duration.
-    pub(super) fn never_empty(&self, name: &str) -> Option<Judged> {
-        let is_there = |element: &&Element<'_>| element.there_from() < element.there_until();
-        let stretches = apart(self.all.iter().filter(is_there).copied().collect());
+    pub(super) fn false_empty_result(&self, name: &str) -> Option<CheckResult> {
+        let is_present = |element: &&Element<'_>| element.present_from() < element.present_until();
+        let stretches = split_where_empty(self.all.iter().filter(is_present).copied().collect());
         for &found_nothing in &self.empty {
             let (begun, returned) = (found_nothing.invoked, found_nothing.returned);
-            let after = stretches.partition_point(|(_, there)| there[0].there_from() < begun);
-            let Some((until, there)) = after.checked_sub(1).map(|place| &stretches[place]) else {
+            let after = stretches.partition_point(|(_, group)| group[0].present_from() < begun);
+            let Some((until, group)) = after.checked_sub(1).map(|position| &stretches[position])
+            else {
                 continue;
             };
             if *until > returned {
                 // Keep only the elements that stayed longer than all earlier elements.
                 let mut until = 0;
-                let mut proof = there.clone();
+                let mut proof = group.clone();
                 proof.retain(|element| {
-                    let is_longer = element.there_until() > until;
-                    until = until.max(element.there_until());
-                    is_longer && element.there_until() > begun && element.there_from() < returned
+                    let is_longer = element.present_until() > until;
+                    until = until.max(element.present_until());
+                    is_longer
+                        && element.present_until() > begun
+                        && element.present_from() < returned
                 });
                 let what = format!(
                     "the {name} was found empty, although it held an element the whole time"
@@ -145,16 +148,18 @@ impl<'a> Elements<'a> {
 
 /// Splits the elements into groups wherever the collection may have been empty. Returns each group
 /// with the time until which at least one of its elements was present.
-pub(super) fn apart<'a>(mut elements: Vec<Element<'a>>) -> Vec<(usize, Vec<Element<'a>>)> {
-    elements.sort_by_key(Element::there_from);
+pub(super) fn split_where_empty<'a>(
+    mut elements: Vec<Element<'a>>,
+) -> Vec<(usize, Vec<Element<'a>>)> {
+    elements.sort_by_key(Element::present_from);
     let mut parts: Vec<(usize, Vec<Element<'a>>)> = Vec::new();
     for element in elements {
         match parts.last_mut() {
-            Some((until, part)) if element.there_from() < *until => {
-                *until = element.there_until().max(*until);
+            Some((until, part)) if element.present_from() < *until => {
+                *until = element.present_until().max(*until);
                 part.push(element);
             }
-            _ => parts.push((element.there_until(), vec![element])),
+            _ => parts.push((element.present_until(), vec![element])),
         }
     }
     parts
@@ -164,7 +169,7 @@ fn take<'a>(
     elements: &mut BTreeMap<&Value, Element<'a>>,
     value: &Value,
     taken: &'a Attempt,
-) -> Result<(), Judged> {
+) -> Result<(), CheckResult> {
     let Some(element) = elements.get_mut(value) else {
         let what = format!("{value} was removed, but never added");
         return Err(invalid("unexpected-element", what, Some(taken), []));
@@ -187,7 +192,7 @@ pub(super) fn invalid<'a>(
     what: String,
     operation: Option<&'a Attempt>,
     elements: impl IntoIterator<Item = Element<'a>>,
-) -> Judged {
+) -> CheckResult {
     let of_elements = elements
         .into_iter()
         .flat_map(|element| [Some(element.put), element.taken]);
@@ -195,5 +200,5 @@ pub(super) fn invalid<'a>(
     attempts.sort_by_key(|attempt| attempt.invoked);
     attempts.dedup_by_key(|attempt| attempt.invoked);
     let proof = attempts.iter().map(|attempt| (*attempt, attempt.invoked));
-    Judged::shown(anomaly, &what, &proof.collect::<Vec<_>>())
+    CheckResult::with_proof(anomaly, &what, &proof.collect::<Vec<_>>())
 }

@@ -16,7 +16,7 @@ use crate::external::reader::{Entry, Transcript};
 use crate::history::Kind;
 
 /// The models whose objects return only the initial value or values that a client wrote.
-const RETURN_WHAT_WAS_WRITTEN: [&str; 6] = [
+const MODELS_OF_WRITTEN_VALUES: [&str; 6] = [
     "register",
     "cas-register",
     "set",
@@ -38,26 +38,26 @@ pub(super) fn in_object(
     name: u32,
     initial: &Value,
 ) -> Option<bool> {
-    if !RETURN_WHAT_WAS_WRITTEN.contains(&model) {
+    if !MODELS_OF_WRITTEN_VALUES.contains(&model) {
         return None;
     }
     let transcript = &object.objects.transcript;
     let cells = &transcript.cells;
     let part = |call: &Call| {
-        let begun = &transcript.entries[call.places[0] as usize];
-        single(transcript.named_field(begun, name), cells)
+        let invocation = &transcript.entries[call.positions[0] as usize];
+        single(transcript.named_field(invocation, name), cells)
     };
     let mut written = HashSet::default();
     for call in object.calls {
         let value = match object.role(call) {
-            Role::Ask => continue,
-            Role::Swap => *cells.as_seq(call.argument)?.last()?,
+            Role::Query => continue,
+            Role::Cas => *cells.as_seq(call.argument)?.last()?,
             _ => call.argument,
         };
         written.insert((part(call)?, single(value, cells)?));
     }
     let initial = cells.find(initial);
-    let is_read = |call: &&Call| object.role(call) == Role::Ask && call.outcome == Kind::Ok;
+    let is_read = |call: &&Call| object.role(call) == Role::Query && call.outcome == Kind::Ok;
     for call in object.calls.iter().filter(is_read) {
         let function = object.objects.functions[usize::from(call.function)];
         let seen = if model == "set" || function.name == "drain" {
@@ -88,10 +88,14 @@ pub(super) fn in_transactions<'t>(
 ) -> Option<bool> {
     let cells = &transcript.cells;
     let (mut written, mut seen) = (HashSet::default(), Vec::new());
-    for (begun, ended) in operations {
-        let part = single(transcript.named_field(begun, name), cells)?;
-        let is_ok = ended.kind == Some(Kind::Ok);
-        for step in cells.as_seq(if is_ok { ended.value } else { begun.value })? {
+    for (invocation, completion) in operations {
+        let part = single(transcript.named_field(invocation, name), cells)?;
+        let is_ok = completion.kind == Some(Kind::Ok);
+        for step in cells.as_seq(if is_ok {
+            completion.value
+        } else {
+            invocation.value
+        })? {
             let &[function, key, value] = cells.as_seq(*step)? else {
                 return None;
             };

@@ -6,12 +6,12 @@ use std::sync::mpsc;
 use std::thread;
 
 use super::objects::Objects;
-use super::{JudgeObject, Settings};
+use super::{CheckObject, Settings};
 use crate::check::{Analysis, Finding, OnKey, Verdict};
 use crate::edn::Value;
 
 /// The minimum number of entries for which objects are checked in parallel.
-const SHARED_FROM: usize = 20_000;
+const PARALLEL_MIN_ENTRIES: usize = 20_000;
 
 /// The maximum number of checker threads. More threads gain little, because reading the file then
 /// dominates.
@@ -20,23 +20,23 @@ const THREADS: usize = 8;
 /// The stack size of a checker thread. Values in a history may be nested hundreds of levels deep.
 const STACK_BYTES: usize = 64 << 20;
 
-type Judged = Box<dyn Analysis + Send>;
+type KeyAnalysis = Box<dyn Analysis + Send>;
 
 /// Checks each object on its own.
 pub(super) fn each_object(
     objects: &Objects<'_>,
-    judge: JudgeObject,
+    checker: CheckObject,
     settings: &Settings,
     on_key: Option<OnKey<'_>>,
 ) -> Box<dyn Analysis> {
-    let mut judged = judge_all(objects, judge, settings, on_key);
+    let mut checked = check_all(objects, checker, settings, on_key);
     if objects.len() == 1 && objects.get(0).key().is_none() {
-        return judged.remove(0).1;
+        return checked.remove(0).1;
     }
     let unchecked = objects.without_key.map(|operation| {
         format!("operation {operation} names no key, as others do, so it was not checked")
     });
-    let keys = judged.into_iter().map(|(number, analysis)| {
+    let keys = checked.into_iter().map(|(number, analysis)| {
         let key = objects.get(number).key();
         (key.unwrap_or_default(), analysis)
     });
@@ -44,13 +44,13 @@ pub(super) fn each_object(
 }
 
 /// Checks all objects, and returns each analysis with the index of its object.
-fn judge_all(
+fn check_all(
     objects: &Objects<'_>,
-    judge: JudgeObject,
+    checker: CheckObject,
     settings: &Settings,
     on_key: Option<OnKey<'_>>,
-) -> Vec<(usize, Judged)> {
-    let threads = match objects.transcript.len() < SHARED_FROM {
+) -> Vec<(usize, KeyAnalysis)> {
+    let threads = match objects.transcript.len() < PARALLEL_MIN_ENTRIES {
         true => 1,
         false => thread::available_parallelism().map_or(1, usize::from),
     };
@@ -63,9 +63,9 @@ fn judge_all(
                 let numbers = || Some(next.fetch_add(1, Ordering::Relaxed));
                 let numbers = std::iter::from_fn(numbers).take_while(|next| *next < objects.len());
                 for number in numbers {
-                    let judged = judge(&objects.get(number), settings);
+                    let checked = checker(&objects.get(number), settings);
                     // The receiver stays open until all workers have finished.
-                    let _ = sender.send((number, judged));
+                    let _ = sender.send((number, checked));
                 }
             };
             let builder = thread::Builder::new().stack_size(STACK_BYTES);
@@ -73,9 +73,9 @@ fn judge_all(
             worker.expect("the system has threads");
         }
         drop(sender);
-        let report = |(number, judged): &(usize, Judged)| {
+        let report = |(number, checked): &(usize, KeyAnalysis)| {
             if let (Some(on_key), Some(key)) = (on_key, objects.get(*number).key()) {
-                on_key(&key, judged.verdict());
+                on_key(&key, checked.verdict());
             }
         };
         results.iter().inspect(report).collect()
@@ -86,20 +86,20 @@ fn judge_all(
 #[derive(Debug)]
 struct Keyed {
     /// The key and analysis of each object, sorted by key.
-    keys: Vec<(Value, Judged)>,
+    keys: Vec<(Value, KeyAnalysis)>,
     /// Why some operations were not checked.
     unchecked: Option<String>,
 }
 
 impl Keyed {
-    fn new(mut keys: Vec<(Value, Judged)>, unchecked: Option<String>) -> Keyed {
+    fn new(mut keys: Vec<(Value, KeyAnalysis)>, unchecked: Option<String>) -> Keyed {
         keys.sort_by(|(a, _), (b, _)| a.cmp(b));
         Keyed { keys, unchecked }
     }
 }
 
 /// Prefixes a message with the key of its object, unless the message already names the key.
-fn about(key: &Value, text: &str) -> String {
+fn with_key(key: &Value, text: &str) -> String {
     let name = format!("key {key}");
     match text.contains(&name) {
         true => text.to_owned(),
@@ -109,7 +109,7 @@ fn about(key: &Value, text: &str) -> String {
 
 /// Returns the results of one object. The register checker reports results by key, so they are
 /// unwrapped.
-fn results(key: &Value, analysis: &Judged) -> Value {
+fn results(key: &Value, analysis: &KeyAnalysis) -> Value {
     let results = analysis.to_edn();
     let of_key = results
         .get("results")
@@ -149,11 +149,11 @@ impl Analysis for Keyed {
     }
 
     fn findings(&self) -> Vec<Finding> {
-        let of_key = |(key, analysis): &(Value, Judged)| {
+        let of_key = |(key, analysis): &(Value, KeyAnalysis)| {
             let mut findings = analysis.findings();
             findings
                 .iter_mut()
-                .for_each(|finding| finding.text = about(key, &finding.text));
+                .for_each(|finding| finding.text = with_key(key, &finding.text));
             findings
         };
         self.keys.iter().flat_map(of_key).collect()
@@ -161,7 +161,7 @@ impl Analysis for Keyed {
 
     fn explanation(&self) -> Option<String> {
         let explain =
-            |(key, analysis): &(Value, Judged)| Some(about(key, &analysis.explanation()?));
+            |(key, analysis): &(Value, KeyAnalysis)| Some(with_key(key, &analysis.explanation()?));
         let texts: Vec<String> = self
             .keys
             .iter()

@@ -1,12 +1,12 @@
 //! Checks Kafka-style logs.
 
-use super::judged::{Judged, Noted};
+use super::check_result::{CheckResult, WithRemarks};
 use super::{Options, unknown_operation};
 use crate::check::{Analysis, log};
 use crate::history::{History, Kind};
 
 /// Checks logs. A message that no poll returned counts as lost, which assumes that the last polls read everything.
-pub(super) fn judge(history: &History, _: &Options<'_>) -> Box<dyn Analysis> {
+pub(super) fn check(history: &History, _: &Options<'_>) -> Box<dyn Analysis> {
     let is_transactional = |f: &str| ["send", "poll", "txn"].contains(&f);
     let is_known = |f: &str| {
         is_transactional(f)
@@ -22,7 +22,7 @@ pub(super) fn judge(history: &History, _: &Options<'_>) -> Box<dyn Analysis> {
         ));
     }
     if !(history.clients()).any(|it| it.kind == Kind::Ok && is_transactional(&it.f)) {
-        return Box::new(Judged::unknown(
+        return Box::new(CheckResult::unknown(
             "no send or poll succeeded, so nothing was tested",
         ));
     }
@@ -30,7 +30,7 @@ pub(super) fn judge(history: &History, _: &Options<'_>) -> Box<dyn Analysis> {
     let errors = analysis.errors().keys().filter(|error| error.invalidates());
     let note = "the history was assumed to end with polls that read each log to its end, as in Jepsen; nothing else is wrong";
     if errors.eq([&log::ErrorType::Unseen]) {
-        Box::new(Noted(vec![note.to_owned()], analysis))
+        Box::new(WithRemarks(vec![note.to_owned()], analysis))
     } else {
         analysis
     }

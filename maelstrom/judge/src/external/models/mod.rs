@@ -18,13 +18,13 @@
 mod ambiguity;
 mod bank;
 mod canonical;
-mod catalogue;
+mod catalog;
+mod check_result;
 mod collection;
 mod consistency;
 mod counter;
 mod drain;
 mod elements;
-mod judged;
 mod key_evidence;
 mod keyed;
 mod logs;
@@ -51,11 +51,11 @@ mod tests;
 use std::cell::OnceCell;
 use std::collections::BTreeSet;
 
-use self::judged::{Judged, Noted};
+use self::check_result::{CheckResult, WithRemarks};
 use self::keyed::each_object;
 use self::objects::{Object, Objects};
 use self::operations::Function;
-use self::questions::Stake;
+use self::questions::Impact;
 use self::reorder::Order;
 use self::weaker::Weaker;
 use crate::check::{Analysis, OnKey, Verdict};
@@ -63,7 +63,7 @@ use crate::edn::Value;
 use crate::external::reader::{Choice, Transcript, option};
 use crate::history::{History, Kind};
 
-pub use self::catalogue::{MODELS, find};
+pub use self::catalog::{MODELS, find};
 pub use self::consistency::consistency_names;
 pub use self::transactions::NOT_RULED_OUT;
 
@@ -77,24 +77,24 @@ pub struct NamedModel {
     pub summary: &'static str,
     /// The model's operations, with their common names.
     functions: &'static [Function],
-    judge: Judge,
+    checker: Checker,
 }
 
-type JudgeObject = fn(&Object<'_>, &Settings) -> Box<dyn Analysis + Send>;
+type CheckObject = fn(&Object<'_>, &Settings) -> Box<dyn Analysis + Send>;
 
-type JudgeTogether = fn(&Objects<'_>, &Settings, Order) -> Judged;
+type CheckTogether = fn(&Objects<'_>, &Settings, Order) -> CheckResult;
 
-type JudgeWhole = fn(&History, &Options<'_>) -> Box<dyn Analysis>;
+type CheckWhole = fn(&History, &Options<'_>) -> Box<dyn Analysis>;
 
 /// How a model checks a history.
-enum Judge {
+enum Checker {
     /// Checks each object separately. The second function, if any, checks all objects together in
     /// an order that ignores real time.
-    Objects(JudgeObject, Option<JudgeTogether>),
+    Objects(CheckObject, Option<CheckTogether>),
     /// Checks all operations together.
-    Whole(JudgeWhole),
+    Whole(CheckWhole),
     /// Checks all transactions together. The string is the name of the write step.
-    Transactions(&'static str, JudgeWhole),
+    Transactions(&'static str, CheckWhole),
 }
 
 /// Where a history records the key of each operation.
@@ -190,16 +190,16 @@ impl NamedModel {
     /// model lacks. The explanation then names the first such operation.
     pub fn check(&self, history: &History, options: &Options<'_>) -> Box<dyn Analysis> {
         if let Some(reason) = consistency::unsupported(self, options) {
-            return Box::new(Judged::unknown(reason));
+            return Box::new(CheckResult::unknown(reason));
         }
-        match self.judge {
-            Judge::Whole(judge) => whole(history, judge, options),
-            Judge::Transactions(write, judge) => {
-                steps::judge(history, write, &Transcript::default(), |history| {
-                    whole(history, judge, options)
+        match self.checker {
+            Checker::Whole(checker) => check_whole(history, checker, options),
+            Checker::Transactions(write, checker) => {
+                steps::check(history, write, &Transcript::default(), |history| {
+                    check_whole(history, checker, options)
                 })
             }
-            Judge::Objects(..) => self.check_transcript(&Transcript::from(history), options),
+            Checker::Objects(..) => self.check_transcript(&Transcript::from(history), options),
         }
     }
 
@@ -212,7 +212,7 @@ impl NamedModel {
         options: &Options<'_>,
     ) -> Box<dyn Analysis> {
         if let Some(reason) = consistency::unsupported(self, options) {
-            return Box::new(Judged::unknown(reason));
+            return Box::new(CheckResult::unknown(reason));
         }
         if options.strict {
             let inferred = self
@@ -221,7 +221,7 @@ impl NamedModel {
                 .filter(|it| it.is_inferred);
             let missing: Vec<String> = inferred.map(|choice| choice.option).collect();
             if !missing.is_empty() {
-                return Box::new(Judged::unknown(format!(
+                return Box::new(CheckResult::unknown(format!(
                     "--strict allows no inference, and this history needs more options; without --strict they would be: {}",
                     missing.join(" ")
                 )));
@@ -229,18 +229,18 @@ impl NamedModel {
         }
         let questions = questions::of(self, transcript, options);
         // A result that depends on an open question must not be reported on a timeout.
-        let open = || questions.iter().filter(|it| it.stake != Stake::Remark);
+        let open = || questions.iter().filter(|it| it.impact != Impact::Remark);
         let options = &Options {
             on_key: options
                 .on_key
-                .filter(|_| open().all(|it| it.is_then_invalid)),
+                .filter(|_| open().all(|it| it.implies_invalid)),
             on_search: options
                 .on_search
-                .filter(|_| open().all(|it| it.stake == Stake::Invalid)),
+                .filter(|_| open().all(|it| it.impact == Impact::Invalid)),
             ..options.clone()
         };
-        let analysis = self.judge_with_ties(transcript, options);
-        ambiguity::doubted(analysis, questions, self, transcript, options)
+        let analysis = self.check_with_ties(transcript, options);
+        ambiguity::withhold_if_ambiguous(analysis, questions, self, transcript, options)
     }
 
     /// Returns the `eddy check` options that specify how a transcript is read, quoted for a shell.
@@ -253,8 +253,8 @@ impl NamedModel {
 
     fn choices(&self, transcript: &Transcript, options: &Options<'_>) -> Vec<Choice> {
         let mut choices = transcript.dialect.choices();
-        match self.judge {
-            Judge::Objects(..) => {
+        match self.checker {
+            Checker::Objects(..) => {
                 let options = Options {
                     strict: true,
                     ..options.clone()
@@ -262,10 +262,10 @@ impl NamedModel {
                 let objects = Objects::of(transcript, self, &options);
                 choices.extend(objects.map_or(Vec::new(), |objects| objects.choices));
             }
-            Judge::Transactions(write, _) => {
+            Checker::Transactions(write, _) => {
                 choices.extend(steps::choices(transcript, write));
             }
-            Judge::Whole(_) => {}
+            Checker::Whole(_) => {}
         }
         let mut seen = BTreeSet::new();
         choices.retain(|choice| seen.insert(choice.option.clone()));
@@ -274,12 +274,12 @@ impl NamedModel {
 
     /// Checks a transcript that may contain ties, where one operation ends at the same time as
     /// another begins.
-    fn judge_with_ties(&self, transcript: &Transcript, options: &Options<'_>) -> Box<dyn Analysis> {
+    fn check_with_ties(&self, transcript: &Transcript, options: &Options<'_>) -> Box<dyn Analysis> {
         let Some(line) = transcript
             .guess
             .filter(|_| consistency::needs_real_time(options))
         else {
-            return self.judge_transcript(transcript, options);
+            return self.run_checker(transcript, options);
         };
         // Do not report a key that may be invalid only because of how a tie was broken.
         let options = Options {
@@ -287,77 +287,78 @@ impl NamedModel {
             on_search: None,
             ..options.clone()
         };
-        let judged = self.judge_transcript(transcript, &options);
-        let is_wrong = |judged: &dyn Analysis| judged.verdict() == Verdict::Invalid;
-        if !is_wrong(&*judged)
-            || is_wrong(&*self.judge_transcript(&transcript.without_guesses(), &options))
+        let checked = self.run_checker(transcript, &options);
+        let is_wrong = |checked: &dyn Analysis| checked.verdict() == Verdict::Invalid;
+        if !is_wrong(&*checked)
+            || is_wrong(&*self.run_checker(&transcript.without_guesses(), &options))
         {
-            return judged;
+            return checked;
         }
-        Box::new(Judged::unknown(format!(
+        Box::new(CheckResult::unknown(format!(
             "the verdict depends on what came first of operations of several clients that ended and began at the same \
              time, as in line {line}: more precise times would decide it"
         )))
     }
 
-    fn judge_transcript(
-        &self,
-        transcript: &Transcript,
-        options: &Options<'_>,
-    ) -> Box<dyn Analysis> {
+    fn run_checker(&self, transcript: &Transcript, options: &Options<'_>) -> Box<dyn Analysis> {
         let mut notes = transcript.notes().to_vec();
-        let mut doubt = transcript.doubt.clone();
+        let mut unresolved = transcript.unresolved.clone();
         // A history with an uninterpreted response must not be reported as valid on a timeout.
         let options = &Options {
-            on_search: options.on_search.filter(|_| doubt.is_none()),
+            on_search: options.on_search.filter(|_| unresolved.is_none()),
             ..options.clone()
         };
-        let analysis = match (&transcript.obstacle, &self.judge) {
-            (Some(obstacle), _) => Box::new(Judged::unknown(obstacle.clone())),
-            (None, Judge::Whole(judge)) => {
-                whole(&transcript.to_history_of_answers(), *judge, options)
+        let analysis = match (&transcript.obstacle, &self.checker) {
+            (Some(obstacle), _) => Box::new(CheckResult::unknown(obstacle.clone())),
+            (None, Checker::Whole(checker)) => {
+                check_whole(&transcript.to_history_of_answers(), *checker, options)
             }
-            (None, Judge::Transactions(write, judge)) => {
+            (None, Checker::Transactions(write, checker)) => {
                 let history = transcript.to_history_of_answers();
-                steps::judge(&history, write, transcript, |history| {
-                    whole(history, *judge, options)
+                steps::check(&history, write, transcript, |history| {
+                    check_whole(history, *checker, options)
                 })
             }
-            (None, Judge::Objects(judge, search)) => {
-                self.objects(transcript, *judge, *search, options, &mut notes, &mut doubt)
-            }
+            (None, Checker::Objects(checker, search)) => self.objects(
+                transcript,
+                *checker,
+                *search,
+                options,
+                &mut notes,
+                &mut unresolved,
+            ),
         };
         // Operations with an uninterpreted response were checked as indeterminate, so a violation
         // holds whatever the response means. The exception is a check of the final reads, whose
         // result changes if some reads are left out.
         let needs_final_reads = self.name == "log"
             || (options.consistency.iter()).any(|name| consistency::is_eventual(self, name));
-        let analysis = match doubt {
-            Some(doubt) if analysis.verdict() != Verdict::Invalid || needs_final_reads => {
-                Box::new(Judged::unknown(doubt))
+        let analysis = match unresolved {
+            Some(unresolved) if analysis.verdict() != Verdict::Invalid || needs_final_reads => {
+                Box::new(CheckResult::unknown(unresolved))
             }
             _ => analysis,
         };
         match notes.is_empty() {
             true => analysis,
-            false => Box::new(Noted(notes, analysis)),
+            false => Box::new(WithRemarks(notes, analysis)),
         }
     }
 
     fn objects(
         &self,
         transcript: &Transcript,
-        judge: JudgeObject,
-        search: Option<JudgeTogether>,
+        checker: CheckObject,
+        search: Option<CheckTogether>,
         options: &Options<'_>,
         notes: &mut Vec<String>,
-        doubt: &mut Option<String>,
+        unresolved: &mut Option<String>,
     ) -> Box<dyn Analysis> {
         let objects = match Objects::of(transcript, self, options) {
             Ok(objects) => objects,
             Err(unknown) => return unknown,
         };
-        *doubt = doubt.take().or(objects.doubt.clone());
+        *unresolved = unresolved.take().or(objects.unresolved.clone());
         notes.extend_from_slice(&objects.notes);
         notes.extend(
             transcript
@@ -365,15 +366,15 @@ impl NamedModel {
                 .then(|| WITHOUT_REAL_TIME.to_owned()),
         );
         if objects.len() == 0 && objects.without_key.is_none() {
-            return Box::new(nothing());
+            return Box::new(empty_history());
         }
         let Some(search) = search.filter(|_| consistency::is_weaker(options)) else {
-            return each_object(&objects, judge, &Settings::new(options), options.on_key);
+            return each_object(&objects, checker, &Settings::new(options), options.on_key);
         };
         let weaker = Weaker {
             model: self,
             objects: &objects,
-            judge,
+            checker,
             search,
             options,
             lacks_invocations: transcript.lacks_invocations,
@@ -387,8 +388,8 @@ const WITHOUT_REAL_TIME: &str = "the history has completions only, so it was che
      operations began and ended, name these fields with --field start=NAME and --field end=NAME or duration=NAME";
 
 /// Returns the verdict for a history with an operation that the model lacks.
-fn unknown_operation(index: usize, name: &str, model: &str, known: &[&str]) -> Judged {
-    Judged::unknown(format!(
+fn unknown_operation(index: usize, name: &str, model: &str, known: &[&str]) -> CheckResult {
+    CheckResult::unknown(format!(
         "operation {index} is called {name:?}, and the operations of {model} are {}: if it is one of these, say which, as \
          in {}",
         known.join(", "),
@@ -396,15 +397,15 @@ fn unknown_operation(index: usize, name: &str, model: &str, known: &[&str]) -> J
     ))
 }
 
-fn nothing() -> Judged {
-    Judged::unknown("the history has no operations, so nothing was tested")
+fn empty_history() -> CheckResult {
+    CheckResult::unknown("the history has no operations, so nothing was tested")
 }
 
 /// Checks all operations together.
-fn whole(history: &History, judge: JudgeWhole, options: &Options<'_>) -> Box<dyn Analysis> {
+fn check_whole(history: &History, checker: CheckWhole, options: &Options<'_>) -> Box<dyn Analysis> {
     let mut clients = history.clients().peekable();
     if clients.peek().is_none() {
-        return Box::new(nothing());
+        return Box::new(empty_history());
     }
     // Without invocations, a history has no real-time order.
     let has_times = clients.any(|operation| operation.kind == Kind::Invoke);
@@ -413,9 +414,9 @@ fn whole(history: &History, judge: JudgeWhole, options: &Options<'_>) -> Box<dyn
     {
         return Box::new(not_well_formed);
     }
-    let analysis = judge(history, options);
+    let analysis = checker(history, options);
     match has_times {
         true => analysis,
-        false => Box::new(Noted(vec![WITHOUT_REAL_TIME.to_owned()], analysis)),
+        false => Box::new(WithRemarks(vec![WITHOUT_REAL_TIME.to_owned()], analysis)),
     }
 }

@@ -2,7 +2,7 @@
 
 use std::fmt::Debug;
 
-use super::judged::{Judged, LISTED, list};
+use super::check_result::{CheckResult, LISTED, list};
 use super::objects::Object;
 use super::operations::Attempt;
 use crate::check::Analysis;
@@ -14,7 +14,7 @@ use crate::edn::Value;
 const BUDGET: usize = 2_000_000;
 
 /// The budget per call for a history that is too long for [`BUDGET`].
-const SITUATIONS_PER_CALL: usize = 10;
+const BUDGET_PER_CALL: usize = 10;
 
 /// The maximum length of the description of an object's states in an explanation, in characters.
 const STATES_SHOWN: usize = 200;
@@ -38,7 +38,10 @@ pub(super) trait Sequential: Model<Op: PartialEq + Clone, State: Debug> {
     /// # Errors
     ///
     /// Returns an unknown verdict if the model cannot parse the value of an operation.
-    fn steps<'a>(&self, attempts: &'a [Attempt]) -> Result<Vec<(Self::Op, &'a Attempt)>, Judged> {
+    fn steps<'a>(
+        &self,
+        attempts: &'a [Attempt],
+    ) -> Result<Vec<(Self::Op, &'a Attempt)>, CheckResult> {
         let step = |attempt: &'a Attempt| {
             let Attempt {
                 f,
@@ -48,7 +51,7 @@ pub(super) trait Sequential: Model<Op: PartialEq + Clone, State: Debug> {
             } = attempt;
             match self.operation(f, argument, result.as_ref()) {
                 Some(op) => Ok((op, attempt)),
-                None => Err(Judged::unknown(format!(
+                None => Err(CheckResult::unknown(format!(
                     "no {f} has this value: {}",
                     attempt.line()
                 ))),
@@ -59,39 +62,43 @@ pub(super) trait Sequential: Model<Op: PartialEq + Clone, State: Debug> {
 }
 
 /// Checks the history of one object.
-pub(super) fn judge(model: &impl Sequential, object: &Object<'_>) -> Box<dyn Analysis + Send> {
+pub(super) fn check(model: &impl Sequential, object: &Object<'_>) -> Box<dyn Analysis + Send> {
     let key = object.key().map(|key| format!("key {key}"));
     let name = key.unwrap_or("the history".to_owned());
-    Box::new(judge_attempts(model, &object.attempts(), &name))
+    Box::new(check_attempts(model, &object.attempts(), &name))
 }
 
 /// Checks the operations on one object.
-pub(super) fn judge_attempts<M: Sequential>(model: &M, attempts: &[Attempt], name: &str) -> Judged {
+pub(super) fn check_attempts<M: Sequential>(
+    model: &M,
+    attempts: &[Attempt],
+    name: &str,
+) -> CheckResult {
     match model.steps(attempts) {
-        Ok(steps) => judge_steps(model, &steps, name),
+        Ok(steps) => check_steps(model, &steps, name),
         Err(unknown) => unknown,
     }
 }
 
 /// Checks the atomic steps on one object. An operation may consist of several steps.
-pub(super) fn judge_steps<M: Sequential>(
+pub(super) fn check_steps<M: Sequential>(
     model: &M,
     steps: &[(M::Op, &Attempt)],
     name: &str,
-) -> Judged {
+) -> CheckResult {
     let calls = steps.iter().map(|(op, attempt)| Call {
         op: op.clone(),
         invoked: attempt.invoked,
         returned: attempt.result.is_some().then_some(attempt.returned),
     });
     let calls: Vec<Call<M::Op>> = calls.collect();
-    let budget = BUDGET.max(SITUATIONS_PER_CALL * calls.len());
+    let budget = BUDGET.max(BUDGET_PER_CALL * calls.len());
     match search(model, &calls, &mut |looked_at| looked_at < budget) {
-        Answer::Order(order) => Judged {
+        Answer::Order(order) => CheckResult {
             order: order.iter().map(|call| calls[*call].invoked).collect(),
-            ..Judged::default()
+            ..CheckResult::default()
         },
-        Answer::Stopped { placed } => Judged::unknown(format!(
+        Answer::Stopped { placed } => CheckResult::unknown(format!(
             "{name} is undecided: the search for an order of its {} operations stopped after {budget} states, with {placed} in order",
             calls.len()
         )),
@@ -121,7 +128,7 @@ pub(super) fn judge_steps<M: Sequential>(
                 text += &list(needed[earlier..].iter().map(|&call| cited(call)));
             }
             let operations = needed.iter().map(|&call| calls[call].invoked);
-            Judged::invalid("not-linearizable", text, operations.collect())
+            CheckResult::invalid("not-linearizable", text, operations.collect())
         }
     }
 }

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 
 use foldhash::HashMap;
 
-use super::canonical::{Call, Parts, expectation};
-use super::judged::Judged;
+use super::canonical::{Call, Parts, cas_arguments};
+use super::check_result::CheckResult;
 use super::operations::{Attempt, Function, Role, find};
 use super::replies::Replies;
 use super::survey::Survey;
@@ -29,13 +29,13 @@ pub(super) struct Objects<'t> {
     /// [`Options::strict`].
     pub choices: Vec<Choice>,
     /// A message about a response whose meaning is unknown, with the options that would define it.
-    pub doubt: Option<String>,
+    pub unresolved: Option<String>,
     /// Where the keys are.
     pub keys: Keys,
     /// The index of the first operation that lacks a key, in a file with keys.
     pub without_key: Option<usize>,
     /// Whether the file explicitly marks reads that found nothing.
-    pub tell_nothing: bool,
+    pub marks_not_found: bool,
 }
 
 /// The operations of a file: each invocation paired with its completion and resolved to a function
@@ -55,16 +55,16 @@ pub(super) struct Pair<'t> {
     pub function: usize,
     pub role: Role,
     /// The positions of the invocation and the completion. They are equal if there is no completion.
-    pub places: [u32; 2],
-    pub begun: &'t Entry,
-    pub ended: &'t Entry,
+    pub positions: [u32; 2],
+    pub invocation: &'t Entry,
+    pub completion: &'t Entry,
 }
 
 impl Pair<'_> {
     /// Returns an additional field of the invocation, falling back to the completion.
     pub fn field(&self, field: Field, transcript: &Transcript) -> Cell {
-        match transcript.field(self.begun, field) {
-            Cell::ABSENT => transcript.field(self.ended, field),
+        match transcript.field(self.invocation, field) {
+            Cell::ABSENT => transcript.field(self.completion, field),
             value => value,
         }
     }
@@ -73,11 +73,12 @@ impl Pair<'_> {
     /// the response.
     pub fn is_answer(&self, transcript: &Transcript) -> bool {
         let is_flag = || {
-            let value = transcript.cells.value(self.begun.value);
+            let value = transcript.cells.value(self.invocation.value);
             value.as_name().is_none_or(|name| name.len() > 1)
                 && transcript.answer_kind(&value).is_some()
         };
-        self.begun.is_whole && (self.role == Role::Ask || self.role == Role::Hold && is_flag())
+        self.invocation.is_whole
+            && (self.role == Role::Query || self.role == Role::Lock && is_flag())
     }
 }
 
@@ -95,11 +96,13 @@ impl Pairing {
             function_of(entry, transcript, model).inspect(|function| known[name] = Some(*function))
         };
         let (mut operations, mut fit) = (Vec::with_capacity(counterparts.len() / 2), true);
-        for ((begun, place), ended) in transcript.entries.iter().zip(0..).zip(counterparts) {
-            if begun.kind == Some(Kind::Invoke) && begun.client().is_some() {
-                let called = function(begun)?;
-                fit &= called == function(&transcript.entries[ended as usize])?;
-                operations.push(([place, ended], called));
+        for ((invocation, position), completion) in
+            transcript.entries.iter().zip(0..).zip(counterparts)
+        {
+            if invocation.kind == Some(Kind::Invoke) && invocation.client().is_some() {
+                let called = function(invocation)?;
+                fit &= called == function(&transcript.entries[completion as usize])?;
+                operations.push(([position, completion], called));
             }
         }
         if !is_well_formed || !fit {
@@ -127,12 +130,12 @@ impl Pairing {
         &'t self,
         transcript: &'t Transcript,
     ) -> impl Iterator<Item = Pair<'t>> + Clone {
-        self.operations.iter().map(|&(places, function)| Pair {
+        self.operations.iter().map(|&(positions, function)| Pair {
             function: function.into(),
             role: self.functions[usize::from(function)].role,
-            places,
-            begun: &transcript.entries[places[0] as usize],
-            ended: &transcript.entries[places[1] as usize],
+            positions,
+            invocation: &transcript.entries[positions[0] as usize],
+            completion: &transcript.entries[positions[1] as usize],
         })
     }
 }
@@ -159,7 +162,9 @@ impl<'t> Objects<'t> {
         let pairing = Pairing::of(&transcript, model)?;
         let (mut notes, mut choices) = (Vec::new(), pairing.choices.clone());
         let keys = wrapping::unwrap(&mut transcript, &pairing, options, &mut notes, &mut choices)
-            .map_err(|question| Box::new(Judged::unknown(question)) as Box<dyn Analysis>)?;
+            .map_err(|question| {
+            Box::new(CheckResult::unknown(question)) as Box<dyn Analysis>
+        })?;
         let survey = Survey::of(
             &transcript,
             &pairing,
@@ -184,7 +189,7 @@ impl<'t> Objects<'t> {
         let (mut numbers, mut lists) = (HashMap::default(), BTreeMap::new());
         for pair in pairing.pairs(&transcript) {
             let Some(key) = parts.key(&pair) else {
-                without_key.get_or_insert(pair.begun.index as usize);
+                without_key.get_or_insert(pair.invocation.index as usize);
                 continue;
             };
             let next = calls.len();
@@ -214,14 +219,14 @@ impl<'t> Objects<'t> {
         choices.extend(replies.choices);
         Ok(Objects {
             choices,
-            doubt: replies.doubt,
+            unresolved: replies.unresolved,
             keys: survey.keys,
             transcript,
             functions: model.functions,
             calls,
             notes,
             without_key,
-            tell_nothing: replies.tell_nothing,
+            marks_not_found: replies.marks_not_found,
         })
     }
 
@@ -261,17 +266,19 @@ impl Object<'_> {
         } = self.objects;
         let calls = self.calls.iter().filter(|call| call.outcome != Kind::Fail);
         let attempts = calls.map(|call| {
-            let [begun, ended] = call.places.map(|place| &transcript.entries[place as usize]);
+            let [invocation, completion] = call
+                .positions
+                .map(|position| &transcript.entries[position as usize]);
             let is_answered = call.outcome == Kind::Ok;
             Attempt {
                 f: functions[usize::from(call.function)].name,
                 role: functions[usize::from(call.function)].role,
-                process: Process::Client(begun.client().unwrap_or_default()),
+                process: Process::Client(invocation.client().unwrap_or_default()),
                 argument: transcript.cells.value(call.argument),
                 result: is_answered.then(|| transcript.cells.value(call.result)),
-                invoked: begun.index as usize,
+                invoked: invocation.index as usize,
                 returned: if is_answered {
-                    ended.index as usize
+                    completion.index as usize
                 } else {
                     usize::MAX
                 },
@@ -290,24 +297,24 @@ impl Object<'_> {
         let (transcript, functions) = (&self.objects.transcript, self.objects.functions);
         let mut entries = Vec::with_capacity(2 * self.calls.len());
         for call in self.calls {
-            let [begun, ended] = call.places;
-            entries.push((begun, Kind::Invoke, call.argument, call));
-            if begun != ended {
-                entries.push((ended, call.outcome, call.result, call));
+            let [invocation, completion] = call.positions;
+            entries.push((invocation, Kind::Invoke, call.argument, call));
+            if invocation != completion {
+                entries.push((completion, call.outcome, call.result, call));
             }
         }
-        entries.sort_unstable_by_key(|(place, ..)| *place);
+        entries.sort_unstable_by_key(|(position, ..)| *position);
         let mut history = History::short_lived();
-        for (place, kind, cell, call) in entries {
-            let told = match (self.role(call), transcript.cells.value(cell)) {
-                (Role::Swap, told) => expectation(told),
-                (_, told) => told,
+        for (position, kind, cell, call) in entries {
+            let recorded = match (self.role(call), transcript.cells.value(cell)) {
+                (Role::Cas, recorded) => cas_arguments(recorded),
+                (_, recorded) => recorded,
             };
             let f = functions[usize::from(call.function)].name.into();
-            let entry = &transcript.entries[place as usize];
+            let entry = &transcript.entries[position as usize];
             history.push_numbered(Operation {
                 kind,
-                ..transcript.operation(entry, f, value(told))
+                ..transcript.operation(entry, f, value(recorded))
             });
         }
         history

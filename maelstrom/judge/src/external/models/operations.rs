@@ -25,16 +25,16 @@ impl Function {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Role {
     /// A query, such as a read or a removal. Only the response matters.
-    Ask,
+    Query,
     /// An update. The argument matters, and the response at most indicates success or failure.
-    Change,
+    Update,
     /// Compare-and-set: from one value to another.
-    Swap,
-    /// An acquisition or release of a lock. It is like `Change`, but has no argument except perhaps
+    Cas,
+    /// An acquisition or release of a lock. It is like `Update`, but has no argument except perhaps
     /// a name.
-    Hold,
+    Lock,
     /// An increment. The argument is the delta, and the response may be the sum.
-    Count,
+    Increment,
 }
 
 /// Returns the index of the function with this name or alias.
@@ -78,10 +78,10 @@ pub(super) fn shortened(mut text: String) -> String {
 impl Attempt {
     /// Formats the operation for an explanation: `process 2: dequeue 5 (from operation 3 to 8)`.
     pub fn line(&self) -> String {
-        let told = self.result.as_ref().filter(|result| !result.is_nil());
-        let value = shortened(match told.unwrap_or(&self.argument) {
+        let response = self.result.as_ref().filter(|result| !result.is_nil());
+        let value = shortened(match response.unwrap_or(&self.argument) {
             Value::Nil => String::new(),
-            sum if self.role == Role::Count && told.is_some() => {
+            sum if self.role == Role::Increment && response.is_some() => {
                 format!(" {} → {sum}", self.argument.as_int().unwrap_or(1))
             }
             value => format!(" {value}"),

@@ -12,14 +12,14 @@ use foldhash::HashSet;
 
 use super::objects::Objects;
 use super::operations::{Role, find};
-use super::{Judge, Keys, NamedModel, Options, key_evidence};
+use super::{Checker, Keys, NamedModel, Options, key_evidence};
 use crate::edn::Cell;
 use crate::external::reader::{AnswerKind, Entry, Field, Transcript, option};
 use crate::history::Kind;
 
 /// The maximum size of a history in which every operation may plausibly have its own object. It
 /// also limits the number of distinct words in a status field.
-const SINGLE_MAX: usize = 8;
+const FEW_MAX: usize = 8;
 
 /// A meaning that a field may have.
 #[derive(Clone, Copy)]
@@ -51,7 +51,7 @@ const KEYS: Meaning = meaning(Field::Key, "key", "is a key");
 
 /// The verdicts that a question can change.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Stake {
+pub(super) enum Impact {
     Any,
     Invalid,
     /// No verdict. The question is only a remark on an invalid history.
@@ -63,13 +63,13 @@ pub(super) struct Question {
     /// The interned name of the field.
     pub name: u32,
     pub meaning: Meaning,
-    pub stake: Stake,
+    pub impact: Impact,
     /// The options that give the field this meaning.
     pub options: String,
     /// Where the keys are if the field has this meaning.
     pub keys: Option<Keys>,
     /// Whether the history is certainly invalid if the field has this meaning.
-    pub is_then_invalid: bool,
+    pub implies_invalid: bool,
 }
 
 /// Returns the questions that the unknown fields of a transcript raise.
@@ -114,46 +114,50 @@ struct Column<'t> {
 
 impl<'t> Column<'t> {
     /// Returns the meaning that the field may have, and the verdicts that this may change.
-    fn meaning(&self, options: &Options<'_>) -> Option<(Meaning, Stake)> {
-        let is_flag = |ended| matches!(self.of(ended), Cell::TRUE | Cell::FALSE | Cell::ABSENT);
-        let is_everywhere = self.operations().all(|(begun, _)| self.has(begun));
+    fn meaning(&self, options: &Options<'_>) -> Option<(Meaning, Impact)> {
+        let is_flag =
+            |completion| matches!(self.of(completion), Cell::TRUE | Cell::FALSE | Cell::ABSENT);
+        let is_everywhere = self
+            .operations()
+            .all(|(invocation, _)| self.has(invocation));
         let key = || {
             let may_be_key = is_everywhere && options.keys != Some(Keys::None);
-            Some((KEYS, may_be_key.then(|| self.stake_as_key())??))
+            Some((KEYS, may_be_key.then(|| self.impact_as_key())??))
         };
         // Jepsen's histories give the outcome in `:type`.
-        let of_outcomes = |stake| {
-            if self.transcript.is_of_jepsen() {
-                Stake::Remark
+        let of_outcomes = |impact| {
+            if self.transcript.is_jepsen_format() {
+                Impact::Remark
             } else {
-                stake
+                impact
             }
         };
         let name = self.transcript.cells.named(self.name);
         if self.transcript.dialect.field(name) == Some(Field::Label) {
             key()
-        } else if self.returned().all(|(_, ended)| is_flag(ended))
-            && self.returned().any(|(_, ended)| self.has(ended))
+        } else if self.returned().all(|(_, completion)| is_flag(completion))
+            && self.returned().any(|(_, completion)| self.has(completion))
         {
-            let varies = (self.returned()).any(|(_, ended)| self.of(ended) == Cell::TRUE);
-            let stake = if varies { Stake::Any } else { Stake::Invalid };
-            self.may_refuse().then(|| (FLAG, of_outcomes(stake)))
+            let varies = (self.returned()).any(|(_, completion)| self.of(completion) == Cell::TRUE);
+            let impact = if varies { Impact::Any } else { Impact::Invalid };
+            self.may_mark_rejections()
+                .then(|| (FLAG, of_outcomes(impact)))
         } else if self.holds_outcomes() {
-            Some((STATUS, of_outcomes(Stake::Any)))
+            Some((STATUS, of_outcomes(Impact::Any)))
         } else if self.lacks_all_values() {
-            Some((VALUES, Stake::Any))
+            Some((VALUES, Impact::Any))
         } else if self.may_answer() {
-            Some((ANSWERS, Stake::Any))
+            Some((ANSWERS, Impact::Any))
         } else if is_everywhere {
             key()
         } else {
             let mut asked = self
                 .operations()
-                .filter(|(begun, _)| self.has(begun))
+                .filter(|(invocation, _)| self.has(invocation))
                 .peekable();
-            let may_be_argument =
-                asked.peek().is_some() && asked.all(|(begun, _)| begun.value.is_nothing());
-            may_be_argument.then_some((VALUES, Stake::Invalid))
+            let may_be_argument = asked.peek().is_some()
+                && asked.all(|(invocation, _)| invocation.value.is_nothing());
+            may_be_argument.then_some((VALUES, Impact::Invalid))
         }
     }
 
@@ -164,21 +168,21 @@ impl<'t> Column<'t> {
         options: &Options<'_>,
         objects: impl Fn() -> Option<&'t Objects<'t>>,
     ) -> Option<Question> {
-        let (meaning, stake) = self.meaning(options)?;
+        let (meaning, impact) = self.meaning(options)?;
         let name = self.transcript.cells.named(self.name);
         let mut question = Question {
             name: self.name,
             meaning,
-            stake,
+            impact,
             options: option("field", meaning.option, name),
             keys: options.keys,
-            is_then_invalid: false,
+            implies_invalid: false,
         };
         if meaning.field != Field::Key {
             return Some(question);
         }
-        if let Judge::Transactions(write, _) = self.model.judge {
-            question.is_then_invalid = key_evidence::in_transactions(
+        if let Checker::Transactions(write, _) = self.model.checker {
+            question.implies_invalid = key_evidence::in_transactions(
                 self.transcript,
                 self.operations(),
                 write,
@@ -198,7 +202,7 @@ impl<'t> Column<'t> {
             _ => {}
         }
         question.keys = (objects.keys == Keys::Value).then_some(Keys::Value);
-        question.is_then_invalid = (0..objects.len()).any(|object| {
+        question.implies_invalid = (0..objects.len()).any(|object| {
             key_evidence::in_object(
                 &objects.get(object),
                 self.model.name,
@@ -211,20 +215,22 @@ impl<'t> Column<'t> {
 
     /// Returns whether the field is false for some update and for no read. Reads are excluded
     /// because nearly any history is valid without them.
-    fn may_refuse(&self) -> bool {
+    fn may_mark_rejections(&self) -> bool {
         let refused = || {
             self.returned()
-                .filter(|(_, ended)| self.of(ended) == Cell::FALSE)
+                .filter(|(_, completion)| self.of(completion) == Cell::FALSE)
         };
         refused().next().is_some()
-            && refused().all(|(_, ended)| self.role(ended) != Some(Role::Ask))
+            && refused().all(|(_, completion)| self.role(completion) != Some(Role::Query))
     }
 
     /// Returns whether no operation has a value, although the model's operations need one.
     fn lacks_all_values(&self) -> bool {
         let mut functions = self.model.functions.iter();
-        let mut entries = self.operations().flat_map(|(begun, ended)| [begun, ended]);
-        functions.all(|function| function.role != Role::Hold)
+        let mut entries = self
+            .operations()
+            .flat_map(|(invocation, completion)| [invocation, completion]);
+        functions.all(|function| function.role != Role::Lock)
             && entries.all(|entry| entry.value.is_nothing())
     }
 
@@ -233,20 +239,25 @@ impl<'t> Column<'t> {
     fn may_answer(&self) -> bool {
         let cells = &self.transcript.cells;
         let length = |cell| cells.as_seq(cell).map(<[Cell]>::len);
-        let says_nothing = |(begun, ended): (&Entry, &Entry)| {
-            if !ended.is_whole {
-                !self.has(begun)
-                    && (ended.value.is_nothing() || cells.are_equal(ended.value, begun.value))
-            } else if length(ended.value).is_some() {
+        let lacks_response = |(invocation, completion): (&Entry, &Entry)| {
+            if !completion.is_whole {
+                !self.has(invocation)
+                    && (completion.value.is_nothing()
+                        || cells.are_equal(completion.value, invocation.value))
+            } else if length(completion.value).is_some() {
                 // The value lists the steps of a transaction, and the field may list their results.
-                length(ended.value) == length(self.of(ended))
+                length(completion.value) == length(self.of(completion))
             } else {
-                ended.value.is_nothing()
+                completion.value.is_nothing()
             }
         };
-        let answered = || self.returned().filter(|(_, ended)| self.has(ended));
-        answered().all(says_nothing)
-            && answered().any(|(_, ended)| self.role(ended).is_none_or(|role| role == Role::Ask))
+        let answered = || {
+            self.returned()
+                .filter(|(_, completion)| self.has(completion))
+        };
+        answered().all(lacks_response)
+            && answered()
+                .any(|(_, completion)| self.role(completion).is_none_or(|role| role == Role::Query))
     }
 
     /// Returns whether the field holds only a few distinct words, one of which is a known rejection
@@ -257,11 +268,11 @@ impl<'t> Column<'t> {
             cell.is_nothing()
                 || cells.as_name(cell).is_some_and(|it| {
                     words.insert(it);
-                    it.len() > 1 && words.len() <= SINGLE_MAX
+                    it.len() > 1 && words.len() <= FEW_MAX
                 })
         };
         self.returned()
-            .map(|(_, ended)| self.of(ended))
+            .map(|(_, completion)| self.of(completion))
             .all(is_word)
             && words
                 .iter()
@@ -280,9 +291,9 @@ impl<'t> Column<'t> {
     /// increases are required, because one can happen by chance.
     fn counts_operations(&self) -> bool {
         let (mut latest, mut steps) = (BTreeMap::new(), 0);
-        let ascends = self.operations().all(|(begun, _)| {
-            let number = self.of(begun).as_int();
-            let earlier = latest.insert(begun.client(), number).flatten();
+        let ascends = self.operations().all(|(invocation, _)| {
+            let number = self.of(invocation).as_int();
+            let earlier = latest.insert(invocation.client(), number).flatten();
             steps += usize::from(earlier.is_some());
             earlier < number
         });
@@ -292,32 +303,33 @@ impl<'t> Column<'t> {
     /// Returns the verdicts that are in doubt if the field may be a key. It may be a key if its
     /// values vary and repeat, or if a short history has names in it. Names that never repeat are
     /// more likely to be request IDs.
-    fn stake_as_key(&self) -> Option<Stake> {
-        let values = || self.operations().map(|(begun, _)| self.of(begun));
-        let is_same_at_end = |(begun, ended): (&Entry, &Entry)| {
-            !self.has(ended)
+    fn impact_as_key(&self) -> Option<Impact> {
+        let values = || self.operations().map(|(invocation, _)| self.of(invocation));
+        let is_same_at_end = |(invocation, completion): (&Entry, &Entry)| {
+            !self.has(completion)
                 || self
                     .transcript
                     .cells
-                    .are_equal(self.of(begun), self.of(ended))
+                    .are_equal(self.of(invocation), self.of(completion))
         };
-        let is_name = |(begun, _)| self.transcript.cells.as_name(self.of(begun)).is_some();
+        let is_name =
+            |(invocation, _)| self.transcript.cells.as_name(self.of(invocation)).is_some();
         let are_few_names =
-            || self.operations().count() <= SINGLE_MAX && self.operations().all(is_name);
-        let varies = !matches!(self.model.judge, Judge::Whole(_))
+            || self.operations().count() <= FEW_MAX && self.operations().all(is_name);
+        let varies = !matches!(self.model.checker, Checker::Whole(_))
             && !values().is_sorted_by(|a, b| a == b)
             && self.operations().all(is_same_at_end);
         if !varies || !self.repeats() {
-            return (varies && are_few_names()).then_some(Stake::Remark);
+            return (varies && are_few_names()).then_some(Impact::Remark);
         }
         // Transactions have their own keys, and increasing numbers are usually sequence numbers.
         // Such a field is suspected only if it would explain a violation.
         let is_unlikely =
-            matches!(self.model.judge, Judge::Transactions(..)) || self.counts_operations();
+            matches!(self.model.checker, Checker::Transactions(..)) || self.counts_operations();
         Some(if is_unlikely {
-            Stake::Invalid
+            Impact::Invalid
         } else {
-            Stake::Any
+            Impact::Any
         })
     }
 
@@ -333,7 +345,7 @@ impl<'t> Column<'t> {
 
     fn returned(&self) -> impl Iterator<Item = (&Entry, &Entry)> {
         self.operations()
-            .filter(|(_, ended)| ended.kind == Some(Kind::Ok))
+            .filter(|(_, completion)| completion.kind == Some(Kind::Ok))
     }
 
     fn of(&self, entry: &Entry) -> Cell {
@@ -344,16 +356,16 @@ impl<'t> Column<'t> {
     fn operations(&self) -> impl Iterator<Item = (&Entry, &Entry)> {
         let entries = &self.transcript.entries;
         let pairs = entries.iter().zip(self.counterparts).enumerate();
-        let pairs = pairs.filter(|(place, (begun, ended))| {
-            begun.client().is_some() && **ended as usize >= *place
+        let pairs = pairs.filter(|(position, (invocation, completion))| {
+            invocation.client().is_some() && **completion as usize >= *position
         });
-        pairs.map(|(_, (begun, ended))| (begun, &entries[*ended as usize]))
+        pairs.map(|(_, (invocation, completion))| (invocation, &entries[*completion as usize]))
     }
 
     /// Returns whether two operations have the same value in the field.
     fn repeats(&self) -> bool {
         let mut seen = HashSet::default();
         self.operations()
-            .any(|(begun, _)| !seen.insert(self.of(begun).bits()))
+            .any(|(invocation, _)| !seen.insert(self.of(invocation).bits()))
     }
 }

@@ -1,43 +1,43 @@
 //! Finds violations in a queue to which each element is added only once. Each violation involves
 //! two elements (Henzinger, Sezgin and Vafeiadis, "Aspect-oriented linearizability proofs", 2013).
 
+use super::check_result::CheckResult;
 use super::elements::{Element, invalid};
-use super::judged::Judged;
 
 /// Returns a function that gives the deadline for removing an element: the earliest time at which
 /// an element that was added later is gone.
-pub(super) fn first_out(elements: &[Element<'_>]) -> impl Fn(&Element<'_>) -> usize + use<> {
+pub(super) fn removal_deadline(elements: &[Element<'_>]) -> impl Fn(&Element<'_>) -> usize + use<> {
     let moments = elements
         .iter()
-        .map(|element| (element.put.invoked, element.gone_from()));
+        .map(|element| (element.put.invoked, element.absent_from()));
     let mut moments: Vec<(usize, usize)> = moments.collect();
     moments.sort();
     for i in (1..moments.len()).rev() {
         moments[i - 1].1 = moments[i - 1].1.min(moments[i].1);
     }
     move |element| {
-        let next = moments.partition_point(|(put, _)| *put < element.there_from());
+        let next = moments.partition_point(|(put, _)| *put < element.present_from());
         moments.get(next).map_or(usize::MAX, |(_, gone)| *gone)
     }
 }
 
 /// Finds two elements that were removed in the opposite order to that in which they were added.
-pub(super) fn overtaken(elements: &[Element<'_>]) -> Option<Judged> {
+pub(super) fn overtaken(elements: &[Element<'_>]) -> Option<CheckResult> {
     let (mut ended, mut begun): (Vec<_>, Vec<_>) = (elements.to_vec(), elements.to_vec());
-    ended.sort_by_key(Element::there_from);
+    ended.sort_by_key(Element::present_from);
     begun.sort_by_key(|element| element.put.invoked);
     let mut ended = ended.into_iter().peekable();
     let mut slowest: Option<Element<'_>> = None;
     for later in begun {
         let put = later.put.invoked;
-        while let Some(earlier) = ended.next_if(|earlier| earlier.there_from() < put) {
+        while let Some(earlier) = ended.next_if(|earlier| earlier.present_from() < put) {
             slowest = slowest
                 .into_iter()
                 .chain([earlier])
-                .max_by_key(Element::there_until);
+                .max_by_key(Element::present_until);
         }
         if let Some(slowest) = slowest
-            && slowest.there_until() > later.gone_from()
+            && slowest.present_until() > later.absent_from()
         {
             let (first, second) = (slowest.value, later.value);
             let (anomaly, what) = match slowest.taken {

@@ -4,8 +4,8 @@
 use foldhash::{HashMap, HashSet};
 
 use super::Settings;
-use super::canonical::expectation;
-use super::judged::{Judged, Noted};
+use super::canonical::cas_arguments;
+use super::check_result::{CheckResult, WithRemarks};
 use super::objects::{Object, Objects};
 use super::operations::{Attempt, Role};
 use super::reorder::{self, Order};
@@ -16,22 +16,22 @@ use crate::edn::{Cell, Value};
 use crate::history::{History, Kind};
 
 /// Checks the history of one register.
-pub(super) fn judge(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysis + Send> {
-    let strict_nil = settings.strict_nil || object.objects.tell_nothing;
-    if settings.verdicts_only && settings.initial.is_nil() && is_right(object, strict_nil) {
-        return Box::new(Judged::default());
+pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysis + Send> {
+    let strict_nil = settings.strict_nil || object.objects.marks_not_found;
+    if settings.verdicts_only && settings.initial.is_nil() && is_linearizable(object, strict_nil) {
+        return Box::new(CheckResult::default());
     }
     let is_whole = |swap: &Attempt| {
-        expectation(swap.argument.clone())
+        cas_arguments(swap.argument.clone())
             .as_seq()
             .is_some_and(|parts| parts.len() == 2)
     };
     let mut swaps = object
         .attempts()
         .into_iter()
-        .filter(|it| it.role == Role::Swap);
+        .filter(|it| it.role == Role::Cas);
     if let Some(swap) = swaps.find(|swap| !is_whole(swap)) {
-        return Box::new(Judged::unknown(format!(
+        return Box::new(CheckResult::unknown(format!(
             "a cas needs the value that it expects and the one that it sets, as [from to] or in fields that --field \
              from=NAME and --field to=NAME name: {}",
             swap.line()
@@ -40,13 +40,13 @@ pub(super) fn judge(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysi
     // The checker expects a key-value store, so add the register's key to each value.
     let key = object.key().unwrap_or_else(|| Value::keyword("register"));
     let history = object.history_with(|value| Value::vector([key.clone(), value]));
-    let analysis = judge_from(&history, strict_nil, settings.initial.clone());
+    let analysis = check_with_initial(&history, strict_nil, settings.initial.clone());
     let unwritten = match analysis.verdict() {
         Verdict::Invalid if settings.initial.is_nil() => first_unwritten(&history),
         _ => None,
     };
     let explains = |initial: &Value| {
-        judge_from(&history, strict_nil, initial.clone()).verdict() == Verdict::Valid
+        check_with_initial(&history, strict_nil, initial.clone()).verdict() == Verdict::Valid
     };
     let Some(initial) = unwritten.filter(explains) else {
         return Box::new(analysis);
@@ -54,19 +54,19 @@ pub(super) fn judge(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysi
     let note = format!(
         "registers were assumed to be empty at first; if they hold {initial}, say --initial {initial}"
     );
-    Box::new(Noted(vec![note], Box::new(analysis)))
+    Box::new(WithRemarks(vec![note], Box::new(analysis)))
 }
 
 /// Searches for an order of the operations on all registers that need not respect real time.
-pub(super) fn reordered(objects: &Objects<'_>, settings: &Settings, order: Order) -> Judged {
+pub(super) fn reordered(objects: &Objects<'_>, settings: &Settings, order: Order) -> CheckResult {
     let register = Register {
         initial: settings.initial.clone(),
-        strict_nil: settings.strict_nil || objects.tell_nothing,
+        strict_nil: settings.strict_nil || objects.marks_not_found,
     };
-    reorder::judge(&register, objects, order)
+    reorder::check(&register, objects, order)
 }
 
-fn judge_from(history: &History, strict_nil: bool, initial: Value) -> LinKvAnalysis {
+fn check_with_initial(history: &History, strict_nil: bool, initial: Value) -> LinKvAnalysis {
     let options = linearizable::Options {
         nil_is_a_value: strict_nil,
         initial,
@@ -99,7 +99,7 @@ fn first_unwritten(history: &History) -> Option<Value> {
 
 /// Returns whether a register is certainly linearizable. This fast path works on cells, without
 /// building a history or values, and settles most registers of a long history.
-fn is_right(object: &Object<'_>, strict_nil: bool) -> bool {
+fn is_linearizable(object: &Object<'_>, strict_nil: bool) -> bool {
     let cells = &object.objects.transcript.cells;
     let mut symbols = HashMap::from_iter([(Cell::NIL, NIL)]);
     let mut symbol = |value: Cell| {
@@ -110,21 +110,21 @@ fn is_right(object: &Object<'_>, strict_nil: bool) -> bool {
     let mut calls = Vec::with_capacity(object.calls.len());
     for call in object.calls {
         let is_answered = call.outcome == Kind::Ok;
-        let says_nothing = !is_answered || (call.result.is_nothing() && !strict_nil);
+        let is_unconstrained = !is_answered || (call.result.is_nothing() && !strict_nil);
         let op = match (object.role(call), cells.as_seq(call.argument)) {
             _ if call.outcome == Kind::Fail => continue,
-            (Role::Ask, _) if says_nothing => continue,
-            (Role::Ask, _) => symbol(call.result).map(RegisterOp::Read),
-            (Role::Swap, Some(&[from, to])) => symbol(from)
+            (Role::Query, _) if is_unconstrained => continue,
+            (Role::Query, _) => symbol(call.result).map(RegisterOp::Read),
+            (Role::Cas, Some(&[from, to])) => symbol(from)
                 .zip(symbol(to))
                 .map(|(from, to)| RegisterOp::Cas(from, to)),
-            (Role::Swap, _) => None,
+            (Role::Cas, _) => None,
             _ => symbol(call.argument).map(RegisterOp::Write),
         };
         let Some(op) = op else {
             return false;
         };
-        let [invoked, returned] = call.places.map(|place| place as usize);
+        let [invoked, returned] = call.positions.map(|position| position as usize);
         calls.push(Call {
             op,
             invoked,

@@ -10,7 +10,7 @@ use std::hash::{BuildHasher, Hash};
 use foldhash::HashSet;
 use foldhash::quality::FixedState;
 
-use super::judged::{Judged, list};
+use super::check_result::{CheckResult, list};
 use super::object::Sequential;
 use super::objects::Objects;
 use super::operations::{Attempt, shortened};
@@ -40,7 +40,7 @@ struct Step<'a, Op> {
 }
 
 /// Decides whether the operations on all objects have a single order that explains every response.
-pub(super) fn judge<M: Sequential>(model: &M, objects: &Objects<'_>, order: Order) -> Judged {
+pub(super) fn check<M: Sequential>(model: &M, objects: &Objects<'_>, order: Order) -> CheckResult {
     let attempts: Vec<Vec<Attempt>> = (0..objects.len())
         .map(|object| objects.get(object).attempts())
         .collect();
@@ -62,11 +62,11 @@ pub(super) fn judge<M: Sequential>(model: &M, objects: &Objects<'_>, order: Orde
     // Each object is searched alone first. That finds most violations, and explains them with fewer operations.
     let (mut left, mut undecided) = (budget, None);
     for own in steps.chunk_by(|a, b| a.object == b.object) {
-        let judged = Search::new(model, own, order).run(objects, &mut left);
-        match judged.verdict {
+        let checked = Search::new(model, own, order).run(objects, &mut left);
+        match checked.verdict {
             Verdict::Valid => {}
-            Verdict::Invalid => return judged,
-            Verdict::Unknown => undecided = undecided.or(Some(judged)),
+            Verdict::Invalid => return checked,
+            Verdict::Unknown => undecided = undecided.or(Some(checked)),
         }
     }
     if order == Order::Any || objects.len() == 1 {
@@ -159,14 +159,14 @@ impl<'a, M: Sequential> Search<'a, M> {
         }
     }
 
-    fn run(mut self, objects: &Objects<'_>, budget: &mut usize) -> Judged {
+    fn run(mut self, objects: &Objects<'_>, budget: &mut usize) -> CheckResult {
         let mut deepest = DeadEnd {
             missing: usize::MAX,
             blocked: Vec::new(),
         };
         while self.missing > 0 {
             if *budget == 0 {
-                return Judged::unknown(format!(
+                return CheckResult::unknown(format!(
                     "the history is not linearizable, and the search for another order of {} operations stopped before \
                      it finished",
                     self.steps.len()
@@ -189,7 +189,7 @@ impl<'a, M: Sequential> Search<'a, M> {
             let next = moves.pop().expect("there is a move");
             self.place(next, moves);
         }
-        Judged::default()
+        CheckResult::default()
     }
 
     fn state_of(&self, step: usize) -> usize {
@@ -268,7 +268,7 @@ impl<'a, M: Sequential> Search<'a, M> {
         }
     }
 
-    fn explain(&self, deepest: &DeadEnd, objects: &Objects<'_>) -> Judged {
+    fn explain(&self, deepest: &DeadEnd, objects: &Objects<'_>) -> CheckResult {
         let lines = deepest.blocked.iter().map(|&Move { step, state }| {
             let Step {
                 object, attempt, ..
@@ -290,7 +290,7 @@ impl<'a, M: Sequential> Search<'a, M> {
         );
         let blocked = deepest.blocked.iter();
         let operations = blocked.map(|it| self.steps[it.step].attempt.invoked);
-        Judged::invalid("no-valid-order", text, operations.collect())
+        CheckResult::invalid("no-valid-order", text, operations.collect())
     }
 }
 

@@ -8,7 +8,7 @@ use std::borrow::Cow;
 
 use foldhash::{HashMap, HashSet};
 
-use super::canonical::{Parts, expectation};
+use super::canonical::{Parts, cas_arguments};
 use super::objects::Pairing;
 use super::operations::{Function, Role, shortened};
 use super::survey::Survey;
@@ -16,7 +16,7 @@ use super::wrapping::{field, inferred_names};
 use super::{CasReturns, Options};
 use crate::edn::{Cell, Value};
 use crate::external::reader::{
-    AnswerKind, Answers, Besides, Choice, Field, Transcript, mentions_outcome, option,
+    AnswerKind, Answers, Choice, Field, Payload, Transcript, mentions_outcome, option,
     scoped_answer, spelling,
 };
 use crate::history::Kind;
@@ -31,7 +31,7 @@ pub(super) struct Replies {
     results: HashMap<Cell, Option<Cell>>,
     /// Whether the file explicitly marks reads that found nothing. Otherwise `nil` may mean that
     /// the client did not record a result.
-    pub tell_nothing: bool,
+    pub marks_not_found: bool,
     /// What a compare-and-set returns, if it returns data of a known kind.
     pub cas_returns: Option<CasReturns>,
     /// Whether a compare-and-set that returned `nil` found an empty register.
@@ -41,7 +41,7 @@ pub(super) struct Replies {
     pub choices: Vec<Choice>,
     /// A message about the first response whose meaning is unknown, with the options that would
     /// define it.
-    pub doubt: Option<String>,
+    pub unresolved: Option<String>,
 }
 
 /// The written values that could be mistaken for status messages.
@@ -76,21 +76,21 @@ impl Replies {
         notes: &mut Vec<String>,
     ) -> Replies {
         let answers = pairing.functions.iter().map(|function| {
-            let besides = match function.role {
-                Role::Hold => Besides::Token,
-                Role::Swap => Besides::Found,
-                _ => Besides::Anything,
+            let payload = match function.role {
+                Role::Lock => Payload::Token,
+                Role::Cas => Payload::Found,
+                _ => Payload::Anything,
             };
-            Answers::new(function.name, besides)
+            Answers::new(function.name, payload)
         });
         let mut replies = Replies {
             answers: answers.collect(),
             cas_returns: options.cas_returns,
             cas_may_return_nil: false,
             choices: Vec::from_iter(options.cas_returns.map(|it| Choice::standard(it.option()))),
-            doubt: None,
+            unresolved: None,
             results: HashMap::default(),
-            tell_nothing: transcript.tells_nothing,
+            marks_not_found: transcript.marks_not_found,
         };
         if survey.is_plain && !transcript.dialect.has_answers() {
             return replies;
@@ -105,27 +105,27 @@ impl Replies {
             transcript.dialect.answer_in("cas", &answer).is_some()
         };
         // The distinct query responses that need interpretation, each with its function.
-        let (mut questions, mut seen) = (Vec::new(), HashSet::default());
+        let (mut queries, mut seen) = (Vec::new(), HashSet::default());
         for pair in pairing
             .pairs(transcript)
-            .filter(|pair| pair.ended.kind == Some(Kind::Ok))
+            .filter(|pair| pair.completion.kind == Some(Kind::Ok))
         {
             let answer = parts.answer(&pair, parts.key(&pair).unwrap_or(Cell::ABSENT));
             let answers = &mut replies.answers[pair.function];
             let is_number = answer.as_int().is_some();
             match pair.role {
-                Role::Ask if answer.is_nothing() => {}
-                Role::Ask => {
-                    let is_odd =
+                Role::Query if answer.is_nothing() => {}
+                Role::Query => {
+                    let is_unusual =
                         answer.as_int().is_none_or(|n| n <= 0) || transcript.dialect.has_answers();
-                    if is_odd && !written.values.contains(&answer) && seen.insert(answer) {
-                        questions.push((answer, pairing.functions[pair.function]));
+                    if is_unusual && !written.values.contains(&answer) && seen.insert(answer) {
+                        queries.push((answer, pairing.functions[pair.function]));
                     }
                 }
                 _ if parts.is_echo(&pair, answer) => answers.add_echo(),
-                Role::Count if is_number => {}
+                Role::Increment if is_number => {}
                 // 0 and 1 are not flags if the user specified what a compare-and-set returns.
-                Role::Swap if is_number && options.cas_returns.is_some() && !is_given(answer) => {
+                Role::Cas if is_number && options.cas_returns.is_some() && !is_given(answer) => {
                     answers.add_echo()
                 }
                 _ if is_number || answer.is_nothing() || !written.values.contains(&answer) => {
@@ -136,7 +136,7 @@ impl Replies {
         }
         if replies.answers.iter().any(Answers::has_yes) {
             let functions = pairing.functions.iter().zip(&mut replies.answers);
-            for (_, answers) in functions.filter(|(function, _)| function.role == Role::Swap) {
+            for (_, answers) in functions.filter(|(function, _)| function.role == Role::Cas) {
                 answers.expect_confirmation();
             }
         }
@@ -148,11 +148,11 @@ impl Replies {
                 Some(CasReturns::Found | CasReturns::Left)
             );
         for (function, answers) in pairing.functions.iter().zip(&replies.answers) {
-            let may_find_nil = function.role == Role::Swap && replies.cas_may_return_nil;
-            replies.doubt = replies
-                .doubt
+            let may_find_nil = function.role == Role::Cas && replies.cas_may_return_nil;
+            replies.unresolved = replies
+                .unresolved
                 .take()
-                .or_else(|| answers.doubt(transcript, may_find_nil));
+                .or_else(|| answers.unresolved(transcript, may_find_nil));
             if options.strict {
                 replies.choices.extend(answers.choices(transcript));
             }
@@ -163,9 +163,9 @@ impl Replies {
                     .filter(|note| !notes.contains(note)),
             );
         }
-        replies.read(transcript, &questions, &written, notes);
+        replies.read(transcript, &queries, &written, notes);
         // A map is interpreted field by field.
-        for (cell, function) in questions.iter().filter(|_| options.strict) {
+        for (cell, function) in queries.iter().filter(|_| options.strict) {
             let answer = transcript.cells.value(*cell);
             if answer.as_map().is_some() && replies.results.contains_key(cell) {
                 replies
@@ -187,7 +187,7 @@ impl Replies {
         let transcript = parts.transcript;
         let mut changes = pairing
             .pairs(transcript)
-            .filter(|pair| pair.role == Role::Change && pair.ended.kind == Some(Kind::Ok));
+            .filter(|pair| pair.role == Role::Update && pair.completion.kind == Some(Kind::Ok));
         changes.find_map(|pair| {
             let answer = parts.answer(&pair, parts.key(&pair).unwrap_or(Cell::ABSENT));
             if answer.is_nothing()
@@ -220,14 +220,15 @@ impl Replies {
         let value = |cell| transcript.cells.value(cell);
         for pair in pairing
             .pairs(transcript)
-            .filter(|pair| pair.role == Role::Swap)
+            .filter(|pair| pair.role == Role::Cas)
         {
             let answer = parts.answer(&pair, parts.key(&pair).unwrap_or(Cell::ABSENT));
-            let is_data = pair.ended.kind == Some(Kind::Ok)
+            let is_data = pair.completion.kind == Some(Kind::Ok)
                 && !parts.is_echo(&pair, answer)
                 && self.answers[pair.function].outcome(answer).is_none();
             if is_data {
-                let (answer, argument) = (value(answer), expectation(value(parts.argument(&pair))));
+                let (answer, argument) =
+                    (value(answer), cas_arguments(value(parts.argument(&pair))));
                 match argument.as_seq() {
                     Some([from, _]) if *from == answer => inferred = Some(CasReturns::Found),
                     Some([_, to]) if *to == answer => _ = inferred.get_or_insert(CasReturns::Left),
@@ -245,8 +246,8 @@ impl Replies {
         let mut written: HashSet<Value> = HashSet::from_iter([options.initial.clone()]);
         for pair in pairing.pairs(transcript) {
             let argument = value(parts.argument(&pair));
-            match (pair.role, expectation(argument.clone()).as_seq()) {
-                (Role::Swap, Some(values)) => written.extend(values.iter().cloned()),
+            match (pair.role, cas_arguments(argument.clone()).as_seq()) {
+                (Role::Cas, Some(values)) => written.extend(values.iter().cloned()),
                 _ => _ = written.insert(argument),
             }
         }
@@ -254,7 +255,7 @@ impl Replies {
         if let Some(inferred) = self.cas_returns {
             self.choices.push(Choice::inferred(inferred.option()));
         } else {
-            self.doubt = Some(format!(
+            self.unresolved = Some(format!(
                 "it is not known what {first} means as the answer to cas: say --cas-returns found if it is the value that \
                  the cas found, or --cas-returns version if it shows that the cas succeeded"
             ));
@@ -265,12 +266,12 @@ impl Replies {
     fn read(
         &mut self,
         transcript: &mut Cow<'_, Transcript>,
-        questions: &[(Cell, Function)],
+        queries: &[(Cell, Function)],
         written: &Written,
         notes: &mut Vec<String>,
     ) {
         let mut taken: Vec<&str> = Vec::new();
-        for &(cell, function) in questions {
+        for &(cell, function) in queries {
             let answer = transcript.cells.value(cell);
             let given = transcript.dialect.answer_in(function.name, &answer);
             let Some(reply) = written.reply(&answer, given, function.takes(), transcript) else {
@@ -278,7 +279,7 @@ impl Replies {
                 let may_be_message = given.is_none() && function.name != "get";
                 if may_be_message && answer.as_name().and_then(mentions_outcome).is_some() {
                     self.results.insert(cell, None);
-                    self.doubt.get_or_insert_with(|| {
+                    self.unresolved.get_or_insert_with(|| {
                         let [info, empty, value] = ["info", "empty", "value"].map(|it| option("answer", it, &spelling(&answer)));
                         format!(
                             "no client wrote {answer}, which a {} returned: say {info} if it is an error, {empty} if it \
@@ -317,7 +318,7 @@ impl Replies {
                 Reply::Unknown => (None, "a message without a value"),
             };
             self.results.insert(cell, result);
-            self.tell_nothing |=
+            self.marks_not_found |=
                 is_not_found || (result == Some(Cell::NIL) && answer.as_map().is_none());
             let is_certain = (answer.as_map().is_some() && result.is_some()) || given.is_some();
             if !is_certain && !taken.contains(&meaning) {
@@ -357,8 +358,8 @@ impl Written {
         for pair in pairing.pairs(parts.transcript) {
             let argument = parts.argument(&pair);
             let values = match (pair.role, cells.as_seq(argument)) {
-                (Role::Swap, Some(values)) => values,
-                (Role::Change, _) => std::slice::from_ref(&argument),
+                (Role::Cas, Some(values)) => values,
+                (Role::Update, _) => std::slice::from_ref(&argument),
                 _ => continue,
             };
             for value in values

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::canonical::expectation;
+use super::canonical::cas_arguments;
 use super::object::Sequential;
 use super::set::elements;
 use crate::check::object::Model;
@@ -158,7 +158,7 @@ impl Model for Register {
 
 impl Sequential for Register {
     fn operation(&self, f: &str, argument: &Value, result: Option<&Value>) -> Option<Update> {
-        let (found, written) = match (f, expectation(argument.clone()).as_seq()) {
+        let (found, written) = match (f, cas_arguments(argument.clone()).as_seq()) {
             ("read", _) => (
                 result.filter(|it| self.strict_nil || !it.is_nil()).cloned(),
                 None,

@@ -9,7 +9,7 @@
 use std::collections::BTreeMap;
 
 use super::Settings;
-use super::judged::Judged;
+use super::check_result::CheckResult;
 use super::objects::Object;
 use super::operations::Attempt;
 use crate::check::{Analysis, set_full};
@@ -17,13 +17,13 @@ use crate::edn::Value;
 
 /// Checks a history of `add` and `read`. `eventual` consistency requires only that no element is
 /// lost in the end.
-pub(super) fn judge(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysis + Send> {
+pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysis + Send> {
     let attempts = object.attempts();
     if !settings.is_eventual {
         return Box::new(linearizable(&attempts));
     }
-    if let Some(judged) = unexpected_element(&attempts) {
-        return Box::new(judged);
+    if let Some(checked) = unexpected_element(&attempts) {
+        return Box::new(checked);
     }
     // The `set_full` checker expects lists, not sets.
     let history = object.history_with(|value| match value {
@@ -34,7 +34,7 @@ pub(super) fn judge(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysi
 }
 
 /// Finds a read of an element that no client had begun to add.
-fn unexpected_element(attempts: &[Attempt]) -> Option<Judged> {
+fn unexpected_element(attempts: &[Attempt]) -> Option<CheckResult> {
     let mut added: BTreeMap<&Value, usize> = BTreeMap::new();
     for add in attempts.iter().filter(|attempt| attempt.f == "add") {
         added.entry(&add.argument).or_insert(add.invoked);
@@ -48,7 +48,7 @@ fn unexpected_element(attempts: &[Attempt]) -> Option<Judged> {
             let shown = elements(read.result.as_ref()?)?;
             let element = shown.into_iter().find(|element| !is_added(element))?;
             let what = format!("a read shows {element}, which had not been added");
-            Some(Judged::shown(
+            Some(CheckResult::with_proof(
                 "unexpected-element",
                 &what,
                 &[(read, read.returned)],
@@ -65,7 +65,7 @@ struct Read<'h> {
     shown: Vec<Element>,
 }
 
-pub(super) fn linearizable(attempts: &[Attempt]) -> Judged {
+pub(super) fn linearizable(attempts: &[Attempt]) -> CheckResult {
     let of = |f: &'static str| attempts.iter().filter(move |attempt| attempt.f == f);
     let mut numbers: BTreeMap<&Value, Element> = BTreeMap::new();
     let mut adds: Vec<Vec<&Attempt>> = Vec::new();
@@ -83,7 +83,7 @@ pub(super) fn linearizable(attempts: &[Attempt]) -> Judged {
             continue;
         };
         let Some(elements) = elements(result) else {
-            return Judged::unknown(format!(
+            return CheckResult::unknown(format!(
                 "a read must return a collection of elements: {}",
                 read.line()
             ));
@@ -92,7 +92,11 @@ pub(super) fn linearizable(attempts: &[Attempt]) -> Judged {
         for element in elements {
             let Some(number) = numbers.get(element) else {
                 let what = format!("a read shows {element}, which was never added");
-                return Judged::shown("unexpected-element", &what, &[(read, read.returned)]);
+                return CheckResult::with_proof(
+                    "unexpected-element",
+                    &what,
+                    &[(read, read.returned)],
+                );
             };
             shown.push(*number);
         }
@@ -104,12 +108,12 @@ pub(super) fn linearizable(attempts: &[Attempt]) -> Judged {
         });
     }
     if reads.is_empty() {
-        return Judged::unknown("no read shows the set, so nothing was tested");
+        return CheckResult::unknown("no read shows the set, so nothing was tested");
     }
     reads.sort_by_key(|read| read.shown.len());
     match layers(&reads, &adds) {
         Ok(layers) => in_order(layers),
-        Err(judged) => judged,
+        Err(checked) => checked,
     }
 }
 
@@ -131,7 +135,10 @@ struct Placed<'h> {
 
 /// Assigns operations to layers. Reads with the same elements share an even layer, and the
 /// additions that they are the first to show go on the odd layer below.
-fn layers<'h>(reads: &[Read<'h>], adds: &[Vec<&'h Attempt>]) -> Result<Vec<Placed<'h>>, Judged> {
+fn layers<'h>(
+    reads: &[Read<'h>],
+    adds: &[Vec<&'h Attempt>],
+) -> Result<Vec<Placed<'h>>, CheckResult> {
     let mut placed = Vec::new();
     let mut first_shown = vec![None; adds.len()];
     let mut layer = 0;
@@ -174,7 +181,7 @@ fn layers<'h>(reads: &[Read<'h>], adds: &[Vec<&'h Attempt>]) -> Result<Vec<Place
     Ok(placed)
 }
 
-fn incomparable(first: &Read<'_>, second: &Read<'_>, missing: &Value) -> Judged {
+fn incomparable(first: &Read<'_>, second: &Read<'_>, missing: &Value) -> CheckResult {
     let cited = |read: &Read<'_>| read.attempt.line();
     let mut operations = vec![first.attempt.returned, second.attempt.returned];
     operations.sort_unstable();
@@ -183,12 +190,12 @@ fn incomparable(first: &Read<'_>, second: &Read<'_>, missing: &Value) -> Judged 
         cited(first),
         cited(second)
     );
-    Judged::invalid("incomparable-reads", text, operations)
+    CheckResult::invalid("incomparable-reads", text, operations)
 }
 
 /// Checks that no operation ended before an operation of a lower layer began, and returns a
 /// linearization.
-fn in_order(layers: Vec<Placed<'_>>) -> Judged {
+fn in_order(layers: Vec<Placed<'_>>) -> CheckResult {
     let begun = |placed: &Placed<'_>| placed.attempt.invoked;
     let mut latest: Option<&Placed<'_>> = None;
     // Each operation takes effect as soon as it has begun and all lower layers have taken effect.
@@ -208,17 +215,17 @@ fn in_order(layers: Vec<Placed<'_>>) -> Judged {
         latest = binding.chain(latest).max_by_key(|placed| begun(placed));
     }
     points.sort_unstable();
-    Judged {
+    CheckResult {
         order: points
             .into_iter()
             .map(|(.., operation)| operation)
             .collect(),
-        ..Judged::default()
+        ..CheckResult::default()
     }
 }
 
 /// Explains a violation: `lower` must come first, but began after `upper` had ended.
-fn contradiction(lower: &Placed<'_>, upper: &Placed<'_>) -> Judged {
+fn contradiction(lower: &Placed<'_>, upper: &Placed<'_>) -> CheckResult {
     let is_read = |placed: &Placed<'_>| placed.attempt.f == "read";
     let (anomaly, what) = match (is_read(lower), is_read(upper)) {
         (true, false) => (
@@ -240,5 +247,5 @@ fn contradiction(lower: &Placed<'_>, upper: &Placed<'_>) -> Judged {
     };
     let (upper, lower) = (upper.attempt, lower.attempt);
     let proof = [(upper, upper.returned), (lower, lower.invoked)];
-    Judged::shown(anomaly, what, &proof)
+    CheckResult::with_proof(anomaly, what, &proof)
 }

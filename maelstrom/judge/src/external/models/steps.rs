@@ -6,7 +6,7 @@
 
 use std::collections::BTreeSet;
 
-use super::judged::Judged;
+use super::check_result::CheckResult;
 use crate::check::Analysis;
 use crate::edn::Value;
 use crate::external::reader::{AnswerKind, Choice, Field, Transcript, mentions_outcome, option};
@@ -45,11 +45,11 @@ impl<'a> KeyField<'a> {
 
 /// Converts a history to canonical form and checks it. `write` is the name of the write step, and
 /// `transcript` classifies the responses.
-pub(super) fn judge(
+pub(super) fn check(
     history: &History,
     write: &str,
     transcript: &Transcript,
-    judge: impl Fn(&History) -> Box<dyn Analysis>,
+    checker: impl Fn(&History) -> Box<dyn Analysis>,
 ) -> Box<dyn Analysis> {
     let is_usual_step = |step: &Value| match step.as_seq() {
         Some([Value::Keyword(name), _, value]) => {
@@ -65,19 +65,21 @@ pub(super) fn judge(
     if history.clients().all(is_usual)
         || history.well_formed().is_err() && history.pairs().next().is_some()
     {
-        return judge(history);
+        return checker(history);
     }
     let mut usual = History::default();
     for operation in history.iter() {
         let mut operation = operation.clone();
         if operation.is_client() {
-            let begun = history.invocation(&operation).unwrap_or(&operation);
-            let ended = history.completion(begun).unwrap_or(begun);
-            let Some((outcome, steps)) = transaction(begun, ended, write, transcript, &mut |it| {
-                transcript.answer_kind(it)
-            }) else {
-                let (index, f, value) = (ended.index, &ended.f, &ended.value);
-                return Box::new(Judged::unknown(format!(
+            let invocation = history.invocation(&operation).unwrap_or(&operation);
+            let completion = history.completion(invocation).unwrap_or(invocation);
+            let Some((outcome, steps)) =
+                transaction(invocation, completion, write, transcript, &mut |it| {
+                    transcript.answer_kind(it)
+                })
+            else {
+                let (index, f, value) = (completion.index, &completion.f, &completion.value);
+                return Box::new(CheckResult::unknown(format!(
                     "operation {index} is not a transaction of steps such as [:r key value] and [:{write} key value]: {f} {value}. \
  If its steps have other names, say --operation r=NAME and --operation {write}=NAME. If this is an \
  answer, give it a meaning with --answer"
@@ -90,7 +92,7 @@ pub(super) fn judge(
         }
         usual.push_numbered(operation);
     }
-    judge(&usual)
+    checker(&usual)
 }
 
 /// Returns the options that map step names other than Jepsen's, and status words in responses.
@@ -99,8 +101,8 @@ pub(super) fn choices(transcript: &Transcript, write: &str) -> Vec<Choice> {
     let (mut names, mut words) = (BTreeSet::new(), Vec::new());
     for operation in history.clients() {
         if operation.kind == Kind::Ok {
-            let begun = history.invocation(operation).unwrap_or(operation);
-            transaction(begun, operation, write, transcript, &mut |answer| {
+            let invocation = history.invocation(operation).unwrap_or(operation);
+            transaction(invocation, operation, write, transcript, &mut |answer| {
                 words.extend(transcript.inferred_in("", answer));
                 transcript.answer_kind(answer)
             });
@@ -123,27 +125,27 @@ pub(super) fn choices(transcript: &Transcript, write: &str) -> Vec<Choice> {
 
 /// Returns the outcome of a completed transaction, and its steps with the values that they read.
 fn transaction(
-    begun: &Operation,
-    ended: &Operation,
+    invocation: &Operation,
+    completion: &Operation,
     write: &str,
     transcript: &Transcript,
     answer_kind: KindOf<'_>,
 ) -> Option<(Kind, Vec<Value>)> {
-    let key = KeyField::of(begun, transcript).or_else(|| KeyField::of(ended, transcript));
-    let (asked, answered) = (steps(begun, write, key), steps(ended, write, key));
+    let key = KeyField::of(invocation, transcript).or_else(|| KeyField::of(completion, transcript));
+    let (asked, answered) = (steps(invocation, write, key), steps(completion, write, key));
     let Some(asked) = asked else {
         // Some clients record the steps only in the completion.
-        return match (answered, ended.kind) {
-            (Some(answered), _) if begun.value.is_nil() => Some((Kind::Ok, answered)),
-            (_, Kind::Fail) if begun.value.is_nil() => Some((Kind::Fail, Vec::new())),
+        return match (answered, completion.kind) {
+            (Some(answered), _) if invocation.value.is_nil() => Some((Kind::Ok, answered)),
+            (_, Kind::Fail) if invocation.value.is_nil() => Some((Kind::Fail, Vec::new())),
             _ => None,
         };
     };
-    if ended.kind != Kind::Ok {
-        return Some((ended.kind, asked));
+    if completion.kind != Kind::Ok {
+        return Some((completion.kind, asked));
     }
     let is_read = |step: &Value| parts(step)[0].as_keyword() == Some("r");
-    let results: Vec<Value> = match (answered, ended.value.as_seq()) {
+    let results: Vec<Value> = match (answered, completion.value.as_seq()) {
         // The response to a single write may be a status.
         (Some(answered), _)
             if matches!(&asked[..], [only] if !is_read(only)) && answered != asked =>
@@ -165,8 +167,9 @@ fn transaction(
         // If the response is only a status, the values that were read are unknown.
         (None, _) => {
             let has_reads = asked.iter().any(is_read);
-            let is_told = ended.value.is_nil() || !has_reads || answer_kind(&ended.value).is_some();
-            let outcome = outcome(&ended.value, answer_kind).filter(|_| is_told)?;
+            let is_understood =
+                completion.value.is_nil() || !has_reads || answer_kind(&completion.value).is_some();
+            let outcome = outcome(&completion.value, answer_kind).filter(|_| is_understood)?;
             return Some((
                 outcome,
                 asked.into_iter().filter(|step| !is_read(step)).collect(),

@@ -83,7 +83,7 @@ pub(super) struct Seen {
 
 impl Seen {
     /// Returns whether the arguments are recorded only in completions.
-    pub fn is_told_late(&self) -> bool {
+    pub fn is_recorded_late(&self) -> bool {
         let [_, _, arguments @ ..] = self.arguments;
         let [_, answers @ ..] = self.answers;
         arguments.iter().sum::<usize>() == 0 && answers.iter().sum::<usize>() > 0
@@ -111,17 +111,17 @@ impl Survey {
             let asked = if is_answer {
                 Cell::NIL
             } else {
-                pair.begun.value
+                pair.invocation.value
             };
             seen.arguments[Form::of(asked, cells) as usize] += 1;
-            if pair.ended.kind != Some(Kind::Ok) {
+            if pair.completion.kind != Some(Kind::Ok) {
                 continue;
             }
-            let answer = pair.ended.value;
+            let answer = pair.completion.value;
             seen.answers[Form::of(answer, cells) as usize] += 1;
             is_plain &= match (pair.role, cells.as_seq(answer)) {
-                (Role::Ask, Some(parts)) => parts.last().is_none_or(is_number),
-                (Role::Ask, None) => is_number(&answer),
+                (Role::Query, Some(parts)) => parts.last().is_none_or(is_number),
+                (Role::Query, None) => is_number(&answer),
                 _ => cells.are_equal(answer, asked),
             };
         }
@@ -157,12 +157,12 @@ impl Survey {
         options: &Options<'_>,
         is_unusual: bool,
     ) -> Vec<Choice> {
-        let place = match self.keys {
+        let location = match self.keys {
             Keys::Field => "field",
             Keys::Value => "value",
             Keys::None => "none",
         };
-        let keys = format!("--keys {place}");
+        let keys = format!("--keys {location}");
         let mut choices = vec![if is_unusual && options.keys.is_none() {
             Choice::inferred(keys)
         } else {
@@ -172,13 +172,17 @@ impl Survey {
         // field as the key.
         choices.retain(|_| self.keys != Keys::None || is_unusual || options.keys.is_some());
         let first = pairing.pairs(transcript).next();
-        let label = first.and_then(|first| transcript.name_of(first.begun, Field::Label));
+        let label = first.and_then(|first| transcript.name_of(first.invocation, Field::Label));
         if let Some(label) =
             label.filter(|_| (self.keys, self.key_field) == (Keys::Field, Field::Label))
         {
             choices.push(Choice::inferred(option("field", "key", label)));
         }
-        if pairing.functions.iter().any(|it| it.role == Role::Count) {
+        if pairing
+            .functions
+            .iter()
+            .any(|it| it.role == Role::Increment)
+        {
             let is_sum = self.returns_sums.is_some();
             let returned = format!(
                 "--increments-return {}",
@@ -201,7 +205,7 @@ impl Survey {
         }
         let is_given = transcript
             .dialect
-            .is_given_key(transcript.name_of(pair.begun, Field::Key)?);
+            .is_given_key(transcript.name_of(pair.invocation, Field::Key)?);
         is_given.then(|| pair.field(Field::Key, transcript))
     }
 }
@@ -213,7 +217,7 @@ fn are_labels_keys(transcript: &Transcript, pairing: &Pairing, notes: &mut Vec<S
     let labels = || pairs().map(|pair| pair.field(Field::Label, transcript));
     let name = pairs()
         .next()
-        .and_then(|first| transcript.name_of(first.begun, Field::Label));
+        .and_then(|first| transcript.name_of(first.invocation, Field::Label));
     let Some(name) =
         name.filter(|_| !labels().any(Cell::is_nothing) && !labels().is_sorted_by(|a, b| a == b))
     else {
@@ -235,22 +239,22 @@ fn keys_in_values(functions: &[Function], seen: &[Seen], notes: &mut Vec<String>
         counts.sum()
     };
     let arguments = |role, forms: &[Form]| count(&[role], |seen| &seen.arguments, forms);
-    let changes = [Role::Change, Role::Swap, Role::Count];
+    let changes = [Role::Update, Role::Cas, Role::Increment];
     let changes = |forms: &[Form]| count(&changes, |seen| &seen.arguments, forms);
     let unkeyed = [Form::Nothing, Form::OnlyKey, Form::Other];
     let changes_have_keys = changes(&KEYED) > 0 && changes(&unkeyed) == 0;
 
     // A query is invoked with either a key or nothing.
-    let asked_nothing = arguments(Role::Ask, &[Form::Nothing]);
-    if arguments(Role::Ask, &[Form::OnlyKey]) > 0
-        || (asked_nothing == 0 && arguments(Role::Ask, &[Form::Pair, Form::Nested]) > 0)
-        || (asked_nothing == 0 && arguments(Role::Swap, &[Form::Nested, Form::Triple]) > 0)
-        || (changes_have_keys && arguments(Role::Ask, &[Form::Other]) > 0)
+    let asked_nothing = arguments(Role::Query, &[Form::Nothing]);
+    if arguments(Role::Query, &[Form::OnlyKey]) > 0
+        || (asked_nothing == 0 && arguments(Role::Query, &[Form::Pair, Form::Nested]) > 0)
+        || (asked_nothing == 0 && arguments(Role::Cas, &[Form::Nested, Form::Triple]) > 0)
+        || (changes_have_keys && arguments(Role::Query, &[Form::Other]) > 0)
     {
         return Keys::Value;
     }
     if asked_nothing > 0 {
-        let answers = |forms: &[Form]| count(&[Role::Ask], |seen| &seen.answers, forms);
+        let answers = |forms: &[Form]| count(&[Role::Query], |seen| &seen.answers, forms);
         let has_others = answers(&[Form::Triple, Form::Other]) > 0;
         if !changes_have_keys
             || has_others
@@ -270,12 +274,12 @@ fn keys_in_values(functions: &[Function], seen: &[Seen], notes: &mut Vec<String>
         ));
         return if is_whole { Keys::Value } else { Keys::None };
     }
-    if arguments(Role::Swap, &[Form::Pair]) > 0 {
+    if arguments(Role::Cas, &[Form::Pair]) > 0 {
         return Keys::None;
     }
-    let held = arguments(Role::Hold, &[Form::OnlyKey]);
-    if arguments(Role::Hold, &[Form::Other]) > 0
-        && held + arguments(Role::Hold, &[Form::Nothing]) == 0
+    let held = arguments(Role::Lock, &[Form::OnlyKey]);
+    if arguments(Role::Lock, &[Form::Other]) > 0
+        && held + arguments(Role::Lock, &[Form::Nothing]) == 0
     {
         notes.push(
             "the values of locks were read as their names; if there is one lock, say --keys none"
@@ -289,7 +293,7 @@ fn keys_in_values(functions: &[Function], seen: &[Seen], notes: &mut Vec<String>
     }
 }
 
-const TAKEN_FOR_SUMS: &str = "the answers of increments were read as the sum; if they repeat the argument or only acknowledge it, \
+const ASSUMED_SUMS_NOTE: &str = "the answers of increments were read as the sum; if they repeat the argument or only acknowledge it, \
      say --increments-return argument";
 
 /// Infers whether increments return the sum.
@@ -302,7 +306,7 @@ fn returned_sum(
     let (functions, pairs) = (pairing.functions, pairing.pairs(transcript));
     if !functions
         .iter()
-        .any(|function| function.role == Role::Count)
+        .any(|function| function.role == Role::Increment)
     {
         return None;
     }
@@ -317,31 +321,31 @@ fn returned_sum(
     // Whether the sum may have been below zero.
     let has_subtractions = pairs.clone().any(|pair| {
         let function = &functions[pair.function];
-        let is_negative = number(pair.begun.value).is_some_and(i64::is_negative);
-        function.role == Role::Count && is_negative != (function.name == "subtract")
+        let is_negative = number(pair.invocation.value).is_some_and(i64::is_negative);
+        function.role == Role::Increment && is_negative != (function.name == "subtract")
     });
     // Whether the function has a name such as `incr`, which usually returns the sum.
     let mut is_increment = false;
     let (mut least_answer, mut largest_answer, mut largest_read) = (i64::MAX, 0, 0);
     let initial = options.initial.as_int().unwrap_or(0);
-    for pair in pairs.filter(|pair| pair.ended.kind == Some(Kind::Ok)) {
-        let (answer, function) = (pair.ended.value, &functions[pair.function]);
+    for pair in pairs.filter(|pair| pair.completion.kind == Some(Kind::Ok)) {
+        let (answer, function) = (pair.completion.value, &functions[pair.function]);
         let Some(sum) = number(answer) else {
             continue;
         };
-        if function.role == Role::Ask {
+        if function.role == Role::Query {
             largest_read = largest_read.max(sum);
         }
-        if function.role != Role::Count || pair.ended.is_whole {
+        if function.role != Role::Increment || pair.completion.is_whole {
             continue;
         }
-        let argument = number(pair.begun.value);
+        let argument = number(pair.invocation.value);
         let is_subtraction = function.name == "subtract";
         let delta = argument.unwrap_or(1) * if is_subtraction { -1 } else { 1 };
-        let spelling = transcript.cells.named(pair.begun.function);
+        let spelling = transcript.cells.named(pair.invocation.function);
         answered += 1;
         has_answers |=
-            argument != Some(sum) || !transcript.field(pair.ended, Field::Answer).is_absent();
+            argument != Some(sum) || !transcript.field(pair.completion, Field::Answer).is_absent();
         has_less |= delta > 0 && sum < initial.saturating_add(delta);
         is_increment |= !spelling.eq_ignore_ascii_case(function.name);
         (least_answer, largest_answer) = (least_answer.min(sum), largest_answer.max(sum));
@@ -366,13 +370,13 @@ fn returned_sum(
             false
         }
         None if has_answers => {
-            notes.extend((least_answer == largest_answer).then(|| TAKEN_FOR_SUMS.to_owned()));
+            notes.extend((least_answer == largest_answer).then(|| ASSUMED_SUMS_NOTE.to_owned()));
             true
         }
         // Jepsen's clients echo the argument. In that case, some read exceeds every response.
         None => {
             let is_sum = is_increment && largest_read <= largest_answer;
-            notes.extend((is_sum && answered > 1).then(|| TAKEN_FOR_SUMS.to_owned()));
+            notes.extend((is_sum && answered > 1).then(|| ASSUMED_SUMS_NOTE.to_owned()));
             is_sum
         }
     };

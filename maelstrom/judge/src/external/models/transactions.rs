@@ -4,7 +4,7 @@
 //! and finds cycles in histories that are too hard for the search.
 
 use super::Options;
-use super::judged::{Judged, Noted};
+use super::check_result::{CheckResult, WithRemarks};
 use crate::check::txn::{self, DataType, TxnAnalysis};
 use crate::check::{Analysis, Verdict};
 use crate::edn::Value;
@@ -21,7 +21,7 @@ const QUICK_STEPS: usize = 200;
 
 /// The number of additional steps before the search gives up. They take about a second, and at most
 /// 200 MB.
-const FURTHER_STEPS: usize = 100_000_000;
+const EXTRA_STEPS: usize = 100_000_000;
 
 /// The remark that is added if the search had to stop before it found either an anomaly or a valid
 /// order.
@@ -37,7 +37,7 @@ pub(super) fn rw_register(history: &History, options: &Options<'_>) -> Box<dyn A
 
 fn check(history: &History, data: DataType, options: &Options<'_>) -> Box<dyn Analysis> {
     if !history.clients().any(|entry| entry.kind == Kind::Ok) {
-        return Box::new(Judged::unknown(
+        return Box::new(CheckResult::unknown(
             "no transaction succeeded, so nothing was tested",
         ));
     }
@@ -64,7 +64,7 @@ fn check(history: &History, data: DataType, options: &Options<'_>) -> Box<dyn An
             Ok(Decision::OutOfSteps) => is_proven = false,
             Ok(Decision::Unknown(reason)) => unknown = unknown.or(Some(reason)),
             Ok(Decision::Violated(finding)) => {
-                return Box::new(Judged::invalid(
+                return Box::new(CheckResult::invalid(
                     &finding.anomaly,
                     finding.text,
                     finding.operations,
@@ -74,9 +74,12 @@ fn check(history: &History, data: DataType, options: &Options<'_>) -> Box<dyn An
         }
     }
     match unknown {
-        Some(reason) => Box::new(Judged::unknown(reason)),
+        Some(reason) => Box::new(CheckResult::unknown(reason)),
         None if is_proven => Box::new(Valid(data)),
-        None => Box::new(Noted(vec![NOT_RULED_OUT.to_owned()], Box::new(Valid(data)))),
+        None => Box::new(WithRemarks(
+            vec![NOT_RULED_OUT.to_owned()],
+            Box::new(Valid(data)),
+        )),
     }
 }
 
@@ -122,7 +125,7 @@ impl Checker<'_> {
         if let Some(on_search) = on_search.filter(|_| search.has_unique_writes()) {
             on_search();
         }
-        Ok(search.run(quick + FURTHER_STEPS))
+        Ok(search.run(quick + EXTRA_STEPS))
     }
 
     fn is_proven(&self, level: Level, steps: usize) -> bool {

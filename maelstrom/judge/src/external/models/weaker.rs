@@ -7,14 +7,14 @@
 
 use std::cell::OnceCell;
 
-use super::canonical::expectation;
+use super::canonical::cas_arguments;
+use super::check_result::CheckResult;
 use super::consistency::is_eventual;
-use super::judged::Judged;
 use super::keyed::each_object;
 use super::objects::Objects;
 use super::operations::Role;
 use super::reorder::Order;
-use super::{JudgeObject, JudgeTogether, NamedModel, Options, Settings, transactions};
+use super::{CheckObject, CheckTogether, NamedModel, Options, Settings, transactions};
 use crate::check::{Analysis, Verdict};
 use crate::edn::Value;
 use crate::external::exact::Level;
@@ -31,8 +31,8 @@ const IN_EVERY_ORDER: [&str; 3] = [
 pub(super) struct Weaker<'a> {
     pub model: &'a NamedModel,
     pub objects: &'a Objects<'a>,
-    pub judge: JudgeObject,
-    pub search: JudgeTogether,
+    pub checker: CheckObject,
+    pub search: CheckTogether,
     pub options: &'a Options<'a>,
     pub lacks_invocations: bool,
     /// The result of the check for linearizability, once it has run.
@@ -63,10 +63,10 @@ impl Weaker<'_> {
                 .options
                 .on_key
                 .filter(|_| self.options.consistency.len() == 1);
-            return Some(each_object(self.objects, self.judge, &settings, on_key));
+            return Some(each_object(self.objects, self.checker, &settings, on_key));
         }
         if self.lacks_invocations {
-            return Some(Box::new(Judged::unknown(
+            return Some(Box::new(CheckResult::unknown(
                 "--consistency needs the invocations of these operations, and the history has completions only",
             )));
         }
@@ -74,7 +74,14 @@ impl Weaker<'_> {
     }
 
     fn linearizable(&self) -> &dyn Analysis {
-        let check = || each_object(self.objects, self.judge, &Settings::new(self.options), None);
+        let check = || {
+            each_object(
+                self.objects,
+                self.checker,
+                &Settings::new(self.options),
+                None,
+            )
+        };
         &**self.linearizable.get_or_init(check)
     }
 
@@ -84,12 +91,7 @@ impl Weaker<'_> {
             return self.undecided(name, "this model has no checker for it");
         };
         let mut reason = "it is defined only for registers and transactions".to_owned();
-        if self
-            .objects
-            .functions
-            .iter()
-            .any(|it| it.role == Role::Swap)
-        {
+        if self.objects.functions.iter().any(|it| it.role == Role::Cas) {
             let options = Options {
                 consistency: vec![name.to_owned()],
                 on_search: (self.options.on_search).filter(|_| self.options.consistency.len() == 1),
@@ -109,33 +111,33 @@ impl Weaker<'_> {
         if level.has_real_time() || self.linearizable().verdict() != Verdict::Invalid {
             return self.undecided(name, &reason);
         }
-        let judged = self.reordered(if level.has_sessions() {
+        let checked = self.reordered(if level.has_sessions() {
             Order::Sessions
         } else {
             Order::Any
         });
-        if level.is_serial() || judged.verdict == Verdict::Valid {
-            Box::new(judged)
+        if level.is_serial() || checked.verdict == Verdict::Valid {
+            Box::new(checked)
         } else {
             self.undecided(name, &reason)
         }
     }
 
-    fn reordered(&self, order: Order) -> Judged {
+    fn reordered(&self, order: Order) -> CheckResult {
         let mut findings = self.linearizable().findings();
         findings.retain(|finding| IN_EVERY_ORDER.contains(&&*finding.anomaly));
         if findings.is_empty() {
             return (self.search)(self.objects, &Settings::new(self.options), order);
         }
-        Judged {
+        CheckResult {
             verdict: Verdict::Invalid,
             findings,
-            ..Judged::default()
+            ..CheckResult::default()
         }
     }
 
     fn undecided(&self, name: &str, reason: &str) -> Box<dyn Analysis> {
-        Box::new(Judged::unknown(match self.linearizable().verdict() {
+        Box::new(CheckResult::unknown(match self.linearizable().verdict() {
             Verdict::Invalid => format!(
                 "the history is not linearizable, and --consistency {name} could not be decided: {reason}"
             ),
@@ -147,7 +149,7 @@ impl Weaker<'_> {
 /// Returns the operations on registers as transactions of one step each, or two for a compare-and-set.
 fn as_transactions(objects: &Objects<'_>, options: &Options<'_>) -> Result<History, &'static str> {
     let transcript = &objects.transcript;
-    let is_nil_a_value = options.strict_nil || objects.tell_nothing;
+    let is_nil_a_value = options.strict_nil || objects.marks_not_found;
     let mut entries = Vec::new();
     for object in (0..objects.len()).map(|number| objects.get(number)) {
         let key = object.key().unwrap_or_else(|| Value::keyword("register"));
@@ -157,9 +159,9 @@ fn as_transactions(objects: &Objects<'_>, options: &Options<'_>) -> Result<Histo
             let [argument, result] =
                 [call.argument, call.result].map(|it| transcript.cells.value(it));
             let steps = match object.role(call) {
-                Role::Ask if result.is_nil() && !is_nil_a_value => Vec::new(),
-                Role::Ask => vec![step("r", &result)],
-                Role::Swap => match (call.outcome, expectation(argument).as_seq()) {
+                Role::Query if result.is_nil() && !is_nil_a_value => Vec::new(),
+                Role::Query => vec![step("r", &result)],
+                Role::Cas => match (call.outcome, cas_arguments(argument).as_seq()) {
                     (Kind::Ok | Kind::Fail, Some([from, to])) => {
                         vec![step("r", from), step("w", to)]
                     }
@@ -167,16 +169,16 @@ fn as_transactions(objects: &Objects<'_>, options: &Options<'_>) -> Result<Histo
                 },
                 _ => vec![step("w", &argument)],
             };
-            let [invoked, completed] = call.places;
+            let [invoked, completed] = call.positions;
             let steps = Value::vector(steps);
             entries.push((invoked, Kind::Invoke, steps.clone()));
             entries.extend((completed != invoked).then_some((completed, call.outcome, steps)));
         }
     }
-    entries.sort_unstable_by_key(|(place, ..)| *place);
+    entries.sort_unstable_by_key(|(position, ..)| *position);
     let mut history = History::default();
-    for (place, kind, steps) in entries {
-        let entry = &transcript.entries[place as usize];
+    for (position, kind, steps) in entries {
+        let entry = &transcript.entries[position as usize];
         history.push_numbered(Operation {
             kind,
             ..transcript.operation(entry, "txn".into(), steps)

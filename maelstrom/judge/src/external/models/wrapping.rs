@@ -62,19 +62,19 @@ pub(super) fn unwrap(
             option("field", "ignore", name)
         ));
     }
-    let places = pairing
+    let positions = pairing
         .pairs(transcript)
-        .map(|pair| (pair.places, pair.role));
-    let places: Vec<([u32; 2], Role)> = places.collect();
+        .map(|pair| (pair.positions, pair.role));
+    let positions: Vec<([u32; 2], Role)> = positions.collect();
     let transcript = transcript.to_mut();
     let mut known: HashMap<Cell, Cell> = HashMap::default();
-    for ([begun, ended], role) in places {
-        let asked = transcript.entries[begun as usize].value;
-        for place in [begun, ended] {
-            let cell = transcript.entries[place as usize].value;
+    for ([invocation, completion], role) in positions {
+        let asked = transcript.entries[invocation as usize].value;
+        for position in [invocation, completion] {
+            let cell = transcript.entries[position as usize].value;
             // A response is wrapped the same way if it echoes the key or the whole argument.
             let is_wrapped =
-                transcript.cells.are_equal(cell, asked) || (has_keys && role == Role::Ask);
+                transcript.cells.are_equal(cell, asked) || (has_keys && role == Role::Query);
             if is_wrapped {
                 let inner = known.entry(cell).or_insert_with(|| {
                     let value = transcript.cells.value(cell);
@@ -84,7 +84,7 @@ pub(super) fn unwrap(
                     let inner = wrapping.content(&value, has_keys, transcript);
                     inner.map_or(cell, |inner| transcript.cells.cell(&inner))
                 });
-                transcript.entries[place as usize].value = *inner;
+                transcript.entries[position as usize].value = *inner;
             }
         }
     }
@@ -97,7 +97,7 @@ pub(super) fn unwrap(
 fn possible_key<'t>(transcript: &'t Transcript, pairing: &Pairing) -> Option<&'t str> {
     let maps: Vec<_> = pairing
         .pairs(transcript)
-        .filter_map(|pair| map_in(pair.begun.value, &transcript.cells)?.as_map())
+        .filter_map(|pair| map_in(pair.invocation.value, &transcript.cells)?.as_map())
         .collect();
     maps.first()?.keys().find_map(|field| {
         let name = field
@@ -120,21 +120,22 @@ fn find(
 ) -> Option<(Wrapping, bool)> {
     let cells = &transcript.cells;
     let pairs = || pairing.pairs(transcript);
-    let is_question = |pair: &Pair<'_>| matches!(pair.role, Role::Ask | Role::Hold);
-    let asks = |pair: &Pair<'_>| is_question(pair) && !pair.begun.is_whole;
+    let is_query = |pair: &Pair<'_>| matches!(pair.role, Role::Query | Role::Lock);
+    let is_invoked_query = |pair: &Pair<'_>| is_query(pair) && !pair.invocation.is_whole;
     let is_empty = |cell| cells.as_seq(cell).is_some_and(<[Cell]>::is_empty);
     if pairs().all(|pair| {
-        cells.as_seq(pair.begun.value).is_some() && is_question(&pair) == is_empty(pair.begun.value)
+        cells.as_seq(pair.invocation.value).is_some()
+            && is_query(&pair) == is_empty(pair.invocation.value)
     }) {
         return pairs()
-            .any(|pair| asks(&pair))
+            .any(|pair| is_invoked_query(&pair))
             .then_some((Wrapping::List, false));
     }
     // If a read is a single entry, its value is the result, which may be nil or unwrapped.
     let arguments = || {
         pairs()
-            .filter(|pair| asks(pair) || !is_question(pair))
-            .map(|pair| pair.begun.value)
+            .filter(|pair| is_invoked_query(pair) || !is_query(pair))
+            .map(|pair| pair.invocation.value)
     };
     if !arguments().all(|argument| map_in(argument, cells).is_some()) {
         return None;
@@ -149,8 +150,8 @@ fn find(
             .content(map, false, transcript)
             .is_some_and(|it| !it.is_nil())
     });
-    let is_asked = pairs().any(|pair| asks(&pair));
-    let found = if has_keys || (has_fields && is_asked) {
+    let has_invoked_query = pairs().any(|pair| is_invoked_query(&pair));
+    let found = if has_keys || (has_fields && has_invoked_query) {
         (Wrapping::Fields, has_keys)
     } else if !has_fields
         && maps().all(|map| Wrapping::Entry.content(map, true, transcript).is_some())
@@ -161,9 +162,11 @@ fn find(
     };
     let first = maps().next()?;
     if found.1 && options.keys == Some(Keys::None) {
-        return is_asked.then_some((found.0, false)).filter(|_| has_fields);
+        return has_invoked_query
+            .then_some((found.0, false))
+            .filter(|_| has_fields);
     }
-    if !is_asked {
+    if !has_invoked_query {
         notes.push(format!(
             "values such as {first} were read as keys with values; if there is one object, say --keys none"
         ));

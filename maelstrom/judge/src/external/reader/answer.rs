@@ -135,7 +135,7 @@ impl Signal {
     }
 
     /// Combines the signals of several fields into one outcome.
-    pub fn together(signals: impl Iterator<Item = Signal>) -> Option<AnswerKind> {
+    pub fn combine(signals: impl Iterator<Item = Signal>) -> Option<AnswerKind> {
         let (mut most, mut is_refused, mut has_error) = (None, false, false);
         for signal in signals {
             is_refused |= signal == Signal::Status(AnswerKind::No);
@@ -172,7 +172,7 @@ impl Transcript {
                 Value::Vector(parts) | Value::List(parts) => {
                     self.answer_kind_in(scope, deciding_part(parts)?)
                 }
-                _ => Signal::together(answer.as_map()?.iter().filter_map(|(name, value)| {
+                _ => Signal::combine(answer.as_map()?.iter().filter_map(|(name, value)| {
                     let name = name.as_name()?;
                     self.signal(name, self.meaning(name), value)
                 })),

@@ -32,10 +32,10 @@ impl Choice {
     pub(super) fn of_field(name: &str, field: Field, rank: Rank) -> Option<Choice> {
         let (meaning, _) = FIELDS.iter().find(|(_, known)| *known == field)?;
         let is_argument = field == Field::Value && rank == Rank::Argument;
-        let is_of_jepsen = *meaning == name || name == "exception";
+        let is_jepsen_name = *meaning == name || name == "exception";
         Some(Choice {
             option: option("field", if is_argument { ARGUMENT } else { meaning }, name),
-            is_inferred: !is_of_jepsen && field != Field::Ignored,
+            is_inferred: !is_jepsen_name && field != Field::Ignored,
             rank,
         })
     }

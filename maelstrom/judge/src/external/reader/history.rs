@@ -39,7 +39,7 @@ impl Transcript {
         self.history(true)
     }
 
-    fn history(&self, is_of_answers: bool) -> History {
+    fn history(&self, uses_answers: bool) -> History {
         let has_numbers_as_keys = self.is_json && self.sends_to_numbers();
         let mut history = History::default();
         for entry in &self.entries {
@@ -47,19 +47,19 @@ impl Transcript {
             // If the file has a separate answer field, that field now holds the file's original
             // `value`.
             let own = self.field(entry, Field::Answer);
-            let is_beside = !is_of_answers && !own.is_nothing() && entry.kind != Some(Kind::Invoke);
+            let is_beside = !uses_answers && !own.is_nothing() && entry.kind != Some(Kind::Invoke);
             let mut value = self.cells.value(if is_beside { own } else { entry.value });
             if self.dialect.has_operations() {
                 value = with_steps_renamed(value, &self.dialect);
             }
-            if self.is_json || self.has_odd_steps {
+            if self.is_json || self.has_nonstandard_steps {
                 value = with_keywords(&f, value, has_numbers_as_keys);
             }
             let mut operation = self.operation(entry, f, value);
-            for field in self.further(entry) {
+            for field in self.extra(entry) {
                 let value = match field.field {
                     Field::Answer if is_beside => self.cells.value(entry.value),
-                    Field::Answer if is_of_answers || entry.kind != Some(Kind::Invoke) => continue,
+                    Field::Answer if uses_answers || entry.kind != Some(Kind::Invoke) => continue,
                     _ => self.cells.value(field.value),
                 };
                 match &**self.cells.named(field.name) {
@@ -95,7 +95,7 @@ impl Transcript {
             Process::Client(client) => i64::try_from(client).ok().and_then(Cell::int),
             Process::Nemesis => None,
         };
-        let further = operation.extra.iter().map(|(name, value)| {
+        let extra = operation.extra.iter().map(|(name, value)| {
             let named = Named {
                 field: if name == "key" {
                     Field::Key
@@ -106,7 +106,7 @@ impl Transcript {
             };
             (named, cells.cell(value))
         });
-        let further: Vec<_> = further.collect();
+        let extra: Vec<_> = extra.collect();
         let entry = Entry {
             process: client.unwrap_or(Cell::NIL),
             value: cells.cell(&operation.value),
@@ -114,7 +114,7 @@ impl Transcript {
             function: cells.text(&operation.f),
             index: operation.index as u32,
             line: 0,
-            further: self.add_further(further.into_iter()),
+            extra: self.add_extra(extra.into_iter()),
             number: 0,
             kind: Some(operation.kind),
             is_whole: false,

@@ -36,7 +36,7 @@ pub(crate) use {
     answer::{AnswerKind, mentions_outcome},
     choice::{Choice, option, scoped_answer, spelling},
     field::Field,
-    infer::answers::{Answers, Besides},
+    infer::answers::{Answers, Payload},
     time::Moment,
 };
 
@@ -49,14 +49,14 @@ pub struct Transcript {
     pub(crate) cells: Cells,
     pub(crate) entries: Vec<Entry>,
     /// The additional fields of all entries. The fields of each entry are adjacent.
-    further: Vec<Further>,
+    extra: Vec<ExtraField>,
     /// The assumptions that were made, as sentences without a final period.
     notes: Vec<String>,
     /// A problem that prevents any verdict.
     pub(crate) obstacle: Option<String>,
     /// A message about an outcome whose meaning is unknown, with the options that would define it.
     /// Operations with that outcome are indeterminate.
-    pub(crate) doubt: Option<String>,
+    pub(crate) unresolved: Option<String>,
     /// The line of the first entry whose order had to be guessed, because operations began and
     /// ended at the same time.
     pub(crate) guess: Option<u32>,
@@ -70,7 +70,7 @@ pub struct Transcript {
     /// responses.
     has_arguments: bool,
     /// Whether a field explicitly marks some operation as having found no value.
-    pub(crate) tells_nothing: bool,
+    pub(crate) marks_not_found: bool,
     /// The interned name of the time field.
     time_name: u32,
     /// For each meaning, whether any additional field has it.
@@ -78,7 +78,7 @@ pub struct Transcript {
     pub(crate) dialect: Dialect,
     pub(crate) is_json: bool,
     /// Whether transaction steps may be named differently from Jepsen's.
-    has_odd_steps: bool,
+    has_nonstandard_steps: bool,
     times: time::Times,
     /// The lines of the maps that are not operations.
     foreign: Vec<u32>,
@@ -102,7 +102,7 @@ pub(crate) struct Entry {
     pub index: u32,
     line: u32,
     /// The position of its first additional field.
-    further: u32,
+    extra: u32,
     /// An ID that the invocation and the completion of a whole operation share.
     number: u32,
     pub kind: Option<Kind>,
@@ -118,7 +118,7 @@ const _: () = assert!(size_of::<Entry>() <= 48);
 
 /// An additional field, which not every entry has.
 #[derive(Clone, Copy, Debug)]
-struct Further {
+struct ExtraField {
     /// The position of the first additional field of the same entry.
     first: u32,
     field: Field,
@@ -160,7 +160,7 @@ impl Transcript {
 
     /// Returns whether the file is in Jepsen's format, in which additional fields are only
     /// informational.
-    pub(crate) fn is_of_jepsen(&self) -> bool {
+    pub(crate) fn is_jepsen_format(&self) -> bool {
         !self.is_json && !self.has_spans
     }
 
@@ -171,44 +171,44 @@ impl Transcript {
 
     /// Returns the value of the additional field with this meaning.
     pub(crate) fn field(&self, entry: &Entry, field: Field) -> Cell {
-        let place = self.place_of(entry, field);
-        place.map_or(Cell::ABSENT, |place| self.further[place].value)
+        let position = self.position_of(entry, field);
+        position.map_or(Cell::ABSENT, |position| self.extra[position].value)
     }
 
     /// Returns the name of the additional field with this meaning.
     pub(crate) fn name_of(&self, entry: &Entry, field: Field) -> Option<&str> {
         Some(
             self.cells
-                .named(self.further[self.place_of(entry, field)?].name),
+                .named(self.extra[self.position_of(entry, field)?].name),
         )
     }
 
-    fn place_of(&self, entry: &Entry, field: Field) -> Option<usize> {
-        let found = self.further(entry).position(|it| it.field == field);
-        Some(found? + entry.further as usize)
+    fn position_of(&self, entry: &Entry, field: Field) -> Option<usize> {
+        let found = self.extra(entry).position(|it| it.field == field);
+        Some(found? + entry.extra as usize)
     }
 
     /// Returns the additional fields of an entry.
-    fn further(&self, entry: &Entry) -> impl Iterator<Item = &Further> + Clone {
-        let first = entry.further;
-        let fields = self.further.get(first as usize..).unwrap_or_default();
+    fn extra(&self, entry: &Entry) -> impl Iterator<Item = &ExtraField> + Clone {
+        let first = entry.extra;
+        let fields = self.extra.get(first as usize..).unwrap_or_default();
         fields.iter().take_while(move |field| field.first == first)
     }
 
     /// Stores the additional fields of an entry, and returns the position of the first, or
     /// `u32::MAX` if there are none.
-    fn add_further(&mut self, fields: impl Iterator<Item = (Named, Cell)>) -> u32 {
-        let first = self.further.len() as u32;
+    fn add_extra(&mut self, fields: impl Iterator<Item = (Named, Cell)>) -> u32 {
+        let first = self.extra.len() as u32;
         for (Named { field, name, .. }, value) in fields {
             self.meanings[field as usize] = true;
-            self.further.push(Further {
+            self.extra.push(ExtraField {
                 first,
                 field,
                 name,
                 value,
             });
         }
-        match self.further.len() > first as usize {
+        match self.extra.len() > first as usize {
             true => first,
             false => u32::MAX,
         }

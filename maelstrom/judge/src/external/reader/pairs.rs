@@ -16,15 +16,15 @@ pub(super) fn pairs(entries: &[Entry], are_numbered: bool) -> (Vec<u32>, bool) {
     let mut counterparts: Vec<u32> = (0..entries.len() as u32).collect();
     let mut open: HashMap<u64, u32> = HashMap::default();
     let mut is_well_formed = true;
-    for (entry, place) in entries.iter().zip(0..) {
+    for (entry, position) in entries.iter().zip(0..) {
         if are_numbered && entry.client().is_none() {
             continue;
         }
         if entry.kind == Some(Kind::Invoke) {
-            is_well_formed &= open.insert(entry.process.bits(), place).is_none();
-        } else if let Some(begun) = open.remove(&entry.process.bits()) {
-            counterparts[place as usize] = begun;
-            counterparts[begun as usize] = place;
+            is_well_formed &= open.insert(entry.process.bits(), position).is_none();
+        } else if let Some(invocation) = open.remove(&entry.process.bits()) {
+            counterparts[position as usize] = invocation;
+            counterparts[invocation as usize] = position;
         } else {
             is_well_formed &= !are_numbered && entry.kind == Some(Kind::Info);
         }
@@ -34,8 +34,8 @@ pub(super) fn pairs(entries: &[Entry], are_numbered: bool) -> (Vec<u32>, bool) {
 
 /// Returns a dedicated client for an operation that overlaps with other operations of its original
 /// client.
-pub(super) fn own_client(place: usize) -> Cell {
-    Cell::int(place as i64).expect("files are shorter")
+pub(super) fn dedicated_client(position: usize) -> Cell {
+    Cell::int(position as i64).expect("files are shorter")
 }
 
 impl Transcript {
@@ -50,11 +50,11 @@ impl Transcript {
         let is_sequential = self.entries.is_sorted_by(|a, b| a.process == b.process);
         let mut transcript = self.clone();
         transcript.entries.clear();
-        for (place, entry) in self.entries.iter().enumerate() {
+        for (position, entry) in self.entries.iter().enumerate() {
             let process = match entry.client() {
                 None => continue,
                 Some(_) if is_sequential => entry.process,
-                Some(_) => own_client(place),
+                Some(_) => dedicated_client(position),
             };
             let kinds = [Some(Kind::Invoke), entry.kind];
             let entries = kinds.map(|kind| Entry {
@@ -77,10 +77,10 @@ impl Transcript {
     pub(crate) fn without_guesses(&self) -> Transcript {
         let mut transcript = self.clone();
         let (counterparts, _) = self.pairs();
-        for (place, entry) in transcript.entries.iter_mut().enumerate() {
+        for (position, entry) in transcript.entries.iter_mut().enumerate() {
             entry.index = NO_INDEX;
             if entry.client().is_some() {
-                entry.process = own_client(place.min(counterparts[place] as usize));
+                entry.process = dedicated_client(position.min(counterparts[position] as usize));
             }
         }
         let tied = transcript.entries.chunk_by_mut(|a, b| a.moment == b.moment);

@@ -25,7 +25,7 @@ fn lines(history: &History) -> String {
 }
 
 /// Returns the error message for a text, including all causes.
-fn complaint(text: &str) -> String {
+fn error_message(text: &str) -> String {
     format!("{:#}", read(text).expect_err(text))
 }
 
@@ -86,7 +86,7 @@ fn encoding_and_compression_make_no_difference() {
 }
 
 #[test]
-fn file_in_another_encoding_is_refused_with_the_cause() {
+fn unsupported_encoding_is_rejected_with_the_cause() {
     let with = |bytes: &[u8]| [EDN.as_bytes(), bytes].concat();
     for (bytes, cause) in [
         (
@@ -108,7 +108,7 @@ fn file_in_another_encoding_is_refused_with_the_cause() {
 }
 
 #[test]
-fn what_is_no_history_is_refused_with_what_eddy_reads() {
+fn non_history_is_rejected_with_the_supported_formats() {
     for text in [
         "INFO [2026-12-18 17:52:02,100] jepsen worker 0 - jepsen.util 0 :invoke :read nil",
         "index,time,type,process,f,value\n0,0,invoke,0,read,\n",
@@ -117,7 +117,7 @@ fn what_is_no_history_is_refused_with_what_eddy_reads() {
         "{\"nodes\": [\"n1\"]}",
         "hello",
     ] {
-        let error = complaint(text);
+        let error = error_message(text);
         assert!(error.contains("this is not a history: "), "{error}");
         assert!(error.contains("Eddy reads"), "{error}");
     }
@@ -126,7 +126,7 @@ fn what_is_no_history_is_refused_with_what_eddy_reads() {
 }
 
 #[test]
-fn what_cannot_be_read_is_refused_with_the_way_out() {
+fn unreadable_history_is_rejected_with_advice() {
     for (text, advice) in [
         (
             r#"{"run": {"history": [{"f": "read"}]}}"#,
@@ -138,7 +138,7 @@ fn what_cannot_be_read_is_refused_with_the_way_out() {
             "start_ms and duration_ms",
         ),
     ] {
-        let error = complaint(text);
+        let error = error_message(text);
         assert!(error.contains(advice), "{error}");
     }
     let mut dialect = Dialect::default();
@@ -153,7 +153,7 @@ fn what_cannot_be_read_is_refused_with_the_way_out() {
 }
 
 #[test]
-fn broken_entry_is_refused_with_its_line() {
+fn malformed_entry_is_rejected_with_its_line_number() {
     let json = "{\"type\": \"ok\", \"process\": 0, \"f\": \"read\", \"value\": 1}";
     for (text, line, cause) in [
         (format!("{EDN}\n{{:type :ok, :process 0"), 4, "expected '}'"),
@@ -181,14 +181,14 @@ fn broken_entry_is_refused_with_its_line() {
             "needs a :type",
         ),
     ] {
-        let error = complaint(&text);
+        let error = error_message(&text);
         assert!(error.starts_with(&format!("line {line}: ")), "{error}");
         assert!(error.contains(cause), "{error}");
     }
 }
 
 #[test]
-fn completion_takes_what_it_leaves_out_from_its_invocation() {
+fn completion_inherits_omitted_fields_from_its_invocation() {
     let text = "{:type :invoke, :process 3, :f :write, :value 5} {:type :ok, :process 3}
                 {:type :invoke, :process 3, :value [[:w 1 2]]} {:type :ok, :process 3, :value [[:w 1 2]]}";
     let history = read(text).unwrap();
@@ -200,12 +200,12 @@ fn completion_takes_what_it_leaves_out_from_its_invocation() {
         entries,
         ["write 5", "write 5", "txn [[:w 1 2]]", "txn [[:w 1 2]]"]
     );
-    let error = complaint("{:type :invoke, :process 3, :value 5}");
+    let error = error_message("{:type :invoke, :process 3, :value 5}");
     assert!(error.contains("needs an :f"), "{error}");
 }
 
 #[test]
-fn answer_beside_the_value_stays_a_field_of_its_own() {
+fn result_field_stays_separate_if_the_entry_also_has_a_value() {
     let text = "{:type :invoke, :process 3, :f :write, :value 5} {:type :ok, :process 3, :value 5, :result 9}
                 {:type :invoke, :process 3, :f :read} {:type :ok, :process 3, :result 5}";
     let history = read(text).unwrap();
@@ -222,7 +222,7 @@ fn answer_beside_the_value_stays_a_field_of_its_own() {
 }
 
 #[test]
-fn processes_that_are_left_out_follow_from_what_is_open() {
+fn omitted_processes_are_inferred_from_open_invocations() {
     let text = "{:type :invoke, :f :write, :value 5} {:type :invoke, :f :read, :value nil}
                 {:type :invoke, :f :write, :value 6} {:type :ok, :f :write, :value 6}
                 {:type :ok, :f :read, :value 5} {:type :ok, :f :write, :value 5}";
@@ -233,13 +233,13 @@ fn processes_that_are_left_out_follow_from_what_is_open() {
 
     let reads =
         "{:type :invoke, :f :read} {:type :invoke, :f :read} {:type :ok, :f :read, :value 5}";
-    let error = complaint(reads);
+    let error = error_message(reads);
     assert!(
         error.contains("needs a :process") && error.contains("several"),
         "{error}"
     );
     let partly = "{:type :invoke, :f :read, :process 1} {:type :ok, :f :read, :value 5}";
-    assert!(complaint(partly).contains("others here have one"));
+    assert!(error_message(partly).contains("others here have one"));
 }
 
 #[test]
@@ -262,7 +262,7 @@ fn named_processes_are_numbered() {
 }
 
 #[test]
-fn entries_in_another_order_are_sorted_by_index() {
+fn shuffled_entries_are_sorted_by_index() {
     let mut shuffled: Vec<&str> = EDN.lines().rev().collect();
     assert_eq!(lines(&read(&shuffled.concat()).unwrap()), EDN);
     // Two histories in one file have no common order.
@@ -273,7 +273,7 @@ fn entries_in_another_order_are_sorted_by_index() {
 }
 
 #[test]
-fn lists_of_one_process_after_the_other_are_merged_by_time() {
+fn concatenated_process_logs_are_merged_by_time() {
     let entry = |process, kind, time| {
         format!("{{:process {process} :type {kind} :f :read :time {time}}}\n")
     };
@@ -292,7 +292,7 @@ fn lists_of_one_process_after_the_other_are_merged_by_time() {
 }
 
 #[test]
-fn times_of_a_calendar_count_from_the_first_entry() {
+fn unix_timestamps_become_relative_to_the_first_entry() {
     for (first, second) in [
         ("1734537600000000000", "1734537601500000000"),
         ("1734537600.25", "1734537601.75"),
@@ -322,7 +322,7 @@ fn polls_in_json_have_the_keys_of_the_sends() {
 }
 
 #[test]
-fn keys_may_stand_in_a_field_or_be_missing() {
+fn keys_may_be_in_a_field_or_missing() {
     let keyed = |text: &str| {
         let history = crate::notation::history(text).with_keys()?;
         Some(Value::vector(history.iter().map(|op| op.value.clone())).to_string())
@@ -360,7 +360,7 @@ fn long_history() -> String {
 }
 
 #[test]
-fn two_halves_of_a_file_are_read_as_the_whole() {
+fn parallel_parsing_matches_sequential_parsing() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("history.jsonl");
     let text = long_history();
@@ -382,7 +382,7 @@ fn two_halves_of_a_file_are_read_as_the_whole() {
 }
 
 #[test]
-fn entry_that_is_longer_than_a_piece_is_read_whole() {
+fn entry_longer_than_a_chunk_is_read_completely() {
     let value = "7 ".repeat(1 << 20);
     let text = format!(
         "{{:type :invoke, :process 0, :f :write, :value [{value}]}}\n{{:type :ok, :process 0}}"
@@ -393,7 +393,7 @@ fn entry_that_is_longer_than_a_piece_is_read_whole() {
 }
 
 #[test]
-fn endless_entry_is_refused_at_the_limit() {
+fn endless_entry_is_rejected_at_the_size_limit() {
     let start = format!("{EDN}{{:value [1 2}} ");
     let endless = std::io::Read::chain(start.as_bytes(), std::io::repeat(b'x'));
     let error = format!("{:#}", super::Transcript::read(endless).unwrap_err());
@@ -405,14 +405,14 @@ fn endless_entry_is_refused_at_the_limit() {
 }
 
 #[test]
-fn deep_nesting_and_runs_of_discards_are_refused() {
+fn deep_nesting_and_runs_of_discards_are_rejected() {
     for unit in ["#_", "#_ [", "[", "{:a ", "#tag "] {
         let value = unit.repeat(100_000);
         // Unoptimized stack frames are large, and test threads have small stacks.
         let reader = std::thread::Builder::new().stack_size(64 << 20);
         let errors = reader.spawn(move || {
             [
-                complaint(&format!("{EDN}{{:f :read :value {value}")),
+                error_message(&format!("{EDN}{{:f :read :value {value}")),
                 crate::edn::parse(&value).unwrap_err().to_string(),
             ]
         });
@@ -426,7 +426,7 @@ fn deep_nesting_and_runs_of_discards_are_refused() {
 }
 
 #[test]
-fn utf16_is_decoded_across_pieces() {
+fn utf16_is_decoded_across_chunks() {
     let value = "a😀".repeat(40_000);
     let text = format!("{{:type :ok, :process 0, :f :read, :value \"{value}\"}}");
     let bytes = text.encode_utf16().flat_map(u16::to_le_bytes).collect();

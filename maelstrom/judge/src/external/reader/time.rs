@@ -111,7 +111,7 @@ impl Stamp {
 
     /// Returns whether this end time is a placeholder for an operation that began at `start` and
     /// never ended: 0, -1, or the maximum integer.
-    pub fn is_never_after(self, start: Stamp) -> bool {
+    pub fn means_never(self, start: Stamp) -> bool {
         let end = self.as_float();
         end >= NEVER || (end <= 0.0 && end < start.as_float())
     }

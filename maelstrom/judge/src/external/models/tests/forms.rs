@@ -13,7 +13,7 @@ struct Case {
     dialect: Dialect,
     verdict: String,
     /// A fragment that the explanation or a remark must contain.
-    says: String,
+    expected_text: String,
     text: String,
 }
 
@@ -38,7 +38,7 @@ fn cases() -> Vec<Case> {
             continue;
         };
         let columns: Vec<&str> = head.split('|').map(str::trim).collect();
-        let [name, model, given, verdict, ref says @ ..] = columns[..] else {
+        let [name, model, given, verdict, ref expected_text @ ..] = columns[..] else {
             panic!("a case has a name, a model, options and a verdict, not {line:?}");
         };
         let (mut options, mut dialect) = (Options::default(), Dialect::default());
@@ -52,7 +52,7 @@ fn cases() -> Vec<Case> {
             options,
             dialect,
             verdict: verdict.to_owned(),
-            says: says.concat(),
+            expected_text: expected_text.concat(),
             text: String::new(),
         });
     }
@@ -129,13 +129,13 @@ fn histories_of_other_tools_get_the_right_verdict() {
         .filter_map(|mut case| {
             let transcript =
                 Transcript::read_in(&case.dialect, case.text.as_bytes()).expect(&case.name);
-            let judged = case.model.check_transcript(&transcript, &case.options);
-            let verdict = judged.verdict().name();
+            let checked = case.model.check_transcript(&transcript, &case.options);
+            let verdict = checked.verdict().name();
             case.options.verdicts_only = true;
             let quick = case.model.check_transcript(&transcript, &case.options);
             assert_eq!(quick.verdict().name(), verdict, "{}", case.name);
-            let text = judged.explanation().unwrap_or_default() + &judged.remarks().join("\n");
-            let is_right = verdict == case.verdict && text.contains(&case.says);
+            let text = checked.explanation().unwrap_or_default() + &checked.remarks().join("\n");
+            let is_right = verdict == case.verdict && text.contains(&case.expected_text);
             (!is_right).then(|| format!("{}: {verdict}. {text}", case.name))
         })
         .collect();
@@ -145,14 +145,14 @@ fn histories_of_other_tools_get_the_right_verdict() {
 /// Returns the remarks on a history.
 fn notes(model: &str, text: &str, options: &Options<'_>) -> String {
     let transcript = Transcript::read(text.as_bytes()).expect(text);
-    let judged = find(model)
+    let checked = find(model)
         .expect(model)
         .check_transcript(&transcript, options);
-    judged.remarks().join("\n")
+    checked.remarks().join("\n")
 }
 
 #[test]
-fn what_was_taken_for_granted_is_said_with_the_option_that_changes_it() {
+fn each_assumption_is_reported_with_the_option_that_overrides_it() {
     for (model, text, option) in [
         (
             "register",
@@ -198,7 +198,7 @@ fn what_was_taken_for_granted_is_said_with_the_option_that_changes_it() {
 }
 
 #[test]
-fn an_option_decides_where_a_history_is_ambiguous() {
+fn keys_option_resolves_an_ambiguous_history() {
     let text = "{:process 0 :type :invoke :f :write :value [1 2]} {:process 0 :type :ok :f :write :value [1 2]}
                 {:process 0 :type :invoke :f :write :value [3 4]} {:process 0 :type :ok :f :write :value [3 4]}
                 {:process 0 :type :invoke :f :read :value nil} {:process 0 :type :ok :f :read :value [1 2]}";
@@ -218,7 +218,7 @@ fn an_option_decides_where_a_history_is_ambiguous() {
 }
 
 #[test]
-fn explanation_has_what_decides() {
+fn explanation_includes_the_decisive_values() {
     for (model, values, expected) in [
         ("counter", &[":f :incr :result 1"; 2][..], "add 1 → 1"),
         (
@@ -241,10 +241,10 @@ fn explanation_has_what_decides() {
             entries.map(|(at, fields)| format!("{{:process 0 :start {at}1 :end {at}2 {fields}}}"));
         let text = entries.collect::<String>();
         let transcript = Transcript::read(text.as_bytes()).unwrap();
-        let judged = find(model)
+        let checked = find(model)
             .unwrap()
             .check_transcript(&transcript, &Options::default());
-        let explanation = judged.explanation().unwrap_or_default();
+        let explanation = checked.explanation().unwrap_or_default();
         assert!(explanation.contains(expected), "{explanation}");
     }
 }

@@ -11,10 +11,10 @@ use crate::check::tests::history;
 /// Returns the verdict on a sequence of operations, written as `f argument -> result` and separated
 /// by semicolons.
 fn verdict(model: &str, operations: &str) -> Verdict {
-    judge(model, operations, &Options::default()).verdict()
+    check(model, operations, &Options::default()).verdict()
 }
 
-fn judge(model: &str, operations: &str, options: &Options<'_>) -> Box<dyn Analysis> {
+fn check(model: &str, operations: &str, options: &Options<'_>) -> Box<dyn Analysis> {
     let mut entries = String::new();
     for (i, operation) in operations.split(';').map(str::trim).enumerate() {
         let (f, values) = operation.split_once(' ').unwrap_or((operation, "nil"));
@@ -30,7 +30,7 @@ fn judge(model: &str, operations: &str, options: &Options<'_>) -> Box<dyn Analys
 }
 
 #[test]
-fn each_model_catches_a_violation_and_accepts_its_twin() {
+fn each_model_rejects_a_violation_and_accepts_a_similar_valid_history() {
     for (model, invalid, valid) in [
         (
             "register",
@@ -148,7 +148,7 @@ fn each_model_catches_a_violation_and_accepts_its_twin() {
 }
 
 #[test]
-fn models_and_operations_have_their_usual_names() {
+fn models_and_operations_are_found_by_their_aliases() {
     for (model, operations) in [
         ("FIFO_Queue", "enq 1; push 2; Poll nil -> 2"),
         ("lin-kv", "put 1; get nil -> 2"),
@@ -179,9 +179,9 @@ fn models_and_operations_have_their_usual_names() {
 
 #[test]
 fn history_of_another_model_gets_no_verdict() {
-    let judged = judge("queue", "enqueue 1; lock", &Options::default());
-    assert_eq!(judged.verdict(), Verdict::Unknown);
-    let text = judged.explanation().unwrap();
+    let checked = check("queue", "enqueue 1; lock", &Options::default());
+    assert_eq!(checked.verdict(), Verdict::Unknown);
+    let text = checked.explanation().unwrap();
     assert!(text.contains("operation 2 is called \"lock\""), "{text}");
     assert!(text.contains("enqueue, dequeue, drain"), "{text}");
     for (model, operations, reason) in [
@@ -195,9 +195,9 @@ fn history_of_another_model_gets_no_verdict() {
             "the result of a drain is unknown",
         ),
     ] {
-        let judged = judge(model, operations, &Options::default());
-        assert_eq!(judged.verdict(), Verdict::Unknown, "{model}: {operations}");
-        let text = judged.explanation().unwrap();
+        let checked = check(model, operations, &Options::default());
+        assert_eq!(checked.verdict(), Verdict::Unknown, "{model}: {operations}");
+        let text = checked.explanation().unwrap();
         assert!(text.contains(reason), "{text}");
     }
     let nothing = find("set")
@@ -226,12 +226,12 @@ fn options_change_what_a_model_allows() {
     ] {
         assert_eq!(verdict(model, stale), Verdict::Invalid, "{stale}");
         assert_eq!(
-            judge(model, stale, &eventual).verdict(),
+            check(model, stale, &eventual).verdict(),
             Verdict::Valid,
             "{stale}"
         );
         assert_eq!(
-            judge(model, lost, &eventual).verdict(),
+            check(model, lost, &eventual).verdict(),
             Verdict::Invalid,
             "{lost}"
         );
@@ -242,7 +242,7 @@ fn options_change_what_a_model_allows() {
     };
     assert_eq!(verdict("register", "write 1; read nil"), Verdict::Valid);
     assert_eq!(
-        judge("register", "write 1; read nil", &strict).verdict(),
+        check("register", "write 1; read nil", &strict).verdict(),
         Verdict::Invalid
     );
     let total = Options {
@@ -250,7 +250,7 @@ fn options_change_what_a_model_allows() {
         ..Options::default()
     };
     assert_eq!(
-        judge("bank", "read nil -> {1 5, 2 5}", &total).verdict(),
+        check("bank", "read nil -> {1 5, 2 5}", &total).verdict(),
         Verdict::Invalid
     );
 }
@@ -258,10 +258,10 @@ fn options_change_what_a_model_allows() {
 #[test]
 fn explanation_names_the_operations_that_contradict_each_other() {
     let explained = |model: &str, operations: &str| {
-        let judged = judge(model, operations, &Options::default());
+        let checked = check(model, operations, &Options::default());
         (
-            judged.explanation().unwrap(),
-            judged.findings()[0].operations.clone(),
+            checked.explanation().unwrap(),
+            checked.findings()[0].operations.clone(),
         )
     };
     let (text, operations) = explained("mutex", "acquire; release; acquire; acquire; release");
@@ -279,12 +279,12 @@ fn explanation_names_the_operations_that_contradict_each_other() {
          process 2: push 2 (from operation 4 to 5)\n  process 3: pop 1 (from operation 6 to 7)"
     );
     assert_eq!(operations, [2, 4, 6]);
-    let judged = judge(
+    let checked = check(
         "queue",
         "enqueue 1; enqueue 2; dequeue nil -> 2; dequeue nil -> 1",
         &Options::default(),
     );
-    let text = judged.explanation().unwrap();
+    let text = checked.explanation().unwrap();
     assert!(
         text.starts_with("1 was added before 2, and removed after it:\n  process 0: enqueue 1"),
         "{text}"
@@ -292,9 +292,9 @@ fn explanation_names_the_operations_that_contradict_each_other() {
 }
 
 #[test]
-fn long_contradiction_is_shown_by_its_last_operations() {
+fn long_counterexample_is_truncated_to_its_last_operations() {
     let history = "add 1;".repeat(400) + "read nil -> 399";
-    let text = judge("counter", &history, &Options::default()).explanation();
+    let text = check("counter", &history, &Options::default()).explanation();
     let lines: Vec<&str> = text.as_ref().unwrap().lines().collect();
     assert_eq!(lines[2], "  … 389 that began earlier");
     assert_eq!(
@@ -304,22 +304,22 @@ fn long_contradiction_is_shown_by_its_last_operations() {
 }
 
 #[test]
-fn log_says_when_its_verdict_rests_on_the_last_polls() {
+fn log_verdict_that_depends_on_the_final_polls_has_a_remark() {
     let remarks = |polled: &str| {
         let history = format!(
             "send [[:send 1 5]] -> [[:send 1 [0 5]]]; send [[:send 1 6]] -> [[:send 1 [1 6]]]; \
              poll [[:poll]] -> [[:poll {{1 [{polled}]}}]]"
         );
-        let judged = judge("log", &history, &Options::default());
-        assert_eq!(judged.verdict(), Verdict::Invalid);
-        judged.remarks().concat()
+        let checked = check("log", &history, &Options::default());
+        assert_eq!(checked.verdict(), Verdict::Invalid);
+        checked.remarks().concat()
     };
     assert!(remarks("[0 5]").contains("assumed to end with polls"));
     assert_eq!(remarks("[1 6]"), "");
 }
 
 #[test]
-fn message_that_was_sent_twice_is_no_fault_of_the_log() {
+fn duplicate_message_is_not_invalid_if_it_was_sent_twice() {
     let send = |offset| format!("send [[:send 1 5]] -> [[:send 1 [{offset} 5]]];");
     let poll = "poll [[:poll]] -> [[:poll {1 [[0 5] [1 5]]}]]";
     assert_eq!(verdict("log", &(send(0) + poll)), Verdict::Invalid);

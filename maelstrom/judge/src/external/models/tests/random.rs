@@ -20,7 +20,7 @@ static TEMPLATE: LazyLock<Operation> = LazyLock::new(|| operation("0 invoke read
 
 /// Generates a history of fewer than eight operations, each by its own process. `effect` applies an
 /// operation to the object and returns its result.
-fn draw(
+fn generate(
     rng: &mut ChaCha8Rng,
     operation: impl Fn(&mut ChaCha8Rng, usize) -> (&'static str, Value),
     mut effect: impl FnMut(&str, &Value) -> Value,
@@ -97,9 +97,9 @@ fn compare(verdicts: impl Fn(&mut ChaCha8Rng) -> (Verdict, Verdict, History)) {
     );
 }
 
-/// Compares the verdicts for a collection. Given its length, `place` returns the position of the
+/// Compares the verdicts for a collection. Given its length, `position` returns the position of the
 /// element to remove.
-fn collections(name: &str, collection: Collection, place: fn(usize) -> usize) {
+fn collections(name: &str, collection: Collection, position: fn(usize) -> usize) {
     compare(|rng| {
         let mut held: Vec<Value> = Vec::new();
         let operation = |rng: &mut ChaCha8Rng, number: usize| match rng.random_bool(0.5) {
@@ -112,15 +112,15 @@ fn collections(name: &str, collection: Collection, place: fn(usize) -> usize) {
                 element.clone()
             }
             _ if held.is_empty() => Value::Nil,
-            _ => held.remove(place(held.len())),
+            _ => held.remove(position(held.len())),
         };
         let wrong = |rng: &mut ChaCha8Rng| match rng.random_range(0..8) {
             7 => Value::Nil,
             element => Value::from(element),
         };
-        let history = draw(rng, operation, effect, wrong);
+        let history = generate(rng, operation, effect, wrong);
         let attempts = attempts(name, &history);
-        let searched = object::judge_attempts(&collection, &attempts, "it");
+        let searched = object::check_attempts(&collection, &attempts, "it");
         let quick = find(name)
             .unwrap()
             .check(&history, &Options::default())
@@ -130,14 +130,14 @@ fn collections(name: &str, collection: Collection, place: fn(usize) -> usize) {
 }
 
 #[test]
-fn patterns_of_collections_are_all_that_can_go_wrong() {
+fn collection_patterns_agree_with_the_general_search() {
     collections("queue", Collection::Queue, |_| 0);
     collections("unordered-queue", Collection::Bag, |length| length / 2);
     collections("stack", Collection::Stack, |length| length - 1);
 }
 
 #[test]
-fn registers_are_judged_alike_with_and_without_their_results() {
+fn register_fast_path_agrees_with_the_full_check() {
     compare(|rng| {
         let mut held = Value::Nil;
         let operation = |rng: &mut ChaCha8Rng, _: usize| {
@@ -156,7 +156,7 @@ fn registers_are_judged_alike_with_and_without_their_results() {
             held = to.clone();
             argument.clone()
         };
-        let history = draw(rng, operation, effect, |rng| rng.random_range(0..4).into());
+        let history = generate(rng, operation, effect, |rng| rng.random_range(0..4).into());
         let verdict = |verdicts_only| {
             let options = Options {
                 verdicts_only,
@@ -192,7 +192,7 @@ impl Model for GrowingSet {
 }
 
 #[test]
-fn layers_of_a_set_decide_whether_there_is_an_order() {
+fn set_checker_agrees_with_the_general_search() {
     compare(|rng| {
         let mut held: BTreeSet<Value> = BTreeSet::new();
         let operation = |rng: &mut ChaCha8Rng, _: usize| match rng.random_bool(0.5) {
@@ -210,7 +210,7 @@ fn layers_of_a_set_decide_whether_there_is_an_order() {
             let elements = (0..5).filter(|_| rng.random_bool(0.5));
             Value::vector(elements.collect::<Vec<i32>>())
         };
-        let history = draw(rng, operation, effect, wrong);
+        let history = generate(rng, operation, effect, wrong);
         let attempts = attempts("set", &history);
         let calls: Vec<_> = attempts
             .iter()

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use anyhow::{Result, bail};
 
 use crate::edn::Cell;
-use crate::external::reader::parse::format::no_history;
+use crate::external::reader::parse::format::not_a_history;
 use crate::external::reader::parse::source::at_line;
 use crate::external::reader::{Entry, Field, NO_INDEX, Transcript};
 use crate::history::Kind;
@@ -18,10 +18,10 @@ impl Transcript {
     /// Returns an error with a line number if an entry lacks information that cannot be derived
     /// from other entries.
     pub(super) fn settle(&mut self) -> Result<()> {
-        self.given_fields()?;
-        self.other_maps()?;
+        self.require_given_fields()?;
+        self.note_skipped_maps()?;
         self.times.settle(&mut self.entries);
-        self.kinds_of_entries()
+        self.fill_in_kinds()
     }
 
     /// Fills in omitted fields, and removes the operations that the dialect ignores.
@@ -30,7 +30,7 @@ impl Transcript {
     ///
     /// Returns an error with a line number if an operation has no name.
     pub(in crate::external) fn complete(&mut self) -> Result<()> {
-        self.letter_case();
+        self.normalize_case();
         self.fill_in()?;
         if self.dialect.has_operations() {
             let ignored = self.cells.text("ignore");
@@ -52,7 +52,7 @@ impl Transcript {
     }
 
     /// Rejects a field that the user declared but no entry has, because its name is probably mistyped.
-    fn given_fields(&self) -> Result<()> {
+    fn require_given_fields(&self) -> Result<()> {
         match self.dialect.names().find(|name| !self.cells.has_name(name)) {
             Some(name) => bail!("--field names {name:?}, and no entry has such a field"),
             None => Ok(()),
@@ -61,12 +61,12 @@ impl Transcript {
 
     /// Adds a note about skipped maps that are not operations, such as a header. Fails if the file
     /// has only such maps.
-    fn other_maps(&mut self) -> Result<()> {
+    fn note_skipped_maps(&mut self) -> Result<()> {
         let Some(line) = self.foreign.first() else {
             return Ok(());
         };
         if self.entries.is_empty() {
-            return Err(no_history(&match &self.nested {
+            return Err(not_a_history(&match &self.nested {
                 Some(path) => format!(
                     "its operations seem to be in {path}, and are read only from a field of the outermost map; \
                      `jq -c '{path}' FILE` takes them out"
@@ -86,7 +86,7 @@ impl Transcript {
 
     /// Requires either all entries or none to have a type. If none has, every entry is a successful
     /// completion.
-    fn kinds_of_entries(&mut self) -> Result<()> {
+    fn fill_in_kinds(&mut self) -> Result<()> {
         let missing = self.entries.iter().find(|entry| entry.kind.is_none());
         if let Some(missing) = missing {
             if self.entries.iter().any(|entry| entry.kind.is_some()) {
@@ -113,17 +113,17 @@ impl Transcript {
         }
         let transaction = self.cells.text("txn");
         let (counterparts, _) = self.pairs();
-        for (place, other) in counterparts.iter().enumerate() {
-            let entry = self.entries[place];
+        for (position, other) in counterparts.iter().enumerate() {
+            let entry = self.entries[position];
             if entry.client().is_none() {
                 continue;
             }
-            let begun = &self.entries[place.min(*other as usize)];
-            let value = entry.value.or(begun.value).or(Cell::NIL);
+            let invocation = &self.entries[position.min(*other as usize)];
+            let value = entry.value.or(invocation.value).or(Cell::NIL);
             let answer = self.field(&entry, Field::Answer);
-            let function = match (entry.function, begun.function) {
+            let function = match (entry.function, invocation.function) {
                 (0, 0) if self.is_transaction(value) || self.is_transaction(answer) => {
-                    self.has_odd_steps = true;
+                    self.has_nonstandard_steps = true;
                     transaction
                 }
                 (0, 0) => {
@@ -131,11 +131,11 @@ impl Transcript {
                                it has another name, say --field f=NAME";
                     return Err(at_line(entry.line, why));
                 }
-                (0, begun) => begun,
+                (0, invocation) => invocation,
                 (function, _) => function,
             };
             let is_answered = !answer.is_absent() && entry.kind != Some(Kind::Invoke);
-            self.entries[place] = Entry {
+            self.entries[position] = Entry {
                 value: if is_answered { entry.value } else { value },
                 function,
                 ..entry
@@ -167,7 +167,7 @@ impl Transcript {
 
     /// Converts a function name to lowercase if it is all uppercase, or if the file also has its
     /// lowercase spelling.
-    fn letter_case(&mut self) {
+    fn normalize_case(&mut self) {
         let functions = self.functions.iter().map(|(_, function)| *function);
         let functions: BTreeSet<u32> = functions.collect();
         for &function in &functions {
@@ -175,7 +175,7 @@ impl Transcript {
             let lower = self.cells.text(&name.to_lowercase());
             let is_capital = !name.contains(char::is_lowercase);
             if lower != function && (is_capital || functions.contains(&lower)) {
-                self.has_odd_steps |= is_capital;
+                self.has_nonstandard_steps |= is_capital;
                 let same = |entry: &&mut Entry| entry.function == function;
                 let entries = self.entries.iter_mut().filter(same);
                 entries.for_each(|entry| entry.function = lower);

@@ -19,7 +19,7 @@ pub(super) struct Draft {
     /// The fields in file order, after a sentinel that represents an absent field.
     fields: Vec<(Named, Cell)>,
     /// For each meaning, the position of the field that has it, or 0 for the sentinel.
-    places: [usize; FIELDS],
+    positions: [usize; FIELDS],
 }
 
 impl Draft {
@@ -36,14 +36,14 @@ impl Draft {
             line: 0,
             has_invocations: dialect.has_invocations(),
             fields: vec![(absent, Cell::ABSENT)],
-            places: [0; FIELDS],
+            positions: [0; FIELDS],
         }
     }
 
     pub fn begin(&mut self, line: u32) {
         self.line = line;
         self.fields.truncate(1);
-        self.places = [0; FIELDS];
+        self.positions = [0; FIELDS];
     }
 
     /// Returns whether the entry has a process, or a function and at least one value, key or time.
@@ -57,16 +57,16 @@ impl Draft {
     /// Adds a field. If two fields have the same meaning, the higher rank wins, and then the lower
     /// number.
     pub fn set(&mut self, named: Named, value: Cell) {
-        let place = &mut self.places[named.field as usize];
-        let (before, told) = &self.fields[*place];
-        if told.is_absent() || (named.rank, before.number) > (before.rank, named.number) {
-            *place = self.fields.len();
+        let position = &mut self.positions[named.field as usize];
+        let (before, existing) = &self.fields[*position];
+        if existing.is_absent() || (named.rank, before.number) > (before.rank, named.number) {
+            *position = self.fields.len();
         }
         self.fields.push((named, value));
     }
 
     fn named(&self, field: Field) -> Named {
-        self.fields[self.places[field as usize]].0
+        self.fields[self.positions[field as usize]].0
     }
 
     /// Changes the meaning of a field.
@@ -76,12 +76,12 @@ impl Draft {
     }
 
     pub fn at(&self, field: Field) -> Cell {
-        self.fields[self.places[field as usize]].1
+        self.fields[self.positions[field as usize]].1
     }
 
     fn take(&mut self, field: Field) -> Cell {
-        let place = self.places[field as usize];
-        std::mem::replace(&mut self.fields[place].1, Cell::ABSENT)
+        let position = self.positions[field as usize];
+        std::mem::replace(&mut self.fields[position].1, Cell::ABSENT)
     }
 
     /// Adds the entry to a transcript. An entry that describes a whole operation becomes an
@@ -92,7 +92,7 @@ impl Draft {
     /// Returns an error that names the field if a field cannot be interpreted.
     pub fn finish(&mut self, to: &mut Transcript) -> Result<(), String> {
         if self.at(Field::Function).is_absent() {
-            self.unfold(to);
+            self.flatten_request(to);
         }
         if to.dialect.has_operations() || to.cells.as_other(self.at(Field::Function)).is_some() {
             self.rename_operation(to);
@@ -107,7 +107,7 @@ impl Draft {
         }
         let is_header = kind.is_none() && (!is_whole || self.at(Field::Value).is_absent());
         if is_header && !self.is_operation() {
-            self.pass_over(to);
+            self.skip_non_operation(to);
             return Ok(());
         }
         let (process, function) = (self.take(Field::Process), self.take(Field::Function));
@@ -126,7 +126,7 @@ impl Draft {
             // Some tools write -1 for a missing index.
             index: index.map_or(NO_INDEX, |index| u32::try_from(index).unwrap_or(NO_INDEX)),
             line: self.line,
-            further: to.add_further(self.further()),
+            extra: to.add_extra(self.extra()),
             number: to.entries.len() as u32,
             kind,
             is_whole,
@@ -157,14 +157,14 @@ impl Draft {
 
     /// Returns the fields that were not taken. If several have the same meaning, only one keeps it,
     /// except for statuses, flags and errors.
-    fn further(&self) -> impl Iterator<Item = (Named, Cell)> {
+    fn extra(&self) -> impl Iterator<Item = (Named, Cell)> {
         let fields = self.fields.iter().enumerate();
         let fields = fields.filter(|(_, (_, value))| !value.is_absent());
-        fields.map(|(place, (named, value))| {
+        fields.map(|(position, (named, value))| {
             use Field::*;
             let field = match named.field {
                 Status | Success | Condition | Failure | Open | Error | Ignored => named.field,
-                field if self.places[field as usize] == place => field,
+                field if self.positions[field as usize] == position => field,
                 Kind | Process | Function | Time => Ignored,
                 _ => Other,
             };
@@ -173,10 +173,10 @@ impl Draft {
     }
 
     /// Flattens a request that is a nested map, such as `{"input": {"op": "put", "key": "x"}}`.
-    fn unfold(&mut self, to: &mut Transcript) {
+    fn flatten_request(&mut self, to: &mut Transcript) {
         let request = to.fields_of(self.at(Field::Value));
-        let says_what = |named: &Named| matches!(named.field, Field::Function | Field::Kind);
-        if !request.iter().any(|(named, _)| says_what(named)) {
+        let names_function = |named: &Named| matches!(named.field, Field::Function | Field::Kind);
+        if !request.iter().any(|(named, _)| names_function(named)) {
             return;
         }
         self.take(Field::Value);
@@ -292,7 +292,7 @@ impl Draft {
     }
 
     /// Records a map that is not an operation, and the path to any operations that may be nested in it.
-    fn pass_over(&self, to: &mut Transcript) {
+    fn skip_non_operation(&self, to: &mut Transcript) {
         to.foreign.push(self.line);
         if to.entries.is_empty() && to.nested.is_none() {
             to.nested = self.fields.iter().find_map(|(named, cell)| {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use anyhow::{Result, ensure};
 
 use crate::external::reader::dialect::Order;
-use crate::external::reader::pairs::own_client;
+use crate::external::reader::pairs::dedicated_client;
 use crate::external::reader::{Entry, Moment, NO_INDEX, Transcript};
 use crate::history::Kind;
 
@@ -69,7 +69,7 @@ impl Transcript {
             return;
         }
         let clients = self.entries.iter_mut().filter(|it| it.client().is_some());
-        clients.for_each(|entry| entry.process = own_client(entry.number as usize / 2));
+        clients.for_each(|entry| entry.process = dedicated_client(entry.number as usize / 2));
         let note = "operations of one client overlap, so each was given a client of its own";
         self.notes.push(note.to_owned());
     }
@@ -107,7 +107,7 @@ pub(in crate::external) fn sort_by_time(entries: &mut [Entry]) -> Option<u32> {
         (entry.moment, entry.index) = (latest, NO_INDEX);
     }
     entries.sort_by_key(|entry| entry.moment);
-    untie(entries)
+    break_ties(entries)
 }
 
 /// Orders entries with equal times so that as many operations as possible overlap. An operation
@@ -115,7 +115,7 @@ pub(in crate::external) fn sort_by_time(entries: &mut [Entry]) -> Option<u32> {
 ///
 /// If several clients do that at the same time, their order is a guess. Returns the line of the
 /// first such entry.
-fn untie(entries: &mut [Entry]) -> Option<u32> {
+fn break_ties(entries: &mut [Entry]) -> Option<u32> {
     let mut guess = None;
     for tied in entries.chunk_by_mut(|a, b| a.moment == b.moment) {
         if tied.len() < 2 {
@@ -126,7 +126,9 @@ fn untie(entries: &mut [Entry]) -> Option<u32> {
         let mut latest: BTreeMap<u64, usize> = BTreeMap::new();
         for entry in tied.iter() {
             let client = entry.process.bits();
-            let next = latest.get(&client).map_or(0, |place| rounds[*place].0 + 1);
+            let next = latest
+                .get(&client)
+                .map_or(0, |position| rounds[*position].0 + 1);
             let begins = entry.kind == Some(Kind::Invoke);
             latest.insert(client, rounds.len());
             rounds.push((
@@ -135,9 +137,9 @@ fn untie(entries: &mut [Entry]) -> Option<u32> {
                 *entry,
             ));
         }
-        for place in latest.into_values() {
-            if rounds[place].0 % 2 == 1 {
-                rounds[place].0 = usize::MAX;
+        for position in latest.into_values() {
+            if rounds[position].0 % 2 == 1 {
+                rounds[position].0 = usize::MAX;
             }
         }
         rounds.sort_by_key(|(round, client, _)| (*round, *client));

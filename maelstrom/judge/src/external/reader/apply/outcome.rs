@@ -12,7 +12,7 @@ use crate::edn::Cell;
 use crate::external::reader::answer::{AnswerKind, Signal};
 use crate::external::reader::choice::option;
 use crate::external::reader::field::Field;
-use crate::external::reader::{Entry, Further, Transcript};
+use crate::external::reader::{Entry, ExtraField, Transcript};
 use crate::history::Kind;
 
 /// The meaning of each value of a status, flag or error field.
@@ -28,7 +28,7 @@ struct Occurrence {
 }
 
 impl Occurrence {
-    fn of(entry: &Entry, field: &Further) -> Occurrence {
+    fn of(entry: &Entry, field: &ExtraField) -> Occurrence {
         Occurrence {
             function: entry.function,
             name: field.name,
@@ -38,20 +38,24 @@ impl Occurrence {
 }
 
 impl Signals {
-    pub(in crate::external::reader) fn knows(&self, entry: &Entry, field: &Further) -> bool {
+    pub(in crate::external::reader) fn knows(&self, entry: &Entry, field: &ExtraField) -> bool {
         self.0.contains_key(&Occurrence::of(entry, field))
     }
 
     pub(in crate::external::reader) fn set(
         &mut self,
         entry: &Entry,
-        field: &Further,
+        field: &ExtraField,
         signal: Option<Signal>,
     ) {
         self.0.insert(Occurrence::of(entry, field), signal);
     }
 
-    pub(in crate::external::reader) fn of(&self, entry: &Entry, field: &Further) -> Option<Signal> {
+    pub(in crate::external::reader) fn of(
+        &self,
+        entry: &Entry,
+        field: &ExtraField,
+    ) -> Option<Signal> {
         *self.0.get(&Occurrence::of(entry, field))?
     }
 
@@ -77,9 +81,9 @@ impl Transcript {
     /// status instead.
     pub(in crate::external) fn apply_answers(&mut self, counterparts: &[u32]) {
         let mut are_statuses: HashMap<u32, bool> = HashMap::default();
-        for (place, begun) in counterparts.iter().enumerate() {
-            let entry = self.entries[place];
-            let Some(at) = self.place_of(&entry, Field::Answer) else {
+        for (position, invocation) in counterparts.iter().enumerate() {
+            let entry = self.entries[position];
+            let Some(at) = self.position_of(&entry, Field::Answer) else {
                 continue;
             };
             if entry.kind == Some(Kind::Invoke) {
@@ -88,14 +92,15 @@ impl Transcript {
             let is_status =
                 || (self.dialect).has_status_in_answer(self.cells.named(entry.function));
             if *are_statuses.entry(entry.function).or_insert_with(is_status) {
-                self.further[at].field = Field::Status;
+                self.extra[at].field = Field::Status;
                 self.meanings[Field::Status as usize] = true;
-                self.entries[place].value = entry.value.or(self.entries[*begun as usize].value);
+                self.entries[position].value =
+                    entry.value.or(self.entries[*invocation as usize].value);
             } else {
-                self.entries[place].value = self.further[at].value;
-                self.further[at].value = entry.value.or(Cell::NIL);
-                self.entries[place].is_whole = false;
-                self.entries[*begun as usize].is_whole = false;
+                self.entries[position].value = self.extra[at].value;
+                self.extra[at].value = entry.value.or(Cell::NIL);
+                self.entries[position].is_whole = false;
+                self.entries[*invocation as usize].is_whole = false;
             }
         }
     }
@@ -103,19 +108,19 @@ impl Transcript {
     /// Sets the outcome of each operation that returned.
     pub(in crate::external) fn apply_signals(&mut self, signals: &Signals) {
         let mut tallies: BTreeMap<u32, Tally> = BTreeMap::new();
-        for place in 0..self.entries.len() {
-            let entry = self.entries[place];
+        for position in 0..self.entries.len() {
+            let entry = self.entries[position];
             if !entry.has_returned() {
                 continue;
             }
             let (mut is_missing, mut flag) = (false, None);
-            let own = self.further(&entry).filter_map(|field| {
+            let own = self.extra(&entry).filter_map(|field| {
                 let signal = signals.of(&entry, field)?;
                 is_missing |= field.field == Field::Found;
                 flag = flag.or((field.field == Field::Success).then_some(field.name));
                 Some(signal)
             });
-            let answer_kind = Signal::together(own);
+            let answer_kind = Signal::combine(own);
             // An operation with `found: false` still succeeded, unlike one with a "not found" status.
             let found_nothing = answer_kind == Some(AnswerKind::Empty);
             let kind = answer_kind
@@ -125,8 +130,8 @@ impl Transcript {
             tally.returned += 1;
             tally.has_ok |= kind == Kind::Ok;
             tally.flag = tally.flag.or(flag);
-            self.tells_nothing |= found_nothing;
-            self.entries[place] = Entry {
+            self.marks_not_found |= found_nothing;
+            self.entries[position] = Entry {
                 kind: Some(kind),
                 found_nothing,
                 ..entry

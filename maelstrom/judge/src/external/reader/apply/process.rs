@@ -131,8 +131,8 @@ impl Transcript {
     fn anonymous(&mut self) -> Result<()> {
         let mut open: Vec<(u64, Entry)> = Vec::new();
         let mut next = 0;
-        for place in 0..self.entries.len() {
-            let entry = self.entries[place];
+        for position in 0..self.entries.len() {
+            let entry = self.entries[position];
             let number = if !entry.process.is_nothing() {
                 None
             } else if entry.kind == Some(Kind::Invoke) || self.lacks_invocations {
@@ -140,10 +140,10 @@ impl Transcript {
                 next += 1;
                 Some(next - 1)
             } else {
-                let fits = |place: &usize| self.completes(&entry, &open[*place].1);
+                let fits = |position: &usize| self.completes(&entry, &open[*position].1);
                 let mut fitting = (0..open.len()).filter(fits);
                 let why = match (fitting.next(), fitting.next()) {
-                    (Some(begun), None) => Ok(Some(open.remove(begun).0)),
+                    (Some(invocation), None) => Ok(Some(open.remove(invocation).0)),
                     (None, _) if entry.kind == Some(Kind::Info) => Ok(None),
                     (None, _) => Err("this completes no operation that is open"),
                     (Some(_), Some(_)) => Err("this may complete any of several that are open"),
@@ -155,20 +155,20 @@ impl Transcript {
                     at_line(entry.line, why)
                 })?
             };
-            self.entries[place].process = client(number);
+            self.entries[position].process = client(number);
         }
         Ok(())
     }
 
     /// Returns whether a completion can belong to an invocation.
-    fn completes(&self, completion: &Entry, begun: &Entry) -> bool {
+    fn completes(&self, completion: &Entry, invocation: &Entry) -> bool {
         if self.has_spans {
-            return completion.number == begun.number;
+            return completion.number == invocation.number;
         }
         let [completed, invoked] =
-            [completion, begun].map(|entry| self.cells.named(entry.function));
+            [completion, invocation].map(|entry| self.cells.named(entry.function));
         (completion.function == 0 || completed.eq_ignore_ascii_case(invoked))
-            && self.can_answer(completion.value, begun.value)
+            && self.can_answer(completion.value, invocation.value)
     }
 
     /// Returns whether a completion with the value `answer` can belong to an invocation with the

@@ -17,7 +17,7 @@ const WORDS_MAX: usize = 4;
 
 /// The data that the responses to a function may contain, besides success and failure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Besides {
+pub(crate) enum Payload {
     /// No data, because the responses come from a status field.
     Nothing,
     /// The token of a lock.
@@ -48,7 +48,7 @@ enum Reading {
 pub(crate) struct Answers {
     /// The name of the function or the field.
     scope: String,
-    besides: Besides,
+    payload: Payload,
     /// The interpretation of each response, except for `nil` and for numbers that may be data.
     readings: HashMap<Cell, Reading>,
     /// The keys of `readings`, in order of first appearance.
@@ -66,10 +66,10 @@ pub(crate) struct Answers {
 }
 
 impl Answers {
-    pub fn new(scope: &str, besides: Besides) -> Answers {
+    pub fn new(scope: &str, payload: Payload) -> Answers {
         Answers {
             scope: scope.to_owned(),
-            besides,
+            payload,
             readings: HashMap::default(),
             order: Vec::new(),
             unknown: 0,
@@ -119,11 +119,11 @@ impl Answers {
                 self.has_nil = true;
                 return;
             }
-            (_, Some(number)) if self.besides == Besides::Nothing => {
+            (_, Some(number)) if self.payload == Payload::Nothing => {
                 code(number).map_or(Reading::Message, Reading::Known)
             }
             (_, Some(number)) => return self.add_number(number),
-            _ if self.besides == Besides::Nothing => {
+            _ if self.payload == Payload::Nothing => {
                 let number = value.as_str().and_then(|text| text.parse().ok());
                 number
                     .and_then(code)
@@ -162,11 +162,11 @@ impl Answers {
 
     /// Returns the meaning of a response, or `None` if it cannot be inferred.
     pub(super) fn meaning(&self, answer: Cell) -> Option<AnswerKind> {
-        let is_flag = matches!(self.besides, Besides::Token | Besides::Found);
+        let is_flag = matches!(self.payload, Payload::Token | Payload::Found);
         let Some(reading) = self.readings.get(&answer) else {
             return match (answer.as_int(), self.numbers) {
                 // If other operations got an explicit confirmation, `nil` may be a rejection.
-                _ if answer.is_nothing() => (self.besides == Besides::Anything
+                _ if answer.is_nothing() => (self.payload == Payload::Anything
                     || !self.has_success)
                     .then_some(AnswerKind::Yes),
                 (Some(number), Some((.., true))) => code(number).or(Some(AnswerKind::Data)),
@@ -195,7 +195,7 @@ impl Answers {
             (0, 0, 1) | (-1, -1, 0) => Some(AnswerKind::No),
             (1, 0.., 1) | (0, ..0, 0) => Some(AnswerKind::Yes),
             (1.., ..) => Some(AnswerKind::Data),
-            _ if self.besides == Besides::Found => (greatest > 1).then_some(AnswerKind::Data),
+            _ if self.payload == Payload::Found => (greatest > 1).then_some(AnswerKind::Data),
             _ => (number == 0 && least < 0).then_some(AnswerKind::Data),
         }
     }
@@ -240,7 +240,7 @@ impl Answers {
 
     /// Returns a message about the first response whose meaning is unknown, with the options that
     /// would define it.
-    pub fn doubt(&self, transcript: &Transcript, ignores_nil: bool) -> Option<String> {
+    pub fn unresolved(&self, transcript: &Transcript, ignores_nil: bool) -> Option<String> {
         let is_unknown =
             |it: &Cell| self.meaning(*it).is_none() && !(ignores_nil && it.is_nothing());
         // If 0 is one of several unknown codes, ask about the other codes first.
@@ -257,16 +257,16 @@ impl Answers {
             ));
         }
         let value = unknown_word_in(&value, transcript).unwrap_or(value);
-        let place = match self.besides {
-            Besides::Nothing => format!("in the field {:?}", self.scope),
+        let location = match self.payload {
+            Payload::Nothing => format!("in the field {:?}", self.scope),
             _ => format!("as the answer to {}", self.scope),
         };
         // `null` and numbers can mean different things for different operations.
-        let is_general = value.as_name().is_some() || self.besides == Besides::Nothing;
-        Some(doubt(
+        let is_general = value.as_name().is_some() || self.payload == Payload::Nothing;
+        Some(ask_for_meaning(
             if is_general { "" } else { &self.scope },
             &value,
-            &place,
+            &location,
         ))
     }
 
@@ -275,7 +275,7 @@ impl Answers {
     fn unknown_flag<'v>(&self, answer: &'v Value, transcript: &Transcript) -> Option<&'v str> {
         let map = answer
             .as_map()
-            .filter(|_| matches!(self.besides, Besides::Token | Besides::Found))?;
+            .filter(|_| matches!(self.payload, Payload::Token | Payload::Found))?;
         let flags = map
             .iter()
             .filter(|(_, value)| **value == Value::Bool(false));
@@ -295,11 +295,11 @@ impl Answers {
 
     /// Returns a note if ambiguous responses were interpreted as success.
     pub fn note(&self) -> Option<String> {
-        let answer = match (self.besides, self.numbers) {
-            (Besides::Found, _) if self.has_nil && !self.has_success && self.order.is_empty() => {
+        let answer = match (self.payload, self.numbers) {
+            (Payload::Found, _) if self.has_nil && !self.has_success && self.order.is_empty() => {
                 "null"
             }
-            (Besides::Anything, Some((0, 1, _))) if self.unknown == 0 => "0",
+            (Payload::Anything, Some((0, 1, _))) if self.unknown == 0 => "0",
             _ => return None,
         };
         Some(format!(
@@ -309,13 +309,13 @@ impl Answers {
     }
 }
 
-/// Returns a message that asks what a response means. `place` describes where the response appears,
+/// Returns a message that asks what a response means. `location` describes where the response appears,
 /// and `scope` limits the suggested options.
-pub(super) fn doubt(scope: &str, answer: &Value, place: &str) -> String {
+pub(super) fn ask_for_meaning(scope: &str, answer: &Value, location: &str) -> String {
     let [ok, fail, info] = [AnswerKind::Yes, AnswerKind::No, AnswerKind::Open]
         .map(|answer_kind| scoped_answer(scope, answer_kind, answer));
     format!(
-        "it is not known what {} means {place}: say {ok} if the operation took effect, {fail} if it did not, or {info} if \
+        "it is not known what {} means {location}: say {ok} if the operation took effect, {fail} if it did not, or {info} if \
          it may have",
         answer.to_json()
     )

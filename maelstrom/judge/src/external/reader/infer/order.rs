@@ -30,7 +30,7 @@ impl Transcript {
             return;
         }
         if is_well_formed(&self.entries) && !is_well_formed(&sorted) {
-            self.keep_order_of_file("indices");
+            self.keep_file_order("indices");
         } else {
             self.dialect.infer_order(Order::Index, false);
         }
@@ -44,20 +44,20 @@ impl Transcript {
         if self.has_spans {
             return self.dialect.infer_order(Order::Time, false);
         }
-        if self.dialect.is_order_given() || self.is_in_time() {
+        if self.dialect.is_order_given() || self.is_in_time_order() {
             return self.dialect.infer_order(Order::File, false);
         }
-        let are_apart = are_apart(&self.entries);
+        let is_concatenated = is_concatenated(&self.entries);
         if !is_open {
             let note = "the entries were taken in the order of their indices; if their times give the order, say --field \
                         ignore=index";
-            self.notes.extend(are_apart.then(|| note.to_owned()));
-        } else if self.times_break_operations() {
-            self.keep_order_of_file("times");
+            self.notes.extend(is_concatenated.then(|| note.to_owned()));
+        } else if self.is_time_order_malformed() {
+            self.keep_file_order("times");
         } else {
             self.dialect.infer_order(Order::Time, self.has_indices());
             let ignore = option("field", "ignore", self.cells.named(self.time_name));
-            self.notes.extend((!are_apart).then(|| {
+            self.notes.extend((!is_concatenated).then(|| {
                 format!(
                     "the entries were put into the order of their times; if the clocks of clients differ and the file has \
                      the true order, say {ignore}"
@@ -66,7 +66,7 @@ impl Transcript {
         }
     }
 
-    fn keep_order_of_file(&mut self, contradicting: &str) {
+    fn keep_file_order(&mut self, contradicting: &str) {
         self.dialect.infer_order(Order::File, true);
         self.notes.push(format!(
             "the entries were taken in the order of the file, because by their {contradicting} an operation would end \
@@ -75,14 +75,14 @@ impl Transcript {
     }
 
     /// Returns whether the file is already in time order, or lacks some times.
-    fn is_in_time(&self) -> bool {
+    fn is_in_time_order(&self) -> bool {
         let clients = || self.entries.iter().filter(|entry| entry.client().is_some());
         clients().is_sorted_by_key(|entry| entry.moment)
             || clients().any(|entry| entry.moment.is_none())
     }
 
     /// Returns whether the history is well-formed in file order, but not in time order.
-    fn times_break_operations(&self) -> bool {
+    fn is_time_order_malformed(&self) -> bool {
         let mut latest = HashMap::default();
         let each_client_ascends = self
             .entries
@@ -99,7 +99,7 @@ impl Transcript {
 
 /// Returns whether each run of ascending times has its own clients, as if per-client logs had been
 /// concatenated.
-fn are_apart(entries: &[Entry]) -> bool {
+fn is_concatenated(entries: &[Entry]) -> bool {
     let mut ended: BTreeSet<u64> = BTreeSet::new();
     let mut timed = entries
         .iter()

@@ -4,12 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use foldhash::HashMap;
 
-use super::answers::{Answers, Besides, doubt, error_note};
+use super::answers::{Answers, Payload, ask_for_meaning, error_note};
 use crate::edn::{Cell, Value, plain};
 use crate::external::reader::answer::{AnswerKind, Signal, mentions_outcome};
 use crate::external::reader::apply::outcome::Signals;
 use crate::external::reader::field::{Field, is_swap};
-use crate::external::reader::{Further, Transcript};
+use crate::external::reader::{ExtraField, Transcript};
 use crate::history::Kind;
 
 /// A summary of the `value` field and the answer field in one function's completions.
@@ -37,22 +37,22 @@ impl Transcript {
     pub(in crate::external) fn infer_statuses_in_answers(&mut self, counterparts: &[u32]) {
         let mut columns: BTreeMap<u32, Columns> = BTreeMap::new();
         let mut are_words: HashMap<Cell, bool> = HashMap::default();
-        for (entry, begun) in self.entries.iter().zip(counterparts) {
+        for (entry, invocation) in self.entries.iter().zip(counterparts) {
             if !entry.has_returned() {
                 continue;
             }
-            let begun = &self.entries[*begun as usize];
+            let invocation = &self.entries[*invocation as usize];
             let field = self
-                .place_of(entry, Field::Answer)
-                .map(|at| self.further[at]);
+                .position_of(entry, Field::Answer)
+                .map(|at| self.extra[at]);
             let answer = field.map_or(Cell::ABSENT, |field| field.value);
             let columns = columns.entry(entry.function).or_default();
             columns.name = columns.name.or(field.map(|field| field.name));
-            let is_alone = entry.is_whole || begun.kind != Some(Kind::Invoke);
+            let is_alone = entry.is_whole || invocation.kind != Some(Kind::Invoke);
             let is_new = if is_alone {
                 !self.has_arguments
             } else {
-                !self.cells.are_equal(entry.value, begun.value)
+                !self.cells.are_equal(entry.value, invocation.value)
             };
             columns.has_values |= is_new && !entry.value.is_nothing();
             if is_alone && !columns.has_answers && !answer.is_nothing() {
@@ -83,9 +83,9 @@ impl Transcript {
         let (statuses, conditional) = (self.statuses(), self.conditional_functions());
         let (mut signals, mut choices) = (Signals::default(), Vec::new());
         // In Jepsen's histories, an `ok` operation may carry an error that is only informational.
-        let has_errors = !self.is_of_jepsen();
+        let has_errors = !self.is_jepsen_format();
         for entry in self.entries.iter().filter(|entry| entry.has_returned()) {
-            for field in self.further(entry) {
+            for field in self.extra(entry) {
                 let counts = match field.field {
                     Field::Status
                     | Field::Success
@@ -121,13 +121,13 @@ impl Transcript {
         });
         self.notes
             .extend(error.filter(|_| word.is_none()).as_ref().map(error_note));
-        let word_doubt = word.map(|word| doubt("", &word, "in a flag or an error"));
-        let mut first_doubt = self.doubt.take().or(word_doubt);
+        let unresolved_word = word.map(|word| ask_for_meaning("", &word, "in a flag or an error"));
+        let mut first_unresolved = self.unresolved.take().or(unresolved_word);
         for Statuses { answers, .. } in statuses.values() {
-            first_doubt = first_doubt.or_else(|| answers.doubt(self, false));
+            first_unresolved = first_unresolved.or_else(|| answers.unresolved(self, false));
             choices.extend(answers.choices(self));
         }
-        self.doubt = first_doubt;
+        self.unresolved = first_unresolved;
         choices
             .into_iter()
             .for_each(|choice| self.dialect.add(choice));
@@ -146,9 +146,10 @@ impl Transcript {
         }
         let mut returned = self.entries.iter().filter(|entry| entry.has_returned());
         returned.find_map(|entry| {
-            let signal =
-                |field: &Further| Some((signals.of(entry, field)?, self.cells.value(field.value)));
-            find(&Vec::from_iter(self.further(entry).filter_map(signal)))
+            let signal = |field: &ExtraField| {
+                Some((signals.of(entry, field)?, self.cells.value(field.value)))
+            };
+            find(&Vec::from_iter(self.extra(entry).filter_map(signal)))
         })
     }
 
@@ -156,14 +157,14 @@ impl Transcript {
     fn statuses(&self) -> BTreeMap<u32, Statuses> {
         let (mut statuses, mut blank) = (BTreeMap::new(), BTreeSet::new());
         for entry in self.entries.iter().filter(|entry| entry.has_returned()) {
-            let fields = self.further(entry);
+            let fields = self.extra(entry);
             for field in fields.filter(|it| it.field == Field::Status) {
                 if field.value.is_nothing() {
                     blank.insert((field.name, entry.function));
                     continue;
                 }
                 let status = statuses.entry(field.name).or_insert_with(|| Statuses {
-                    answers: Answers::new(self.cells.named(field.name), Besides::Nothing),
+                    answers: Answers::new(self.cells.named(field.name), Payload::Nothing),
                     functions: BTreeSet::new(),
                 });
                 status.answers.add(field.value, self);
@@ -189,7 +190,7 @@ impl Transcript {
     /// acquisition or a compare-and-set, and those for which the flag is ever true.
     fn conditional_functions(&self) -> BTreeSet<u32> {
         let (mut seen, mut conditional) = (BTreeSet::new(), BTreeSet::new());
-        let is_called_so = |function| {
+        let has_conditional_name = |function| {
             let name = plain(self.cells.named(function));
             let has = |words: &[&str]| words.iter().any(|word| name.contains(word));
             is_swap(&name) || has(&["acquire", "lock"]) && !has(&["unlock", "release"])
@@ -200,7 +201,7 @@ impl Transcript {
             .filter(|_| self.has(&[Field::Condition]))
         {
             let is_true = self.field(entry, Field::Condition) == Cell::TRUE;
-            if is_true || seen.insert(entry.function) && is_called_so(entry.function) {
+            if is_true || seen.insert(entry.function) && has_conditional_name(entry.function) {
                 conditional.insert(entry.function);
             }
         }

@@ -18,7 +18,7 @@ impl Transcript {
     pub(crate) fn unknown_fields(&self) -> Vec<u32> {
         let mut seen = BTreeSet::new();
         let fields = self
-            .further
+            .extra
             .iter()
             .filter(|it| matches!(it.field, Field::Other | Field::Label));
         let names = fields.map(|field| field.name);
@@ -27,7 +27,7 @@ impl Transcript {
 
     /// Returns the value of the additional field with this name.
     pub(crate) fn named_field(&self, entry: &Entry, name: u32) -> Cell {
-        let found = self.further(entry).find(|field| field.name == name);
+        let found = self.extra(entry).find(|field| field.name == name);
         found.map_or(Cell::ABSENT, |field| field.value)
     }
 
@@ -35,16 +35,16 @@ impl Transcript {
     pub(crate) fn with_field(&self, name: u32, meaning: Field) -> Transcript {
         let mut other = self.clone();
         other.meanings[meaning as usize] = true;
-        for field in other.further.iter_mut().filter(|field| field.name == name) {
+        for field in other.extra.iter_mut().filter(|field| field.name == name) {
             field.field = meaning;
         }
         // A second key field is combined with the first.
         for entry in self.entries.iter().filter(|_| meaning == Field::Key) {
-            if let Some(place) = self.place_of(entry, Field::Key) {
-                let parts = [self.named_field(entry, name), self.further[place].value];
+            if let Some(position) = self.position_of(entry, Field::Key) {
+                let parts = [self.named_field(entry, name), self.extra[position].value];
                 let key = other.cells.sequence(&parts, true);
-                let fields = other.further[entry.further as usize..].iter_mut();
-                for field in fields.take_while(|it| it.first == entry.further) {
+                let fields = other.extra[entry.extra as usize..].iter_mut();
+                for field in fields.take_while(|it| it.first == entry.extra) {
                     if field.field == Field::Key {
                         field.value = key;
                     }
@@ -55,9 +55,9 @@ impl Transcript {
             other.dialect.set_key(self.cells.named(name));
         }
         for (entry, own) in other.entries.iter_mut().zip(&self.entries) {
-            let is_told = meaning == Field::Value
+            let holds_value = meaning == Field::Value
                 || (meaning == Field::Answer && entry.kind != Some(Kind::Invoke));
-            if is_told {
+            if holds_value {
                 entry.value = self.named_field(own, name).or(entry.value);
             }
             entry.is_whole &= meaning != Field::Answer;
@@ -88,7 +88,7 @@ impl Transcript {
         }
         let entries = || self.entries.iter().filter(|entry| entry.client().is_some());
         let first = entries().next()?;
-        let fields = || self.further(first).filter(|it| it.field != Field::Ignored);
+        let fields = || self.extra(first).filter(|it| it.field != Field::Ignored);
         let names = || fields().map(|field| field.name);
         let times = |a, b| entries().map(move |entry| [a, b].map(|it| self.time_in(entry, it)));
         // Two fields look like a start and an end if no operation ends before it begins, and some

@@ -9,7 +9,7 @@ use std::str::Utf8Error;
 
 use anyhow::{Error, Result, anyhow, bail, ensure};
 
-use super::format::no_history;
+use super::format::not_a_history;
 
 /// The unsupported compression formats: the magic bytes, the name, and the command that
 /// decompresses them.
@@ -33,7 +33,7 @@ pub const MAX_TEXT_BYTES: usize = 16 << 20;
 const GZIP_LAYERS: usize = 3;
 
 /// The number of bytes of UTF-16 that are decoded at a time.
-const UTF16_PIECE: u64 = 1 << 16;
+const UTF16_CHUNK_BYTES: u64 = 1 << 16;
 
 /// Returns the text of a file in UTF-8 or UTF-16, with or without a byte order mark, plain or gzipped.
 ///
@@ -118,8 +118,8 @@ impl<R: Read> Read for Utf16<R> {
         if count > 0 || buffer.is_empty() {
             return Ok(count);
         }
-        let mut piece = self.source.by_ref().take(UTF16_PIECE);
-        let is_last = (piece.read_to_end(&mut self.undecoded)? as u64) < UTF16_PIECE;
+        let mut chunk = self.source.by_ref().take(UTF16_CHUNK_BYTES);
+        let is_last = (chunk.read_to_end(&mut self.undecoded)? as u64) < UTF16_CHUNK_BYTES;
         let mut units: Vec<u16> = self
             .undecoded
             .chunks_exact(2)
@@ -157,7 +157,7 @@ pub(super) fn invalid(bytes: &[u8], error: Utf8Error, lines_before: u32) -> Erro
     let valid = error.valid_up_to();
     let is_text = |byte: &u8| *byte >= b' ' || byte.is_ascii_whitespace();
     if !bytes.iter().take(1000).all(is_text) {
-        return no_history("it is binary data");
+        return not_a_history("it is binary data");
     }
     anyhow!(
         "line {} is not UTF-8, because of the byte 0x{:02x}: the file is in an older encoding, such as Windows-1252. \

@@ -15,7 +15,7 @@ const TITLE_LINES: usize = 20;
 
 /// Detects the notation from the first operation. Returns it with the offset after any leading
 /// lines of prose. A text without operations counts as the EDN history of an empty run.
-pub(super) fn recognise(text: &str) -> Result<(Notation, usize)> {
+pub(super) fn detect(text: &str) -> Result<(Notation, usize)> {
     let mut start = 0;
     for line in [""]
         .into_iter()
@@ -29,7 +29,7 @@ pub(super) fn recognise(text: &str) -> Result<(Notation, usize)> {
             Ok(Some(b'{')) if start == 0 || rest.starts_with(['{', '[', '(', '#']) => {
                 let map = scanner.reader.rest();
                 if map[1..].trim_start().starts_with('\'') {
-                    return Err(no_history(
+                    return Err(not_a_history(
                         "it has single quotes, as Python prints a dict; json.dumps writes JSON",
                     ));
                 }
@@ -40,7 +40,7 @@ pub(super) fn recognise(text: &str) -> Result<(Notation, usize)> {
     }
     let line = text.trim_start().lines().next().unwrap_or_default();
     let shown: String = line.chars().take(SHOWN).collect();
-    Err(no_history(&format!("it begins with {shown:?}")))
+    Err(not_a_history(&format!("it begins with {shown:?}")))
 }
 
 /// Detects the notation of a map.
@@ -72,7 +72,7 @@ pub(in crate::external) fn path_to_entries(value: &Value) -> Option<String> {
 }
 
 /// Returns the error for a file that is not a history. It describes the formats that Eddy reads.
-pub(in crate::external) fn no_history(found: &str) -> Error {
+pub(in crate::external) fn not_a_history(found: &str) -> Error {
     anyhow!(
         "this is not a history: {found}. Eddy reads the invocations and completions of operations as EDN, such as \
          {{:type :invoke, :process 0, :f :read, :value nil}}, or as JSON, such as {{\"type\": \"invoke\", \

@@ -10,7 +10,7 @@ use anyhow::Result;
 use super::Table;
 use super::format;
 use super::scan::Position;
-use super::source::Pieces;
+use super::source::Chunks;
 use crate::edn::Notation;
 
 /// The minimum size of a file that is parsed on two threads, in bytes.
@@ -37,8 +37,8 @@ pub(in crate::external) fn read(path: &Path, long: u64) -> Result<Option<Table>>
         return Ok(None);
     };
     let mut before = file.take(middle);
-    let first = Pieces::first(&mut before)?;
-    let Ok((notation, 0)) = first.text(0).and_then(format::recognise) else {
+    let first = Chunks::first(&mut before)?;
+    let Ok((notation, 0)) = first.text(0).and_then(format::detect) else {
         return Ok(None);
     };
     let (first, second) = thread::scope(|scope| {
@@ -69,5 +69,5 @@ fn entry_after(path: &Path, offset: u64) -> Result<Option<u64>> {
 fn half(path: &Path, start: u64, notation: Notation) -> Result<(Table, Position)> {
     let mut file = File::open(path)?;
     file.seek(SeekFrom::Start(start))?;
-    Pieces::first(&mut file)?.read(&mut file, notation, 0)
+    Chunks::first(&mut file)?.read(&mut file, notation, 0)
 }

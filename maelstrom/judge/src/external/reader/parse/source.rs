@@ -12,7 +12,7 @@ use super::{Table, encoding, format};
 use crate::edn::{Notation, ParseError};
 
 /// The number of bytes that are read at a time. A chunk of this size fits in the CPU cache.
-const PIECE: usize = 1 << 19;
+const CHUNK_BYTES: usize = 1 << 19;
 
 /// The maximum size of a history entry in bytes: one map or object, including the comments before
 /// it. An entry is parsed in memory, where it can take twenty times its size. 64 MiB holds a read
@@ -32,13 +32,13 @@ pub(in crate::external) fn parse(
     notation: Option<Notation>,
     source: &mut dyn Read,
 ) -> Result<Table> {
-    let pieces = Pieces::first(source)?;
+    let chunks = Chunks::first(source)?;
     let (notation, start) = match notation {
         Some(notation) => (notation, 0),
-        None => format::recognise(pieces.text(0)?)?,
+        None => format::detect(chunks.text(0)?)?,
     };
-    let title_lines = encoding::lines(&pieces.bytes[..start]);
-    let (table, _) = pieces.read(source, notation, start)?;
+    let title_lines = encoding::lines(&chunks.bytes[..start]);
+    let (table, _) = chunks.read(source, notation, start)?;
     Ok(Table {
         title_lines,
         ..table
@@ -46,26 +46,26 @@ pub(in crate::external) fn parse(
 }
 
 /// A buffer of text that has been read but not yet parsed.
-pub(super) struct Pieces {
+pub(super) struct Chunks {
     bytes: Vec<u8>,
     is_complete: bool,
 }
 
-impl Pieces {
+impl Chunks {
     /// Reads the first chunk.
-    pub fn first(source: &mut dyn Read) -> Result<Pieces> {
-        let mut pieces = Pieces {
+    pub fn first(source: &mut dyn Read) -> Result<Chunks> {
+        let mut chunks = Chunks {
             bytes: Vec::new(),
             is_complete: false,
         };
-        pieces.more(source)?;
-        Ok(pieces)
+        chunks.more(source)?;
+        Ok(chunks)
     }
 
     /// Reads another chunk. For a large entry, this doubles the buffer.
     fn more(&mut self, source: &mut dyn Read) -> Result<()> {
         let wanted = self.bytes.len().min(MAX_ENTRY_BYTES - self.bytes.len());
-        let wanted = wanted.max(PIECE);
+        let wanted = wanted.max(CHUNK_BYTES);
         self.bytes.reserve_exact(wanted);
         let read = source.take(wanted as u64).read_to_end(&mut self.bytes)?;
         self.is_complete = read < wanted;

@@ -18,7 +18,7 @@ use rand_chacha::ChaCha8Rng;
 
 use crate::check::Verdict;
 use crate::check::tests::cases;
-use crate::external::models::{Judge, Keys, MODELS, NamedModel, Options};
+use crate::external::models::{Checker, Keys, MODELS, NamedModel, Options};
 use crate::history::{Kind, Transcript};
 
 /// When an operation ran and how it ended.
@@ -203,7 +203,7 @@ fn compare(model: &NamedModel, sample: u64) {
 }
 
 fn is_transactional(model: &&NamedModel) -> bool {
-    matches!(model.judge, Judge::Transactions(..))
+    matches!(model.checker, Checker::Transactions(..))
 }
 
 #[test]

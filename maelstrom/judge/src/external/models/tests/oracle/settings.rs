@@ -8,7 +8,7 @@ use rand_chacha::ChaCha8Rng;
 
 use crate::edn::Value;
 use crate::external::models::consistency::unsupported;
-use crate::external::models::{CasReturns, Judge, Keys, NamedModel, Options, consistency_names};
+use crate::external::models::{CasReturns, Checker, Keys, NamedModel, Options, consistency_names};
 
 /// The value that `--initial` sets. No client writes it.
 pub(super) const INITIAL: i64 = 9;
@@ -97,7 +97,7 @@ pub(super) fn sample(model: &NamedModel, rng: &mut ChaCha8Rng) -> Options<'stati
         }
     };
     for probability in [0.9, 0.1] {
-        let is_usual = matches!(model.judge, Judge::Objects(..)) && rng.random_bool(0.7);
+        let is_usual = matches!(model.checker, Checker::Objects(..)) && rng.random_bool(0.7);
         let name = *if is_usual { &OF_OBJECTS[..] } else { &NAMES }
             .choose(rng)
             .unwrap();

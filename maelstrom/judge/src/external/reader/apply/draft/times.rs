@@ -67,7 +67,7 @@ impl Draft {
         }
         let start =
             start.ok_or("an entry for a whole operation needs the time at which it began")?;
-        let end = end.filter(|end| !end.is_never_after(start));
+        let end = end.filter(|end| !end.means_never(start));
         let (began, ended) = (to.times.moment(start), end.map(|end| to.times.moment(end)));
         Ok((began, ended))
     }

@@ -1,12 +1,12 @@
 //! A small seeded random number generator.
 
 /// The SplitMix64 pseudorandom number generator (Steele, Lea and Flood 2014).
-pub struct Dice(u64);
+pub struct Rng(u64);
 
-impl Dice {
+impl Rng {
     /// Creates a generator.
-    pub fn new(seed: u64) -> Dice {
-        Dice(seed)
+    pub fn new(seed: u64) -> Rng {
+        Rng(seed)
     }
 
     /// Returns a random number below `bound`. The bias is negligible for small bounds.

@@ -7,7 +7,7 @@ use crate::edn::Value;
 
 /// A verdict and its findings.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Judged {
+pub(super) struct CheckResult {
     pub verdict: Verdict,
     pub findings: Vec<Finding>,
     /// The indices of the operations that took effect, in an order that explains the history. Empty
@@ -15,10 +15,10 @@ pub(super) struct Judged {
     pub order: Vec<usize>,
 }
 
-impl Judged {
+impl CheckResult {
     /// Returns an invalid verdict, proven by the operations with these indices.
-    pub(super) fn invalid(anomaly: &str, text: String, operations: Vec<usize>) -> Judged {
-        Judged {
+    pub(super) fn invalid(anomaly: &str, text: String, operations: Vec<usize>) -> CheckResult {
+        CheckResult {
             verdict: Verdict::Invalid,
             findings: vec![Finding::new(anomaly, text, operations)],
             order: Vec::new(),
@@ -27,17 +27,21 @@ impl Judged {
 
     /// Returns an invalid verdict whose text lists the operations in `proof`. Each operation is
     /// paired with the index of the entry to cite.
-    pub(super) fn shown(anomaly: &str, what: &str, proof: &[(&Attempt, usize)]) -> Judged {
+    pub(super) fn with_proof(
+        anomaly: &str,
+        what: &str,
+        proof: &[(&Attempt, usize)],
+    ) -> CheckResult {
         let lines = proof.iter().map(|(attempt, _)| attempt.line());
         let text = format!("{what}:{}", list(lines));
         let mut operations: Vec<usize> = proof.iter().map(|(_, index)| *index).collect();
         operations.sort_unstable();
-        Judged::invalid(anomaly, text, operations)
+        CheckResult::invalid(anomaly, text, operations)
     }
 
     /// Returns an unknown verdict with this reason.
-    pub(super) fn unknown(text: impl Into<String>) -> Judged {
-        Judged {
+    pub(super) fn unknown(text: impl Into<String>) -> CheckResult {
+        CheckResult {
             verdict: Verdict::Unknown,
             findings: vec![Finding::new("undecided", text, [])],
             order: Vec::new(),
@@ -45,7 +49,7 @@ impl Judged {
     }
 }
 
-impl Analysis for Judged {
+impl Analysis for CheckResult {
     fn verdict(&self) -> Verdict {
         self.verdict
     }
@@ -67,9 +71,9 @@ impl Analysis for Judged {
 
 /// An analysis with additional remarks.
 #[derive(Debug)]
-pub(super) struct Noted<A: ?Sized>(pub Vec<String>, pub Box<A>);
+pub(super) struct WithRemarks<A: ?Sized>(pub Vec<String>, pub Box<A>);
 
-impl<A: Analysis + ?Sized> Analysis for Noted<A> {
+impl<A: Analysis + ?Sized> Analysis for WithRemarks<A> {
     fn verdict(&self) -> Verdict {
         self.1.verdict()
     }

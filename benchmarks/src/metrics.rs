@@ -22,33 +22,33 @@ pub struct Table {
 
 impl Table {
     /// Adds a row with the median, minimum and maximum of the samples, and the target.
-    pub fn row(&mut self, what: &str, unit: &str, figures: &[f64], target: Target) {
+    pub fn row(&mut self, what: &str, unit: &str, samples: &[f64], target: Target) {
         if !std::mem::replace(&mut self.begun, true) {
             println!(
                 "{:<58} {:>12} {:>12} {:>12}  {:<11} target",
                 "", "median", "min", "max", "unit"
             );
         }
-        let mut sorted = figures.to_vec();
+        let mut sorted = samples.to_vec();
         sorted.sort_by(f64::total_cmp);
         let [least, .., most] = sorted[..] else {
             return self.print(what, unit, sorted[0], None, target);
         };
-        self.print(what, unit, median(figures), Some((least, most)), target);
+        self.print(what, unit, median(samples), Some((least, most)), target);
     }
 
     fn print(
         &mut self,
         what: &str,
         unit: &str,
-        figure: f64,
+        value: f64,
         range: Option<(f64, f64)>,
         target: Target,
     ) {
         let (met, target) = match target {
             Target::None => (true, String::new()),
-            Target::AtLeast(least) => (figure >= least, format!("≥ {}", number(least))),
-            Target::AtMost(most) => (figure <= most, format!("≤ {}", number(most))),
+            Target::AtLeast(least) => (value >= least, format!("≥ {}", number(least))),
+            Target::AtMost(most) => (value <= most, format!("≤ {}", number(most))),
         };
         let verdict = match (target.is_empty(), met) {
             (true, _) => "",
@@ -61,7 +61,7 @@ impl Table {
         });
         println!(
             "{what:<58} {:>12} {least:>12} {most:>12}  {unit:<11} {target}{verdict}",
-            number(figure)
+            number(value)
         );
     }
 
@@ -76,8 +76,8 @@ impl Table {
 /// # Panics
 ///
 /// Panics if there are no samples.
-pub fn median(figures: &[f64]) -> f64 {
-    let mut sorted = figures.to_vec();
+pub fn median(samples: &[f64]) -> f64 {
+    let mut sorted = samples.to_vec();
     sorted.sort_by(f64::total_cmp);
     sorted[sorted.len() / 2]
 }

@@ -3,7 +3,7 @@
 use super::collection::Collection;
 use super::operations::{Function, Role};
 use super::{
-    Judge, NamedModel, bank, counter, logs, object, registers, reorder, sequential, set,
+    Checker, NamedModel, bank, counter, logs, object, registers, reorder, sequential, set,
     transactions,
 };
 
@@ -15,11 +15,11 @@ const fn function(name: &'static str, role: Role, spellings: &'static str) -> Fu
     }
 }
 
-const READ: Function = function("read", Role::Ask, "get r deref value query");
-const WRITE: Function = function("write", Role::Change, "put set w reset store");
+const READ: Function = function("read", Role::Query, "get r deref value query");
+const WRITE: Function = function("write", Role::Update, "put set w reset store");
 const CAS: Function = function(
     "cas",
-    Role::Swap,
+    Role::Cas,
     "compareandset compareandswap compareexchange",
 );
 const REGISTER: &[Function] = &[READ, WRITE, CAS];
@@ -27,15 +27,15 @@ const REGISTER: &[Function] = &[READ, WRITE, CAS];
 pub(super) const REGISTER_READ: u8 = 0;
 const ENQUEUE: Function = function(
     "enqueue",
-    Role::Change,
+    Role::Update,
     "enq push offer put add send produce",
 );
 const DEQUEUE: Function = function(
     "dequeue",
-    Role::Ask,
+    Role::Query,
     "deq pop poll take remove get receive consume",
 );
-const DRAIN: Function = function("drain", Role::Ask, "dequeueall popall");
+const DRAIN: Function = function("drain", Role::Query, "dequeueall popall");
 
 /// Every model.
 pub static MODELS: [NamedModel; 13] = [
@@ -44,40 +44,40 @@ pub static MODELS: [NamedModel; 13] = [
         aliases: &["rw", "atomic-register"],
         summary: "registers that are read and written, one or one per key",
         functions: REGISTER,
-        judge: Judge::Objects(registers::judge, Some(registers::reordered)),
+        checker: Checker::Objects(registers::check, Some(registers::reordered)),
     },
     NamedModel {
         name: "cas-register",
         aliases: &["lin-kv", "kv", "linearizable-register"],
         summary: "the same, with compare-and-set",
         functions: REGISTER,
-        judge: Judge::Objects(registers::judge, Some(registers::reordered)),
+        checker: Checker::Objects(registers::check, Some(registers::reordered)),
     },
     NamedModel {
         name: "list-append",
         aliases: &["txn-list-append", "elle-list-append", "append"],
         summary: "transactions that read lists and append to them",
         functions: &[],
-        judge: Judge::Transactions("append", transactions::list_append),
+        checker: Checker::Transactions("append", transactions::list_append),
     },
     NamedModel {
         name: "rw-register",
         aliases: &["txn-rw-register", "elle-rw-register", "wr"],
         summary: "transactions that read and write registers; written values must be unique",
         functions: &[],
-        judge: Judge::Transactions("w", transactions::rw_register),
+        checker: Checker::Transactions("w", transactions::rw_register),
     },
     NamedModel {
         name: "set",
         aliases: &["g-set", "set-full", "grow-only-set"],
         summary: "a grow-only set; every read returns all of it",
         functions: &[
-            function("add", Role::Change, "insert append write put"),
+            function("add", Role::Update, "insert append write put"),
             READ,
         ],
-        judge: Judge::Objects(
-            set::judge,
-            Some(|objects, _, order| reorder::judge(&sequential::Set, objects, order)),
+        checker: Checker::Objects(
+            set::check,
+            Some(|objects, _, order| reorder::check(&sequential::Set, objects, order)),
         ),
     },
     NamedModel {
@@ -87,29 +87,29 @@ pub static MODELS: [NamedModel; 13] = [
         functions: &[
             function(
                 "add",
-                Role::Count,
+                Role::Increment,
                 "inc incr increment incrby fetchadd getandadd addandget incrementandget getandincrement",
             ),
-            function("subtract", Role::Count, "dec decr decrement sub decrby"),
+            function("subtract", Role::Increment, "dec decr decrement sub decrby"),
             READ,
         ],
-        judge: Judge::Objects(counter::judge, Some(counter::reordered)),
+        checker: Checker::Objects(counter::check, Some(counter::reordered)),
     },
     NamedModel {
         name: "log",
         aliases: &["kafka"],
         summary: "Kafka-style logs: send, poll and assign",
         functions: &[],
-        judge: Judge::Whole(logs::judge),
+        checker: Checker::Whole(logs::check),
     },
     NamedModel {
         name: "queue",
         aliases: &["fifo-queue", "fifo"],
         summary: "a queue: first in, first out",
         functions: &[ENQUEUE, DEQUEUE, DRAIN],
-        judge: Judge::Objects(
-            |object, _| Collection::Queue.judge(object),
-            Some(|objects, _, order| reorder::judge(&Collection::Queue, objects, order)),
+        checker: Checker::Objects(
+            |object, _| Collection::Queue.check(object),
+            Some(|objects, _, order| reorder::check(&Collection::Queue, objects, order)),
         ),
     },
     NamedModel {
@@ -117,9 +117,9 @@ pub static MODELS: [NamedModel; 13] = [
         aliases: &["total-queue", "bag", "multiset"],
         summary: "a queue that returns each element once, in any order",
         functions: &[ENQUEUE, DEQUEUE, DRAIN],
-        judge: Judge::Objects(
-            |object, _| Collection::Bag.judge(object),
-            Some(|objects, _, order| reorder::judge(&Collection::Bag, objects, order)),
+        checker: Checker::Objects(
+            |object, _| Collection::Bag.check(object),
+            Some(|objects, _, order| reorder::check(&Collection::Bag, objects, order)),
         ),
     },
     NamedModel {
@@ -127,12 +127,12 @@ pub static MODELS: [NamedModel; 13] = [
         aliases: &["lifo"],
         summary: "a stack: last in, first out",
         functions: &[
-            function("push", Role::Change, "add put enqueue"),
-            function("pop", Role::Ask, "take remove dequeue"),
+            function("push", Role::Update, "add put enqueue"),
+            function("pop", Role::Query, "take remove dequeue"),
         ],
-        judge: Judge::Objects(
-            |object, _| Collection::Stack.judge(object),
-            Some(|objects, _, order| reorder::judge(&Collection::Stack, objects, order)),
+        checker: Checker::Objects(
+            |object, _| Collection::Stack.check(object),
+            Some(|objects, _, order| reorder::check(&Collection::Stack, objects, order)),
         ),
     },
     NamedModel {
@@ -142,14 +142,14 @@ pub static MODELS: [NamedModel; 13] = [
         functions: &[
             function(
                 "acquire",
-                Role::Hold,
+                Role::Lock,
                 "lock trylock acquirelock tryacquire obtain",
             ),
-            function("release", Role::Hold, "unlock releaselock free"),
+            function("release", Role::Lock, "unlock releaselock free"),
         ],
-        judge: Judge::Objects(
-            |object, _| object::judge(&sequential::Mutex, object),
-            Some(|objects, _, order| reorder::judge(&sequential::Mutex, objects, order)),
+        checker: Checker::Objects(
+            |object, _| object::check(&sequential::Mutex, object),
+            Some(|objects, _, order| reorder::check(&sequential::Mutex, objects, order)),
         ),
     },
     NamedModel {
@@ -157,14 +157,14 @@ pub static MODELS: [NamedModel; 13] = [
         aliases: &["kv-append", "key-value"],
         summary: "strings by key: get, put and append",
         functions: &[
-            function("get", Role::Ask, "read r"),
-            function("put", Role::Change, "write set w"),
-            function("append", Role::Change, "concat"),
+            function("get", Role::Query, "read r"),
+            function("put", Role::Update, "write set w"),
+            function("append", Role::Update, "concat"),
         ],
-        judge: Judge::Objects(
-            |object, settings| object::judge(&sequential::Strings::new(&settings.initial), object),
+        checker: Checker::Objects(
+            |object, settings| object::check(&sequential::Strings::new(&settings.initial), object),
             Some(|objects, settings, order| {
-                reorder::judge(&sequential::Strings::new(&settings.initial), objects, order)
+                reorder::check(&sequential::Strings::new(&settings.initial), objects, order)
             }),
         ),
     },
@@ -173,10 +173,10 @@ pub static MODELS: [NamedModel; 13] = [
         aliases: &["transfers"],
         summary: "transfers between accounts; the total never changes",
         functions: &[
-            function("transfer", Role::Change, "move pay"),
-            function("read", Role::Ask, "balances balance get"),
+            function("transfer", Role::Update, "move pay"),
+            function("read", Role::Query, "balances balance get"),
         ],
-        judge: Judge::Objects(bank::judge, None),
+        checker: Checker::Objects(bank::check, None),
     },
 ];
 
