@@ -79,7 +79,7 @@ impl Job {
         let settings = Settings::of_history(&*workload);
         let before = status("VmRSS")?;
         // Reset the peak, so that it reflects only the time while the checkers run.
-        fs::write("/proc/self/clear_refs", "5").context("resetting the peak of memory")?;
+        fs::write("/proc/self/clear_refs", "5").context("resetting the peak memory counter")?;
         let begin = processor_time();
         let results = check::check(&history, &*workload, &settings, None);
         let (report, explanation) = (results.to_edn(), results.explanation());
@@ -87,7 +87,7 @@ impl Job {
         let peak = status("VmHWM")?;
         ensure!(
             results.verdict() == shape.verdict && report.get("workload").is_some(),
-            "{} is judged {:?}: {explanation:?}",
+            "{} got the verdict {:?}: {explanation:?}",
             shape.name,
             results.verdict()
         );
@@ -112,7 +112,7 @@ impl Job {
             .map(str::parse)
             .collect::<Result<_, _>>()?;
         let [values, seconds, history, peak] = numbers[..] else {
-            anyhow::bail!("expected four figures, not {numbers:?}");
+            anyhow::bail!("expected four numbers, not {numbers:?}");
         };
         Ok(Cost {
             values,

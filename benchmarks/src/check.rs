@@ -121,7 +121,10 @@ const ROWS: [Row; 14] = [
 ///
 /// Returns an error if a program is missing, or Eddy's verdict is wrong.
 pub fn measure(rounds: u32) -> Result<()> {
-    println!("{:<58} {:>18}  peers", "seconds / MiB, ? in time", "eddy");
+    println!(
+        "{:<58} {:>18}  peers",
+        "seconds / MiB (? = timeout or wrong verdict)", "eddy"
+    );
     for row in &ROWS {
         let ours = measure_checker("eddy", row, rounds)?.context("eddy did not answer in time")?;
         let mut line = format!("{:<58} {:>18}", row.name, text(ours));
@@ -152,7 +155,7 @@ fn measure_checker(checker: &str, row: &Row, rounds: u32) -> Result<Option<(f64,
             "eddy" => {
                 let (path, model) = (
                     file.to_str()
-                        .context("the temporary folder has an odd name")?,
+                        .context("the path of the temporary directory is not UTF-8")?,
                     row.model(),
                 );
                 let written = run_judges(["write", path].into_iter().chain(generated), row.limit);

@@ -35,13 +35,13 @@ use clap::{Parser, ValueEnum};
 use metrics::Table;
 
 #[derive(Parser)]
-#[command(about = "Measures the runtime and the workbench")]
+#[command(about = "Measures the runtime and the test harness")]
 struct Options {
     /// What to measure [default: all but analyze, check, saturate, simulate, swarm and first-run, which take minutes]
     #[arg(value_enum)]
     parts: Vec<Part>,
 
-    /// Rounds; the median is reported
+    /// Number of rounds; the median is reported
     #[arg(long, value_name = "N", default_value_t = 5, value_parser = clap::value_parser!(u32).range(1..))]
     rounds: u32,
 
@@ -53,11 +53,11 @@ struct Options {
     #[arg(long, value_name = "N", default_value_t = 10_000_000)]
     messages: u64,
 
-    /// Operations of the histories that analyze judges, in ascending order
+    /// Sizes of the histories that analyze checks, in operations, in ascending order
     #[arg(long, value_name = "N,…", value_delimiter = ',', default_values_t = [1_000, 10_000, 100_000, 1_000_000])]
     sizes: Vec<usize>,
 
-    /// Histories that analyze judges [default: all of them]
+    /// Histories that analyze checks [default: all of them]
     #[arg(long, value_name = "NAME,…", value_delimiter = ',')]
     histories: Vec<String>,
 
@@ -69,15 +69,15 @@ struct Options {
     #[arg(long, value_name = "NAME,…", value_delimiter = ',')]
     programs: Vec<String>,
 
-    /// Seeds in which swarm looks for false alarms of each correct program
+    /// Number of seeds for which swarm tests each correct program for false alarms
     #[arg(long, value_name = "N", default_value_t = 1_000, value_parser = clap::value_parser!(u64).range(1..))]
     seeds: u64,
 
-    /// Judges one history in this process
+    /// Checks one history in this process
     #[arg(long, hide = true)]
     judge: Option<analyze::Job>,
 
-    /// Measures one figure that needs a separate process
+    /// Measures one metric that needs a separate process
     #[arg(long, hide = true)]
     alone: Option<memory::IsolatedMetric>,
 }
@@ -85,7 +85,7 @@ struct Options {
 /// A part of the table.
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
 enum Part {
-    /// Replies per second through pipes, beside other runtimes
+    /// Replies per second through pipes, compared with other runtimes
     Echo,
     /// Calls between nodes
     Calls,
@@ -93,21 +93,21 @@ enum Part {
     Processes,
     /// Eddy in virtual time
     Simulated,
-    /// msgs/op in real time, beside msgs/op in simulation
+    /// msgs/op in real time, compared with msgs/op in simulation
     Parity,
     /// Memory
     Memory,
     /// Checkers on histories of up to a million operations
     Analyze,
-    /// Checkers beside those of others
+    /// Eddy's checkers, compared with other checkers
     Check,
     /// lin-kv and kafka on real processes with 1 to 1,000 clients
     Saturate,
-    /// eddy test --simulate on Go and Python nodes, beside real time
+    /// eddy test --simulate on Go and Python nodes, compared with real time
     Simulate,
     /// eddy test --swarm on flawed and correct programs
     Swarm,
-    /// make test-broadcast on a fresh clone, beside building only the node
+    /// make test-broadcast on a fresh clone, compared with building only the node
     FirstRun,
 }
 

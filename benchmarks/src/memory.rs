@@ -48,7 +48,7 @@ impl FromStr for IsolatedMetric {
         [IsolatedMetric::PendingCalls, IsolatedMetric::LongSimulation]
             .into_iter()
             .find(|alone| alone.name() == name)
-            .ok_or_else(|| format!("unknown figure {name}"))
+            .ok_or_else(|| format!("unknown metric {name}"))
     }
 }
 
@@ -76,7 +76,10 @@ impl IsolatedMetric {
         let errors = String::from_utf8_lossy(&output.stderr);
         ensure!(output.status.success(), "{}: {errors}", self.name());
         let metric = String::from_utf8(output.stdout)?;
-        metric.trim().parse().context("a figure is a number")
+        metric
+            .trim()
+            .parse()
+            .context("parsing the output of the child process")
     }
 }
 

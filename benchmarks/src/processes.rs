@@ -100,7 +100,7 @@ fn saturate(
     seed: u32,
     messages: Messages,
 ) -> Result<Outcome> {
-    let directory = tempfile::tempdir().context("a temporary directory")?;
+    let directory = tempfile::tempdir().context("creating a temporary directory")?;
     let nodes: Vec<String> = (0..count).map(|node| format!("n{node}")).collect();
     let command = internal::Command::new(&program(node)?, Vec::new())?;
     let mut host = ProcessHost::new(command, &nodes, &directory.path().join("node-logs"))?;
@@ -151,7 +151,7 @@ fn throughput(outcome: &Outcome) -> Result<f64> {
 
 /// Returns the number of seconds by which `eddy test` exceeds its time limit, from start to exit.
 fn overhead() -> Result<f64> {
-    let directory = tempfile::tempdir().context("a temporary directory")?;
+    let directory = tempfile::tempdir().context("creating a temporary directory")?;
     let begin = Instant::now();
     let status = Command::new(program("eddy")?)
         .args([

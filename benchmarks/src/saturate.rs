@@ -98,7 +98,7 @@ fn run(
     clients: usize,
     seed: u32,
 ) -> Result<Metrics> {
-    let directory = tempfile::tempdir().context("a temporary directory")?;
+    let directory = tempfile::tempdir().context("creating a temporary directory")?;
     let nodes: Vec<String> = (0..count).map(|node| format!("n{node}")).collect();
     let command = internal::Command::new(&program(node)?, Vec::new())?;
     let mut host = ProcessHost::new(command, &nodes, &directory.path().join("node-logs"))?;

@@ -193,7 +193,7 @@ impl Run {
 }
 
 fn run_eddy(words: &[&str]) -> Result<Run> {
-    let directory = tempfile::tempdir().context("a temporary directory")?;
+    let directory = tempfile::tempdir().context("creating a temporary directory")?;
     let begin = Instant::now();
     let output = Command::new(program("eddy")?)
         .args(words)

@@ -59,7 +59,7 @@ fn main() -> Result<()> {
                 }
                 "porcupine-rs" => Box::new(peers::porcupine(&calls)),
                 "todc" => Box::new(peers::todc(&calls)),
-                _ => bail!("{checker} does not judge registers"),
+                _ => bail!("{checker} cannot check registers"),
             }
         }
         ("eddy", "lists", &[transactions, seed]) => {
@@ -69,7 +69,7 @@ fn main() -> Result<()> {
         ("adya", "lists", &[transactions, seed]) => {
             Box::new(peers::adya(transactions, seed as u64))
         }
-        _ => bail!("no such history, or not for {checker}: {arguments:?}"),
+        _ => bail!("unknown history, or {checker} cannot check it: {arguments:?}"),
     };
     report(check)
 }
@@ -78,7 +78,7 @@ fn parse(numbers: &[String]) -> Result<Vec<usize>> {
     let parse = |number: &String| {
         number
             .parse()
-            .with_context(|| format!("{number:?} is no number"))
+            .with_context(|| format!("{number:?} is not a number"))
     };
     numbers.iter().map(parse).collect()
 }

@@ -63,7 +63,7 @@ impl Registers {
     /// Parses the numbers from the command line. The last number is the seed, which is ignored here.
     pub fn of(numbers: &[usize]) -> Result<Registers> {
         let &[operations, clients, keys, values, unanswered, stale, _] = numbers else {
-            bail!("registers have seven numbers, not {numbers:?}");
+            bail!("a register history takes seven numbers, not {numbers:?}");
         };
         Ok(Registers {
             operations,

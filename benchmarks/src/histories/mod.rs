@@ -57,7 +57,7 @@ pub const SHAPES: [Shape; 10] = [
     },
     Shape {
         name: "pn-counter",
-        description: "adds of -5 to 4 and reads; one of 200 operations is lost",
+        description: "adds of -5 to 4 and reads; one in 200 operations is lost",
         verdict: Verdict::Valid,
         workload: || std::sync::Arc::new(workload::PnCounter),
         service: |_| Box::new(counters::Counter::default()),
@@ -71,7 +71,7 @@ pub const SHAPES: [Shape; 10] = [
     },
     Shape {
         name: "kafka",
-        description: "sends to 4 active keys of 1,024 messages, polls, assigns; one client reads all in the end",
+        description: "sends to 4 active keys of 1,024 messages, polls, assigns; one client reads all logs at the end",
         verdict: Verdict::Valid,
         workload: || std::sync::Arc::new(workload::Kafka),
         service: |_| Box::new(logs::Logs::new()),
@@ -85,7 +85,7 @@ pub const SHAPES: [Shape; 10] = [
     },
     Shape {
         name: "list-append-stale",
-        description: "the same, but one of 100 reads misses the latest elements",
+        description: "the same, but one in 100 reads misses the latest elements",
         verdict: Verdict::Invalid,
         workload: || std::sync::Arc::new(workload::TxnListAppend),
         service: |_| Box::new(transactions::Lists::new(100)),
@@ -99,14 +99,14 @@ pub const SHAPES: [Shape; 10] = [
     },
     Shape {
         name: "lin-kv",
-        description: "reads, writes and cas of 5 values, 100 operations per key; one of 200 is lost",
+        description: "reads, writes and cas of 5 values, 100 operations per key; one in 200 is lost",
         verdict: Verdict::Valid,
         workload: || std::sync::Arc::new(workload::LinKv),
         service: |_| Box::new(registers::Registers::new(0)),
     },
     Shape {
         name: "lin-kv-stale",
-        description: "the same, but one of 100 reads shows an older value",
+        description: "the same, but one in 100 reads shows an older value",
         verdict: Verdict::Invalid,
         workload: || std::sync::Arc::new(workload::LinKv),
         service: |_| Box::new(registers::Registers::new(100)),

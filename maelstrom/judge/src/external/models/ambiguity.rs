@@ -34,7 +34,7 @@ pub(super) fn withhold_if_ambiguous(
             .filter(|other| ![verdict, Verdict::Unknown].contains(other))
             .map(|other| {
                 format!(
-                    "{}, the history is {}: say {}. If not, it is {}: say {}",
+                    "{}, the history is {}: use {}. If not, it is {}: use {}",
                     condition(only),
                     other.name(),
                     only.options,
@@ -45,7 +45,7 @@ pub(super) fn withhold_if_ambiguous(
         _ => {
             let line = |it: &&Question| {
                 format!(
-                    "\n{}, say {}. If not, say {}",
+                    "\n{}, use {}. If not, use {}",
                     condition(it),
                     it.options,
                     ignore(it)
@@ -60,7 +60,7 @@ pub(super) fn withhold_if_ambiguous(
     if let Some(unresolved) = unresolved {
         return Box::new(CheckResult::unknown(unresolved));
     }
-    let remark = |it: &Question| format!("{}, say {}", condition(it), it.options);
+    let remark = |it: &Question| format!("{}, use {}", condition(it), it.options);
     Box::new(WithRemarks(
         remarks.into_iter().map(remark).collect(),
         analysis,

@@ -60,8 +60,7 @@ pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysi
             let what = format!("the balances add up to {found} instead of {wanted}");
             ("wrong-total", what)
         } else if let Some(account) = read.overdrawn.as_ref().filter(|_| !settings.overdrafts) {
-            let what =
-                format!("account {account} is overdrawn; if accounts may be, say --overdrafts");
+            let what = format!("account {account} is overdrawn; to allow that, use --overdrafts");
             ("negative-balance", what)
         } else if read.accounts != first.accounts {
             let what = "two reads show different accounts".to_owned();

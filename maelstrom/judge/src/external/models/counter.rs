@@ -100,7 +100,7 @@ impl Counter {
                 initial: initial.get(),
             }),
             other => Err(CheckResult::unknown(format!(
-                "a counter begins with a whole number, not with {other}"
+                "the initial value of a counter must be an integer, not {other}"
             ))),
         }
     }

@@ -34,7 +34,9 @@ pub(super) fn each_object(
         return checked.remove(0).1;
     }
     let unchecked = objects.without_key.map(|operation| {
-        format!("operation {operation} names no key, as others do, so it was not checked")
+        format!(
+            "operation {operation} has no key although other operations do, so it was not checked"
+        )
     });
     let keys = checked.into_iter().map(|(number, analysis)| {
         let key = objects.get(number).key();
@@ -70,7 +72,7 @@ fn check_all(
             };
             let builder = thread::Builder::new().stack_size(STACK_BYTES);
             let worker = builder.spawn_scoped(scope, work);
-            worker.expect("the system has threads");
+            worker.expect("spawning a checker thread succeeds");
         }
         drop(sender);
         let report = |(number, checked): &(usize, KeyAnalysis)| {

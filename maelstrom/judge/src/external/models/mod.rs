@@ -295,8 +295,8 @@ impl NamedModel {
             return checked;
         }
         Box::new(CheckResult::unknown(format!(
-            "the verdict depends on what came first of operations of several clients that ended and began at the same \
-             time, as in line {line}: more precise times would decide it"
+            "the verdict depends on the order of operations that different clients ended and began at the same time, \
+             as in line {line}: more precise times would decide it"
         )))
     }
 
@@ -384,14 +384,15 @@ impl NamedModel {
     }
 }
 
-const WITHOUT_REAL_TIME: &str = "the history has completions only, so it was checked without real time; if its entries say when \
-     operations began and ended, name these fields with --field start=NAME and --field end=NAME or duration=NAME";
+const WITHOUT_REAL_TIME: &str = "the history has completions only, so it was checked without real time; if its \
+                                 entries record when operations began and ended, name these fields with --field \
+                                 start=NAME and --field end=NAME or duration=NAME";
 
 /// Returns the verdict for a history with an operation that the model lacks.
 fn unknown_operation(index: usize, name: &str, model: &str, known: &[&str]) -> CheckResult {
     CheckResult::unknown(format!(
-        "operation {index} is called {name:?}, and the operations of {model} are {}: if it is one of these, say which, as \
-         in {}",
+        "operation {index} is called {name:?}, and the operations of {model} are {}: if it is one of these, map it \
+         with an option such as {}",
         known.join(", "),
         option("operation", known[0], name)
     ))

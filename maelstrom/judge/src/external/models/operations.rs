@@ -88,7 +88,7 @@ impl Attempt {
         });
         let end = match self.result {
             Some(_) => format!("to {}", self.returned),
-            None => "on, without an answer".to_owned(),
+            None => "on, with no response".to_owned(),
         };
         let (process, f, start) = (self.process, self.f, self.invoked);
         format!("process {process}: {f}{value} (from operation {start} {end})")

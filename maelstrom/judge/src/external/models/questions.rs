@@ -42,7 +42,7 @@ const fn meaning(field: Field, option: &'static str, effect: &'static str) -> Me
 const FLAG: Meaning = meaning(
     Field::Success,
     "success",
-    "says whether an operation was done",
+    "indicates whether an operation succeeded",
 );
 const STATUS: Meaning = meaning(Field::Status, "status", "holds the outcomes");
 const VALUES: Meaning = meaning(Field::Value, "value", "holds the values");

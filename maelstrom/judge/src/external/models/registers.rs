@@ -32,8 +32,8 @@ pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysi
         .filter(|it| it.role == Role::Cas);
     if let Some(swap) = swaps.find(|swap| !is_whole(swap)) {
         return Box::new(CheckResult::unknown(format!(
-            "a cas needs the value that it expects and the one that it sets, as [from to] or in fields that --field \
-             from=NAME and --field to=NAME name: {}",
+            "a cas needs an expected and a new value, as [from to] or in the fields named by --field from=NAME and \
+             --field to=NAME: {}",
             swap.line()
         )));
     }
@@ -52,7 +52,7 @@ pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysi
         return Box::new(analysis);
     };
     let note = format!(
-        "registers were assumed to be empty at first; if they hold {initial}, say --initial {initial}"
+        "registers were assumed to be empty at first; if they hold {initial}, use --initial {initial}"
     );
     Box::new(WithRemarks(vec![note], Box::new(analysis)))
 }

@@ -256,8 +256,8 @@ impl Replies {
             self.choices.push(Choice::inferred(inferred.option()));
         } else {
             self.unresolved = Some(format!(
-                "it is not known what {first} means as the answer to cas: say --cas-returns found if it is the value that \
-                 the cas found, or --cas-returns version if it shows that the cas succeeded"
+                "it is not known what {first} means as the answer to cas: use --cas-returns found if it is the value \
+                 that the cas found, or --cas-returns version if it shows that the cas succeeded"
             ));
         }
     }
@@ -282,8 +282,8 @@ impl Replies {
                     self.unresolved.get_or_insert_with(|| {
                         let [info, empty, value] = ["info", "empty", "value"].map(|it| option("answer", it, &spelling(&answer)));
                         format!(
-                            "no client wrote {answer}, which a {} returned: say {info} if it is an error, {empty} if it \
-                             means that there is no value, or {value} if it is a value",
+                            "no client wrote {answer}, which a {} returned: use {info} if it is an error, {empty} if \
+                             it means that there is no value, or {value} if it is a value",
                             function.name
                         )
                     });
@@ -325,7 +325,7 @@ impl Replies {
                 taken.push(meaning);
                 let option = option("answer", "value", &answer.words());
                 notes.push(format!(
-                    "the answer {answer}, which no client wrote, was read as {meaning}; if it is a value, say {option}"
+                    "the answer {answer}, which no client wrote, was read as {meaning}; if it is a value, use {option}"
                 ));
             }
         }

@@ -80,9 +80,9 @@ pub(super) fn check(
             else {
                 let (index, f, value) = (completion.index, &completion.f, &completion.value);
                 return Box::new(CheckResult::unknown(format!(
-                    "operation {index} is not a transaction of steps such as [:r key value] and [:{write} key value]: {f} {value}. \
- If its steps have other names, say --operation r=NAME and --operation {write}=NAME. If this is an \
- answer, give it a meaning with --answer"
+                    "operation {index} is not a transaction of steps such as [:r key value] and [:{write} key \
+                     value]: {f} {value}. If its steps have other names, use --operation r=NAME and --operation \
+                     {write}=NAME. If this is an answer, give it a meaning with --answer"
                 )));
             };
             (operation.f, operation.value) = ("txn".into(), Value::vector(steps));

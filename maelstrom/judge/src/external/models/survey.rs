@@ -225,7 +225,7 @@ fn are_labels_keys(transcript: &Transcript, pairing: &Pairing, notes: &mut Vec<S
     };
     let ignore = option("field", "ignore", name);
     notes.push(format!(
-        "the field {name:?} was read as the key; if there is one object, say {ignore}"
+        "the field {name:?} was read as the key; if there is one object, use {ignore}"
     ));
     true
 }
@@ -270,7 +270,7 @@ fn keys_in_values(functions: &[Function], seen: &[Seen], notes: &mut Vec<String>
             ("as a whole; if they begin with a key", "value")
         };
         notes.push(format!(
-            "values such as [1 2] were read {taken}, say --keys {otherwise}"
+            "values such as [1 2] were read {taken}, use --keys {otherwise}"
         ));
         return if is_whole { Keys::Value } else { Keys::None };
     }
@@ -282,7 +282,7 @@ fn keys_in_values(functions: &[Function], seen: &[Seen], notes: &mut Vec<String>
         && held + arguments(Role::Lock, &[Form::Nothing]) == 0
     {
         notes.push(
-            "the values of locks were read as their names; if there is one lock, say --keys none"
+            "the values of locks were read as their names; if there is one lock, use --keys none"
                 .to_owned(),
         );
         return Keys::Value;
@@ -293,8 +293,8 @@ fn keys_in_values(functions: &[Function], seen: &[Seen], notes: &mut Vec<String>
     }
 }
 
-const ASSUMED_SUMS_NOTE: &str = "the answers of increments were read as the sum; if they repeat the argument or only acknowledge it, \
-     say --increments-return argument";
+const ASSUMED_SUMS_NOTE: &str = "the answers of increments were read as the sum; if they repeat the argument or only \
+                                 acknowledge it, use --increments-return argument";
 
 /// Infers whether increments return the sum.
 fn returned_sum(
@@ -365,7 +365,7 @@ fn returned_sum(
         {
             notes.push(format!(
                 "all increments were answered with {least_answer}, which was read as an acknowledgement; if it is the \
-                 sum, say --increments-return sum"
+                 sum, use --increments-return sum"
             ));
             false
         }

@@ -57,7 +57,7 @@ pub(super) fn unwrap(
         && let Some(name) = possible_key(transcript, pairing)
     {
         return Err(format!(
-            "if the field {name:?} of the arguments is a key, say {}. If not, say {}",
+            "if the field {name:?} of the arguments is a key, use {}. If not, use {}",
             option("field", "key", name),
             option("field", "ignore", name)
         ));
@@ -168,7 +168,7 @@ fn find(
     }
     if !has_invoked_query {
         notes.push(format!(
-            "values such as {first} were read as keys with values; if there is one object, say --keys none"
+            "values such as {first} were read as keys with values; if there is one object, use --keys none"
         ));
     }
     Some(found)

@@ -62,7 +62,7 @@ pub(crate) fn scoped_answer(scope: &str, answer_kind: AnswerKind, answer: &Value
     let (meaning, _) = ANSWERS
         .iter()
         .find(|(_, known)| *known == answer_kind)
-        .expect("all have names");
+        .expect("every kind of answer has a name");
     let separator = if scope.is_empty() { "" } else { ":" };
     option(
         "answer",

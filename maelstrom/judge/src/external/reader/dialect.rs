@@ -420,7 +420,7 @@ fn parse<T: Copy>(meanings: &[(&str, T)], meaning: &str) -> Result<T> {
     let found = meanings.iter().find(|(name, _)| *name == meaning);
     found.map(|(_, meaning)| *meaning).ok_or_else(|| {
         let names: Vec<&str> = meanings.iter().map(|(name, _)| *name).collect();
-        anyhow!("{meaning:?} is none of {}", names.join(", "))
+        anyhow!("{meaning:?} is not one of {}", names.join(", "))
     })
 }
 

@@ -35,7 +35,7 @@ pub(super) fn pairs(entries: &[Entry], are_numbered: bool) -> (Vec<u32>, bool) {
 /// Returns a dedicated client for an operation that overlaps with other operations of its original
 /// client.
 pub(super) fn dedicated_client(position: usize) -> Cell {
-    Cell::int(position as i64).expect("files are shorter")
+    Cell::int(position as i64).expect("the position of an entry fits in a cell")
 }
 
 impl Transcript {

@@ -69,7 +69,7 @@ impl Transcript {
             return Err(not_a_history(&match &self.nested {
                 Some(path) => format!(
                     "its operations seem to be in {path}, and are read only from a field of the outermost map; \
-                     `jq -c '{path}' FILE` takes them out"
+                     `jq -c '{path}' FILE` extracts them"
                 ),
                 None => "its first map has no :type".to_owned(),
             }));
@@ -127,8 +127,8 @@ impl Transcript {
                     transaction
                 }
                 (0, 0) => {
-                    let why = "an operation needs an :f, such as :read: only transactions are recognised without it. If \
-                               it has another name, say --field f=NAME";
+                    let why = "an operation needs an :f, such as :read: only transactions are recognized without it. \
+                               If it has another name, use --field f=NAME";
                     return Err(at_line(entry.line, why));
                 }
                 (0, invocation) => invocation,

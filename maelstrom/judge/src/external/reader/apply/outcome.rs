@@ -142,7 +142,8 @@ impl Transcript {
                 let [function, flag] = [function, flag].map(|name| self.cells.named(name));
                 let ignore = option("field", "ignore", flag);
                 self.notes.push(format!(
-                    "by the field {flag:?}, no {function} succeeded; if it says something else, say {ignore}"
+                    "according to the field {flag:?}, no {function} succeeded; if it is not a success flag, use \
+                     {ignore}"
                 ));
             }
         }

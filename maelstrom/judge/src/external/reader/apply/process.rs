@@ -145,12 +145,13 @@ impl Transcript {
                 let why = match (fitting.next(), fitting.next()) {
                     (Some(invocation), None) => Ok(Some(open.remove(invocation).0)),
                     (None, _) if entry.kind == Some(Kind::Info) => Ok(None),
-                    (None, _) => Err("this completes no operation that is open"),
-                    (Some(_), Some(_)) => Err("this may complete any of several that are open"),
+                    (None, _) => Err("this entry matches no open invocation"),
+                    (Some(_), Some(_)) => Err("this entry matches several open invocations"),
                 };
                 why.map_err(|why| {
                     let why = format!(
-                        "an operation needs a :process: without it, {why}. If it has another name, say --field process=NAME"
+                        "an operation needs a :process: without it, {why}. If it has another name, use --field \
+                         process=NAME"
                     );
                     at_line(entry.line, why)
                 })?

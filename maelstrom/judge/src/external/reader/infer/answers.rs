@@ -252,7 +252,7 @@ impl Answers {
         if let Some(name) = self.unknown_flag(&value, transcript) {
             let [success, ignore] = ["success", "ignore"].map(|it| option("field", it, name));
             return Some(format!(
-                "if {name:?} in the answer to {} says whether it was done, say {success}. If not, say {ignore}",
+                "if {name:?} in the answer to {} indicates success, use {success}. If not, use {ignore}",
                 self.scope
             ));
         }
@@ -303,7 +303,7 @@ impl Answers {
             _ => return None,
         };
         Some(format!(
-            "the answer {answer} to {} was read as a success; if it is a refusal, say --answer fail={answer}",
+            "the answer {answer} to {} was read as a success; if it is a refusal, use --answer fail={answer}",
             self.scope
         ))
     }
@@ -315,8 +315,8 @@ pub(super) fn ask_for_meaning(scope: &str, answer: &Value, location: &str) -> St
     let [ok, fail, info] = [AnswerKind::Yes, AnswerKind::No, AnswerKind::Open]
         .map(|answer_kind| scoped_answer(scope, answer_kind, answer));
     format!(
-        "it is not known what {} means {location}: say {ok} if the operation took effect, {fail} if it did not, or {info} if \
-         it may have",
+        "it is not known what {} means {location}: use {ok} if the operation took effect, {fail} if it did not, or \
+         {info} if it may have",
         answer.to_json()
     )
 }
@@ -325,7 +325,7 @@ pub(super) fn ask_for_meaning(scope: &str, answer: &Value, location: &str) -> St
 /// rejection.
 pub(super) fn error_note(error: &Value) -> String {
     format!(
-        "the error {} is not known, so its operation may have taken effect; if it is a refusal, say {}",
+        "the error {} is not known, so its operation may have taken effect; if it is a refusal, use {}",
         error.to_json(),
         scoped_answer("", AnswerKind::No, error)
     )

@@ -49,8 +49,8 @@ impl Transcript {
         }
         let is_concatenated = is_concatenated(&self.entries);
         if !is_open {
-            let note = "the entries were taken in the order of their indices; if their times give the order, say --field \
-                        ignore=index";
+            let note = "the entries were taken in the order of their indices; if their times give the order, use \
+                        --field ignore=index";
             self.notes.extend(is_concatenated.then(|| note.to_owned()));
         } else if self.is_time_order_malformed() {
             self.keep_file_order("times");
@@ -59,8 +59,8 @@ impl Transcript {
             let ignore = option("field", "ignore", self.cells.named(self.time_name));
             self.notes.extend((!is_concatenated).then(|| {
                 format!(
-                    "the entries were put into the order of their times; if the clocks of clients differ and the file has \
-                     the true order, say {ignore}"
+                    "the entries were put into the order of their times; if the clocks of clients differ and the \
+                     file has the true order, use {ignore}"
                 )
             }));
         }
@@ -70,7 +70,7 @@ impl Transcript {
         self.dialect.infer_order(Order::File, true);
         self.notes.push(format!(
             "the entries were taken in the order of the file, because by their {contradicting} an operation would end \
-             before it begins, or overlap with another of its client"
+             before it begins, or overlap with another operation of the same client"
         ));
     }
 

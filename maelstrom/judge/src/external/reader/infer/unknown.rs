@@ -103,7 +103,7 @@ impl Transcript {
             let [a, b] = ends.map(|name| self.cells.named(name));
             let [start, end] = [option("field", "start", a), option("field", "end", b)];
             return Some(format!(
-                "{advice}; if they are {a:?} and {b:?}, say {start} {end}"
+                "{advice}; if they are {a:?} and {b:?}, use {start} {end}"
             ));
         }
         let has_end = Stamp::of(self.field(first, Field::End), None, &self.cells).is_some();
@@ -148,8 +148,8 @@ impl Transcript {
             .named(self.unknown_fields().into_iter().find(is_time)?);
         let [time, ignore] = ["time", "ignore"].map(|meaning| option("field", meaning, name));
         Some(format!(
-            "the file lists its operations one after the other, and {name:?} may show that they overlapped. If it is the \
-             time, say {time}; if not, {ignore}"
+            "the file lists its operations one after the other, and {name:?} may show that they overlapped. If it is \
+             the time, use {time}; if not, use {ignore}"
         ))
     }
 }

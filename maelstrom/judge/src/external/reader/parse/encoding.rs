@@ -131,7 +131,7 @@ impl<R: Read> Read for Utf16<R> {
         let text = String::from_utf16(&units)
             .ok()
             .filter(|_| !is_last || self.undecoded.is_empty())
-            .ok_or_else(|| io::Error::other("the file is in UTF-16, and damaged or cut off"))?;
+            .ok_or_else(|| io::Error::other("the file is in UTF-16, but is damaged or cut off"))?;
         self.decoded = Cursor::new(text.into_bytes());
         self.decoded.read(buffer)
     }
@@ -145,7 +145,7 @@ impl<R: Read> Read for Gunzip<R> {
         let read = self.0.read(buffer);
         read.map_err(|error| {
             io::Error::other(format!(
-                "the file is gzipped, and damaged or cut off: {error}"
+                "the file is gzipped, but is damaged or cut off: {error}"
             ))
         })
     }

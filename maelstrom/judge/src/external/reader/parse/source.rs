@@ -78,7 +78,7 @@ impl Chunks {
             Ok(text) => Ok(text),
             Err(error) if error.error_len().is_none() && !self.is_complete => {
                 let valid = &self.bytes[..error.valid_up_to()];
-                Ok(std::str::from_utf8(valid).expect("it is valid up to there"))
+                Ok(std::str::from_utf8(valid).expect("the prefix is valid UTF-8"))
             }
             Err(error) => Err(encoding::invalid(&self.bytes, error, lines_before)),
         }

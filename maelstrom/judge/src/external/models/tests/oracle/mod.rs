@@ -179,7 +179,7 @@ fn compare(model: &NamedModel, sample: u64) {
         let verdict = analysis.verdict();
         assert!(
             verdict == case.verdict || (verdict == Verdict::Unknown && case.may_be_unknown),
-            "seed {seed}: {} {}: {verdict:?}, but the oracle says {:?}\n{}{:?}",
+            "seed {seed}: {} {}: {verdict:?}, but the oracle expects {:?}\n{}{:?}",
             model.name,
             settings::describe(&options),
             case.verdict,

@@ -17,7 +17,8 @@ impl Draft {
         };
         if found.is_none() && !cell.is_nothing() && self.is_operation() {
             return Err(format!(
-                ":{} must be one of :invoke :ok :fail :info, not {}; say what it means with --type, as in --type ok=WORD",
+                ":{} must be one of :invoke :ok :fail :info, not {}; define its meaning with --type, as in --type \
+                 ok=WORD",
                 to.cells.named(named.name),
                 to.cells.value(cell)
             ));

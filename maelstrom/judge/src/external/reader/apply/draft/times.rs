@@ -54,8 +54,8 @@ impl Draft {
                     stamp.moved(duration, sign).ok_or_else(|| {
                         let name = to.cells.named(name);
                         format!(
-                            "the time and :{name} may have different units: name both with theirs, such as start_ms and \
-                             duration_ms"
+                            "the time and :{name} may have different units: put the unit in both names, such as \
+                             start_ms and duration_ms"
                         )
                     })
                 };
