@@ -84,7 +84,7 @@ fn options_say_what_fields_and_answers_mean() {
         ),
         ("--field key=rom", 254, "\"rom\", and no entry has"),
         ("--field room", 254, "such as key=topic"),
-        ("--answer no=nope", 254, "none of ok, fail"),
+        ("--answer no=nope", 254, "not one of ok, fail"),
     ] {
         eddy.run(&format!("check --model mutex locks.jsonl {options}"))
             .expect(code, &[says]);
