@@ -35,8 +35,8 @@ pub fn find_python() -> Result<PathBuf> {
     Ok(String::from_utf8(path)?.into())
 }
 
-/// Builds a solution as it was at a commit, and returns the path of the program. Returns `None` if Git or that commit is
-/// missing, as in a source archive or a shallow clone.
+/// Builds a solution as it was at a commit, and returns the path of the program. Returns `None` if Git or
+/// that commit is missing, as in a source archive or a shallow clone.
 pub fn build_at_commit(solution: &str, commit: &str) -> Result<Option<PathBuf>> {
     let git = || {
         let mut git = Command::new("git");

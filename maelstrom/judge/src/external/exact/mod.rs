@@ -1,6 +1,6 @@
 //! Decides whether transactions satisfy the definition of a consistency model.
 //!
-//! Elle's method, in the rest of [`txn`](super), finds cycles among the dependencies that it can infer. A history
+//! Elle's method, in `check::txn`, finds cycles among the dependencies that it can infer. A history
 //! without such a cycle can still violate the model, because the order of blind writes is not observed. This module
 //! looks for a witness instead: a commit order in which every read is allowed.
 //!

@@ -1,7 +1,7 @@
 //! Withholds a verdict that depends on the meaning of an unknown field.
 //!
 //! A file with one open [question](super::questions) has two possible dialects, and its verdict
-//! stands if both dialects agree. A file with several open questions gets no verdict, so at most
+//! holds if both dialects agree. A file with several open questions gets no verdict, so at most
 //! one additional dialect is checked.
 
 use super::check_result::{CheckResult, WithRemarks};

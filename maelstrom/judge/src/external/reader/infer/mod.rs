@@ -1,4 +1,5 @@
-//! The second stage: completes a [`Dialect`] from the names and words in a table. It accepts exact, known spellings only.
+//! The second stage: completes a [`Dialect`] from the names and words in a table.
+//! It accepts exact, known spellings only.
 //!
 //! [`names`], [`layout`] and this module infer the meanings of fields and types. The [`order`] of
 //! the entries and the meanings of [`outcomes`] and [`answers`] are then inferred from the
