@@ -99,12 +99,12 @@ impl Parts<'_> {
 
     /// Returns whether the response to an update merely echoes the argument.
     pub fn is_echo(&self, pair: &Pair<'_>, answer: Cell) -> bool {
-        let asked = match pair.role {
+        let requested = match pair.role {
             Role::Lock if pair.is_answer(self.transcript) => return false,
             Role::Lock => pair.invocation.value,
             _ => self.argument(pair),
         };
-        !asked.is_nothing() && self.transcript.cells.are_equal(answer, asked)
+        !requested.is_nothing() && self.transcript.cells.are_equal(answer, requested)
     }
 
     /// Converts an operation on the object with this key to a call.

@@ -54,7 +54,7 @@ fn with_final_reads(history: &History, initial: i128) -> History {
     let mut flagged = History::default();
     for operation in history.iter() {
         let mut operation = operation.clone();
-        let begun = history.invocation(&operation).unwrap_or(&operation).index;
+        let invoked = history.invocation(&operation).unwrap_or(&operation).index;
         if operation.f != "read" {
             let delta = delta(&operation.f, &operation.value);
             operation.value = delta.map_or(Value::Nil, Value::from);
@@ -62,7 +62,7 @@ fn with_final_reads(history: &History, initial: i128) -> History {
         } else if let Value::Int(sum) = operation.value {
             operation.value = Value::from(sum.get() - initial);
         }
-        if operation.f == "read" && Some(begun) > last && !operation.value.is_nil() {
+        if operation.f == "read" && Some(invoked) > last && !operation.value.is_nil() {
             operation.extra.push(("final?".into(), true.into()));
         }
         flagged.push_numbered(operation);

@@ -93,8 +93,12 @@ impl<'a> Elements<'a> {
             return true;
         }
         let found_empty = |element: &Element<'_>| {
-            let begun = |empty: &&&Attempt| empty.invoked > element.present_from();
-            let returned = self.empty.iter().filter(begun).map(|empty| empty.returned);
+            let is_later = |empty: &&&Attempt| empty.invoked > element.present_from();
+            let returned = self
+                .empty
+                .iter()
+                .filter(is_later)
+                .map(|empty| empty.returned);
             returned.min().unwrap_or(usize::MAX)
         };
         let mut missing: Vec<(usize, usize)> = Vec::new();
@@ -105,12 +109,12 @@ impl<'a> Elements<'a> {
         }
         missing.sort_unstable();
         self.unknown.sort_by_key(|unknown| unknown.invoked);
-        let mut kept = true;
+        let mut all_met = true;
         for (i, (deadline, position)) in missing.into_iter().enumerate() {
             self.all[position].taken = self.unknown.get(i).copied();
-            kept &= self.all[position].present_until() < deadline || deadline == usize::MAX;
+            all_met &= self.all[position].present_until() < deadline || deadline == usize::MAX;
         }
-        kept
+        all_met
     }
 
     /// Finds a removal that returned nothing although the collection was certainly nonempty for its
@@ -119,8 +123,8 @@ impl<'a> Elements<'a> {
         let is_present = |element: &&Element<'_>| element.present_from() < element.present_until();
         let stretches = split_where_empty(self.all.iter().filter(is_present).copied().collect());
         for &found_nothing in &self.empty {
-            let (begun, returned) = (found_nothing.invoked, found_nothing.returned);
-            let after = stretches.partition_point(|(_, group)| group[0].present_from() < begun);
+            let (start, returned) = (found_nothing.invoked, found_nothing.returned);
+            let after = stretches.partition_point(|(_, group)| group[0].present_from() < start);
             let Some((until, group)) = after.checked_sub(1).map(|position| &stretches[position])
             else {
                 continue;
@@ -133,7 +137,7 @@ impl<'a> Elements<'a> {
                     let is_longer = element.present_until() > until;
                     until = until.max(element.present_until());
                     is_longer
-                        && element.present_until() > begun
+                        && element.present_until() > start
                         && element.present_from() < returned
                 });
                 let what = format!(
@@ -193,10 +197,10 @@ pub(super) fn invalid<'a>(
     operation: Option<&'a Attempt>,
     elements: impl IntoIterator<Item = Element<'a>>,
 ) -> CheckResult {
-    let of_elements = elements
+    let element_attempts = elements
         .into_iter()
         .flat_map(|element| [Some(element.put), element.taken]);
-    let mut attempts: Vec<&Attempt> = of_elements.flatten().chain(operation).collect();
+    let mut attempts: Vec<&Attempt> = element_attempts.flatten().chain(operation).collect();
     attempts.sort_by_key(|attempt| attempt.invoked);
     attempts.dedup_by_key(|attempt| attempt.invoked);
     let proof = attempts.iter().map(|attempt| (*attempt, attempt.invoked));

@@ -13,8 +13,8 @@ use crate::edn::Value;
 /// The minimum number of entries for which objects are checked in parallel.
 const PARALLEL_MIN_ENTRIES: usize = 20_000;
 
-/// The maximum number of checker threads. More threads gain little, because reading the file then
-/// dominates.
+/// The maximum number of checker threads. More would have little to do while the file is still
+/// being read.
 const THREADS: usize = 8;
 
 /// The stack size of a checker thread. Values in a history may be nested hundreds of levels deep.
@@ -113,10 +113,10 @@ fn with_key(key: &Value, text: &str) -> String {
 /// unwrapped.
 fn results(key: &Value, analysis: &KeyAnalysis) -> Value {
     let results = analysis.to_edn();
-    let of_key = results
+    let for_key = results
         .get("results")
         .and_then(|keys| keys.as_map()?.get(key).cloned());
-    of_key.unwrap_or(results)
+    for_key.unwrap_or(results)
 }
 
 impl Analysis for Keyed {
@@ -151,14 +151,14 @@ impl Analysis for Keyed {
     }
 
     fn findings(&self) -> Vec<Finding> {
-        let of_key = |(key, analysis): &(Value, KeyAnalysis)| {
+        let for_key = |(key, analysis): &(Value, KeyAnalysis)| {
             let mut findings = analysis.findings();
             findings
                 .iter_mut()
                 .for_each(|finding| finding.text = with_key(key, &finding.text));
             findings
         };
-        self.keys.iter().flat_map(of_key).collect()
+        self.keys.iter().flat_map(for_key).collect()
     }
 
     fn explanation(&self) -> Option<String> {

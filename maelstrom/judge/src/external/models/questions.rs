@@ -125,7 +125,7 @@ impl<'t> Column<'t> {
             Some((KEYS, may_be_key.then(|| self.impact_as_key())??))
         };
         // Jepsen's histories give the outcome in `:type`.
-        let of_outcomes = |impact| {
+        let outcome_impact = |impact| {
             if self.transcript.is_jepsen_format() {
                 Impact::Remark
             } else {
@@ -141,9 +141,9 @@ impl<'t> Column<'t> {
             let varies = (self.returned()).any(|(_, completion)| self.of(completion) == Cell::TRUE);
             let impact = if varies { Impact::Any } else { Impact::Invalid };
             self.may_mark_rejections()
-                .then(|| (FLAG, of_outcomes(impact)))
+                .then(|| (FLAG, outcome_impact(impact)))
         } else if self.holds_outcomes() {
-            Some((STATUS, of_outcomes(Impact::Any)))
+            Some((STATUS, outcome_impact(Impact::Any)))
         } else if self.lacks_all_values() {
             Some((VALUES, Impact::Any))
         } else if self.may_answer() {
@@ -151,12 +151,12 @@ impl<'t> Column<'t> {
         } else if is_everywhere {
             key()
         } else {
-            let mut asked = self
+            let mut requested = self
                 .operations()
                 .filter(|(invocation, _)| self.has(invocation))
                 .peekable();
-            let may_be_argument = asked.peek().is_some()
-                && asked.all(|(invocation, _)| invocation.value.is_nothing());
+            let may_be_argument = requested.peek().is_some()
+                && requested.all(|(invocation, _)| invocation.value.is_nothing());
             may_be_argument.then_some((VALUES, Impact::Invalid))
         }
     }

@@ -23,14 +23,14 @@ pub(super) fn removal_deadline(elements: &[Element<'_>]) -> impl Fn(&Element<'_>
 
 /// Finds two elements that were removed in the opposite order to that in which they were added.
 pub(super) fn overtaken(elements: &[Element<'_>]) -> Option<CheckResult> {
-    let (mut ended, mut begun): (Vec<_>, Vec<_>) = (elements.to_vec(), elements.to_vec());
-    ended.sort_by_key(Element::present_from);
-    begun.sort_by_key(|element| element.put.invoked);
-    let mut ended = ended.into_iter().peekable();
+    let (mut by_end, mut by_start): (Vec<_>, Vec<_>) = (elements.to_vec(), elements.to_vec());
+    by_end.sort_by_key(Element::present_from);
+    by_start.sort_by_key(|element| element.put.invoked);
+    let mut by_end = by_end.into_iter().peekable();
     let mut slowest: Option<Element<'_>> = None;
-    for later in begun {
+    for later in by_start {
         let put = later.put.invoked;
-        while let Some(earlier) = ended.next_if(|earlier| earlier.present_from() < put) {
+        while let Some(earlier) = by_end.next_if(|earlier| earlier.present_from() < put) {
             slowest = slowest
                 .into_iter()
                 .chain([earlier])

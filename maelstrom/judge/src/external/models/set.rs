@@ -196,23 +196,24 @@ fn incomparable(first: &Read<'_>, second: &Read<'_>, missing: &Value) -> CheckRe
 /// Checks that no operation ended before an operation of a lower layer began, and returns a
 /// linearization.
 fn in_order(layers: Vec<Placed<'_>>) -> CheckResult {
-    let begun = |placed: &Placed<'_>| placed.attempt.invoked;
+    let start_of = |placed: &Placed<'_>| placed.attempt.invoked;
     let mut latest: Option<&Placed<'_>> = None;
     // Each operation takes effect as soon as it has begun and all lower layers have taken effect.
     let mut points = Vec::with_capacity(layers.len());
     for layer in layers.chunk_by(|a, b| a.layer == b.layer) {
         for placed in layer {
-            if let Some(latest) = latest.filter(|latest| begun(latest) > placed.attempt.returned) {
+            if let Some(latest) = latest.filter(|latest| start_of(latest) > placed.attempt.returned)
+            {
                 return contradiction(latest, placed);
             }
             points.push((
-                latest.map_or(0, begun).max(begun(placed)),
+                latest.map_or(0, start_of).max(start_of(placed)),
                 placed.layer,
-                begun(placed),
+                start_of(placed),
             ));
         }
         let binding = layer.iter().filter(|placed| !placed.is_repeated);
-        latest = binding.chain(latest).max_by_key(|placed| begun(placed));
+        latest = binding.chain(latest).max_by_key(|placed| start_of(placed));
     }
     points.sort_unstable();
     CheckResult {

@@ -58,7 +58,7 @@ fn unnestable<'a>(elements: Vec<Element<'a>>) -> Option<Vec<Element<'a>>> {
 
 /// Discards elements that can be pushed before all others and popped after them.
 fn without_outermost<'a>(elements: Vec<Element<'a>>) -> Vec<Element<'a>> {
-    let mut is_left = vec![true; elements.len()];
+    let mut remains = vec![true; elements.len()];
     let order_by = |key: &dyn Fn(&Element<'_>) -> usize| {
         let mut order: Vec<usize> = (0..elements.len()).collect();
         order.sort_by_key(|&position| key(&elements[position]));
@@ -74,21 +74,21 @@ fn without_outermost<'a>(elements: Vec<Element<'a>>) -> Vec<Element<'a>> {
         for (start, order) in starts.iter_mut().zip([&by_push, &by_pushed, &by_pop]) {
             while order
                 .get(*start)
-                .is_some_and(|&position| !is_left[position])
+                .is_some_and(|&position| !remains[position])
             {
                 *start += 1;
             }
         }
-        let first_but = |order: &[usize], position: usize| {
+        let first_except = |order: &[usize], position: usize| {
             order
                 .iter()
                 .copied()
-                .find(|&other| is_left[other] && other != position)
+                .find(|&other| remains[other] && other != position)
         };
         let is_outermost = |position: usize| {
             let element = &elements[position];
-            let first_pushed = first_but(&by_pushed[starts[1]..], position);
-            let last_popped = first_but(&by_pop[starts[2]..], position);
+            let first_pushed = first_except(&by_pushed[starts[1]..], position);
+            let last_popped = first_except(&by_pop[starts[2]..], position);
             first_pushed.is_none_or(|other| element.put.invoked < elements[other].present_from())
                 && last_popped.is_none_or(|other| {
                     // An element that is never popped can stay at the bottom.
@@ -103,17 +103,17 @@ fn without_outermost<'a>(elements: Vec<Element<'a>>) -> Vec<Element<'a>> {
         let candidates = by_push[starts[0]..]
             .iter()
             .copied()
-            .filter(|&position| is_left[position]);
+            .filter(|&position| remains[position]);
         let mut candidates = candidates.take_while(|&position| {
             elements[position].put.invoked <= elements[first].present_from()
         });
         let Some(outermost) = candidates.find(|&position| is_outermost(position)) else {
             break;
         };
-        is_left[outermost] = false;
+        remains[outermost] = false;
     }
-    let left = elements.into_iter().zip(is_left);
-    left.filter(|(_, is_left)| *is_left)
+    let left = elements.into_iter().zip(remains);
+    left.filter(|(_, remains)| *remains)
         .map(|(element, _)| element)
         .collect()
 }

@@ -132,8 +132,8 @@ fn transaction(
     answer_kind: KindOf<'_>,
 ) -> Option<(Kind, Vec<Value>)> {
     let key = KeyField::of(invocation, transcript).or_else(|| KeyField::of(completion, transcript));
-    let (asked, answered) = (steps(invocation, write, key), steps(completion, write, key));
-    let Some(asked) = asked else {
+    let (requested, answered) = (steps(invocation, write, key), steps(completion, write, key));
+    let Some(requested) = requested else {
         // Some clients record the steps only in the completion.
         return match (answered, completion.kind) {
             (Some(answered), _) if invocation.value.is_nil() => Some((Kind::Ok, answered)),
@@ -142,41 +142,44 @@ fn transaction(
         };
     };
     if completion.kind != Kind::Ok {
-        return Some((completion.kind, asked));
+        return Some((completion.kind, requested));
     }
     let is_read = |step: &Value| parts(step)[0].as_keyword() == Some("r");
     let results: Vec<Value> = match (answered, completion.value.as_seq()) {
         // The response to a single write may be a status.
         (Some(answered), _)
-            if matches!(&asked[..], [only] if !is_read(only)) && answered != asked =>
+            if matches!(&requested[..], [only] if !is_read(only)) && answered != requested =>
         {
             let answer = answered.first().map(|step| &parts(step)[2]);
             return Some((
                 answer.map_or(Some(Kind::Ok), |it| outcome(it, answer_kind))?,
-                asked,
+                requested,
             ));
         }
         (Some(answered), _) => {
             let same = |(a, b): (&Value, &Value)| parts(a)[..2] == parts(b)[..2];
-            if answered.len() != asked.len() || !answered.iter().zip(&asked).all(same) {
+            if answered.len() != requested.len() || !answered.iter().zip(&requested).all(same) {
                 return None;
             }
             answered.iter().map(|step| parts(step)[2].clone()).collect()
         }
-        (None, Some(results)) if results.len() == asked.len() => results.to_vec(),
+        (None, Some(results)) if results.len() == requested.len() => results.to_vec(),
         // If the response is only a status, the values that were read are unknown.
         (None, _) => {
-            let has_reads = asked.iter().any(is_read);
+            let has_reads = requested.iter().any(is_read);
             let is_understood =
                 completion.value.is_nil() || !has_reads || answer_kind(&completion.value).is_some();
             let outcome = outcome(&completion.value, answer_kind).filter(|_| is_understood)?;
             return Some((
                 outcome,
-                asked.into_iter().filter(|step| !is_read(step)).collect(),
+                requested
+                    .into_iter()
+                    .filter(|step| !is_read(step))
+                    .collect(),
             ));
         }
     };
-    let steps = asked
+    let steps = requested
         .iter()
         .zip(results)
         .map(|(step, result)| match is_read(step) {

@@ -108,12 +108,12 @@ impl Survey {
             let seen = &mut seen[pair.function];
             let is_answer = pair.is_answer(transcript);
             seen.whole += usize::from(is_answer);
-            let asked = if is_answer {
+            let requested = if is_answer {
                 Cell::NIL
             } else {
                 pair.invocation.value
             };
-            seen.arguments[Form::of(asked, cells) as usize] += 1;
+            seen.arguments[Form::of(requested, cells) as usize] += 1;
             if pair.completion.kind != Some(Kind::Ok) {
                 continue;
             }
@@ -122,7 +122,7 @@ impl Survey {
             is_plain &= match (pair.role, cells.as_seq(answer)) {
                 (Role::Query, Some(parts)) => parts.last().is_none_or(is_number),
                 (Role::Query, None) => is_number(&answer),
-                _ => cells.are_equal(answer, asked),
+                _ => cells.are_equal(answer, requested),
             };
         }
         let has = |field| {
@@ -245,15 +245,17 @@ fn keys_in_values(functions: &[Function], seen: &[Seen], notes: &mut Vec<String>
     let changes_have_keys = changes(&KEYED) > 0 && changes(&unkeyed) == 0;
 
     // A query is invoked with either a key or nothing.
-    let asked_nothing = arguments(Role::Query, &[Form::Nothing]);
+    let queries_without_argument = arguments(Role::Query, &[Form::Nothing]);
     if arguments(Role::Query, &[Form::OnlyKey]) > 0
-        || (asked_nothing == 0 && arguments(Role::Query, &[Form::Pair, Form::Nested]) > 0)
-        || (asked_nothing == 0 && arguments(Role::Cas, &[Form::Nested, Form::Triple]) > 0)
+        || (queries_without_argument == 0
+            && arguments(Role::Query, &[Form::Pair, Form::Nested]) > 0)
+        || (queries_without_argument == 0
+            && arguments(Role::Cas, &[Form::Nested, Form::Triple]) > 0)
         || (changes_have_keys && arguments(Role::Query, &[Form::Other]) > 0)
     {
         return Keys::Value;
     }
-    if asked_nothing > 0 {
+    if queries_without_argument > 0 {
         let answers = |forms: &[Form]| count(&[Role::Query], |seen| &seen.answers, forms);
         let has_others = answers(&[Form::Triple, Form::Other]) > 0;
         if !changes_have_keys
@@ -263,7 +265,8 @@ fn keys_in_values(functions: &[Function], seen: &[Seen], notes: &mut Vec<String>
             return Keys::None;
         }
         // An entry that describes a whole operation has no separate argument that would settle this.
-        let is_whole = seen.iter().map(|seen| seen.whole).sum::<usize>() == asked_nothing;
+        let is_whole =
+            seen.iter().map(|seen| seen.whole).sum::<usize>() == queries_without_argument;
         let (taken, otherwise) = if is_whole {
             ("as keys with values; if there is one object", "none")
         } else {

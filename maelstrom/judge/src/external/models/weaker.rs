@@ -21,7 +21,7 @@ use crate::external::exact::Level;
 use crate::history::{History, Kind, Operation};
 
 /// The anomalies of collections that no order of the operations can explain.
-const IN_EVERY_ORDER: [&str; 3] = [
+const ORDER_INDEPENDENT_ANOMALIES: [&str; 3] = [
     "unexpected-element",
     "duplicate-element",
     "incomparable-reads",
@@ -125,7 +125,7 @@ impl Weaker<'_> {
 
     fn reordered(&self, order: Order) -> CheckResult {
         let mut findings = self.linearizable().findings();
-        findings.retain(|finding| IN_EVERY_ORDER.contains(&&*finding.anomaly));
+        findings.retain(|finding| ORDER_INDEPENDENT_ANOMALIES.contains(&&*finding.anomaly));
         if findings.is_empty() {
             return (self.search)(self.objects, &Settings::new(self.options), order);
         }

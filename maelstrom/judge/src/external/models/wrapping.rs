@@ -69,12 +69,12 @@ pub(super) fn unwrap(
     let transcript = transcript.to_mut();
     let mut known: HashMap<Cell, Cell> = HashMap::default();
     for ([invocation, completion], role) in positions {
-        let asked = transcript.entries[invocation as usize].value;
+        let requested = transcript.entries[invocation as usize].value;
         for position in [invocation, completion] {
             let cell = transcript.entries[position as usize].value;
             // A response is wrapped the same way if it echoes the key or the whole argument.
             let is_wrapped =
-                transcript.cells.are_equal(cell, asked) || (has_keys && role == Role::Query);
+                transcript.cells.are_equal(cell, requested) || (has_keys && role == Role::Query);
             if is_wrapped {
                 let inner = known.entry(cell).or_insert_with(|| {
                     let value = transcript.cells.value(cell);

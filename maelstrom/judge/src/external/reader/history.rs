@@ -47,8 +47,13 @@ impl Transcript {
             // If the file has a separate answer field, that field now holds the file's original
             // `value`.
             let own = self.field(entry, Field::Answer);
-            let is_beside = !uses_answers && !own.is_nothing() && entry.kind != Some(Kind::Invoke);
-            let mut value = self.cells.value(if is_beside { own } else { entry.value });
+            let has_separate_answer =
+                !uses_answers && !own.is_nothing() && entry.kind != Some(Kind::Invoke);
+            let mut value = self.cells.value(if has_separate_answer {
+                own
+            } else {
+                entry.value
+            });
             if self.dialect.has_operations() {
                 value = with_steps_renamed(value, &self.dialect);
             }
@@ -58,7 +63,7 @@ impl Transcript {
             let mut operation = self.operation(entry, f, value);
             for field in self.extra(entry) {
                 let value = match field.field {
-                    Field::Answer if is_beside => self.cells.value(entry.value),
+                    Field::Answer if has_separate_answer => self.cells.value(entry.value),
                     Field::Answer if uses_answers || entry.kind != Some(Kind::Invoke) => continue,
                     _ => self.cells.value(field.value),
                 };

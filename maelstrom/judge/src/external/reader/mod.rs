@@ -81,7 +81,7 @@ pub struct Transcript {
     has_nonstandard_steps: bool,
     times: time::Times,
     /// The lines of the maps that are not operations.
-    foreign: Vec<u32>,
+    skipped_lines: Vec<u32>,
     /// The `jq` path to a list of operations that is nested in the first such map.
     nested: Option<String>,
     /// Caches of the values seen so far in the type field and the function field.
@@ -149,8 +149,8 @@ impl Transcript {
     /// Returns the number of operations that clients invoked.
     pub fn operations(&self) -> usize {
         let begins = |entry: &&Entry| entry.kind == Some(Kind::Invoke) || self.lacks_invocations;
-        let of_clients = self.entries.iter().filter(|entry| entry.client().is_some());
-        of_clients.filter(begins).count()
+        let client_entries = self.entries.iter().filter(|entry| entry.client().is_some());
+        client_entries.filter(begins).count()
     }
 
     /// Returns whether there are no entries.

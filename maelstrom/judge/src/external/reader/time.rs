@@ -6,7 +6,7 @@ use crate::edn::{Cell, Cells, Instant, Value, look_up, nanoseconds_of_day};
 
 /// The thresholds above which a time without a unit is a Unix timestamp in nanoseconds,
 /// microseconds or milliseconds. Each is paired with the unit in nanoseconds.
-const CALENDAR: [(i64, i64); 3] = [
+const UNIX_TIME_UNITS: [(i64, i64); 3] = [
     (100_000_000_000_000_000, 1),
     (100_000_000_000_000, 1_000),
     (100_000_000_000, 1_000_000),
@@ -91,11 +91,11 @@ impl Stamp {
             let seconds = part("secs seconds secs_since_epoch")?;
             Some(seconds * i128::from(SECOND) + part("nanos nanos_since_epoch").unwrap_or(0))
         };
-        let of_day = || nanoseconds_of_day(text).filter(|_| text.contains(':'));
+        let time_of_day = || nanoseconds_of_day(text).filter(|_| text.contains(':'));
         // Go's logs have slashes in dates, and Go's times have the zone name after the offset.
         let date = text.trim_end_matches(" UTC").replace('/', "-");
         let date = Instant::parse(&date).map(|moment| moment.0);
-        let nanos = date.or_else(of_day).or_else(in_parts)?;
+        let nanos = date.or_else(time_of_day).or_else(in_parts)?;
         Some(Stamp {
             number: Number::Whole(nanos.clamp(i64::MIN.into(), i64::MAX.into()) as i64),
             unit: Some(1),
@@ -119,13 +119,13 @@ impl Stamp {
     /// Adds a duration if `sign` is 1, or subtracts it if `sign` is -1. Returns `None` if only one
     /// of the two units is known.
     pub fn moved(self, by: Stamp, sign: i64) -> Option<Stamp> {
-        let of_calendar = match self.as_float() {
+        let unit_by_size = match self.as_float() {
             1e9..SECONDS_MAX => Some(SECOND),
-            time => calendar_unit(time as i64),
+            time => unix_time_unit(time as i64),
         };
         let (unit, other) = match (self.unit, by.unit) {
             (None, None) => (1, 1),
-            (unit, other) => (unit.or(of_calendar)?, other?),
+            (unit, other) => (unit.or(unit_by_size)?, other?),
         };
         // Round the duration up, because a longer operation imposes fewer constraints.
         let steps = by.as_float() * other as f64 / unit as f64;
@@ -146,7 +146,7 @@ pub(super) struct Times {
     has_unit: bool,
     /// The unit of all times if any has a fractional part: seconds, unless the numbers are too
     /// large for that.
-    of_fractions: Option<i64>,
+    fraction_unit: Option<i64>,
 }
 
 impl Times {
@@ -167,9 +167,9 @@ impl Times {
             return self.whole(x as i64, None);
         }
         self.has_unit |= unit.is_some();
-        let by_size = calendar_unit(x as i64).unwrap_or(1_000);
+        let by_size = unix_time_unit(x as i64).unwrap_or(1_000);
         let by_size = if x < SECONDS_MAX { SECOND } else { by_size };
-        let unit = unit.unwrap_or_else(|| *self.of_fractions.get_or_insert(by_size));
+        let unit = unit.unwrap_or_else(|| *self.fraction_unit.get_or_insert(by_size));
         Moment(((x * unit as f64) as i64).saturating_mul(2) | 1)
     }
 
@@ -179,20 +179,20 @@ impl Times {
         let mut first = i64::MAX;
         for moment in known(entries) {
             let (n, is_float) = (moment.0 >> 1, moment.0 & 1 == 1);
-            let unit = self.of_fractions.filter(|_| !is_float && !self.has_unit);
+            let unit = self.fraction_unit.filter(|_| !is_float && !self.has_unit);
             moment.0 = n.saturating_mul(unit.unwrap_or(1));
             first = first.min(moment.0);
         }
-        let is_known = self.has_unit || self.of_fractions.is_some();
-        if let Some(unit) = calendar_unit(first) {
+        let is_known = self.has_unit || self.fraction_unit.is_some();
+        if let Some(unit) = unix_time_unit(first) {
             let unit = if is_known { 1 } else { unit };
             known(entries).for_each(|moment| moment.0 = (moment.0 - first).saturating_mul(unit));
         }
     }
 }
 
-fn calendar_unit(time: i64) -> Option<i64> {
-    Some(CALENDAR.iter().find(|(from, _)| time >= *from)?.1)
+fn unix_time_unit(time: i64) -> Option<i64> {
+    Some(UNIX_TIME_UNITS.iter().find(|(from, _)| time >= *from)?.1)
 }
 
 fn known(entries: &mut [Entry]) -> impl Iterator<Item = &mut Moment> {

@@ -27,7 +27,7 @@ fn generate(
     wrong: impl Fn(&mut ChaCha8Rng) -> Value,
 ) -> History {
     let count = rng.random_range(2..8);
-    let asked: Vec<_> = (0..count).map(|number| operation(rng, number)).collect();
+    let requested: Vec<_> = (0..count).map(|number| operation(rng, number)).collect();
     let mut moments: Vec<(u32, usize, u8)> = Vec::new();
     for number in 0..count {
         let at = rng.random_range(0..30);
@@ -43,7 +43,7 @@ fn generate(
     let mut results = vec![Value::Nil; count];
     let mut history = History::default();
     for (_, number, event) in moments {
-        let (f, argument) = &asked[number];
+        let (f, argument) = &requested[number];
         let is_lost = number % 3 == 2;
         if event == 1 {
             if !is_lost || rng.random_bool(0.5) {

@@ -62,7 +62,7 @@ impl Transcript {
     /// Adds a note about skipped maps that are not operations, such as a header. Fails if the file
     /// has only such maps.
     fn note_skipped_maps(&mut self) -> Result<()> {
-        let Some(line) = self.foreign.first() else {
+        let Some(line) = self.skipped_lines.first() else {
             return Ok(());
         };
         if self.entries.is_empty() {
@@ -74,7 +74,7 @@ impl Transcript {
                 None => "its first map has no :type".to_owned(),
             }));
         }
-        let others = match self.foreign.len() {
+        let others = match self.skipped_lines.len() {
             1 => format!("line {line} is not an operation, and was skipped"),
             count => format!(
                 "{count} maps are not operations and were skipped, the first in line {line}"

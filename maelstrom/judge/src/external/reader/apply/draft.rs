@@ -293,7 +293,7 @@ impl Draft {
 
     /// Records a map that is not an operation, and the path to any operations that may be nested in it.
     fn skip_non_operation(&self, to: &mut Transcript) {
-        to.foreign.push(self.line);
+        to.skipped_lines.push(self.line);
         if to.entries.is_empty() && to.nested.is_none() {
             to.nested = self.fields.iter().find_map(|(named, cell)| {
                 let path = path_to_entries(&to.cells.value(*cell))?;

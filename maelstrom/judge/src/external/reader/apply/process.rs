@@ -81,22 +81,25 @@ impl Transcript {
 
     /// Returns the named processes that complete a function that a numbered process also calls.
     fn named_clients(&self, known: &BTreeMap<u64, Who>) -> BTreeSet<u64> {
-        let (mut of_numbers, mut of_names) = (HashSet::default(), BTreeSet::new());
+        let (mut numbered_functions, mut named_functions) = (HashSet::default(), BTreeSet::new());
         if !known.values().any(|who| matches!(who, Who::Name(_))) {
             return BTreeSet::new();
         }
         for entry in &self.entries {
             let process = entry.process.bits();
             match known[&process] {
-                Who::Number(_) => _ = of_numbers.insert(entry.function),
+                Who::Number(_) => _ = numbered_functions.insert(entry.function),
                 Who::Name(_) if entry.kind == Some(Kind::Ok) => {
-                    _ = of_names.insert((process, entry.function))
+                    _ = named_functions.insert((process, entry.function))
                 }
                 _ => {}
             }
         }
-        of_names.retain(|(_, function)| of_numbers.contains(function));
-        of_names.into_iter().map(|(process, _)| process).collect()
+        named_functions.retain(|(_, function)| numbered_functions.contains(function));
+        named_functions
+            .into_iter()
+            .map(|(process, _)| process)
+            .collect()
     }
 
     fn who(&self, entry: &Entry) -> Result<Who> {
@@ -173,15 +176,15 @@ impl Transcript {
     }
 
     /// Returns whether a completion with the value `answer` can belong to an invocation with the
-    /// value `asked`.
-    fn can_answer(&self, answer: Cell, asked: Cell) -> bool {
-        match (self.cells.as_seq(answer), self.cells.as_seq(asked)) {
-            _ if asked.is_nothing() || answer.is_nothing() => true,
-            (Some(answer), Some(asked)) if answer.len() == asked.len() => {
-                let mut parts = answer.iter().zip(asked);
-                parts.all(|(answer, asked)| self.can_answer(*answer, *asked))
+    /// value `requested`.
+    fn can_answer(&self, answer: Cell, requested: Cell) -> bool {
+        match (self.cells.as_seq(answer), self.cells.as_seq(requested)) {
+            _ if requested.is_nothing() || answer.is_nothing() => true,
+            (Some(answer), Some(requested)) if answer.len() == requested.len() => {
+                let mut parts = answer.iter().zip(requested);
+                parts.all(|(answer, requested)| self.can_answer(*answer, *requested))
             }
-            _ => self.cells.are_equal(answer, asked),
+            _ => self.cells.are_equal(answer, requested),
         }
     }
 }

@@ -38,20 +38,20 @@ pub(super) fn infer_operation_field(table: &Table, dialect: &mut Dialect) {
         return;
     };
     // Other shapes, such as those of nemesis entries, do not matter.
-    let beside = || {
+    let siblings = || {
         let shapes = table.shapes.iter().zip(&shapes);
         shapes
             .filter(|(names, shape)| names.contains(&name) && is_operation(shape))
             .flat_map(|(names, shape)| names.iter().copied().zip(shape.iter().copied()))
             .filter(|(other, _)| *other != name)
     };
-    let function = beside().find(|(_, field)| *field == Field::Function);
+    let function = siblings().find(|(_, field)| *field == Field::Function);
     let swapped = function.map(|(other, _)| other);
     let is_operation_field = match swapped {
         Some(other) => {
             inferred(table, dialect, Field::Function).contains(&other) && holds_types(&other)
         }
-        None => beside().any(|(_, field)| {
+        None => siblings().any(|(_, field)| {
             matches!(
                 field,
                 Field::Kind | Field::Status | Field::Success | Field::Start

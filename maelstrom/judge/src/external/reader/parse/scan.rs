@@ -20,7 +20,7 @@ pub(super) struct FieldNames {
     /// previous value and its value.
     order: Vec<(Vec<u8>, Name)>,
     /// The names inside the field `edn`, which holds a nested entry.
-    of_edn: Option<Box<FieldNames>>,
+    edn_names: Option<Box<FieldNames>>,
 }
 
 /// The maximum number of fields per entry whose order is cached.
@@ -164,7 +164,7 @@ impl<'t> Scanner<'t> {
         if let Some(edn) = cells.as_name(edn).map(str::to_owned) {
             let place = Place { at: 0, ..start };
             let mut scanner = Scanner::new(&edn, Notation::Edn, (place, false));
-            let entry = scanner.entry(cells, names.of_edn.get_or_insert_default(), fields);
+            let entry = scanner.entry(cells, names.edn_names.get_or_insert_default(), fields);
             entry.map_err(|error| ParseError {
                 offset: start.at,
                 message: format!("the field \"edn\": {}", error.message),

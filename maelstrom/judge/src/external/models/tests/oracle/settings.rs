@@ -40,7 +40,7 @@ const OPTIONS: [Setter; 13] = [
 ];
 
 /// The consistency models that have a dedicated checker for objects.
-const OF_OBJECTS: [&str; 4] = ["linearizable", "sequential", "serializable", "eventual"];
+const OBJECT_CONSISTENCIES: [&str; 4] = ["linearizable", "sequential", "serializable", "eventual"];
 
 static NAMES: LazyLock<Vec<&str>> = LazyLock::new(consistency_names);
 
@@ -98,9 +98,13 @@ pub(super) fn sample(model: &NamedModel, rng: &mut ChaCha8Rng) -> Options<'stati
     };
     for probability in [0.9, 0.1] {
         let is_usual = matches!(model.checker, Checker::Objects(..)) && rng.random_bool(0.7);
-        let name = *if is_usual { &OF_OBJECTS[..] } else { &NAMES }
-            .choose(rng)
-            .unwrap();
+        let name = *if is_usual {
+            &OBJECT_CONSISTENCIES[..]
+        } else {
+            &NAMES
+        }
+        .choose(rng)
+        .unwrap();
         if rng.random_bool(probability) {
             change(&|it| it.consistency.push(name.to_owned()));
         }
