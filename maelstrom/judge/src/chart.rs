@@ -7,7 +7,7 @@ use std::time::Duration;
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub enum Chart {
-    /// Values over time, a line for each series.
+    /// Values over time, with one line per series.
     Lines {
         /// The title.
         title: String,
@@ -18,14 +18,14 @@ pub enum Chart {
         /// Moments to mark.
         marks: Vec<Mark>,
     },
-    /// Intervals over time, a row for each name: the terms of leaders, for example.
+    /// Intervals over time, with one row per name, for example the terms of each leader.
     Spans {
         /// The title.
         title: String,
         /// The intervals, in any order.
         spans: Vec<Span>,
     },
-    /// Samples of groups side by side, as histogram and box plot on one axis.
+    /// Groups of samples side by side, as histograms and box plots on one axis.
     Distribution {
         /// The title.
         title: String,
@@ -54,7 +54,7 @@ pub struct Mark {
     pub at: Duration,
     /// What happened, in a few words.
     pub label: String,
-    /// The index of the operation that shows it, if there is one.
+    /// The index of the related operation, if there is one.
     pub operation: Option<usize>,
 }
 
@@ -63,13 +63,13 @@ pub struct Mark {
 pub struct Span {
     /// The row, such as the name of a node.
     pub row: String,
-    /// What the interval is, such as `term 7`.
+    /// The label of the interval, such as `term 7`.
     pub label: String,
-    /// The beginning, since the run's origin.
+    /// The start time, relative to the run's origin.
     pub from: Duration,
-    /// The end.
+    /// The end time, relative to the run's origin.
     pub to: Duration,
-    /// Whether the interval shows something wrong.
+    /// Whether the interval is part of an anomaly.
     pub wrong: bool,
 }
 

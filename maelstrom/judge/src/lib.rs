@@ -1,12 +1,13 @@
-//! The checkers: from a history of concurrent operations to a verdict.
+//! Checkers that turn a history of concurrent operations into a verdict.
 //!
-//! A [`history`] holds what clients asked and what they were answered. The [`check`]ers decide whether a
-//! correct system could have answered so, and name the operations that prove it if not. They know neither
-//! network nor clock, so any history will do: from Maelstrom, from Jepsen, from a test of your own.
+//! A [`history`] records the requests and responses of clients. The [`check`]ers decide whether a
+//! correct system could have produced those responses. If not, they name the operations that prove
+//! it. They depend on neither a network nor a clock, so a history can come from Maelstrom, from
+//! Jepsen, or from your own test.
 //!
 //! # In a test
 //!
-//! Describe the object that you test by one function, and record what its clients do:
+//! Specify the object under test with a step function, and record its clients' operations:
 //!
 //! ```
 //! use eddy_judge::check::object::{Model, Recorder};
@@ -15,7 +16,7 @@
 //!
 //! impl Model for Counter {
 //!     type State = i64;
-//!     type Op = (i64, Option<i64>); // what to add, and the sum that came back
+//!     type Op = (i64, Option<i64>); // the delta, and the returned sum
 //!
 //!     fn initial(&self) -> i64 { 0 }
 //!
@@ -33,15 +34,16 @@
 //! history.check(&Counter).assert_valid();
 //! ```
 //!
-//! [`check::object`] has a queue under threads, and a store in a simulator.
+//! [`check::object`] has examples of a queue shared by threads and of a store in a simulator.
 //!
 //! # Files
 //!
-//! [`history::read_file`] reads histories of Jepsen and others, in EDN or JSON. [`check::models`] checks them by
-//! the name of a model, such as `register`, `queue` or `list-append`, as `eddy check` does. Each checker is also a
-//! function of its own, which returns what it found in detail.
+//! [`history::read_file`] reads the EDN or JSON histories of Jepsen and other tools.
+//! [`check::models`] checks them against a named model, such as `register`, `queue` or
+//! `list-append`, as `eddy check` does. Each checker is also available as a function that returns
+//! its detailed results.
 //!
-//! Values are [`edn`], because Maelstrom's files are.
+//! Values are represented as [`edn`], the format of Maelstrom's files.
 
 pub mod chart;
 pub mod check;

@@ -3,7 +3,7 @@
 use crate::edn::{self, Value};
 use crate::history::{History, Operation, read_edn};
 
-/// The history that `text` describes, one entry a line:
+/// Parses a history that has one entry per line:
 ///
 /// ```text
 /// PROCESS KIND F VALUE [:field value …]
@@ -33,12 +33,12 @@ pub fn history(text: &str) -> History {
     read_edn(&maps.join("\n")).expect("the notation is EDN")
 }
 
-/// The only entry of a history of one line.
+/// Parses a single entry.
 pub fn operation(line: &str) -> Operation {
     history(line).get(0).expect("one line").clone()
 }
 
-/// EDN text as a value.
+/// Parses EDN text, and panics if it is invalid.
 pub fn value(text: &str) -> Value {
     edn::parse(text).expect("the text is EDN")
 }

@@ -1,4 +1,4 @@
-//! Availability: the share of operations that ended `ok`.
+//! Checks availability: the fraction of operations that ended `ok`.
 
 use std::str::FromStr;
 
@@ -13,14 +13,14 @@ use crate::history::{History, Kind};
 pub enum Availability {
     /// Every operation ends `ok`.
     Total,
-    /// At least this share of operations does, from 0 to 1.
+    /// At least this fraction of operations, from 0 to 1, ends `ok`.
     Fraction(f64),
 }
 
 impl FromStr for Availability {
     type Err = anyhow::Error;
 
-    /// `total`, or a number from 0 to 1 such as `1`, `0.99` or `1/2`.
+    /// Parses `total`, or a number from 0 to 1 such as `1`, `0.99` or `1/2`.
     fn from_str(text: &str) -> Result<Availability> {
         if text == "total" {
             return Ok(Availability::Total);
@@ -43,17 +43,17 @@ impl FromStr for Availability {
 #[derive(Clone, Copy, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct AvailabilityAnalysis {
-    /// Operations invoked, whether or not they completed.
+    /// The number of invoked operations, whether or not they completed.
     pub invoke_count: usize,
-    /// Those that ended `ok`.
+    /// The number of operations that ended `ok`.
     pub ok_count: usize,
-    /// Those that ended otherwise.
+    /// The number of operations that ended `fail` or `info`.
     pub failed_count: usize,
-    /// What was asked for.
+    /// The required availability, if any.
     pub required: Option<Availability>,
 }
 
-/// Counts what was invoked and what ended `ok`.
+/// Counts the invocations and their outcomes.
 pub fn check(history: &History, required: Option<Availability>) -> AvailabilityAnalysis {
     let count = |kind| history.clients().filter(|op| op.kind == kind).count();
     AvailabilityAnalysis {
@@ -65,8 +65,8 @@ pub fn check(history: &History, required: Option<Availability>) -> AvailabilityA
 }
 
 impl AvailabilityAnalysis {
-    /// The share of operations that ended `ok`, 1 if there were none. It is compared in this
-    /// precision, as upstream does.
+    /// Returns the fraction of operations that ended `ok`, or 1 if there were no operations. The
+    /// fraction is compared in single precision, as in Maelstrom.
     pub fn ok_fraction(&self) -> f32 {
         match self.invoke_count {
             0 => 1.0,
@@ -84,7 +84,7 @@ impl Analysis for AvailabilityAnalysis {
         })
     }
 
-    /// Later operations can raise a share, but they cannot undo a failure.
+    /// Later operations can raise the fraction, but they cannot undo a failure.
     fn proves_anomaly(&self) -> bool {
         self.required == Some(Availability::Total) && self.failed_count > 0
     }
@@ -116,7 +116,7 @@ mod tests {
     use super::*;
     use crate::check::tests::{history, value};
 
-    /// A run with three operations that end ok and one that does not.
+    /// Checks a history in which three of four operations end `ok`.
     fn three_of_four(required: Option<&str>) -> AvailabilityAnalysis {
         let history = history(
             "0 invoke read nil

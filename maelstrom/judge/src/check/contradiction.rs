@@ -1,56 +1,57 @@
-//! What is wrong with a history, as data: pictures, pages and explanations of causes start from it.
+//! Structured descriptions of anomalies. Pictures, reports and root-cause explanations are built
+//! from them.
 
 use super::Finding;
 use crate::edn::Value;
 
-/// What is wrong, whatever the checker calls it.
+/// The general category of an anomaly, independent of the checker's name for it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Flaw {
-    /// Something that had been acknowledged or seen is gone.
+    /// Data that had been acknowledged or observed is missing.
     Lost,
     /// A value was seen after it had been replaced, or before it was set.
     Stale,
-    /// What must be unique is there several times.
+    /// A value that must be unique appears several times.
     Duplicated,
-    /// The same things were seen in different orders.
+    /// The same values were observed in different orders.
     Disordered,
     /// Several operations replaced the same value.
     Overwritten,
-    /// Operations of which each must come before the next, and the last before the first.
+    /// The dependencies between operations form a cycle.
     Cycle,
-    /// A part of a log was passed over.
+    /// Part of a log was skipped.
     Gap,
-    /// Two nodes led at the same time.
+    /// Two nodes were leader at the same time.
     TwoLeaders,
-    /// A total is not what the operations add up to.
+    /// A total differs from the sum of the operations.
     Balance,
-    /// Something else, which only the anomaly's name says.
+    /// Any other category. Only the anomaly's name describes it.
     #[default]
     Other,
 }
 
-/// Operations of a history that cannot all be right.
+/// A set of operations whose results contradict each other.
 #[derive(Clone, Debug, Default, PartialEq)]
 #[non_exhaustive]
 pub struct Contradiction {
     /// The name of the anomaly, such as `lost` or `two-leaders-in-a-term`.
     pub anomaly: String,
-    /// What is wrong.
+    /// The category of the anomaly.
     pub flaw: Flaw,
-    /// The key of the register, list or log that it is about, if it is about one.
+    /// The key of the affected register, list or log, if there is one.
     pub key: Option<Value>,
-    /// The values in question, such as the one that is lost.
+    /// The affected values, such as a lost value.
     pub values: Vec<Value>,
-    /// The indices in the history of the operations that prove it. The last one is the one that has no place
-    /// beside the others.
+    /// The history indices of the operations that prove the anomaly. The last operation is the one
+    /// that contradicts the others.
     pub operations: Vec<usize>,
-    /// What was expected and what was seen, in a sentence.
+    /// A sentence that describes what was expected and what was observed.
     pub text: String,
 }
 
 impl Contradiction {
-    /// A contradiction of which only the operations and a sentence are known.
+    /// Creates a contradiction without a category, key or values.
     pub fn new(
         anomaly: impl Into<String>,
         text: impl Into<String>,
@@ -64,7 +65,7 @@ impl Contradiction {
         }
     }
 
-    /// Says what is wrong, and with which values of which key.
+    /// Sets the category, and the affected key and values.
     pub fn about(self, flaw: Flaw, key: Option<Value>, values: Vec<Value>) -> Contradiction {
         Contradiction {
             flaw,

@@ -1,4 +1,4 @@
-//! Counters: every final read equals the sum of what was added.
+//! Checks counters: every final read must equal the sum of all adds.
 //!
 //! An add that ended `ok` counts, a failed one does not, and one with an unknown outcome may or may not
 //! count. So the acceptable values are the sum of the certain adds plus the sum of any subset of the
@@ -9,14 +9,15 @@ use super::{Analysis, Contradiction, Finding, Flaw, Verdict, cite};
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
 
-/// With more separate ranges than this the check gives up as undecided. Each uncertain add can
-/// double their number, and only deltas that are far apart keep them from growing together.
+/// The maximum number of disjoint ranges. Beyond it, the verdict is unknown. Each uncertain add can
+/// double the number of ranges, but only if the deltas are so far apart that the ranges do not
+/// merge.
 const RANGES_MAX: usize = 1 << 18;
 
-/// How many wrong reads an explanation spells out.
+/// The maximum number of wrong reads that an explanation lists.
 const EXPLAINED: usize = 8;
 
-/// The final reads of a run beside the values that they may show.
+/// The final reads of a run and the values that they may return.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct CounterAnalysis {
@@ -24,11 +25,12 @@ pub struct CounterAnalysis {
     pub certain: i128,
     /// The number of adds that may or may not have happened.
     pub uncertain_count: usize,
-    /// The acceptable values as maximal closed ranges, ascending; `None` if they are too many.
+    /// The acceptable values as maximal closed ranges in ascending order, or `None` if there are
+    /// too many ranges.
     pub acceptable: Option<Vec<(i128, i128)>>,
     /// Every final read that completed.
     pub final_reads: Vec<Operation>,
-    /// The final reads that show no acceptable value.
+    /// The final reads that returned an unacceptable value.
     pub errors: Vec<Operation>,
 }
 
@@ -64,14 +66,14 @@ pub fn check(history: &History) -> CounterAnalysis {
     }
 }
 
-/// Every `base` + sum of a subset of `deltas`, as maximal closed ranges in ascending order; `None`
-/// if there are more than [`RANGES_MAX`] of them.
+/// Returns every value of `base` plus the sum of a subset of `deltas`, as maximal closed ranges in
+/// ascending order. Returns `None` if there are more than [`RANGES_MAX`] ranges.
 ///
-/// Equal deltas are added in groups of 1, 2, 4, … and the rest: subsets of these groups have the same
-/// sums, and *k* equal deltas take log *k* steps.
+/// Equal deltas are added in groups of 1, 2, 4, … plus a remainder. Subsets of these groups yield
+/// the same sums as subsets of the deltas, so *k* equal deltas take only log *k* steps.
 fn subset_sums(base: i128, deltas: &[i128]) -> Option<Vec<(i128, i128)>> {
     let mut deltas: Vec<i128> = deltas.iter().copied().filter(|delta| *delta != 0).collect();
-    // Small deltas first: they fill gaps, which keeps the ranges few.
+    // Small deltas go first because they fill gaps, which keeps the number of ranges low.
     deltas.sort_by_key(|delta| (delta.unsigned_abs(), *delta));
     let mut ranges = vec![(base, base)];
     for equal in deltas.chunk_by(|a, b| a == b) {
@@ -94,7 +96,7 @@ fn subset_sums(base: i128, deltas: &[i128]) -> Option<Vec<(i128, i128)>> {
     Some(ranges)
 }
 
-/// The union of two ascending lists of ranges, with neighbouring ranges grown together.
+/// Returns the union of two ascending lists of ranges, and merges adjacent ranges.
 fn union(a: &[(i128, i128)], b: Vec<(i128, i128)>) -> Vec<(i128, i128)> {
     let mut merged: Vec<(i128, i128)> = Vec::with_capacity(a.len() + b.len());
     let (mut a, mut b) = (a.iter().copied().peekable(), b.into_iter().peekable());
@@ -131,7 +133,7 @@ impl Analysis for CounterAnalysis {
         }
     }
 
-    // Only final reads are judged, and they begin when every add has ended.
+    // Only final reads are checked, and they start after every add has completed.
     fn proves_anomaly(&self) -> bool {
         self.verdict() == Verdict::Invalid
     }
@@ -213,7 +215,8 @@ mod tests {
     use super::*;
     use crate::check::tests::{history, value};
 
-    /// A run with a certain add of 5, an uncertain one of 3, and one that failed.
+    /// Checks a history with a certain add of 5, an uncertain add of 3, a failed add, and a final
+    /// read that returns `read`.
     fn final_read(read: &str) -> CounterAnalysis {
         check(&history(&format!(
             "0 invoke add 5

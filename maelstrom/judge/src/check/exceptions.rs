@@ -1,7 +1,7 @@
-//! Exceptions: the operations that ended in something no workload foresees, such as a malformed
-//! answer, grouped by kind.
+//! Groups the operations that ended in an unexpected exception, such as a malformed reply, by
+//! exception class.
 //!
-//! They never invalidate a run. They are there to be looked at.
+//! Exceptions are informational and never make a run invalid.
 
 use super::{Analysis, Verdict};
 use crate::edn::Value;
@@ -13,9 +13,9 @@ use crate::history::{History, Operation};
 pub struct ExceptionGroup {
     /// The class, as Jepsen names it.
     pub class: String,
-    /// How many there are.
+    /// The number of operations in the group.
     pub count: usize,
-    /// The first of them.
+    /// The first operation in the group.
     pub example: Operation,
 }
 
@@ -23,7 +23,7 @@ pub struct ExceptionGroup {
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct ExceptionsAnalysis {
-    /// The most frequent class first.
+    /// The groups, most frequent class first.
     pub groups: Vec<ExceptionGroup>,
 }
 

@@ -1,4 +1,4 @@
-//! Findings as checkers put them together: an anomaly with its examples.
+//! Helpers that checkers use to build findings. A finding is an anomaly with its examples.
 
 use super::{Contradiction, Finding};
 use crate::edn::Value;
@@ -6,20 +6,20 @@ use crate::history::History;
 
 pub use super::references::place;
 
-/// At most this many examples of an anomaly are spelled out.
+/// The maximum number of examples in the text of a finding.
 const EXAMPLES_MAX: usize = 4;
 
 /// An example of an anomaly.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Example {
-    /// What was expected and what was seen.
+    /// A description of what was expected and what was observed.
     pub text: String,
     /// The indices of the operations that prove it.
     pub operations: Vec<usize>,
 }
 
 impl Example {
-    /// An example.
+    /// Creates an example.
     pub fn new(text: impl Into<String>, operations: impl Into<Vec<usize>>) -> Example {
         Example {
             text: text.into(),
@@ -28,10 +28,10 @@ impl Example {
     }
 }
 
-/// At most this many examples of an anomaly are kept as data.
+/// The maximum number of examples per anomaly that are kept as contradictions.
 const KEPT_MAX: usize = 20;
 
-/// The findings of a checker, in the order of their importance.
+/// The findings of a checker, most important first.
 #[derive(Clone, Debug, Default)]
 pub struct Findings {
     findings: Vec<Finding>,
@@ -39,8 +39,8 @@ pub struct Findings {
 }
 
 impl Findings {
-    /// Adds an anomaly with what its name means, in whole sentences, and its examples; nothing if
-    /// there are no examples.
+    /// Adds an anomaly with its examples. `meaning` explains the anomaly's name in complete
+    /// sentences. Does nothing if there are no examples.
     pub fn add(&mut self, anomaly: &str, meaning: &str, examples: Vec<Example>) {
         if examples.is_empty() {
             return;
@@ -56,7 +56,8 @@ impl Findings {
         self.findings.push(Finding::new(anomaly, text, operations));
     }
 
-    /// Adds the replies that do not have the form of the protocol, which is a violation of its own.
+    /// Adds a finding for the replies that do not conform to the protocol, which is a violation in
+    /// itself.
     pub fn add_malformed_replies(&mut self, history: &History) {
         let malformed = history.clients().filter(|op| op.exception.is_some());
         let examples = malformed.map(|op| {
@@ -75,23 +76,23 @@ impl Findings {
         );
     }
 
-    /// All findings.
+    /// Converts this collection into a vector of findings.
     pub fn into_vec(self) -> Vec<Finding> {
         self.findings
     }
 
-    /// All findings.
+    /// Returns all findings.
     pub fn all(&self) -> &[Finding] {
         &self.findings
     }
 
-    /// The first examples of each, as data.
+    /// Returns the first examples of each finding as contradictions.
     pub fn contradictions(&self) -> &[Contradiction] {
         &self.contradictions
     }
 }
 
-/// The first lines of a list, indented below the text before it, and how many more there are.
+/// Formats up to `shown_max` items as indented lines, followed by the number of omitted items.
 #[doc(hidden)]
 pub fn indented(
     lines: impl ExactSizeIterator<Item = impl std::fmt::Display>,
@@ -106,13 +107,14 @@ pub fn indented(
     text
 }
 
-/// Whether there is a finding other than these, which only the end of a run proves.
+/// Returns whether there is a finding that is not in `excluded`. Callers exclude the anomalies that
+/// only a finished run can prove.
 pub fn has_other_than(findings: &[Finding], needing_the_end: &[&str]) -> bool {
     let mut names = findings.iter().map(|finding| &*finding.anomaly);
     names.any(|name| !needing_the_end.contains(&name))
 }
 
-/// Findings as entries of a results map.
+/// Converts findings to EDN for a results map.
 pub fn to_edn(findings: &[Finding]) -> Value {
     Value::vector(findings.iter().map(|finding| {
         Value::map([

@@ -1,8 +1,8 @@
-//! The checkers: from a finished history to a verdict.
+//! The checkers, which turn a finished history into a verdict.
 //!
-//! Each checker is a function from a [`History`] to its own typed analysis, which knows its
-//! [`Verdict`], prints itself under Maelstrom's result keys, and explains itself: a verdict that is
-//! not `valid` comes with the smallest piece of history that shows why.
+//! Each checker is a function from a [`History`] to its own analysis type. An analysis provides a
+//! [`Verdict`], a results map with Maelstrom's keys, and an explanation. A verdict other than
+//! `valid` comes with the smallest part of the history that justifies it.
 
 pub mod availability;
 mod contradiction;
@@ -33,25 +33,26 @@ pub use availability::Availability;
 pub use contradiction::{Contradiction, Flaw};
 pub use references::cite;
 
-/// A key in the results of a workload whose verdict is unknown only because Maelstrom's checker crashes on the history. Its
-/// value is whether Eddy's checker, which can finish, found the history valid.
+/// A results key that is present if the verdict is unknown only because Maelstrom's checker crashes
+/// on the history. Its value is whether Eddy's checker, which does not crash, found the history
+/// valid.
 pub const VALID_IN_EDDY: &str = "valid-in-eddy?";
 
-/// What a checker thinks of a run. The order is the order of severity, so that the verdict of
-/// several checkers is their [`max`](Ord::max): invalid beats unknown, unknown beats valid.
+/// The outcome of a check. Verdicts are ordered by severity (valid, unknown, invalid), so the
+/// combined verdict of several checkers is their [`max`](Ord::max).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Verdict {
-    /// Nothing wrong was found.
+    /// No anomaly was found.
     #[default]
     Valid,
-    /// It could not be decided.
+    /// The checker could not decide.
     Unknown,
     /// An anomaly was found.
     Invalid,
 }
 
 impl Verdict {
-    /// `Valid` if `valid`, else `Invalid`.
+    /// Returns `Valid` if `valid` is true, and `Invalid` otherwise.
     pub fn from_valid(valid: bool) -> Verdict {
         if valid {
             Verdict::Valid
@@ -60,7 +61,7 @@ impl Verdict {
         }
     }
 
-    /// The verdict that a results map states under `:valid?`; one that states none is valid.
+    /// Returns the verdict under `:valid?` in a results map. A map without that key is valid.
     pub fn of_results(results: &Value) -> Verdict {
         match results.get("valid?") {
             None | Some(Value::Bool(true)) => Verdict::Valid,
@@ -69,7 +70,7 @@ impl Verdict {
         }
     }
 
-    /// The value under `:valid?`: `true`, `:unknown` or `false`.
+    /// Returns the value for `:valid?`: `true`, `:unknown` or `false`.
     pub fn to_edn(self) -> Value {
         match self {
             Verdict::Valid => Value::Bool(true),
@@ -78,7 +79,7 @@ impl Verdict {
         }
     }
 
-    /// The name: `valid`, `unknown` or `invalid`.
+    /// Returns `valid`, `unknown` or `invalid`.
     pub fn name(self) -> &'static str {
         match self {
             Verdict::Valid => "valid",
@@ -87,7 +88,7 @@ impl Verdict {
         }
     }
 
-    /// The exit code of a run with this verdict.
+    /// Returns the exit code of a run with this verdict.
     pub fn exit_code(self) -> u8 {
         match self {
             Verdict::Valid => 0,
@@ -97,41 +98,42 @@ impl Verdict {
     }
 }
 
-/// Is told the verdict on a key as soon as it is known, by checkers that judge key by key.
+/// A callback for checkers that work key by key. It receives each key's verdict as soon as it is
+/// known.
 pub type OnKey<'a> = &'a dyn Fn(&Value, Verdict);
 
-/// What every checker's analysis can say about itself.
+/// The common interface of all checker results.
 ///
-/// The type of an analysis is known to those who ask for it:
-/// `Results::workload_as` of the bench gives it back.
+/// To recover the concrete type of an analysis, use `Results::workload_as` in `eddy-bench`.
 pub trait Analysis: Any + Debug {
-    /// The verdict.
+    /// Returns the verdict.
     fn verdict(&self) -> Verdict;
 
-    /// The results map under Maelstrom's keys, `:valid?` among them.
+    /// Returns the results map with Maelstrom's keys, including `:valid?`.
     fn to_edn(&self) -> Value;
 
-    /// Whether the history proves an anomaly by itself, however it might have continued. This decides about
-    /// runs that were interrupted. A value that is missing at the end proves nothing, since it may have been on
-    /// its way; a read of a value that was never written does.
+    /// Returns whether the history proves an anomaly regardless of how it might have continued.
+    /// This decides the verdict of an interrupted run. For example, a value that is missing at the
+    /// end proves nothing, because it may still have been in flight. A read of a value that was
+    /// never written does prove an anomaly.
     fn proves_anomaly(&self) -> bool {
         false
     }
 
-    /// What is wrong, the most important first. Empty if nothing needs an explanation.
+    /// Returns the anomalies found, most important first.
     fn findings(&self) -> Vec<Finding> {
         Vec::new()
     }
 
-    /// The same as data, an entry for each example: what pages show one after the other, and where an explanation of
-    /// the cause starts. By default each finding is one.
+    /// Returns one structured entry per example of an anomaly. Reports list these entries, and
+    /// root-cause explanations start from them. By default, there is one entry per finding.
     fn contradictions(&self) -> Vec<Contradiction> {
         let findings = self.findings().into_iter();
         findings.map(Contradiction::from).collect()
     }
 
-    /// Why the verdict is not `valid`, in a few lines: what was expected, what was seen, and the
-    /// operations that show it. `None` if there is nothing to explain.
+    /// Explains in a few lines why the verdict is not `valid`: what was expected, what was
+    /// observed, and which operations prove it. Returns `None` if there is nothing to explain.
     fn explanation(&self) -> Option<String> {
         let texts: Vec<String> = self
             .findings()
@@ -141,46 +143,48 @@ pub trait Analysis: Any + Debug {
         (!texts.is_empty()).then(|| texts.join("\n"))
     }
 
-    /// What the user should know whatever the verdict is, in whole sentences without a full stop.
+    /// Returns notes for the user that apply regardless of the verdict. Each is a complete sentence
+    /// without a final period.
     fn remarks(&self) -> Vec<String> {
         Vec::new()
     }
 
-    /// A few values that are missing somewhere. A report describes the way of each from node to node.
+    /// Returns a few values that some node is missing. The report traces each value's path through
+    /// the cluster.
     fn values_to_trace(&self) -> Vec<Value> {
         Vec::new()
     }
 
-    /// Figures that the run reached, which tables show and suites set targets for.
+    /// Returns the run's metrics, which appear in tables and for which suites set targets.
     fn figures(&self) -> Vec<Figure> {
         Vec::new()
     }
 
-    /// Pictures for the run's page.
+    /// Returns the charts for the run's report.
     fn charts(&self, _history: &History) -> Vec<Chart> {
         Vec::new()
     }
 
-    /// Whether upstream's whole analysis breaks on this history, so that the run's verdict is
-    /// `unknown` whatever the other checkers say.
+    /// Returns whether Maelstrom's entire analysis fails on this history. The run's verdict is then
+    /// `unknown` regardless of the other checkers.
     fn aborts_run(&self) -> bool {
         false
     }
 }
 
-/// Something wrong that a checker found.
+/// An anomaly that a checker found.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Finding {
     /// The name of the anomaly, such as `lost` or `two-leaders-in-a-term`.
     pub anomaly: String,
-    /// What was expected and what was seen, in whole sentences.
+    /// A description, in complete sentences, of what was expected and what was observed.
     pub text: String,
-    /// The indices in the history of the operations that prove it.
+    /// The history indices of the operations that prove the anomaly.
     pub operations: Vec<usize>,
 }
 
 impl Finding {
-    /// A finding.
+    /// Creates a finding.
     pub fn new(
         anomaly: impl Into<String>,
         text: impl Into<String>,
@@ -194,18 +198,18 @@ impl Finding {
     }
 }
 
-/// A figure that a run reached.
+/// A metric of a run.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Figure {
-    /// The name, as suites refer to it, such as `split-brain-ms`. It ends in its unit, if it has
-    /// one.
+    /// The name that suites use, such as `split-brain-ms`. It ends with the unit, if there is one.
     pub name: String,
-    /// The value; `None` if the run has no such value, such as a failover time without a failover.
+    /// The value, or `None` if it is undefined for the run, such as a failover time without a
+    /// failover.
     pub value: Option<f64>,
 }
 
 impl Figure {
-    /// A figure with a value.
+    /// Creates a metric with a value.
     pub fn new(name: impl Into<String>, value: f64) -> Figure {
         Figure {
             name: name.into(),
@@ -214,18 +218,18 @@ impl Figure {
     }
 }
 
-/// A checker that could not do its work: the run's verdict becomes `unknown`, not `invalid`.
+/// A failure of a checker itself. It makes the run's verdict `unknown`, not `invalid`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CheckerError {
-    /// What stood in its way.
+    /// The reason for the failure.
     pub message: String,
-    /// Whether it takes the verdicts of all other checkers down with it, as an assertion inside
+    /// Whether the error also voids the verdicts of all other checkers, as a failed assertion in
     /// Jepsen's analysis does.
     pub fatal: bool,
 }
 
 impl CheckerError {
-    /// An error that leaves the other checkers' verdicts standing.
+    /// Creates an error that does not affect the verdicts of other checkers.
     pub fn new(message: impl Into<String>) -> CheckerError {
         CheckerError {
             message: message.into(),
@@ -233,7 +237,7 @@ impl CheckerError {
         }
     }
 
-    /// An error after which the whole analysis counts as undecided.
+    /// Creates an error that makes the verdict of the whole analysis `unknown`.
     pub fn fatal(message: impl Into<String>) -> CheckerError {
         CheckerError {
             message: message.into(),
@@ -263,7 +267,7 @@ impl Analysis for CheckerError {
     }
 }
 
-/// A history that is not well-formed gets no verdict, whatever its operations say.
+/// A malformed history has the verdict `unknown`, regardless of its operations.
 impl Analysis for NotWellFormed {
     fn verdict(&self) -> Verdict {
         Verdict::Unknown

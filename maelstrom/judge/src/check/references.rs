@@ -1,11 +1,12 @@
-//! How sentences refer to operations, processes and times, and where these references stand in a sentence.
+//! Formats references to operations, processes and times, and finds such references in text.
 //!
-//! Checkers write plain sentences with [`cite`] and [`place`]. Whoever shows them, such as a page with links,
-//! takes them apart with [`parts`]; nothing else reads a sentence.
+//! Checkers write plain sentences with [`cite`] and [`place`]. Code that displays a sentence, such
+//! as a report that turns references into links, splits it with [`parts`]. No other code parses
+//! these sentences.
 
 use crate::history::Operation;
 
-/// Refers to an operation with its process: `process 3 at 1.667 s (operation 199)`.
+/// Formats a reference to an operation and its process: `process 3 at 1.667 s (operation 199)`.
 pub fn cite(operation: &Operation) -> String {
     format!(
         "process {} at {:.3} s (operation {})",
@@ -15,7 +16,7 @@ pub fn cite(operation: &Operation) -> String {
     )
 }
 
-/// Refers to an operation: `operation 17 at 3.214 s`.
+/// Formats a reference to an operation: `operation 17 at 3.214 s`.
 pub fn place(operation: &Operation) -> String {
     format!(
         "operation {} at {:.3} s",
@@ -24,12 +25,12 @@ pub fn place(operation: &Operation) -> String {
     )
 }
 
-/// A part of a sentence. The texts of all parts together are the sentence.
+/// A token of a sentence. Concatenating the text of all parts reproduces the sentence.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Part<'t> {
     /// Plain text.
     Text(&'t str),
-    /// The word before the numbers of processes: `process` or `processes`.
+    /// The word `process` or `processes` before a list of process numbers.
     ProcessNoun(&'t str),
     /// The number of a process.
     Process(&'t str),
@@ -42,7 +43,7 @@ pub enum Part<'t> {
 }
 
 impl<'t> Part<'t> {
-    /// Returns the part as it stands in the sentence.
+    /// Returns the part's original text.
     pub fn text(self) -> &'t str {
         match self {
             Part::Text(text)
@@ -71,7 +72,7 @@ pub fn parts(text: &str) -> Vec<Part<'_>> {
                 numbers => parts.extend([Part::ProcessNoun(word)].iter().chain(numbers)),
             },
             word if is_time(word, rest) => parts.push(Part::Time(word)),
-            // A full stop ends the sentence, not the name.
+            // A trailing period is not part of a name.
             word => {
                 let name = word.trim_end_matches('.');
                 parts.push(Part::Word(name));
@@ -82,7 +83,7 @@ pub fn parts(text: &str) -> Vec<Part<'_>> {
     parts
 }
 
-/// Returns whether a word is a number with a fraction, and the unit `s` follows.
+/// Returns whether `word` is a decimal fraction and `rest` starts with the unit `s`.
 fn is_time(word: &str, rest: &str) -> bool {
     let is_number = word.contains('.') && word.chars().all(|c| c.is_ascii_digit() || c == '.');
     let unit = rest.strip_prefix(" s");
@@ -98,7 +99,7 @@ fn begins_with_integer(text: &str) -> bool {
     after.len() < text.len() && !is_fraction && !after.starts_with('–')
 }
 
-/// Takes so many bytes from the beginning of a text.
+/// Consumes the first `length` bytes of `rest`.
 fn take<'t>(rest: &mut &'t str, length: usize) -> &'t str {
     let (taken, after) = rest.split_at(length);
     *rest = after;
@@ -109,7 +110,7 @@ fn take_while<'t>(rest: &mut &'t str, belongs: impl Fn(char) -> bool) -> &'t str
     take(rest, rest.find(|c| !belongs(c)).unwrap_or(rest.len()))
 }
 
-/// Takes the numbers of a list such as ` 12, 14 and 15`.
+/// Consumes a list of numbers such as ` 12, 14 and 15`.
 fn numbers<'t>(rest: &mut &'t str, part: fn(&'t str) -> Part<'t>) -> Vec<Part<'t>> {
     let (mut parts, mut separators) = (Vec::new(), &[" "][..]);
     let follows = |rest: &str, text: &str| rest.strip_prefix(text).is_some_and(begins_with_integer);

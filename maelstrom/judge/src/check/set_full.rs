@@ -1,19 +1,23 @@
-//! Sets that only grow: what was added is seen by all, in the end.
+//! Checks grow-only sets: every added element must eventually be visible to all reads.
 //!
-//! Every read lists the whole set, so each read either shows an element or misses it. Compare, for
-//! every element, the last read that showed it with the last one that missed it: if it was shown
-//! last, it is stable, and its *stable latency* runs from the moment when it was known to exist to
-//! the last read that missed it. If it was missed last although it was known before that read
-//! began, it is lost. "Last" is by invocation, and an element is known from the first
-//! acknowledgement or read of it on.
+//! Every read returns the whole set, so each read either contains an element or misses it. An
+//! element is *known* from its first acknowledgement or its first appearance in a read. For each
+//! element, the checker compares the last read that contained it with the last read that missed it,
+//! in invocation order:
 //!
-//! That is the analysis of Jepsen's full set checker. A run ends with a final phase, in which every client reads
-//! once after the cluster has recovered, and there it finds a node that lacks elements only if the read of that
-//! node happens to begin last. So one rule is added: what was known when the final phase began must be in each of
-//! its reads, or else it is lost. A history without reads flagged as final is judged as by Jepsen.
+//! - If the read that contained it is later, the element is *stable*. Its *stable latency* is the
+//!   time from when it became known to the last read that missed it.
+//! - If the read that missed it is later, and began after the element was known, the element is
+//!   *lost*.
 //!
-//! The analysis serves both the broadcast and the g-set workload. Time is proportional to the number of elements and the length of all reads; only the sorting
-//! of the elements adds a logarithm.
+//! Those are the rules of Jepsen's `set-full` checker. A run ends with a final phase, in which
+//! every client reads once after the cluster has recovered. Jepsen's rules detect a node with
+//! missing elements only if that node's final read happens to begin last. This checker therefore
+//! adds one rule: an element that was known when the final phase began is lost unless every final
+//! read contains it. A history without final reads gets the same verdict as in Jepsen.
+//!
+//! The broadcast and g-set workloads both use this checker. Its running time is linear in the
+//! number of elements and the total length of all reads, apart from sorting the elements.
 
 mod elements;
 mod missing;
@@ -32,17 +36,18 @@ use crate::history::{History, Kind, Operation, Process, quantile};
 
 use elements::{Element, Elements, Read};
 
-/// How many of the slowest elements the results show in full.
+/// The number of slowest elements that the results show in detail.
 const WORST: usize = 8;
 
-/// What became of an element.
+/// The outcome for one element.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Outcome {
-    /// The last reads show it.
+    /// The last reads contain the element.
     Stable,
-    /// The last reads miss it, though it was known, or one read of the final phase does.
+    /// The element was known, but the last reads or a read of the final phase missed it.
     Lost,
-    /// No read shows it, or none after those that miss it, and no read had to show it.
+    /// The element is neither stable nor lost: no read was required to contain it, and the last
+    /// read did not.
     NeverRead,
 }
 
@@ -52,47 +57,49 @@ pub enum Outcome {
 pub struct StaleElement {
     /// The element.
     pub element: Value,
-    /// How long it took until every read showed it.
+    /// The time until every read contained the element.
     pub stable_latency: Duration,
-    /// The first operation that proves its existence: its add, or a read.
+    /// The first operation that proves that the element exists: its add or a read.
     pub known: Operation,
     /// The invocation of the last read that missed it.
     pub last_absent: Operation,
 }
 
-/// An element that the last reads miss, or a read of the final phase, although it was known.
+/// A known element that the last reads or a read of the final phase missed.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct LostElement {
     /// The element.
     pub element: Value,
-    /// The completion that first proves its existence: its add, or a read.
+    /// The index of the first completion that proves that the element exists: its add or a read.
     pub known: usize,
-    /// The completion of the last read that showed it.
+    /// The index of the completion of the last read that contained the element.
     pub last_present: Option<usize>,
-    /// The completion of the last read that missed it.
+    /// The index of the completion of the last read that missed the element.
     pub last_absent: usize,
 }
 
-/// What became of the elements of a run. Latencies are in whole milliseconds, rounded down.
+/// The result of the set checker. Latencies are rounded down to whole milliseconds.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct SetAnalysis {
-    /// How many elements were to be added.
+    /// The number of elements that clients tried to add.
     pub attempt_count: usize,
-    /// How many of them are stable.
+    /// The number of stable elements.
     pub stable_count: usize,
-    /// The lost elements, ascending; any of them makes the run invalid.
+    /// The lost elements in ascending order. Any lost element makes the run invalid.
     pub lost: Vec<Value>,
-    /// The lost elements with the operations that prove it, in the order in which they became known.
+    /// The lost elements with their evidence, in the order in which they became known.
     pub lost_elements: Vec<LostElement>,
-    /// The elements that no read was found to hold, ascending.
+    /// The elements that are neither stable nor lost, in ascending order.
     pub never_read: Vec<Value>,
     /// The stable elements with a latency above zero, ascending.
     pub stale: Vec<Value>,
-    /// The slowest of them, slowest first, and the greater first among equally slow ones.
+    /// The slowest stale elements, slowest first. Among equally slow elements, the greatest is
+    /// first.
     pub worst_stale: Vec<StaleElement>,
-    /// The elements that one read listed several times, each with its highest number of copies.
+    /// The elements that appeared several times in one read, each with its highest number of
+    /// copies.
     pub repeated: Vec<(Value, usize)>,
     stable_latencies: Vec<Duration>,
     stable_bounds: Vec<Duration>,
@@ -102,35 +109,36 @@ pub struct SetAnalysis {
 }
 
 impl SetAnalysis {
-    /// The `q`-quantile (0 to 1) of the latencies of stable elements, zeros included; `None` if no
-    /// element is stable.
+    /// Returns the `q`-quantile (0 to 1) of the stable latencies, including zeros. Returns `None`
+    /// if no element is stable.
     pub fn stable_latency(&self, q: f64) -> Option<Duration> {
         quantile(&self.stable_latencies, q)
     }
 
-    /// The `q`-quantile (0 to 1) of the times until the first read that shows an element after the
-    /// last one that missed it was answered. The true time until every read shows the element lies
-    /// between the stable latency and this bound: the further apart they are, the coarser the reads
-    /// sampled.
+    /// Returns the `q`-quantile (0 to 1) of the upper bounds on the stable latencies. An element's
+    /// bound is measured to the completion of the first read after the last read that missed it.
+    /// The true convergence time lies between the stable latency and this bound, so a wide gap
+    /// means that reads were infrequent.
     pub fn stable_latency_bound(&self, q: f64) -> Option<Duration> {
         quantile(&self.stable_bounds, q)
     }
 
-    /// The `q`-quantile (0 to 1) of the times for which lost elements could be read.
+    /// Returns the `q`-quantile (0 to 1) of how long lost elements remained readable.
     pub fn lost_latency(&self, q: f64) -> Option<Duration> {
         quantile(&self.lost_latencies, q)
     }
 }
 
-/// Follows every element that the function `add` (such as `broadcast`) adds, through all reads.
+/// Checks a set history. `add` is the name of the function that adds an element, such as
+/// `broadcast`.
 pub fn check(history: &History, add: &str) -> SetAnalysis {
     check_with_nodes(history, add, &|_| None)
 }
 
-/// The node that a process talks to, if that is known.
+/// A function that returns the node that a process is connected to, if it is known.
 pub type NodeOf<'a> = dyn Fn(Process) -> Option<String> + 'a;
 
-/// The same of a run with known nodes, which the explanation names.
+/// Like `check`, but the explanation names nodes instead of processes.
 pub fn check_with_nodes(history: &History, add: &str, node_of: &NodeOf<'_>) -> SetAnalysis {
     let mut elements = Elements::default();
     let mut reads = Vec::new();
@@ -158,7 +166,7 @@ pub fn check_with_nodes(history: &History, add: &str, node_of: &NodeOf<'_>) -> S
 
 impl Element<'_> {
     fn outcome(&self) -> Outcome {
-        // `None`, no such read, is less than any index.
+        // `None` means that there is no such read, and compares less than any index.
         if self.is_missed_at_end {
             Outcome::Lost
         } else if self.last_present > self.last_absent {
@@ -170,8 +178,8 @@ impl Element<'_> {
         }
     }
 
-    /// From the moment when the element was known to just after `read` began; zero without a read
-    /// or if that is earlier.
+    /// Returns the time from when the element became known until just after `read` began. Returns
+    /// zero if there is no read or if it began earlier.
     fn latency(&self, history: &History, read: Option<usize>) -> Duration {
         let time = |index: Option<usize>| index.and_then(|i| history.get(i)).map(|op| op.time);
         let end = time(read).map_or(Duration::ZERO, |time| time + Duration::from_nanos(1));

@@ -1,7 +1,7 @@
-//! Statistics: how many operations there were, and how they ended.
+//! Counts operations by function and outcome.
 //!
-//! A function without a single `ok` makes the run invalid, whatever the workload says of it: then
-//! nothing was tested.
+//! A function without a single `ok` was never tested. That makes the run invalid, regardless of the
+//! workload's verdict.
 
 use std::collections::BTreeMap;
 
@@ -9,24 +9,24 @@ use super::{Analysis, Verdict};
 use crate::edn::Value;
 use crate::history::{History, Kind};
 
-/// Functions that never end `ok` by their nature: they throw a client away, or only tell
-/// something.
+/// The functions that never end `ok` by design, because they crash a client or are only
+/// informational.
 pub const NEVER_OK: [&str; 2] = ["crash", "debug-topic-partitions"];
 
-/// Numbers of completed operations by how they ended.
+/// The numbers of completed operations by outcome.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Counts {
-    /// Those that happened.
+    /// The number of operations that succeeded.
     pub ok: usize,
-    /// Those that certainly did not.
+    /// The number of operations that definitely failed.
     pub fail: usize,
-    /// Those with an unknown outcome.
+    /// The number of operations with an unknown outcome.
     pub info: usize,
 }
 
 impl Counts {
-    /// All of them.
+    /// Returns the total number of operations.
     pub fn total(&self) -> usize {
         self.ok + self.fail + self.info
     }
@@ -52,13 +52,13 @@ impl Counts {
     }
 }
 
-/// The completions of a run, counted. Operations without a completion do not count.
+/// The operation counts of a run. Operations without a completion are not counted.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct StatsAnalysis {
-    /// All client operations.
+    /// The counts of all client operations.
     pub overall: Counts,
-    /// The same by function.
+    /// The counts for each function.
     pub by_f: BTreeMap<String, Counts>,
     /// The first error of each function.
     errors: BTreeMap<String, Value>,
@@ -85,8 +85,8 @@ pub fn check(history: &History) -> StatsAnalysis {
 }
 
 impl StatsAnalysis {
-    /// Requires only that some operation succeeded, of whichever function. That suits a run whose faults keep a correct
-    /// cluster unavailable most of the time.
+    /// Relaxes the check to require only one successful operation of any function. This suits runs
+    /// whose faults keep even a correct cluster unavailable most of the time.
     pub fn accepting_any_success(self) -> StatsAnalysis {
         StatsAnalysis {
             accepts_any_success: true,
@@ -94,7 +94,7 @@ impl StatsAnalysis {
         }
     }
 
-    /// The functions that should have ended `ok` at least once, and never did.
+    /// Returns the functions that should have ended `ok` at least once but never did.
     fn barren(&self) -> impl Iterator<Item = (&str, &Counts)> {
         let is_excused = self.accepts_any_success && self.overall.ok > 0;
         self.by_f
@@ -112,7 +112,7 @@ impl Analysis for StatsAnalysis {
 
     fn to_edn(&self) -> Value {
         let by_f = self.by_f.iter().map(|(f, counts)| {
-            // Of each function by itself the bare fact: only the whole makes exceptions.
+            // Exemptions apply only to the overall verdict, not to the per-function verdicts.
             let verdict = Verdict::from_valid(counts.ok > 0);
             (Value::keyword(f), Value::map(counts.entries(verdict)))
         });
@@ -136,7 +136,7 @@ impl Analysis for StatsAnalysis {
     }
 }
 
-/// Returns an operation's error without Jepsen's terms.
+/// Formats an operation's error without Jepsen's jargon.
 fn plain(error: &Value) -> String {
     match &*error.words() {
         "net-timeout" => "timed out waiting for a reply".to_owned(),

@@ -1,11 +1,11 @@
-//! What the tests of checkers share.
+//! Shared helpers for the tests of the checkers.
 
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 
 pub(crate) use crate::notation::{history, operation, value};
 
-/// Properties are tried on the same cases in every run.
+/// Returns a proptest configuration that generates the same cases in every run.
 pub(crate) fn deterministic() -> ProptestConfig {
     ProptestConfig {
         rng_seed: RngSeed::Fixed(7319),
@@ -14,7 +14,8 @@ pub(crate) fn deterministic() -> ProptestConfig {
     }
 }
 
-/// Returns the number of random histories that a test tries: `ORACLE_CASES`, or else a quick sample.
+/// Returns the number of random histories that a test tries: `ORACLE_CASES` if it is set, and
+/// `sample` otherwise.
 pub(crate) fn cases(sample: u64) -> u64 {
     std::env::var("ORACLE_CASES").map_or(sample, |it| it.parse().expect("ORACLE_CASES is a number"))
 }

@@ -1,8 +1,9 @@
-//! Numbers and names in EDN.
+//! Parses EDN's numbers and constants.
 
 use super::{Float, Value};
 
-/// What other languages and upper case call `nil`, `true` and `false`; else a symbol.
+/// Parses `nil`, `true` and `false` in any letter case, and also accepts `null` and `none`. Any
+/// other token is a symbol.
 pub(super) fn any_spelling(token: &str) -> Value {
     match token.to_lowercase().as_str() {
         "nil" | "null" | "none" => Value::Nil,
@@ -12,16 +13,16 @@ pub(super) fn any_spelling(token: &str) -> Value {
     }
 }
 
-/// Whether a token begins like a number.
+/// Returns whether a token begins like a number.
 pub(super) fn looks_numeric(token: &str) -> bool {
     token
         .trim_start_matches(['+', '-'])
         .starts_with(|c: char| c.is_ascii_digit())
 }
 
-/// The number that a token stands for.
+/// Parses a numeric token.
 pub(super) fn number(token: &str) -> Option<Value> {
-    // Most are short, and these are parsed three times as fast.
+    // Fast path: most numbers fit into an `i64`, which parses three times as fast.
     if let Ok(short) = token.parse::<i64>() {
         return Some(Value::from(short));
     }
@@ -43,7 +44,8 @@ pub(super) fn number(token: &str) -> Option<Value> {
     digits.parse().ok().map(|x| Value::Float(Float(x)))
 }
 
-/// An exact decimal, as a symbol: `0.10M` equals `0.1M`, and neither equals a float.
+/// Parses an exact decimal into a normalized symbol: `0.10M` equals `0.1M`, and neither equals a
+/// float.
 fn exact(decimal: &str) -> Option<Value> {
     decimal.parse::<f64>().ok()?;
     let shortest = match decimal.contains('.') && !decimal.contains(['e', 'E']) {

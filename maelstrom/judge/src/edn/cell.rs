@@ -1,8 +1,9 @@
-//! Values in eight bytes each.
+//! A compact representation of values, in eight bytes each.
 //!
-//! A history of a million operations has millions of values, nearly all of them numbers, names, and short lists of
-//! these. A [`Cell`] holds a number in itself, a text by its number among all texts, and a list by its place in one
-//! long list of cells. So a value costs no allocation, and two names are compared as numbers.
+//! A history of a million operations has millions of values, and nearly all of them are numbers,
+//! names and short lists. A [`Cell`] stores an integer inline, a string as an interned ID, and a
+//! list as a range of one shared vector of cells. A value therefore needs no allocation, and names
+//! are compared as integers.
 
 use std::sync::Arc;
 
@@ -10,8 +11,8 @@ use foldhash::HashMap;
 
 use super::{Float, Value};
 
-/// A value, which the [`Cells`] that made it can show. Equal cells are equal values, but
-/// equal lists may be in different cells.
+/// A handle to a value, valid only with the [`Cells`] that created it. Equal cells are equal
+/// values, but equal lists may have different cells.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Cell(u64);
 
@@ -25,7 +26,7 @@ const VECTOR: u64 = 5;
 const LIST: u64 = 6;
 const OTHER: u64 = 7;
 
-/// The bits of a list's length. Longer lists are kept as values.
+/// The number of bits for a list's length. Longer lists are stored as a `Value`.
 const LENGTH_BITS: u32 = 21;
 
 impl Cell {
@@ -33,14 +34,14 @@ impl Cell {
     pub const NIL: Cell = Cell::new(CONSTANT, 0);
     pub const FALSE: Cell = Cell::new(CONSTANT, 1);
     pub const TRUE: Cell = Cell::new(CONSTANT, 2);
-    /// Nothing was said, not even `nil`.
+    /// A missing value, as opposed to an explicit `nil`.
     pub const ABSENT: Cell = Cell::new(CONSTANT, 3);
 
     const fn new(tag: u64, content: u64) -> Cell {
         Cell(content << TAG_BITS | tag)
     }
 
-    /// An integer of up to 61 bits.
+    /// Returns the cell of an integer, or `None` if the integer needs more than 61 bits.
     pub fn int(n: i64) -> Option<Cell> {
         let cell = Cell((n << TAG_BITS) as u64 | INT);
         (cell.as_int() == Some(n)).then_some(cell)
@@ -50,7 +51,7 @@ impl Cell {
         (self.tag() == INT).then_some(self.0 as i64 >> TAG_BITS)
     }
 
-    /// A number that only equal cells have.
+    /// Returns the raw representation, which is unique to this cell.
     pub fn bits(self) -> u64 {
         self.0
     }
@@ -67,18 +68,18 @@ impl Cell {
         self == Cell::ABSENT
     }
 
-    /// Whether it is `nil`, or was not given at all.
+    /// Returns whether the value is `nil` or absent.
     pub fn is_nothing(self) -> bool {
         self == Cell::NIL || self.is_absent()
     }
 
-    /// This value, or another one if it was not given.
+    /// Returns this cell, or `other` if this cell is absent.
     pub fn or(self, other: Cell) -> Cell {
         if self.is_absent() { other } else { self }
     }
 }
 
-/// The texts, lists and other large parts of the values in cells.
+/// The arena that stores the strings, lists and other large values that cells refer to.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Cells {
     /// The elements of all lists.
@@ -90,7 +91,7 @@ pub(crate) struct Cells {
 }
 
 impl Cells {
-    /// The number of a text, which equal texts share. That of the empty text is 0.
+    /// Interns a string and returns its ID. The ID of the empty string is 0.
     pub fn text(&mut self, text: &str) -> u32 {
         if self.texts.is_empty() {
             self.texts.push("".into());
@@ -105,12 +106,12 @@ impl Cells {
         number
     }
 
-    /// Whether any value is not a number, a text or a list.
+    /// Returns whether any value is stored as a full `Value` instead of in compact form.
     pub fn has_others(&self) -> bool {
         !self.others.is_empty()
     }
 
-    /// Whether a text has a number, or is a key of a map.
+    /// Returns whether `text` has been interned or is a key of a stored map.
     pub fn has_name(&self, text: &str) -> bool {
         fn has_key(value: &Value, text: &str) -> bool {
             let mut fields = value.as_map().into_iter().flatten();
@@ -127,7 +128,7 @@ impl Cells {
         Cell::new(KEYWORD, self.text(name).into())
     }
 
-    /// A list or vector.
+    /// Stores a list or vector.
     pub fn sequence(&mut self, items: &[Cell], is_vector: bool) -> Cell {
         if items.len() >> LENGTH_BITS > 0 {
             let items = items.iter().map(|item| self.value(*item)).collect();
@@ -139,7 +140,7 @@ impl Cells {
         Cell::new(if is_vector { VECTOR } else { LIST }, content)
     }
 
-    /// Any value, as it is.
+    /// Stores any value as a full `Value`.
     pub fn other(&mut self, value: Value) -> Cell {
         let next = self.others.len() as u32;
         let number = *self.other_numbers.entry(value).or_insert_with_key(|value| {
@@ -149,7 +150,7 @@ impl Cells {
         Cell::new(OTHER, number.into())
     }
 
-    /// The cell of a value.
+    /// Stores a value in its most compact form, and returns its cell.
     pub fn cell(&mut self, value: &Value) -> Cell {
         match value {
             Value::Nil => Cell::NIL,
@@ -169,7 +170,7 @@ impl Cells {
         }
     }
 
-    /// The cell of a value that is no list, if there is one already.
+    /// Looks up the existing cell of a value that is not a list.
     pub fn find(&self, value: &Value) -> Option<Cell> {
         let text = |tag, text: &str| Some(Cell::new(tag, (*self.text_numbers.get(text)?).into()));
         match value {
@@ -183,7 +184,7 @@ impl Cells {
         }
     }
 
-    /// The value of a cell; `nil` if there is none.
+    /// Converts a cell to a value. An absent cell becomes `nil`.
     pub fn value(&self, cell: Cell) -> Value {
         let text = || self.texts[cell.content()].clone();
         let items = || self.items(cell).iter().map(|item| self.value(*item));
@@ -205,23 +206,23 @@ impl Cells {
         &self.elements[start..][..cell.content() - (start << LENGTH_BITS)]
     }
 
-    /// The elements of a list or vector.
+    /// Returns the elements of a list or vector.
     pub fn as_seq(&self, cell: Cell) -> Option<&[Cell]> {
         matches!(cell.tag(), VECTOR | LIST).then(|| self.items(cell))
     }
 
-    /// A list or vector without its first element, as a vector.
+    /// Returns a list or vector without its first element, as a vector.
     pub fn rest(&self, cell: Cell) -> Cell {
         let without_first = (cell.content() + (1 << LENGTH_BITS)) as u64 - 1;
         Cell::new(VECTOR, without_first)
     }
 
-    /// The text of a string, keyword or symbol.
+    /// Returns the text of a string, keyword or symbol.
     pub fn as_name(&self, cell: Cell) -> Option<&str> {
         matches!(cell.tag(), STR | KEYWORD | SYMBOL).then(|| &*self.texts[cell.content()])
     }
 
-    /// The whole number that a value is or that a text shows.
+    /// Converts an integer, a float without a fraction, or a numeric string to an integer.
     pub fn whole(&self, cell: Cell) -> Option<i64> {
         let text = self.as_name(cell).map(str::trim);
         let text = || text?.trim_start_matches(':').parse().ok();
@@ -231,27 +232,28 @@ impl Cells {
         }
     }
 
-    /// A value that is no number, text or list.
+    /// Returns the value if it is stored as a full `Value`.
     pub fn as_other(&self, cell: Cell) -> Option<&Value> {
         (cell.tag() == OTHER).then(|| &self.others[cell.content()])
     }
 
-    /// The text of this number.
+    /// Returns the interned string with the ID `text`.
     pub fn named(&self, text: u32) -> &Arc<str> {
         &self.texts[text as usize]
     }
 
-    /// The number of elements of all lists.
+    /// Returns the total number of list elements stored.
     pub fn elements(&self) -> usize {
         self.elements.len()
     }
 
-    /// Forgets the lists that came after so many elements.
+    /// Discards the list elements from index `from` on, which invalidates their lists.
     pub fn forget_elements(&mut self, from: usize) {
         self.elements.truncate(from);
     }
 
-    /// Takes over the values of others, whose cells then have other names here.
+    /// Copies all values of `others` into this arena. Returns the mapping from their old cells to
+    /// their new cells.
     pub fn append(&mut self, others: &Cells) -> Renamed {
         let renamed = Renamed {
             elements: self.elements.len(),
@@ -269,7 +271,7 @@ impl Cells {
         renamed
     }
 
-    /// Whether two cells hold equal values.
+    /// Returns whether two cells hold equal values.
     pub fn are_equal(&self, a: Cell, b: Cell) -> bool {
         a == b
             || match (self.as_seq(a), self.as_seq(b)) {
@@ -281,22 +283,22 @@ impl Cells {
     }
 }
 
-/// The names of values that were taken over.
+/// Translates the cells of an appended arena into cells of the combined arena.
 #[derive(Debug)]
 pub(crate) struct Renamed {
-    /// The place of the first element.
+    /// The offset of the appended list elements.
     elements: usize,
     texts: Vec<u32>,
     others: Vec<u32>,
 }
 
 impl Renamed {
-    /// The number of a text.
+    /// Translates the ID of an interned string.
     pub fn text(&self, text: u32) -> u32 {
         self.texts.get(text as usize).copied().unwrap_or(0)
     }
 
-    /// The cell of a value.
+    /// Translates a cell.
     pub fn cell(&self, cell: Cell) -> Cell {
         let content = match cell.tag() {
             STR | KEYWORD | SYMBOL => self.texts[cell.content()].into(),

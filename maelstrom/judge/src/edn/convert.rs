@@ -1,4 +1,4 @@
-//! Conversions of Rust's types into values.
+//! Conversions from Rust types to values.
 
 use super::{Float, Int, Value};
 

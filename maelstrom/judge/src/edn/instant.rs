@@ -1,16 +1,17 @@
-//! Moments in time, as RFC 3339 and its relatives write them.
+//! Parses and formats timestamps in RFC 3339 and similar formats.
 
 use std::fmt;
 
 const NANOS_PER_SECOND: i128 = 1_000_000_000;
 
-/// A moment, in nanoseconds since the beginning of 1970.
+/// A timestamp, in nanoseconds since the Unix epoch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Instant(pub i128);
 
 impl Instant {
-    /// Reads `2026-12-23T10:00:00.5+01:00`. Everything after the year may be left out, a space may stand for the
-    /// `T`, and without an offset it is UTC. `None` if the text is no such moment.
+    /// Parses a timestamp such as `2026-12-23T10:00:00.5+01:00`. Everything after the year is
+    /// optional, a space may replace the `T`, and the default offset is UTC. Returns `None` if the
+    /// text is not a timestamp.
     pub(crate) fn parse(text: &str) -> Option<Instant> {
         let text = text.trim();
         let (date, rest) = text.split_once(['T', 't', ' ']).unwrap_or((text, ""));
@@ -31,7 +32,7 @@ impl Instant {
     }
 }
 
-/// The time of day in nanoseconds: `10:00:00.5`, of which the end may be left out.
+/// Parses a time of day such as `10:00:00.5` into nanoseconds. Trailing components are optional.
 pub(crate) fn nanoseconds_of_day(clock: &str) -> Option<i128> {
     let clock = clock.trim();
     if clock.is_empty() {
@@ -69,8 +70,8 @@ fn offset_seconds(offset: &str) -> Option<i64> {
     Some(sign * (two_digits(hours)? * 3600 + minutes * 60))
 }
 
-/// The number of days from the first of January 1970 to a date of the Gregorian calendar. Years begin in March
-/// here, so that a leap day is the last day of one.
+/// Returns the number of days from January 1, 1970 to a Gregorian date. The calculation starts each
+/// year in March, so that a leap day is the last day of its year.
 fn days_since_1970(year: i64, month: i64, day: i64) -> i64 {
     let year = if month <= 2 { year - 1 } else { year };
     let day_of_year = (153 * ((month + 9) % 12) + 2) / 5 + day - 1;
@@ -78,9 +79,9 @@ fn days_since_1970(year: i64, month: i64, day: i64) -> i64 {
     year * 365 + leap_days + day_of_year - 719_468
 }
 
-/// The year, month and day of a number of days since 1970.
+/// Converts a number of days since 1970 to a year, month and day.
 fn date(days: i64) -> (i64, i64, i64) {
-    // The estimate is at most one year too late.
+    // Start from an overestimate of the year, and correct it downward.
     let mut year = 1970 + days.div_euclid(365) + 1;
     while days_since_1970(year, 1, 1) > days {
         year -= 1;
@@ -93,7 +94,8 @@ fn date(days: i64) -> (i64, i64, i64) {
     (year, month, days - first + 1)
 }
 
-/// As Clojure prints it: `2026-12-23T09:00:00.500-00:00`, with more digits if there are any.
+/// Formats the timestamp as Clojure does, such as `2026-12-23T09:00:00.500-00:00`. Uses nine
+/// fractional digits if three are not enough.
 impl fmt::Display for Instant {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let seconds = self.0.div_euclid(NANOS_PER_SECOND);

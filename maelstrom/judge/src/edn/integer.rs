@@ -3,11 +3,11 @@
 use std::cmp::Ordering;
 use std::fmt;
 
-/// An integer that fits into 128 bits, as its two halves: an `i128` is aligned to 16 bytes, so that a
-/// [`Value`](super::Value) would take 32 bytes and not 24.
+/// A 128-bit integer, stored as two halves. An `i128` is aligned to 16 bytes, which would make a
+/// [`Value`](super::Value) 32 bytes instead of 24.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Int {
-    // The derived order needs the signed, higher half first.
+    // The derived ordering requires the signed high half to come first.
     high: i64,
     low: u64,
 }
@@ -34,17 +34,17 @@ impl fmt::Display for Int {
     }
 }
 
-/// An integer that does not fit into 128 bits, as its decimal digits. Nodes may send identifiers of
-/// any size, and no digit may be lost.
+/// An integer that does not fit into 128 bits, stored as decimal digits. Nodes may send identifiers
+/// of any size, and every digit must be preserved.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct BigInt {
-    /// The digits without leading zeros, after a minus sign if it is negative. A boxed text, because a
-    /// [`Value`](super::Value) has 16 bytes for its content.
+    /// The optional minus sign and the digits, without leading zeros. It is a `Box<str>` because a
+    /// [`Value`](super::Value) has only 16 bytes for its payload.
     text: Box<str>,
 }
 
 impl BigInt {
-    /// Returns whether it is below zero.
+    /// Returns whether the integer is negative.
     pub fn is_negative(&self) -> bool {
         self.text.starts_with('-')
     }
@@ -56,7 +56,7 @@ impl BigInt {
             .expect("the digits of an integer are a float")
     }
 
-    /// Reads an integer; `None` if the text is not one.
+    /// Parses an integer, or returns `None` if the text is not an integer.
     pub(super) fn parse(text: &str) -> Option<BigInt> {
         let (sign, digits) = match text.strip_prefix('-') {
             Some(digits) => ("-", digits),

@@ -1,9 +1,9 @@
 //! JSON with integers of any size.
 //!
-//! `serde_json` turns integers beyond 64 bits into floats, which loses digits. (Its feature
-//! `arbitrary_precision` does not, but breaks the tagged enums that nodes are made of.) So such an
-//! integer becomes an object with the single field [`BIG_INTEGER`] when it is parsed here, and an
-//! integer again when it is written here.
+//! `serde_json` converts integers beyond 64 bits to floats, which loses digits. Its
+//! `arbitrary_precision` feature avoids that, but breaks the tagged enums that nodes use for their
+//! messages. This module therefore parses such an integer into an object with the single field
+//! [`BIG_INTEGER`], and writes that object as an integer again.
 
 use std::borrow::Cow;
 use std::fmt::Write;
@@ -15,14 +15,14 @@ use super::{Cells, Notation, Reader, Value};
 /// The field that holds the digits of an integer beyond 64 bits.
 const BIG_INTEGER: &str = "$eddy::integer";
 
-/// Numbers of up to this many bytes fit into 64 bits, if they are integers.
+/// The length in bytes up to which an integer literal always fits into 64 bits.
 const SAFE_LENGTH: usize = 19;
 
 /// Parses JSON text and keeps integers of any size.
 ///
 /// # Errors
 ///
-/// The text is not JSON.
+/// Returns an error if the text is not valid JSON.
 pub fn parse_json(text: &str) -> Result<Json, serde_json::Error> {
     let json = serde_json::from_str(text)?;
     if !has_long_number(text) {
@@ -58,12 +58,12 @@ pub(super) fn big_integer(json: &Json) -> Option<&str> {
     fields.get(BIG_INTEGER)?.as_str()
 }
 
-/// Returns the value that stands for an integer beyond 64 bits.
+/// Returns the JSON value that represents an integer beyond 64 bits.
 pub(super) fn from_digits(digits: String) -> Json {
     Json::Object(Map::from_iter([(BIG_INTEGER.to_owned(), digits.into())]))
 }
 
-/// Appends the text of a value.
+/// Appends the JSON text of a value to `out`.
 fn write_json(json: &Json, out: &mut String) {
     match json {
         Json::Array(items) => {
@@ -84,7 +84,7 @@ fn write_json(json: &Json, out: &mut String) {
     }
 }
 
-/// Appends an object.
+/// Appends a JSON object with the given fields to `out`.
 pub fn write_fields<'a>(
     fields: impl IntoIterator<Item = (&'a String, &'a Json)>,
     out: &mut String,
@@ -101,7 +101,7 @@ pub fn write_fields<'a>(
     out.push('}');
 }
 
-/// Appends a text as a string.
+/// Appends `text` to `out` as a quoted and escaped JSON string.
 pub(crate) fn write_json_text(text: &str, out: &mut String) {
     let is_special = |byte: u8| matches!(byte, b'"' | b'\\' | 0..=0x1f);
     let mut rest = text;
@@ -118,8 +118,8 @@ pub(crate) fn write_json_text(text: &str, out: &mut String) {
     out.push('"');
 }
 
-/// Returns the entries of a map as the fields of a JSON object: with the texts of their keys, in the order of these. Of keys
-/// with equal texts the last one counts.
+/// Returns the entries of a map as JSON fields, sorted by the text of their keys. If several keys
+/// have the same text, the last one wins.
 pub(super) fn fields(entries: &super::Map) -> Vec<(Cow<'_, str>, &Value)> {
     let mut fields: Vec<_> = entries.iter().map(|(k, v)| (key_text(k), v)).collect();
     if !fields.is_sorted_by(|(a, _), (b, _)| a < b) {
@@ -145,7 +145,8 @@ impl Value {
         self.write_like_json(false, out);
     }
 
-    /// Appends the value as JSON: for programs, or for people with spaces and without the quotes around plain words.
+    /// Appends the value as JSON. With `for_people`, adds spaces and omits the quotes around plain
+    /// words.
     pub(super) fn write_like_json(&self, for_people: bool, out: &mut String) {
         let (comma, colon) = if for_people { (", ", ": ") } else { (",", ":") };
         let mut write_items = |items: &mut dyn Iterator<Item = &Value>| {
@@ -163,7 +164,7 @@ impl Value {
                 out.push('{');
                 for (i, (name, value)) in fields(entries).into_iter().enumerate() {
                     out.push_str(if i > 0 { comma } else { "" });
-                    // Names are always texts, so that digits need no quotes either.
+                    // Field names are always strings, so numeric names need no quotes either.
                     match for_people && !name.is_empty() && name.chars().all(is_part_of_word) {
                         true => out.push_str(&name),
                         false => write_json_text(&name, out),
@@ -186,7 +187,7 @@ impl Value {
     }
 }
 
-/// Returns whether a text without quotes cannot be taken for anything else.
+/// Returns whether `text` is unambiguous without quotes.
 fn is_word(text: &str) -> bool {
     let is_constant = matches!(text, "true" | "false" | "null");
     text.starts_with(char::is_alphabetic) && text.chars().all(is_part_of_word) && !is_constant

@@ -6,10 +6,11 @@ use std::sync::Arc;
 
 use super::Value;
 
-/// The entries of a map, in the order of their keys.
+/// A map whose entries are sorted by key.
 ///
-/// Maps in histories are many and small, so the entries are a sorted slice: a B-tree with a single entry
-/// takes ten times the memory. A copy shares the entries, and a change to it copies them.
+/// Histories contain many small maps, so the entries are stored as a sorted slice. A B-tree with a
+/// single entry would take ten times the memory. Clones share their entries until one of them is
+/// modified.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Map(Arc<[(Value, Value)]>);
 
@@ -20,7 +21,7 @@ impl Map {
         Some(&self.0[place].1)
     }
 
-    /// Returns whether there is an entry of a key.
+    /// Returns whether the map contains `key`.
     pub fn contains_key(&self, key: &Value) -> bool {
         self.get(key).is_some()
     }
@@ -50,22 +51,22 @@ impl Map {
         self.0.iter().map(|(_, value)| value)
     }
 
-    /// Sets the value of a key. Takes time in proportion to the number of entries.
+    /// Sets the value of a key, in linear time.
     pub fn insert(&mut self, key: Value, value: Value) {
         self.extend([(key, value)]);
     }
 
-    /// Removes a key. Takes time in proportion to the number of entries.
+    /// Removes a key, in linear time.
     pub fn remove(&mut self, key: &Value) {
         self.0 = self.0.iter().filter(|(k, _)| k != key).cloned().collect();
     }
 
-    /// The keys and values, to replace them with equal ones.
+    /// Returns the entries mutably, so that keys and values can be replaced with equal ones.
     pub fn entries_mut(&mut self) -> &mut [(Value, Value)] {
         Arc::make_mut(&mut self.0)
     }
 
-    /// Creates a map. The last one of equal keys counts.
+    /// Creates a map. If a key appears more than once, the last entry wins.
     fn of_entries(mut entries: Vec<(Value, Value)>) -> Map {
         entries.sort_by(|(a, _), (b, _)| a.cmp(b));
         entries.dedup_by(|later, earlier| {
@@ -95,7 +96,7 @@ impl<'a> IntoIterator for &'a Map {
 }
 
 impl FromIterator<(Value, Value)> for Map {
-    /// Creates a map. The last one of equal keys counts.
+    /// Creates a map. If a key appears more than once, the last entry wins.
     fn from_iter<I: IntoIterator<Item = (Value, Value)>>(entries: I) -> Map {
         Map::of_entries(entries.into_iter().collect())
     }

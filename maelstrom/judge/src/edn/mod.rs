@@ -1,9 +1,9 @@
-//! EDN: the notation that Jepsen's histories and results are written in.
+//! EDN, the data format of Jepsen's histories and results.
 //!
-//! One [`Value`] serves both notations: what a node sends in JSON becomes a `Value` when it enters the
-//! history ([`Value::from_json`]), checkers read it, and reports print it as EDN ([`write`]) or as
-//! JSON ([`Value::to_json`]). Integers, floats and strings never compare equal to each other, as in
-//! Maelstrom: `1`, `1.0` and `"1"` are three values.
+//! [`Value`] represents both EDN and JSON. A node's JSON is converted to a `Value` when it enters
+//! the history ([`Value::from_json`]). Checkers read it, and reports print it as EDN ([`write`]) or
+//! as JSON ([`Value::to_json`]). As in Maelstrom, integers, floats and strings are never equal to
+//! each other: `1`, `1.0` and `"1"` are three different values.
 
 mod atom;
 mod cell;
@@ -39,8 +39,8 @@ pub use seq::Seq;
 pub(crate) use words::{look_up, plain};
 pub use write::InOrder;
 
-/// An EDN value, with a total order so that it can be a key anywhere. A copy shares the texts, sequences
-/// and maps of the original. A list equals a vector with the same elements.
+/// An EDN value. Values have a total order, so any value can be a map key. Clones share their
+/// strings, sequences and maps. A list equals a vector with the same elements.
 #[derive(Clone, Debug, Default)]
 pub enum Value {
     /// `nil`; JSON's `null`.
@@ -50,15 +50,15 @@ pub enum Value {
     Bool(bool),
     /// An integer that fits into 128 bits, as hashes and UUIDs do.
     Int(Int),
-    /// An integer that does not; see [`Value::integer`].
+    /// An integer that does not fit into 128 bits. See [`Value::integer`].
     BigInt(BigInt),
-    /// A float; see [`Value::single`] for the 32-bit figures of Maelstrom's results.
+    /// A float. See [`Value::single`] for the 32-bit floats in Maelstrom's results.
     Float(Float),
     /// A string.
     Str(Arc<str>),
     /// A keyword, without its colon.
     Keyword(Arc<str>),
-    /// A symbol; also an exact decimal such as `0.1M`, which no float holds.
+    /// A symbol, or an exact decimal such as `0.1M`, which a float cannot represent.
     Symbol(Arc<str>),
     /// `(…)`.
     List(Seq),
@@ -72,7 +72,7 @@ pub enum Value {
     Tagged(Box<(String, Value)>),
 }
 
-/// Long histories consist of values: with 32 bytes each, they take a quarter more memory.
+/// Values dominate the memory of a long history. At 32 bytes each, it would take a quarter more.
 const _: () = assert!(size_of::<Value>() == 24);
 
 /// A float with a total order, and equality that agrees with it.
@@ -106,8 +106,7 @@ impl Hash for Float {
 }
 
 impl Value {
-    /// Returns the integer with these digits, which a minus sign may precede; `None` if the text is
-    /// something else.
+    /// Parses decimal digits with an optional minus sign. Returns `None` for any other text.
     pub fn integer(digits: &str) -> Option<Value> {
         match digits.parse::<i128>() {
             Ok(n) => Some(Value::Int(Int::from(n))),
@@ -147,12 +146,12 @@ impl Value {
         )
     }
 
-    /// A vector.
+    /// Creates a vector.
     pub fn vector<T: Into<Value>>(items: impl IntoIterator<Item = T>) -> Value {
         Value::Vector(items.into_iter().map(Into::into).collect())
     }
 
-    /// A list.
+    /// Creates a list.
     pub fn list<T: Into<Value>>(items: impl IntoIterator<Item = T>) -> Value {
         Value::List(items.into_iter().map(Into::into).collect())
     }
@@ -162,7 +161,7 @@ impl Value {
         Value::Set(Box::new(items.into_iter().collect()))
     }
 
-    /// The integer, if it is one that fits into 64 bits.
+    /// Returns the value as an integer, if it is an integer that fits into 64 bits.
     pub fn as_int(&self) -> Option<i64> {
         match self {
             Value::Int(n) => i64::try_from(n.get()).ok(),
@@ -170,7 +169,7 @@ impl Value {
         }
     }
 
-    /// The number, if it is one; integers beyond 53 bits are rounded.
+    /// Returns the value as a float, if it is a number. Integers beyond 53 bits are rounded.
     pub fn as_number(&self) -> Option<f64> {
         match self {
             Value::Int(n) => Some(n.get() as f64),
@@ -180,7 +179,7 @@ impl Value {
         }
     }
 
-    /// The text of a string.
+    /// Returns the text of a string.
     pub fn as_str(&self) -> Option<&str> {
         match self {
             Value::Str(s) => Some(s),
@@ -188,7 +187,7 @@ impl Value {
         }
     }
 
-    /// The name of a keyword.
+    /// Returns the name of a keyword.
     pub fn as_keyword(&self) -> Option<&str> {
         match self {
             Value::Keyword(s) => Some(s),
@@ -196,12 +195,12 @@ impl Value {
         }
     }
 
-    /// The text of a string or the name of a keyword.
+    /// Returns the text of a string or the name of a keyword.
     pub(crate) fn as_name(&self) -> Option<&str> {
         self.as_str().or(self.as_keyword())
     }
 
-    /// The items of a list or vector.
+    /// Returns the items of a list or vector.
     pub fn as_seq(&self) -> Option<&[Value]> {
         match self {
             Value::List(items) | Value::Vector(items) => Some(items),
@@ -218,7 +217,7 @@ impl Value {
         }
     }
 
-    /// The entries of a map; those of a tagged map (a Clojure record) too.
+    /// Returns the entries of a map or a tagged map (a Clojure record).
     pub fn as_map(&self) -> Option<&Map> {
         match self {
             Value::Map(entries) => Some(entries),
@@ -227,16 +226,17 @@ impl Value {
         }
     }
 
-    /// The entry of a map under a keyword.
+    /// Returns the value of a map's entry for the keyword `key`.
     pub fn get(&self, key: &str) -> Option<&Value> {
-        // Keys are few, so a scan costs less than building a keyword to look up.
+        // Maps are small, so a scan is cheaper than allocating a keyword for a lookup.
         self.as_map()?
             .iter()
             .find(|(k, _)| k.as_keyword() == Some(key))
             .map(|(_, v)| v)
     }
 
-    /// The values of a map under any of these names, which spaces separate, in any letter case.
+    /// Returns the values of a map's entries whose key is one of the space-separated `names`,
+    /// ignoring case.
     pub(crate) fn fields<'a>(&'a self, names: &'a str) -> impl Iterator<Item = &'a Value> {
         let is_known = |name: &str| {
             names
@@ -248,8 +248,9 @@ impl Value {
         fields.map(|(_, value)| value)
     }
 
-    /// Calls `replace` with every value that a sequence or map consists of. It must replace a value only with
-    /// an equal one. Sequences of which all values are numbers and the like are passed over.
+    /// Calls `replace` on each item of a sequence, or each key and value of a map. `replace` may
+    /// only substitute an equal value. Sequences that contain only numbers, booleans and `nil` are
+    /// skipped.
     pub fn for_each_part(&mut self, replace: &mut dyn FnMut(&mut Value)) {
         let is_plain = |value: &Value| value.rank() <= Value::Float(Float(0.0)).rank();
         match self {
@@ -271,8 +272,8 @@ impl Value {
         matches!(self, Value::Nil)
     }
 
-    /// Returns the value of a JSON document, which [`parse_json`] read if it may hold integers beyond
-    /// 64 bits. Keys of objects stay strings.
+    /// Converts a JSON document to a value. Object keys remain strings. Parse the document with
+    /// [`parse_json`] if it may contain integers beyond 64 bits.
     pub fn from_json(json: &serde_json::Value) -> Value {
         use serde_json::Value as Json;
         match json {
@@ -296,18 +297,18 @@ impl Value {
         }
     }
 
-    /// Returns this value as JSON for [`json_text`]: keywords become strings without a colon, every
-    /// sequence an array, and keys of maps the text of the key.
+    /// Converts this value to JSON for [`json_text`]. Keywords become strings without a colon,
+    /// sequences become arrays, and map keys become strings.
     pub fn to_json(&self) -> serde_json::Value {
         self.as_json(json::from_digits)
     }
 
-    /// The same for any JSON writer: integers beyond 64 bits become strings.
+    /// Like `to_json`, but for any JSON writer: integers beyond 64 bits become strings.
     pub fn to_plain_json(&self) -> serde_json::Value {
         self.as_json(serde_json::Value::String)
     }
 
-    /// Returns this value as JSON, in which `big` makes integers beyond 64 bits from their digits.
+    /// Converts this value to JSON. `big` converts the digits of an integer beyond 64 bits.
     fn as_json(&self, big: fn(String) -> serde_json::Value) -> serde_json::Value {
         use serde_json::Value as Json;
         let array = |items: &mut dyn Iterator<Item = &Value>| {
@@ -334,7 +335,7 @@ impl Value {
         }
     }
 
-    /// The place of this kind of value among all kinds.
+    /// Returns the sort rank of this value's type.
     fn rank(&self) -> u8 {
         match self {
             Value::Nil => 0,
@@ -353,8 +354,8 @@ impl Value {
 }
 
 impl Ord for Value {
-    /// Orders by kind, and within a kind by value. Integers and floats are ordered together, so that the
-    /// quantiles 0, 0.5 and 1 ascend; of equal ones the integer comes first.
+    /// Orders by type and then by value. Integers and floats are ordered together, so that the
+    /// quantiles 0, 0.5 and 1 ascend. An integer comes before a numerically equal float.
     fn cmp(&self, other: &Self) -> Ordering {
         match (self, other) {
             (Value::Bool(a), Value::Bool(b)) => a.cmp(b),

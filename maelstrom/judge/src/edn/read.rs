@@ -1,26 +1,26 @@
-//! The reader of EDN and of JSON, which is nearly a part of it.
+//! The parser for EDN and for JSON, which is almost a subset of EDN.
 //!
-//! Histories are long, and consist of numbers, names and short lists of these. So values are read into [`Cells`],
-//! and such numbers and texts at a glance.
+//! Histories are long and consist mostly of numbers, names and short lists. The parser therefore
+//! produces [`Cells`], and has fast paths for small integers and plain strings.
 
 use std::fmt;
 
 use super::atom::{any_spelling, looks_numeric, number};
 use super::{Cell, Cells, Float, Instant, Map, Value};
 
-/// The deepest nesting of values that the readers of EDN and JSON accept. Each `#_` in a row counts as a level. The
-/// reader recurses, so deeper input is an error instead of a stack overflow.
+/// The maximum nesting depth of EDN and JSON values. Each consecutive `#_` counts as a level. The
+/// parser is recursive, so this limit turns a stack overflow into an error.
 pub const MAX_DEPTH: usize = 512;
 
-/// From this number on, not every whole one is a float.
+/// 2^53, above which an `f64` cannot represent every integer.
 const MAX_WHOLE: f64 = 9_007_199_254_740_992.0;
 
-/// Why a text is not EDN.
+/// A syntax error in EDN text.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ParseError {
     /// Byte offset into the text.
     pub offset: usize,
-    /// The text that was found, and what was expected.
+    /// A description of what was expected and what was found.
     pub message: String,
 }
 
@@ -32,7 +32,7 @@ impl fmt::Display for ParseError {
 
 impl std::error::Error for ParseError {}
 
-/// Reads exactly one value.
+/// Parses a text that contains exactly one value.
 pub fn parse(text: &str) -> Result<Value, ParseError> {
     let (mut reader, mut cells) = (Reader::exact(text, Notation::Edn), Cells::default());
     let value = reader.value(&mut cells)?;
@@ -45,7 +45,7 @@ pub fn parse(text: &str) -> Result<Value, ParseError> {
     }
 }
 
-/// Reads values until the text ends.
+/// Parses all values in a text.
 pub fn parse_all(text: &str) -> Result<Vec<Value>, ParseError> {
     let (mut reader, mut cells) = (Reader::exact(text, Notation::Edn), Cells::default());
     let mut values = Vec::new();
@@ -56,37 +56,38 @@ pub fn parse_all(text: &str) -> Result<Vec<Value>, ParseError> {
     Ok(values)
 }
 
-/// A notation of values.
+/// The syntax of the input.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Notation {
     Edn,
     Json,
 }
 
-/// A place in a text.
+/// A position in the input.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Place {
     /// The offset in bytes.
     pub at: usize,
-    /// The number of the line, from 1.
+    /// The line number, starting at 1.
     pub line: u32,
 }
 
-/// Reads values one after the other.
+/// A parser for a sequence of values.
 pub(crate) struct Reader<'t> {
     text: &'t str,
     pub place: Place,
     pub notation: Notation,
-    /// Whether `NIL`, `None`, `True` and the like are `nil`, `true` and `false`, and no symbols, and whether `1.0` is 1 in
-    /// JSON. Some programs write it so where other values of the column are missing.
+    /// Whether to accept `NIL`, `None`, `True` and similar spellings as constants instead of
+    /// symbols, and to read JSON's `1.0` as the integer 1. Some programs write integers as floats
+    /// if their column has missing values.
     is_lenient: bool,
     depth: usize,
-    /// The elements of all lists and maps that are being read.
+    /// A stack with the elements of all lists and maps that are currently open.
     elements: Vec<Cell>,
 }
 
 impl<'t> Reader<'t> {
-    /// Creates a reader of what people and their programs write.
+    /// Creates a lenient reader, for files written by people or by other programs.
     pub fn new(text: &'t str, notation: Notation, place: Place) -> Reader<'t> {
         Reader {
             text,
@@ -98,7 +99,7 @@ impl<'t> Reader<'t> {
         }
     }
 
-    /// Creates a reader that takes every value as it is written.
+    /// Creates a strict reader, which does not reinterpret any value.
     pub fn exact(text: &'t str, notation: Notation) -> Reader<'t> {
         Reader {
             is_lenient: false,
@@ -106,7 +107,7 @@ impl<'t> Reader<'t> {
         }
     }
 
-    /// The text that was not read yet.
+    /// Returns the unread input.
     pub fn rest(&self) -> &'t str {
         &self.text[self.place.at..]
     }
@@ -118,7 +119,8 @@ impl<'t> Reader<'t> {
         }
     }
 
-    /// What is wrong with the next value. `serde_json` explains what is not well-formed in JSON.
+    /// Returns an error for a malformed next value. For JSON, it uses the explanation from
+    /// `serde_json`.
     fn malformed(&self, message: &str) -> ParseError {
         let mut json =
             serde_json::Deserializer::from_str(self.rest()).into_iter::<serde_json::Value>();
@@ -139,7 +141,8 @@ impl<'t> Reader<'t> {
         self.text.as_bytes().get(self.place.at).copied()
     }
 
-    /// Skips a text without line breaks, if it follows.
+    /// Consumes `text` if it comes next, and returns whether it did. `text` must not contain line
+    /// breaks.
     pub fn skip(&mut self, text: &[u8]) -> bool {
         let follows = self.text.as_bytes()[self.place.at..].starts_with(text);
         self.place.at += if follows { text.len() } else { 0 };
@@ -152,8 +155,8 @@ impl<'t> Reader<'t> {
         Some(c)
     }
 
-    /// Skips white space, commas, comments and discarded values (`#_ …`), and returns the next byte. Mostly there is no
-    /// more than a comma and a space.
+    /// Skips whitespace, commas, comments and discarded values (`#_ …`), and returns the next byte.
+    /// The common case of at most a comma and a space has a fast path.
     #[inline(always)]
     pub fn next_token(&mut self) -> Result<Option<u8>, ParseError> {
         for _ in 0..3 {
@@ -197,7 +200,7 @@ impl<'t> Reader<'t> {
         Ok(None)
     }
 
-    /// Moves on to the end of the line.
+    /// Skips to the end of the line.
     pub fn skip_line(&mut self) {
         let rest = self.rest();
         self.place.at += rest.find(['\n', '\r']).unwrap_or(rest.len());
@@ -245,7 +248,8 @@ impl<'t> Reader<'t> {
         value
     }
 
-    /// Reads values up to a bracket, and returns where they begin among the elements.
+    /// Pushes values onto `elements` until the closing bracket, and returns the index of the first
+    /// value.
     fn elements(&mut self, close: u8, cells: &mut Cells) -> Result<usize, ParseError> {
         self.place.at += 1;
         let start = self.elements.len();
@@ -269,7 +273,7 @@ impl<'t> Reader<'t> {
         Ok(start)
     }
 
-    /// Reads what stands between a key and its value: in JSON a colon.
+    /// Consumes the separator between a key and its value. It is a colon in JSON, and EDN has none.
     pub fn colon(&mut self) -> Result<(), ParseError> {
         if self.notation == Notation::Json {
             if self.next_token()? != Some(b':') {
@@ -290,7 +294,7 @@ impl<'t> Reader<'t> {
         Ok(list)
     }
 
-    /// Reads the values of a map or set. Lists among them take no room in the cells.
+    /// Reads the values of a map or set. Nested lists are not kept in `cells`.
     fn values(&mut self, cells: &mut Cells) -> Result<Vec<Value>, ParseError> {
         let before = cells.elements();
         let start = self.elements(b'}', cells)?;
@@ -354,7 +358,7 @@ impl<'t> Reader<'t> {
                     let second = self.four_digits()?.wrapping_sub(0xdc00) % 0x400;
                     code = 0x10000 + ((first - 0xd800) << 10) + second;
                 }
-                // A single half of a surrogate pair is no character.
+                // An unpaired surrogate is not a valid character.
                 char::from_u32(code).unwrap_or(char::REPLACEMENT_CHARACTER)
             }
             Some(c) => c,
@@ -408,7 +412,7 @@ impl<'t> Reader<'t> {
             _ => {
                 let value = self.value(cells)?;
                 let value = cells.value(value);
-                // One moment can be written in many ways.
+                // Normalize timestamps, because one instant can be written in many ways.
                 let moment = value.as_str().filter(|_| tag == "inst");
                 let moment = moment.and_then(Instant::parse);
                 let value = moment.map_or(value, |moment| Value::from(moment.to_string()));
@@ -418,7 +422,7 @@ impl<'t> Reader<'t> {
         Ok(cells.other(value))
     }
 
-    /// Takes everything up to the next delimiter.
+    /// Consumes the input up to the next delimiter.
     pub fn token(&mut self) -> &'t str {
         let rest = self.rest();
         let is_end = |c: char| match c {
@@ -465,7 +469,7 @@ impl<'t> Reader<'t> {
     }
 }
 
-/// The integer that a text begins with, and its length, if it is a plain and short one.
+/// Parses a short, plain integer at the start of `bytes`, and returns it with its length.
 #[inline]
 fn integer(bytes: &[u8]) -> Option<(Cell, usize)> {
     let sign = usize::from(bytes[0] == b'-');
@@ -480,7 +484,7 @@ fn integer(bytes: &[u8]) -> Option<(Cell, usize)> {
     }
     let is_end =
         |byte: &u8| byte.is_ascii_whitespace() || matches!(byte, b',' | b'}' | b']' | b')');
-    // Of numbers such as 007 and 1.5, the reader knows what to make.
+    // Leave numbers such as 007 and 1.5 to the general parser.
     let is_plain = at > sign && (bytes[sign] != b'0' || at == sign + 1);
     if !is_plain || !bytes.get(at).is_none_or(is_end) {
         return None;

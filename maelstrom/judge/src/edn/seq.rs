@@ -9,7 +9,8 @@ use std::sync::{Arc, OnceLock};
 
 use super::Value;
 
-/// Shorter sequences are not packed. They would save little, and most of them are indexed again and again.
+/// Shorter sequences are not packed, because they would save little memory and are often indexed
+/// repeatedly.
 const MIN_PACKED_LENGTH: usize = 256;
 
 /// The items of a list or vector. It dereferences to a slice, and its clones share their memory.
@@ -48,7 +49,7 @@ impl Packed {
 }
 
 impl Seq {
-    /// Returns the items. Those of a packed sequence are a temporary copy.
+    /// Returns the items. A packed sequence is unpacked into a temporary copy.
     pub fn items(&self) -> Cow<'_, [Value]> {
         match &self.0 {
             Storage::Plain(items) => Cow::Borrowed(items),
@@ -90,7 +91,8 @@ impl Seq {
         }));
     }
 
-    /// Returns the items for modification, unless all of them satisfy `is_plain` or the sequence is packed.
+    /// Returns the items for modification. Returns an empty slice if all items satisfy `is_plain`
+    /// or the sequence is packed.
     pub(super) fn unless_all(&mut self, is_plain: impl Fn(&Value) -> bool) -> &mut [Value] {
         match &mut self.0 {
             Storage::Plain(items) if !items.iter().all(is_plain) => Arc::make_mut(items),

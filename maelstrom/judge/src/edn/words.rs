@@ -1,14 +1,16 @@
-//! Values as people read them.
+//! Formats values as human-readable text, and normalizes names.
 
 use super::Value;
 
-/// Returns the letters and digits of a word in lower case: `compare-and-set` and `compareAndSet` are the same name.
+/// Normalizes a name to its lowercase letters and digits, so that `compare-and-set` and
+/// `compareAndSet` are equal.
 pub(crate) fn plain(word: &str) -> String {
     let letters = word.chars().filter(|c| c.is_alphanumeric());
     letters.flat_map(char::to_lowercase).collect()
 }
 
-/// Returns what a word stands for, by a table of plain words that spaces separate.
+/// Looks up a word in a table. Each row has a meaning and its normalized spellings, separated by
+/// spaces.
 pub(crate) fn look_up<T: Copy>(table: &[(T, &str)], word: &str) -> Option<T> {
     let plain = plain(word);
     let found = table
@@ -18,8 +20,9 @@ pub(crate) fn look_up<T: Copy>(table: &[(T, &str)], word: &str) -> Option<T> {
 }
 
 impl Value {
-    /// Returns the value for a sentence: a text or a keyword as it is, `nothing` for `nil`, an error such as
-    /// `[:timeout "no reply"]` with a colon, and everything else like JSON: `{k1: [[3, 7]]}`.
+    /// Formats the value for use in a sentence. Strings and keywords appear as they are, `nil`
+    /// becomes `nothing`, and an error such as `[:timeout "no reply"]` becomes `timeout: no reply`.
+    /// Other values look like JSON: `{k1: [[3, 7]]}`.
     pub fn words(&self) -> String {
         match self {
             Value::Nil => "nothing".to_owned(),

@@ -1,4 +1,4 @@
-//! The EDN writer: on one line with `{}`, indented with `{:#}`.
+//! The EDN writer. `{}` prints a value on one line, and `{:#}` pretty-prints it.
 
 use std::fmt::{self, Display, Formatter, Write};
 
@@ -13,8 +13,8 @@ impl Display for Value {
     }
 }
 
-/// A map with keywords as keys that prints in this order, and not in that of the keys. `{:#}` gives each entry
-/// a line of its own.
+/// A map with keyword keys that prints its entries in the given order instead of sorting them.
+/// `{:#}` prints each entry on its own line.
 pub struct InOrder<'a>(pub Vec<(&'a str, Value)>);
 
 impl Display for InOrder<'_> {
@@ -33,8 +33,8 @@ impl Display for InOrder<'_> {
     }
 }
 
-/// Writes a value on one line; or, given the column of its first character, on several lines if it is longer than
-/// the first one.
+/// Writes a value. If `column` is `None`, the value stays on one line. Otherwise it is the starting
+/// column, and a value that does not fit into the line is wrapped.
 fn write_value(value: &Value, column: Option<usize>, out: &mut dyn Write) -> fmt::Result {
     let column = column.filter(|column| {
         let left = WIDTH.saturating_sub(*column);
@@ -43,7 +43,7 @@ fn write_value(value: &Value, column: Option<usize>, out: &mut dyn Write) -> fmt
     match value {
         Value::Nil => out.write_str("nil"),
         Value::Bool(b) => write!(out, "{b}"),
-        // Most integers have 64 bits, which are written in half the time.
+        // Fast path: most integers fit into an `i64`, which formats twice as fast.
         Value::Int(n) => match i64::try_from(n.get()) {
             Ok(n) => write!(out, "{n}"),
             Err(_) => write!(out, "{n}N"),
@@ -103,7 +103,7 @@ fn write_items<'a>(
     out.write_char(close)
 }
 
-/// Separates two values: on one line by a space, else by a line break.
+/// Writes the separator between two values: a space, or a line break with indentation to `column`.
 fn space(column: Option<usize>, out: &mut dyn Write) -> fmt::Result {
     match column {
         None => out.write_char(' '),
@@ -149,7 +149,7 @@ fn string(s: &str, out: &mut dyn Write) -> fmt::Result {
     out.write_char('"')
 }
 
-/// A writer that fails when more is written than fits. It measures a text without building it.
+/// A writer that fails once its capacity is exceeded. It measures output without storing it.
 struct Probe {
     left: usize,
 }

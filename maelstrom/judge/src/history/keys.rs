@@ -1,17 +1,20 @@
-//! Histories of a key-value store that name their keys in other ways.
+//! Normalizes key-value histories whose operations do not have `[key value]` pairs as their values.
 
 use std::borrow::Cow;
 
 use super::{History, Operation};
 use crate::edn::Value;
 
-/// What a client asks a register or a key-value store for.
+/// The functions of a register or a key-value store.
 const FUNCTIONS: [&str; 6] = ["read", "write", "cas", "get", "put", "append"];
 
 impl History {
-    /// Returns the history with operations on `[key value]`, if its clients read and write values, and name
-    /// their keys in a field `key`, or not at all. Without names, the only key is `:register`. Returns `None`
-    /// if operations name their keys in the value already, or if some do and others do not.
+    /// Returns a copy of the history in which every operation's value is `[key value]`. This
+    /// applies to histories of reads and writes that have their keys in a `key` field, or have no
+    /// keys at all. In the latter case, the only key is `:register`.
+    ///
+    /// Returns `None` if the values already contain the keys, or if the operations are inconsistent
+    /// about where their keys are.
     pub fn with_keys(&self) -> Option<History> {
         let mut have_fields = self
             .pairs()
@@ -36,11 +39,12 @@ impl History {
     }
 }
 
-/// Whether an invocation names its key in a field beside the value, or not at all; `None` if the value names it.
+/// Returns `Some(true)` if an invocation has a `key` field, and `Some(false)` if it has no key.
+/// Returns `None` if the key is in the value or the function is unknown.
 fn has_key_field(invocation: &Operation) -> Option<bool> {
     let has_field = key_field(invocation).is_some();
     let names_no_key = match (&*invocation.f, pair(&invocation.value)) {
-        // The pair of a cas on a key is [key [from to]].
+        // A cas with a key has the value [key [from to]].
         ("cas", Some([_, to])) => pair(to).is_none(),
         (_, argument) => argument.is_none(),
     };

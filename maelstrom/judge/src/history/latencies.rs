@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use super::History;
 
-/// Returns the value at the floor of the rank, as upstream does; `None` without values. `sorted` is
-/// in ascending order, and `quantile` is from 0 to 1.
+/// Returns a quantile of `sorted`, or `None` if it is empty. The rank is rounded down, as in
+/// Maelstrom. `sorted` must be in ascending order, and `quantile` is from 0 to 1.
 pub fn quantile<T: Copy>(sorted: &[T], quantile: f64) -> Option<T> {
     let last = sorted.len().checked_sub(1)?;
     let rank = (sorted.len() as f64 * quantile) as usize;
@@ -17,12 +17,13 @@ pub fn quantile<T: Copy>(sorted: &[T], quantile: f64) -> Option<T> {
 pub struct Latencies(Vec<u64>);
 
 impl Latencies {
-    /// Returns a [`quantile`] of the latencies; `None` without operations.
+    /// Returns a [`quantile`] of the latencies, or `None` if there are no operations.
     pub fn quantile(&self, share: f64) -> Option<Duration> {
         quantile(&self.0, share).map(Duration::from_nanos)
     }
 
-    /// Returns a [`quantile`] of the latencies in milliseconds; `None` without operations.
+    /// Returns a [`quantile`] of the latencies in milliseconds, or `None` if there are no
+    /// operations.
     pub fn quantile_ms(&self, share: f64) -> Option<f64> {
         Some(self.quantile(share)?.as_secs_f64() * 1000.0)
     }
@@ -32,14 +33,15 @@ impl Latencies {
         self.0.len()
     }
 
-    /// Returns whether there were none.
+    /// Returns whether there are no operations.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 }
 
 impl History {
-    /// Returns the latencies of the operations that ended ok: of those called `f`, or of all.
+    /// Returns the latencies of the operations that ended ok. If `f` is given, only operations with
+    /// that function count.
     pub fn ok_latencies(&self, f: Option<&str>) -> Latencies {
         let by_f = self.latencies.iter();
         let by_f = by_f.filter(|(name, _)| f.is_none_or(|f| *name == f));

@@ -1,7 +1,7 @@
 //! Histories: the invocation and completion of every operation, in order.
 //!
-//! Checkers read nothing but the history. Eddy records it during a run, and reads it from files of Jepsen
-//! and of others, in EDN or JSON.
+//! A history is the only input of a checker. Eddy records one during a run, and can also read the
+//! EDN or JSON history files of Jepsen and other tools.
 
 mod keys;
 mod latencies;
@@ -30,7 +30,8 @@ pub use well_formed::NotWellFormed;
 /// The process that performed an operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Process {
-    /// A logical client process. A client thread whose operation ends `info` continues as a new one.
+    /// A logical client process. A client thread whose operation ends `info` continues as a new
+    /// process.
     Client(u64),
     /// The fault injector.
     Nemesis,
@@ -52,14 +53,14 @@ pub enum Kind {
     Invoke,
     /// The operation took effect.
     Ok,
-    /// The operation certainly did not take effect.
+    /// The operation definitely did not take effect.
     Fail,
-    /// Whether the operation took effect is unknown, and it may still do so.
+    /// The outcome is unknown. The operation may have taken effect, or may still do so.
     Info,
 }
 
 impl Kind {
-    /// Returns the name in a history.
+    /// Returns the name that history files use for this kind.
     pub fn name(self) -> &'static str {
         match self {
             Kind::Invoke => "invoke",
@@ -73,29 +74,30 @@ impl Kind {
 /// One entry of a history: an invocation or a completion.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Operation {
-    /// The number in the history, by which explanations refer to the operation. Indices ascend. A recorded
-    /// run counts from 0; a history from a file keeps the indices of the file, which may have gaps.
+    /// The index by which explanations refer to the operation. Indices ascend. A recorded run
+    /// counts from 0. A history from a file keeps the file's indices, which may have gaps.
     pub index: usize,
     /// The time since the run's origin.
     pub time: Duration,
-    /// Whether it is an invocation, or how the operation ended.
+    /// Whether this entry is an invocation, or else the outcome of the operation.
     pub kind: Kind,
-    /// The process that performed it.
+    /// The process that performed the operation.
     pub process: Process,
     /// The function invoked, such as `read`.
     pub f: Cow<'static, str>,
     /// The argument (of an invocation) or the result (of an `ok`).
     pub value: Value,
-    /// Why it did not end `ok`. Boxed, because most operations of a long history have none.
+    /// The reason why the operation did not end `ok`. It is boxed because most operations have no
+    /// error.
     pub error: Option<Box<Value>>,
-    /// The exception that ended it: in Jepsen's notation, `{:via [{:type CLASS …} …] …}`.
+    /// The exception that ended the operation, in Jepsen's format: `{:via [{:type CLASS …} …] …}`.
     pub exception: Option<Box<Value>>,
-    /// Further entries, such as `:final? true`, by keyword name.
+    /// Additional fields, such as `:final? true`, by keyword name.
     pub extra: Vec<(Cow<'static, str>, Value)>,
 }
 
 impl Operation {
-    /// Returns whether a client did this.
+    /// Returns whether a client performed this operation.
     pub fn is_client(&self) -> bool {
         matches!(self.process, Process::Client(_))
     }
@@ -120,26 +122,27 @@ impl Operation {
     }
 }
 
-/// The number of operations from which on values are shared: the values of a short history take less memory
-/// than what finds equal ones.
+/// The history length at which equal values start to share memory. In a shorter history, the cache
+/// would take more memory than the values.
 const SHARING_FROM: usize = 1000;
 
 /// Every operation of a run, in order.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct History {
     operations: Vec<Operation>,
-    /// For each entry the position of its counterpart: the completion of an invocation, and the other way
-    /// round.
+    /// For each entry, the position of its counterpart: an invocation's completion, or a
+    /// completion's invocation.
     counterparts: Vec<Option<u32>>,
     /// The positions of the invocations that have no completion yet.
     open: BTreeMap<Process, usize>,
-    /// The first thing that makes the history not well-formed.
+    /// The first violation of well-formedness.
     fault: Option<NotWellFormed>,
-    /// Values of the latest operations, which further ones share.
+    /// A cache of recent values, which later operations can share.
     recent: Recent,
     /// The time of the latest entry.
     end: Duration,
-    /// The nanoseconds that the operations took which ended ok, by function. Every report asks for them.
+    /// The latencies of the ok operations in nanoseconds, by function. They are precomputed because
+    /// every report needs them.
     latencies: BTreeMap<Cow<'static, str>, Vec<u64>>,
 }
 
@@ -153,7 +156,7 @@ impl History {
         history
     }
 
-    /// Creates a history that is soon forgotten, so that its operations need not share equal values.
+    /// Creates a temporary history, in which equal values do not share memory.
     pub(crate) fn short_lived() -> History {
         let mut history = History::default();
         history.recent.is_off = true;
@@ -166,8 +169,8 @@ impl History {
         self.append(operation)
     }
 
-    /// Appends an operation that has an index already, and pairs it with its invocation. An index that does
-    /// not ascend is replaced by the next one.
+    /// Appends an operation that already has an index, and pairs it with its invocation. An index
+    /// that does not ascend is replaced by the next free index.
     pub fn push_numbered(&mut self, mut operation: Operation) -> &Operation {
         operation.index = operation.index.max(self.next_index());
         self.append(operation)
@@ -228,13 +231,13 @@ impl History {
         invocations.map(|(op, at)| (op, at.map(|at| &self.operations[at as usize])))
     }
 
-    /// Returns the completion of an invocation; `None` if there is none.
+    /// Returns the completion of an invocation, if there is one.
     pub fn completion(&self, invocation: &Operation) -> Option<&Operation> {
         let counterpart = self.counterpart(invocation)?;
         (counterpart.index > invocation.index).then_some(counterpart)
     }
 
-    /// Returns the invocation of a completion; `None` if there is none.
+    /// Returns the invocation of a completion, if there is one.
     pub fn invocation(&self, completion: &Operation) -> Option<&Operation> {
         let counterpart = self.counterpart(completion)?;
         (counterpart.index < completion.index).then_some(counterpart)
@@ -245,12 +248,13 @@ impl History {
         Some(&self.operations[counterpart as usize])
     }
 
-    /// Returns the entry with an index.
+    /// Returns the entry with the given index.
     pub fn get(&self, index: usize) -> Option<&Operation> {
         Some(&self.operations[self.position(index)?])
     }
 
-    /// Returns the place of the entry with an index. It is the index itself, unless there are gaps.
+    /// Returns the position of the entry with the given index. The two are equal unless the indices
+    /// have gaps.
     fn position(&self, index: usize) -> Option<usize> {
         let is_there = |operation: &Operation| operation.index == index;
         if self.operations.get(index).is_some_and(is_there) {
@@ -260,7 +264,7 @@ impl History {
         found.ok()
     }
 
-    /// Returns the time of the latest entry; zero without entries.
+    /// Returns the time of the latest entry, or zero if the history is empty.
     pub fn end(&self) -> Duration {
         self.end
     }

@@ -1,4 +1,4 @@
-//! Sharing of equal values among the operations of a history.
+//! Deduplicates equal values among the operations of a history, to save memory.
 
 use std::hash::BuildHasher;
 use std::mem::discriminant;
@@ -7,30 +7,32 @@ use foldhash::fast::FixedState;
 
 use crate::edn::Value;
 
-/// The number of values that are remembered. Operations repeat the values of those shortly before, so that
-/// more places find hardly more.
+/// The number of slots in the cache. Operations mostly repeat recent values, so a larger cache
+/// would find few additional duplicates.
 const PLACES: usize = 1 << 16;
 
-/// Values of the latest operations. An equal value that follows shares their memory: transactions repeat
-/// the steps that they were asked for, and clients read what others have written and read.
+/// A cache of recent values. A later equal value shares the memory of the cached one. Duplicates
+/// are common, because completions repeat the steps of their invocations, and clients read values
+/// that others wrote or read.
 #[derive(Clone, Debug, Default)]
 pub struct Recent {
-    /// A value is in the place that its hash determines, where the next one replaces it.
+    /// A direct-mapped table: a value's hash selects its slot, and a collision evicts the old
+    /// value.
     places: Vec<Value>,
-    /// Whether nothing is shared: a history that is soon forgotten takes no more memory than it would with this.
+    /// Whether sharing is disabled. For a short-lived history, the cache would not save memory.
     pub is_off: bool,
 }
 
 impl PartialEq for Recent {
-    /// What is remembered is no part of a history.
+    /// The cache does not affect the equality of histories.
     fn eq(&self, _: &Recent) -> bool {
         true
     }
 }
 
 impl Recent {
-    /// Replaces a value and all values that it contains by equal ones that came before, and remembers them.
-    /// It also packs long lists of integers.
+    /// Replaces a value and its parts with equal cached values, or caches them if they are new.
+    /// Also packs long lists of integers.
     pub fn share(&mut self, value: &mut Value) {
         if self.is_off || !is_shareable(value) {
             return;
@@ -42,7 +44,7 @@ impl Recent {
             self.places = vec![Value::Nil; PLACES];
         }
         let place = FixedState::default().hash_one(&*value) as usize % PLACES;
-        // A list equals a vector, and prints in another way.
+        // A list equals a vector but prints differently, so compare the variants too.
         let is_alike = discriminant(&self.places[place]) == discriminant(value);
         if is_alike && self.places[place] == *value {
             *value = self.places[place].clone();
@@ -53,7 +55,7 @@ impl Recent {
     }
 }
 
-/// Returns whether copies of a value share memory.
+/// Returns whether clones of a value share memory.
 fn is_shareable(value: &Value) -> bool {
     match value {
         Value::Str(_) | Value::Keyword(_) | Value::Symbol(_) => true,

@@ -1,17 +1,17 @@
-//! Whether clients can have produced a history at all.
+//! Checks that a history is well-formed, meaning that sequential clients could have produced it.
 
 use std::fmt;
 
 use super::{History, Kind, Operation};
 
-/// The first operation that makes a history not well-formed. Such a history proves nothing, neither that the
-/// system is right nor that it is wrong.
+/// The first operation that makes a history malformed. Such a history proves neither that the
+/// system is correct nor that it is faulty.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct NotWellFormed {
     /// The index of the operation in the history.
     pub operation: usize,
-    /// What is wrong with it, in whole sentences.
+    /// A description of the problem, in complete sentences.
     pub reason: String,
 }
 
@@ -26,19 +26,20 @@ impl std::error::Error for NotWellFormed {}
 impl History {
     /// Checks that each process does one operation at a time, and that each completion follows its invocation.
     ///
-    /// Operations that are still open at the end are in order, and so is a process that goes on after an
-    /// operation of unknown outcome (`info`). What the fault injector does is not looked at.
+    /// Operations may still be open at the end, and a process may continue after an operation with
+    /// an unknown outcome (`info`). The nemesis's operations are ignored.
     ///
     /// # Errors
     ///
-    /// Names the first operation that breaks the rule.
+    /// Returns an error that names the first operation that violates these rules.
     pub fn well_formed(&self) -> Result<(), NotWellFormed> {
         self.fault.clone().map_or(Ok(()), Err)
     }
 }
 
 impl NotWellFormed {
-    /// What is wrong with an operation of a client, given the one that its process has open.
+    /// Checks a client's next entry against the invocation that its process has open, and returns
+    /// the violation if there is one.
     pub(super) fn between(open: Option<&Operation>, next: &Operation) -> Option<NotWellFormed> {
         let named =
             |operation: &Operation| format!("operation {} ({})", operation.index, operation.f);

@@ -6,7 +6,7 @@ use super::{History, Operation, Process};
 use crate::edn::{Value, write_json_text};
 
 impl Process {
-    /// Returns the process as histories name it.
+    /// Returns the process as it appears in a history file.
     pub(crate) fn to_edn(self) -> Value {
         match self {
             Process::Client(id) => Value::from(id),
@@ -16,7 +16,7 @@ impl Process {
 }
 
 impl Operation {
-    /// Returns the operation as an EDN record, as results contain it.
+    /// Returns the operation as an EDN record, in the format that results use.
     pub fn to_edn(&self) -> Value {
         let fields = [
             ("index", Value::from(self.index)),
@@ -36,7 +36,7 @@ impl Operation {
         Value::Tagged(Box::new(("jepsen.history.Op".to_owned(), entries)))
     }
 
-    /// Returns the fields that only some operations have, by name.
+    /// Returns the optional fields with their names.
     fn further(&self) -> impl Iterator<Item = (&str, &Value)> {
         let extra = self.extra.iter().map(|(name, value)| (&**name, value));
         let error = self.error.iter().map(|error| ("error", &**error));
@@ -51,8 +51,8 @@ impl Operation {
         line
     }
 
-    /// Appends the operation as one line of `history.edn`, without the line break. It copies no values:
-    /// a run that is saturated writes tens of thousands of lines per second.
+    /// Appends the operation as one line of `history.edn`, without the line break. It avoids
+    /// copying values, because a saturated run writes tens of thousands of lines per second.
     pub fn write_edn(&self, out: &mut String) {
         let (index, time, kind) = (self.index, self.time.as_nanos(), self.kind.name());
         let (process, f, value) = (self.process, &self.f, &self.value);

@@ -1,4 +1,5 @@
-//! Compares verdicts on small random histories with those of the crate `adya`, another checker by Elle's method.
+//! Compares verdicts on small random histories with the `adya` crate, an independent checker that
+//! uses Elle's method.
 
 use adya::{Opts, Valid, Workload};
 use eddy_judge::check::{Analysis, Verdict};
@@ -10,7 +11,7 @@ use serde_json::json;
 use crate::check;
 use crate::database::{Data, Isolation, Step, run};
 
-/// The models that both know.
+/// The models that both checkers support.
 const MODELS: [&str; 20] = [
     "read-uncommitted",
     "read-committed",
@@ -34,7 +35,7 @@ const MODELS: [&str; 20] = [
     "strict-serializable",
 ];
 
-/// Returns the history as adya reads it.
+/// Converts a history to adya's input format.
 fn as_json_lines(history: &History) -> String {
     let lines = history.iter().map(|operation| {
         let line = json!({
@@ -49,8 +50,8 @@ fn as_json_lines(history: &History) -> String {
     lines.collect()
 }
 
-/// Returns the verdict of adya. Maelstrom, and so Eddy, takes it that a transaction that reads a register and
-/// writes it replaces the version that it has read.
+/// Returns adya's verdict. Maelstrom and Eddy assume that a transaction that reads and then writes
+/// a register replaces the version that it read, so adya is configured to assume the same.
 fn verdict_of_adya(history: &adya::History, data: Data, model: &str) -> Verdict {
     let options = Opts {
         models: vec![model.to_owned()],
@@ -91,7 +92,7 @@ fn small_histories_get_the_verdicts_of_another_checker() {
         let history = run(isolation, data, &txns, &schedule);
         let text = as_json_lines(&history);
         let other = adya::History::from_json(&text).expect("a history that adya reads");
-        // A different quarter of the models each time.
+        // Check a quarter of the models, rotating with the seed.
         for model in MODELS.iter().skip(seed as usize / 10 % 4).step_by(4) {
             let analysis = check(data, &history, model);
             let (ours, theirs) = (analysis.verdict(), verdict_of_adya(&other, data, model));

@@ -10,14 +10,14 @@ use eddy_judge::history::{History, Kind, Operation, Process};
 /// The isolation level of a database.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Isolation {
-    /// Each transaction takes place at one moment.
+    /// Each transaction executes atomically.
     Serial,
-    /// Like `Serial`, but read-only transactions see the state of some transactions ago.
+    /// Like `Serial`, but read-only transactions see a state that is several commits old.
     Stale,
-    /// Each transaction reads the state at its start, and commits if no other has written its keys
-    /// since.
+    /// Each transaction reads a snapshot from its start, and commits if no other transaction has
+    /// written its keys since.
     Snapshot,
-    /// Each read sees the values committed at that time; writes take effect at the end.
+    /// Each read sees the values committed at that time. Writes take effect at commit.
     ReadCommitted,
     /// Each step takes effect at once and is visible to all.
     Nothing,
@@ -30,11 +30,10 @@ pub enum Data {
     Registers,
 }
 
-/// A step: reads or writes one of the keys in use.
+/// A step of a transaction: whether it is a read, and its key.
 pub type Step = (bool, u64);
 
-/// All writes to each key, in order, each with the number of its commit. A register holds the last
-/// one.
+/// All writes to each key, in order, each with its commit number. A register holds the last write.
 #[derive(Default)]
 struct State {
     keys: BTreeMap<u64, Vec<(u64, u64)>>,
@@ -49,7 +48,7 @@ impl State {
             .push((self.commits, value));
     }
 
-    /// Returns the elements of a key after a number of commits.
+    /// Returns the elements of a key as of commit number `commits`.
     fn read(&self, key: u64, commits: u64) -> Vec<u64> {
         let all = self.keys.get(&key).into_iter().flatten();
         all.filter(|(commit, _)| *commit <= commits)
@@ -57,7 +56,7 @@ impl State {
             .collect()
     }
 
-    /// Returns whether the key has been written after a number of commits.
+    /// Returns whether the key was written after commit number `commits`.
     fn is_newer(&self, key: u64, commits: u64) -> bool {
         let last = self.keys.get(&key).and_then(|all| all.last());
         last.is_some_and(|(commit, _)| *commit > commits)
@@ -68,7 +67,7 @@ impl State {
 struct Client {
     process: u64,
     txn: Vec<(bool, u64, u64)>,
-    /// The number of commits before it began.
+    /// The number of commits before the transaction began.
     snapshot: u64,
     reads: Vec<Value>,
     step: usize,
@@ -117,7 +116,7 @@ pub fn run(isolation: Isolation, data: Data, txns: &[Vec<Step>], schedule: &[u8]
 }
 
 impl Database {
-    /// Returns whether a transaction's writes are done only at its end.
+    /// Returns whether a transaction's writes are buffered until it commits.
     fn is_buffered(&self) -> bool {
         matches!(
             self.isolation,
@@ -129,7 +128,7 @@ impl Database {
         let txn = steps.iter().map(|&(is_read, key)| {
             let count = self.written.entry(key).or_default();
             *count += u64::from(!is_read);
-            // Replace a key that was written often enough by a new one.
+            // Switch to a fresh key after every 16 writes.
             let (age, value) = (count.saturating_sub(1) / 16, *count);
             (is_read, key + 10 * age, value)
         });

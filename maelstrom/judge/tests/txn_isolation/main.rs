@@ -1,6 +1,6 @@
-//! Runs the checkers of transactions on databases of known isolation. They never report what a
-//! level permits, and in long runs they find the anomalies that it permits when a stronger level is
-//! demanded.
+//! Runs the transaction checkers against simulated databases with known isolation levels. A checker
+//! must never report an anomaly under the database's own level. In long runs, it must find the
+//! level's anomalies when a stronger level is requested.
 
 mod agreement;
 mod database;
@@ -19,7 +19,7 @@ fn check(data: Data, history: &History, model: &str) -> TxnAnalysis {
     }
 }
 
-/// Asserts that nothing is found that the model forbids. A history without anything to judge is
+/// Asserts that the checker finds nothing that the model forbids. A history without dependencies is
 /// accepted.
 #[track_caller]
 fn assert_permitted(data: Data, history: &History, model: &str) {
@@ -82,7 +82,7 @@ proptest! {
     }
 }
 
-/// Returns this number of transactions and a schedule, from a simple generator of random numbers.
+/// Generates `txns` pseudorandom transactions and a schedule.
 fn many(txns: usize) -> (Vec<Vec<Step>>, Vec<u8>) {
     let mut state = 88_172_645_463_325_252_u64;
     let mut next = move || {
@@ -105,7 +105,7 @@ fn many(txns: usize) -> (Vec<Vec<Step>>, Vec<u8>) {
     (txns, schedule)
 }
 
-/// The anomalies that a level permits are found when a stronger level is demanded.
+/// The anomalies that a level permits are found when a stronger level is requested.
 #[test]
 fn each_level_is_distinguished_from_the_next() {
     let (txns, schedule) = many(1_000);

@@ -1,15 +1,15 @@
-//! Where the search stands, and where it can go from there.
+//! The states of the linearizability search (configurations), and the moves between them.
 //!
-//! A configuration says which calls have been placed and what state they left. Calls are placed
-//! *just in time* (Lowe, "Testing for linearizability", 2017): only before the earliest return
-//! that is still open, and for its sake. Three rules keep configurations few without losing any
-//! answer:
+//! A configuration records which calls have been placed in the linearization, and the resulting
+//! register state. Calls are placed *just in time* (Lowe, "Testing for linearizability", 2017):
+//! only when the earliest outstanding return requires it. Three rules reduce the number of
+//! configurations without changing the verdict:
 //!
-//! - A read that fits the state is placed at once, for it changes nothing and has to be placed
-//!   some time.
-//! - Of equal pending calls the one that returns first goes first, and unanswered ones go last:
-//!   two equal calls can always swap places.
-//! - An unanswered call is used only on the way to a state that an answered call needs.
+//! - A read that matches the state is placed immediately, because it changes nothing and must be
+//!   placed eventually.
+//! - Among equal pending calls, the call that returns first is placed first, and unanswered calls
+//!   are placed last. This is safe because two equal calls can always swap places.
+//! - An unanswered call is used only to reach a state that an answered call needs.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -18,56 +18,57 @@ use super::model::Symbol;
 use super::problem::{Problem, Step, insert, remove};
 use super::tally::Tally;
 
-/// How often an unanswered call may take effect. All but the first make the question easier, to decide
-/// and to answer with yes: only their "no" is also the answer to the question asked.
+/// How often an unanswered call may take effect. All variants except `Counted` relax the problem:
+/// it becomes cheaper to decide and accepts more histories. Only a negative result of a relaxed
+/// problem carries over to the original problem.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Supply {
-    /// Once at most, as it should.
+    /// At most once. This is the exact problem.
     Counted,
-    /// Any number of times if it sets another state than this one. Those that set it take effect no more
-    /// often together than there are of them.
+    /// Calls that set this state share one limit: their total number. All other calls may take
+    /// effect any number of times.
     CountedInto(Symbol),
     /// Any number of times.
     Unlimited,
 }
 
-/// What has been placed so far.
+/// A state of the search: the calls placed so far and their effect.
 #[derive(Clone, Debug)]
 pub(super) struct Configuration {
-    /// All required calls before this one have been placed, and this one has not.
+    /// The index of the first required call that has not been placed.
     pub layer: u32,
-    /// The state now.
+    /// The current state of the register.
     pub state: Symbol,
-    /// Calls beyond the layer that have been placed already: those that change the state,
+    /// The calls beyond the layer that have already been placed and that change the state.
     pub effects: Vec<u32>,
-    /// and those that do not.
+    /// The calls beyond the layer that have already been placed and that do not change the state.
     pub reads: Vec<u32>,
     /// The unanswered calls that have been used.
     pub spent: Tally,
 }
 
-/// A way on: where it leads, and the calls that it places, in order.
+/// A transition of the search: the resulting configuration, and the calls that it places, in order.
 #[derive(Clone, Debug)]
 pub(super) struct Move {
     pub to: Configuration,
     pub steps: Vec<Step>,
 }
 
-/// The ways on that use unanswered calls.
+/// The moves that use unanswered calls.
 #[derive(Default)]
 pub(super) struct UnansweredPaths {
-    /// The most promising last.
+    /// The moves, most promising last.
     pub moves: Vec<Move>,
-    /// There would be more with fewer calls spent than this, and only then.
+    /// More moves would exist only if fewer calls than this had been spent.
     pub missing: Tally,
-    /// What it took to find them.
+    /// The cost of finding the moves, in units of the search budget.
     pub effort: usize,
 }
 
-/// So many ways through unanswered calls are compared at the price of one configuration.
+/// The number of path comparisons that cost as much budget as one configuration.
 const COMPARED_AT_ONCE: usize = 16;
 
-/// A state that unanswered calls lead to.
+/// A sequence of unanswered calls and the state that it reaches.
 #[derive(Clone, Default)]
 struct UnansweredPath {
     state: Symbol,
@@ -76,7 +77,7 @@ struct UnansweredPath {
 }
 
 impl Problem {
-    /// The configuration before anything was placed but the reads that fit `state`.
+    /// Returns the initial configuration, in which only the reads that match `state` are placed.
     pub fn root(&self, state: Symbol) -> Move {
         let (effects, reads, spent) = Default::default();
         let root = Configuration {
@@ -89,7 +90,7 @@ impl Problem {
         self.settled(root, Vec::new())
     }
 
-    /// Places what needs no choice: pending reads that fit, layer after layer.
+    /// Places the calls that involve no choice, layer by layer: pending reads that match the state.
     fn settled(&self, mut at: Configuration, mut steps: Vec<Step>) -> Move {
         while at.layer < self.layers() {
             for read in self.pending(at.layer, false) {
@@ -100,7 +101,7 @@ impl Problem {
                 }
             }
             if !remove(&mut at.reads, at.layer) && !remove(&mut at.effects, at.layer) {
-                // What was spent of a class makes no difference once none of its calls can be noticed.
+                // The spent count of a class is irrelevant once no call can observe that class.
                 at.spent.retain(|class| self.available(class, at.layer) > 0);
                 break;
             }
@@ -122,8 +123,8 @@ impl Problem {
         self.settled(to, steps)
     }
 
-    /// The pending calls that change the state and whose turn it may be: of equal ones the first
-    /// to return.
+    /// Returns the pending state-changing calls that may be placed next. Among equal calls, only
+    /// the first to return is a candidate.
     fn candidates(&self, at: &Configuration) -> Vec<u32> {
         let mut candidates: Vec<u32> = Vec::new();
         for call in self.pending(at.layer, true) {
@@ -135,7 +136,7 @@ impl Problem {
         candidates
     }
 
-    /// The ways on without any unanswered call, the most promising last.
+    /// Returns the moves that use no unanswered call, most promising last.
     pub fn moves(&self, at: &Configuration) -> Vec<Move> {
         let here = UnansweredPath {
             state: at.state,
@@ -150,8 +151,8 @@ impl Problem {
         moves
     }
 
-    /// The ways on that use unanswered calls first. None if to find them takes more effort than
-    /// this: with many calls there may be exponentially many ways through them.
+    /// Returns the moves that start with unanswered calls, or `None` if finding them costs more
+    /// than `effort_max`. The number of paths can be exponential in the number of unanswered calls.
     pub fn unanswered_paths(
         &self,
         at: &Configuration,
@@ -192,9 +193,9 @@ impl Problem {
         Some(paths)
     }
 
-    /// The states that calls of these classes lead to, starting with the present one, each with
-    /// every way of getting there that makes no other way superfluous. Notes the effort, and what would have to be
-    /// unspent for more.
+    /// Returns the paths through calls of `classes`, starting with the empty path. A path is
+    /// skipped if a known path reaches the same state with a subset of its calls. Records the cost
+    /// in `effort`, and the limits that blocked further paths in `missing`.
     fn explore(
         &self,
         at: &Configuration,
@@ -218,7 +219,7 @@ impl Problem {
             for &(class, available) in classes {
                 let here = &found[next];
                 let op = self.optional[class as usize].op;
-                // What needs no other call before it is not worth one.
+                // A call without a precondition is useful only at the start of a path.
                 if next > 0 && op.needs().is_none() {
                     continue;
                 }
@@ -253,8 +254,8 @@ impl Problem {
         Some(found)
     }
 
-    /// The class under which a call is counted that belongs to `class` and sets `state`, and how many calls
-    /// there are to count; `None` if it is not counted.
+    /// For a call of `class` that sets `state`, returns the class that the call is counted under
+    /// and the limit of that count. Returns `None` if the call is not counted.
     fn counter(
         &self,
         class: u32,
@@ -267,7 +268,8 @@ impl Problem {
             Supply::Counted => Some((class, available)),
             Supply::CountedInto(counted) if counted == state => {
                 let classes = self.leading_to(state);
-                // This class is there as soon as any of the others.
+                // Count under the class with the earliest invocation, which becomes available
+                // first.
                 let first = |class: &u32| self.optional[*class as usize].members[0];
                 let all = classes.iter().map(|&class| self.available(class, layer));
                 Some((classes.iter().copied().min_by_key(first)?, all.sum()))
@@ -276,8 +278,9 @@ impl Problem {
         }
     }
 
-    /// The classes of unanswered calls, with how many there are, that can play a part on the way to
-    /// one of the `wanted` states. Those that equal a candidate do not: the candidate goes first.
+    /// Returns the classes of unanswered calls that can help to reach one of the `wanted` states,
+    /// each with its number of available calls. A class that equals a candidate is excluded,
+    /// because the candidate is placed first.
     fn useful(
         &self,
         at: &Configuration,
@@ -303,8 +306,9 @@ impl Problem {
         useful
     }
 
-    /// Sorts so that the end of the list is the best guess: what satisfies most returns and spends
-    /// least, if it must then on calls that are of little use elsewhere.
+    /// Sorts the best guess to the end. The best move satisfies the most returns and then spends
+    /// the fewest unanswered calls. Among those, it spends the fewest writes, which are more useful
+    /// elsewhere because they apply in any state.
     fn promising_last(&self, moves: &mut [Move]) {
         let dear = |class: u32| self.optional[class as usize].op.needs().is_none();
         moves.sort_by_key(|Move { to, steps }| {
@@ -316,7 +320,7 @@ impl Problem {
     }
 }
 
-/// The configuration with what a path has used.
+/// Returns a copy of `at` in which the calls of `path` are spent.
 fn after(at: &Configuration, path: &UnansweredPath) -> Configuration {
     let mut after = at.clone();
     for (class, count) in path.used.iter() {

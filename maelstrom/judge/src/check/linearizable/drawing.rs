@@ -1,4 +1,4 @@
-//! Operations as bars, to be taken in at a glance.
+//! Draws operations as a text timeline, with one bar per operation.
 
 use std::fmt::Write;
 use std::time::Duration;
@@ -6,7 +6,8 @@ use std::time::Duration;
 use super::register::KeyHistory;
 use super::window::Window;
 
-/// The operations as bars over their order in time, which is what matters; the times beside them.
+/// Draws the operations of a window as bars. Only the order of events matters, so the bars are not
+/// to scale. The actual times appear next to the bars.
 pub(super) fn drawing(key: &KeyHistory<'_>, window: &Window, stuck: usize) -> String {
     let calls = || window.calls.iter().map(|&call| &key.calls[call]);
     let ends = calls().flat_map(|call| [Some(call.invoked), call.returned]);
@@ -35,7 +36,7 @@ pub(super) fn drawing(key: &KeyHistory<'_>, window: &Window, stuck: usize) -> St
     text
 }
 
-/// `12.900 ms`.
+/// Formats a time like `12.900 ms`.
 pub(super) fn milliseconds(time: Duration) -> String {
     format!("{:.3} ms", time.as_secs_f64() * 1e3)
 }

@@ -1,7 +1,7 @@
-//! Why a key is not linearizable, in words.
+//! Explains in words why a key is not linearizable.
 //!
-//! The shortest stretch of operations that cannot be ordered is shown; where every value was written once, it is
-//! the operations on the values that contradict each other.
+//! An explanation shows the shortest window of operations that cannot be ordered. If every value
+//! was written only once, it shows the operations on the conflicting values instead.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,27 +13,27 @@ use super::register::KeyHistory;
 use super::window::{self, Window};
 use crate::edn::Value;
 
-/// How many operations that may have taken effect are listed one by one.
+/// The maximum number of indeterminate operations that are listed individually.
 const LISTED: usize = 8;
 
-/// How many operations are drawn where no stretch stands on its own.
+/// The number of preceding operations that are drawn if no window proves the violation by itself.
 const CONTEXT: usize = 6;
 
-/// The most operations that are drawn of a contradiction between values.
+/// The maximum number of operations that are drawn for a conflict between values.
 const DRAWN: usize = 24;
 
 /// Why a key is not linearizable.
 pub(super) struct Explanation {
     pub text: String,
-    /// The calls that prove it.
+    /// The calls that prove the violation.
     pub calls: Vec<usize>,
-    /// The call that has no place.
+    /// The call that cannot be linearized.
     pub stuck: usize,
-    /// The values that the register can have held instead of the one that this call needs.
+    /// The values that the register could have held instead of the value that `stuck` needs.
     pub states: BTreeSet<Symbol>,
 }
 
-/// Explains that the call of a misfit has no place among calls that set each value once.
+/// Explains a violation on a register to which each value is written only once.
 pub(super) fn misfit(key: &KeyHistory<'_>, misfit: Misfit) -> Explanation {
     let stuck = misfit.call;
     let returned = key.calls[stuck].returned;
@@ -102,7 +102,7 @@ fn no_place(key: &KeyHistory<'_>, stuck: usize) -> String {
     )
 }
 
-/// The value that a call needs.
+/// Returns the value that a call needs.
 fn needed<'k>(key: &'k KeyHistory<'_>, call: usize) -> &'k Value {
     let needed = key.calls[call].op.needs();
     needed.map_or(&Value::Nil, |value| key.value(value))
@@ -118,7 +118,7 @@ fn last_to_set(key: &KeyHistory<'_>, setter: usize) -> String {
     )
 }
 
-/// The calls of a conflict that are drawn, and the number of the others.
+/// Returns the calls of a conflict that are drawn, and the number of omitted calls.
 fn shown(misfit: &Misfit) -> (Vec<usize>, usize) {
     let mut calls = misfit.conflict.calls.clone();
     let all = calls.len();
@@ -142,7 +142,7 @@ fn shown(misfit: &Misfit) -> (Vec<usize>, usize) {
     (calls, hidden)
 }
 
-/// In words, what contradicts itself.
+/// Describes the reason for a conflict.
 fn contradiction(key: &KeyHistory<'_>, reason: &Reason) -> String {
     let name = |call: usize| key.describe(key.calls[call].op);
     match *reason {
@@ -183,7 +183,8 @@ fn contradiction(key: &KeyHistory<'_>, reason: &Reason) -> String {
     }
 }
 
-/// Says how many operations can still be ordered; nothing if it is none.
+/// Returns a sentence about how many earlier operations can be ordered, or an empty string if there
+/// are none.
 fn ordered_before(before: usize) -> String {
     let operations = match before {
         0 => return String::new(),
@@ -193,8 +194,8 @@ fn ordered_before(before: usize) -> String {
     format!("The {operations} on this key that ended earlier can be ordered.\n")
 }
 
-/// Explains that the call `stuck` has no place when the register can hold only `states`, and that the
-/// `before` calls that had ended before can be ordered.
+/// Explains that the call `stuck` cannot be linearized, because the register can only hold one of
+/// `states`. `before` is the number of calls that returned earlier and can be ordered.
 pub(super) fn stuck(
     key: &KeyHistory<'_>,
     stuck: usize,
@@ -231,7 +232,7 @@ pub(super) fn stuck(
     }
 }
 
-/// What the register could hold instead of the value that a call needs.
+/// Describes the values that the register could hold instead of the value that `stuck` needs.
 fn instead(key: &KeyHistory<'_>, stuck: usize, states: &BTreeSet<Symbol>) -> String {
     let call = &key.calls[stuck];
     let possible = with_unanswered(key, states, call.returned);
@@ -240,7 +241,8 @@ fn instead(key: &KeyHistory<'_>, stuck: usize, states: &BTreeSet<Symbol>) -> Str
         .needs()
         .is_some_and(|needed| possible.contains(&needed))
     {
-        // An unanswered call could have made it possible, but was needed before.
+        // An unanswered call could have set the needed value, but an earlier call had already used
+        // it up.
         let held = alternatives(key, states);
         return format!(
             ". The register held {held}, and every unanswered operation that could have changed it in time had to \
@@ -251,7 +253,8 @@ fn instead(key: &KeyHistory<'_>, stuck: usize, states: &BTreeSet<Symbol>) -> Str
     format!(": the register could only hold {held}.")
 }
 
-/// The states that unanswered calls can make of these, however often each takes effect.
+/// Returns the states that are reachable from `states` if unanswered calls may take effect any
+/// number of times.
 fn with_unanswered(
     key: &KeyHistory<'_>,
     states: &BTreeSet<Symbol>,
@@ -273,7 +276,7 @@ fn with_unanswered(
     }
 }
 
-/// `1, 2 or 4`.
+/// Formats states like `1, 2 or 4`.
 fn alternatives(key: &KeyHistory<'_>, states: &BTreeSet<Symbol>) -> String {
     let names = states.iter().map(|&state| key.value(state));
     let mut names: Vec<String> = names.map(Value::to_string).collect();
@@ -284,7 +287,7 @@ fn alternatives(key: &KeyHistory<'_>, states: &BTreeSet<Symbol>) -> String {
     }
 }
 
-/// Where the value may come from that the register should not have had.
+/// Describes the possible origin of the impossible value that `stuck` observed.
 fn origin(key: &KeyHistory<'_>, stuck: usize, window: Option<&Window>) -> Option<String> {
     let call = &key.calls[stuck];
     let value = call.op.needs()?;
@@ -319,8 +322,9 @@ fn origin(key: &KeyHistory<'_>, stuck: usize, window: Option<&Window>) -> Option
     last.map(|(_, setter)| last_to_set(key, setter))
 }
 
-/// Where no stretch stands on its own: the last operations that changed the register, what runs
-/// beside the stuck one, and it.
+/// Returns the fallback for when no window proves the violation by itself. It contains the last
+/// operations that changed the register, the stuck call, and the operations concurrent with that
+/// call.
 fn context(key: &KeyHistory<'_>, stuck: usize) -> Window {
     let returned = key.calls[stuck].returned;
     let invoked = key.calls[stuck].invoked;
@@ -348,7 +352,8 @@ fn context(key: &KeyHistory<'_>, stuck: usize) -> Window {
     }
 }
 
-/// A line for each operation that may have taken effect or not; many of a kind in one line.
+/// Lists the operations that may or may not have taken effect, one per line. If there are many,
+/// equal operations share a line.
 fn perhaps(key: &KeyHistory<'_>, window: &Window) -> String {
     let mut kinds: BTreeMap<RegisterOp, Vec<usize>> = BTreeMap::new();
     for &call in &window.perhaps {

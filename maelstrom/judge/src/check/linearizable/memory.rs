@@ -1,9 +1,9 @@
-//! The memory of a search: configurations that led nowhere. The search skips them, and all that are no
-//! better.
+//! Memoization for the search. It stores configurations that are dead ends, so that the search can
+//! skip them and every configuration that they dominate.
 //!
-//! Take two configurations with the same layer, state and placed effects. The first is no better than
-//! the second if it has placed only reads that the second has placed too, and has spent at least as much: every
-//! continuation of the first is also one of the second.
+//! Take two configurations A and B with the same layer, state and placed effects. A **dominates** B
+//! if A has placed all the reads that B has placed, and B has spent at least as many unanswered
+//! calls as A. Every continuation of B is then also a continuation of A.
 
 use super::configuration::Configuration;
 use super::model::Symbol;
@@ -11,26 +11,26 @@ use super::problem::Problem;
 use super::tally::Tally;
 use crate::check::numbers::contains;
 
-/// What of a configuration has to be equal, so that the rest can be compared: layer, state, and
-/// effects placed.
+/// The parts of two configurations that must be equal for one to dominate the other: the layer, the
+/// state and the placed effects.
 type Place = (u32, Symbol, Box<[u32]>);
 
-/// Configurations known.
+/// A set of known configurations.
 #[derive(Default)]
 pub(super) struct Memory {
     known: foldhash::HashMap<Place, Vec<Known>>,
     comparisons: usize,
 }
 
-/// What two configurations at the same place differ in.
+/// The parts of a configuration that are compared to decide dominance.
 struct Known {
     reads: Box<[u32]>,
     spent: Tally,
 }
 
 impl Memory {
-    /// If a configuration is no better than a known one, that part of its spending which makes it
-    /// so.
+    /// If a known configuration dominates `at`, returns the subset of `at.spent` that is enough for
+    /// it to be dominated.
     pub fn find(&mut self, problem: &Problem, at: &Configuration) -> Option<Tally> {
         let known = self.known.get(&place(at))?;
         for (compared, known) in (1..).zip(known) {
@@ -45,8 +45,8 @@ impl Memory {
         None
     }
 
-    /// Remembers a configuration as if it had spent only this, and forgets those that are no
-    /// better.
+    /// Stores `at` as if it had spent only `spent`, and removes the configurations that it
+    /// dominates.
     pub fn learn(&mut self, problem: &Problem, at: &Configuration, spent: Tally) {
         let known = self.known.entry(place(at)).or_default();
         self.comparisons += known.len();
@@ -58,14 +58,15 @@ impl Memory {
         known.push(Known { reads, spent });
     }
 
-    /// Whether a configuration was remembered just as it is, and has not been forgotten.
+    /// Returns whether exactly this configuration is currently stored.
     pub fn holds(&self, at: &Configuration) -> bool {
         let same = |known: &Known| *known.reads == *at.reads && known.spent == at.spent;
         let known = self.known.get(&place(at));
         known.is_some_and(|known| known.iter().any(same))
     }
 
-    /// How many pairs of configurations have been compared: what the memory has cost.
+    /// Returns the number of configuration comparisons so far, which counts against the search
+    /// budget.
     pub fn comparisons(&self) -> usize {
         self.comparisons
     }
@@ -75,10 +76,11 @@ fn place(at: &Configuration) -> Place {
     (at.layer, at.state, at.effects.as_slice().into())
 }
 
-/// A part of `spent` that leaves no more possibilities than `other` does, if there is one: the same
-/// calls, or in their stead calls that do the same in every state.
+/// Returns a subset of `spent` that restricts the search at least as much as `other`, if there is
+/// one. The subset consists of the calls in `other`, or of substitutes that have the same effect in
+/// any state.
 fn part_as_dear(problem: &Problem, other: &Tally, spent: &Tally) -> Option<Tally> {
-    // Most are refused here, before anything is allocated.
+    // This loop rejects most inputs before anything is allocated.
     for (class, count) in other.iter() {
         let short = count.saturating_sub(spent.of(class));
         if short > 0 && spent.of(problem.optional[class as usize].substitute?) < short {

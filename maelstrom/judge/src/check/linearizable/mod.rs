@@ -1,12 +1,14 @@
 //! Linearizability: is there one order of all operations that explains what every client saw?
 //!
-//! Each operation has to take effect at one moment between its invocation and its completion, and
-//! the register has to behave as a register at these moments. An operation whose outcome is
-//! unknown (`info`) may take effect at any later time, or never. [`check`] splits a history by key
-//! (`register`) and searches for such an order key by key (`search`). Where every value was written once, the
-//! reads tell the order without a search (`once_written`), and a value that was gone when it was seen needs none either
-//! (`overwritten`). For a key that has none, `window` looks for the
-//! shortest stretch of operations that cannot be ordered, and `explain` says why.
+//! Each operation must take effect at one instant between its invocation and its completion, and
+//! the resulting sequence must be legal for a register. An operation whose outcome is unknown
+//! (`info`) is called *unanswered*. It may take effect at any time after its invocation, or never.
+//!
+//! [`check`] splits a history by key (`register`) and searches for a legal order for each key
+//! (`search`). Two cases need no search: every value was written only once (`once_written`), or an
+//! operation observed a value that had already been overwritten (`overwritten`). If a key has no
+//! legal order, `window` finds the shortest run of operations that cannot be ordered, and `explain`
+//! describes the violation.
 
 mod configuration;
 mod drawing;
@@ -42,15 +44,17 @@ pub(crate) use self::model::{RegisterOp, Symbol};
 pub(crate) use self::problem::Call;
 pub(crate) use self::register::NIL;
 
-/// The configurations that the last search examines or compares for one key before the key's verdict is
-/// `unknown`. The attempts before it use no more than that together. An ordinary history needs a few per
-/// operation. A key with hundreds of unanswered operations, nearly all of which must have taken effect,
-/// can use up the budget; that takes several seconds and about 100 MB.
+/// The number of configurations that the final search may examine or compare for one key. After
+/// that, the key's verdict is `unknown`. All earlier attempts together use at most the same number.
+/// An ordinary history needs a few configurations per operation. A key with hundreds of unanswered
+/// operations, nearly all of which must have taken effect, can exhaust the budget. That takes
+/// several seconds and about 100 MB.
 const BUDGET: usize = 10_000_000;
 
-/// The configurations that are examined for a key to which every value was written once, before its order is
-/// derived from the reads. A search this short decides a few hundred operations, and its explanations are the
-/// better ones: they show operations that cannot be ordered whatever came before.
+/// The search budget for a key to which every value was written only once. If the search exceeds
+/// it, the order is derived from the reads instead. This budget is enough for a few hundred
+/// operations. The search runs first because its explanations are better: they show operations that
+/// cannot be ordered regardless of the earlier history.
 const SHORT_BUDGET: usize = 2_000;
 
 /// Whether a history of a key-value store with `read`, `write` and `cas` is linearizable.
@@ -58,7 +62,7 @@ const SHORT_BUDGET: usize = 2_000;
 #[non_exhaustive]
 pub struct LinKvAnalysis {
     keys: BTreeMap<Value, KeyAnalysis>,
-    /// Why the first operation that names no key could not be checked, if there is one.
+    /// The error message for the first operation that has no key, if there is such an operation.
     without_key: Option<String>,
 }
 
@@ -72,40 +76,40 @@ struct KeyAnalysis {
     problem: Option<Contradiction>,
 }
 
-/// What differs between registers, and who wants to hear of each key.
+/// The semantics of the registers, and an optional progress callback.
 #[derive(Default)]
 #[non_exhaustive]
 pub struct Options<'a> {
-    /// Whether a read of `nil` saw the register without a value. Otherwise it fits every state, as it does
-    /// for Maelstrom.
+    /// Whether a read of `nil` means that the register was empty. Otherwise such a read matches
+    /// every state, as in Maelstrom.
     pub nil_is_a_value: bool,
-    /// What every register holds at first.
+    /// The initial value of every register.
     pub initial: Value,
-    /// Is told the verdict on each key as soon as it is known.
+    /// A callback that receives the verdict for each key as soon as it is known.
     pub on_key: Option<OnKey<'a>>,
 }
 
-/// Checks that each key of a history behaves as one register, which is `nil` at first.
+/// Checks that each key of a history behaves like a register whose initial value is `nil`.
 ///
-/// Invocations have values `[key nil]` for `read`, `[key v]` for `write` and `[key [from to]]` for
-/// `cas`; a completed read has `[key v]`. A read of `nil` fits every state, as it does for
-/// Maelstrom. A history in which no operation names a key is that of one register.
+/// Invocations have the value `[key nil]` for `read`, `[key v]` for `write` and `[key [from to]]`
+/// for `cas`. A completed read has `[key v]`. A read of `nil` matches every state, as in Maelstrom.
+/// If no operation has a key, the history is treated as a single register.
 pub fn check(history: &History) -> LinKvAnalysis {
     check_with(history, &Options::default())
 }
 
-/// [`check`] with options.
+/// Like [`check`], but with options.
 pub fn check_with(history: &History, options: &Options<'_>) -> LinKvAnalysis {
     let keyed = history.with_keys();
     check_store(keyed.as_ref().unwrap_or(history), options)
 }
 
-/// [`check_with`] for a history in which every operation names its key.
+/// Like [`check_with`], for a history in which every operation has a key.
 pub(crate) fn check_store(history: &History, options: &Options<'_>) -> LinKvAnalysis {
     check_within(history, BUDGET, options)
 }
 
-/// [`check_with`] another budget of configurations for each key.
+/// Like [`check_with`], but with a custom budget of configurations per key.
 fn check_within(history: &History, budget: usize, options: &Options<'_>) -> LinKvAnalysis {
     let keys = register::by_key(history, options);
     let keys = keys.into_iter().map(|key| {
@@ -121,7 +125,9 @@ fn check_within(history: &History, budget: usize, options: &Options<'_>) -> LinK
     }
 }
 
-/// Whether the calls on a register, which mention so many values, certainly have an order. If not, [`check_store`] tells why.
+/// Returns `true` if a quick check proves the calls on a register linearizable. `values` is the
+/// number of distinct values. After `false`, call [`check_store`] for the verdict and its
+/// explanation.
 pub(crate) fn have_order(calls: &[Call], values: usize) -> bool {
     match OnceWritten::new(calls, values) {
         Some(once_written) => once_written.decide().is_ok(),
@@ -170,15 +176,16 @@ fn check_key(key: &KeyHistory<'_>, budget: usize) -> KeyAnalysis {
     }
 }
 
-/// Tries several methods on a history that a short search left undecided, the cheap ones first, each with a share of the
-/// budget.
+/// Decides a history that the short search left undecided. Tries the following methods, cheapest
+/// first, each with a share of the budget:
 ///
-/// 1. A sweep that lets unanswered operations take effect any number of times: most histories
-///    without an order have none even then.
-/// 2. A sweep that counts each unanswered operation. It ends soon or has too many choices.
-/// 3. Sweeps that count only the operations that set one state, for each state in turn: they show that
-///    a state was set more often than there are operations that set it.
-/// 4. A long search, which remembers its dead ends.
+/// 1. A sweep that lets unanswered operations take effect any number of times. Most
+///    non-linearizable histories fail even this relaxed check.
+/// 2. A sweep that lets each unanswered operation take effect at most once. It either ends quickly
+///    or has too many choices.
+/// 3. One sweep per state, which limits only the operations that set that state. It detects that a
+///    state was set more often than there are operations that set it.
+/// 4. A long search that memoizes its dead ends.
 fn decide(problem: &Problem, budget: usize) -> Outcome {
     let states = problem.optional_states();
     let share = budget / 4 / states.len().max(1);
@@ -191,7 +198,7 @@ fn decide(problem: &Problem, budget: usize) -> Outcome {
     {
         match sweep(problem, supply, budget) {
             Outcome::Undecided => {}
-            // There may be an order, or not: it has used calls more than once.
+            // This result is inconclusive, because a relaxed sweep may use a call more than once.
             Outcome::Ordered(_) if supply != Supply::Counted => {}
             decided => return decided,
         }
@@ -208,7 +215,7 @@ fn cite_value(operation: &Operation) -> String {
 }
 
 impl LinKvAnalysis {
-    /// The keys with what is thought of each, in order.
+    /// Returns each key with its verdict, sorted by key.
     pub fn keys(&self) -> impl Iterator<Item = (&Value, Verdict)> {
         self.keys
             .iter()

@@ -1,6 +1,6 @@
-//! What a register does, one operation at a time.
+//! The sequential specification of a compare-and-set register.
 
-/// The number that stands for a value of the register.
+/// An interned register value.
 pub type Symbol = u32;
 
 /// An operation on a register together with its result. Equal operations are interchangeable.
@@ -10,13 +10,14 @@ pub enum RegisterOp {
     Read(Symbol),
     /// A write of this value.
     Write(Symbol),
-    /// A compare-and-set from the first value to the second, which took place.
+    /// A successful compare-and-set from the first value to the second.
     Cas(Symbol, Symbol),
 }
 
 impl RegisterOp {
-    /// The one value with which the operation can have this result; `None` if it can with every value. It lets the search
-    /// work backwards: from the operation that is stuck to the unanswered operations that could free it.
+    /// Returns the value that the register must hold before the operation, or `None` if any value
+    /// will do. The search uses it to work backward from a stuck operation to the unanswered
+    /// operations that could enable it.
     pub fn needs(self) -> Option<Symbol> {
         match self {
             RegisterOp::Read(value) | RegisterOp::Cas(value, _) => Some(value),
@@ -24,17 +25,18 @@ impl RegisterOp {
         }
     }
 
-    /// The value that the operation leaves behind; `None` if it leaves every value as it is.
+    /// Returns the value that the operation stores, or `None` if it does not change the register.
     pub fn sets(self) -> Option<Symbol> {
         match self {
             RegisterOp::Read(_) => None,
-            // A set to the same value changes nothing, so it is as free to place as a read.
+            // A compare-and-set to the same value changes nothing, so it is placed like a read.
             RegisterOp::Cas(from, to) => (from != to).then_some(to),
             RegisterOp::Write(value) => Some(value),
         }
     }
 
-    /// The value after the operation, or `None` if it cannot have this result with `value`.
+    /// Returns the value after the operation, or `None` if the operation is illegal when the
+    /// register holds `value`.
     pub fn step(self, value: Symbol) -> Option<Symbol> {
         match self.needs() {
             Some(needed) if needed != value => None,

@@ -1,13 +1,14 @@
-//! Registers to which every value is written once: there the reads tell the order of the writes, and no search is
-//! needed.
+//! A fast check for registers to which every value is written at most once. The reads then
+//! determine the order of the writes, so no search is needed.
 //!
-//! A value begins with the one call that sets it and holds for all reads of it, so all these calls stand together in
-//! any order; and so do the values that compare-and-set turned into each other. Of two such *blocks* one must come
-//! before the other if some call of it had returned before some call of the other began. There is an order if and
-//! only if no two blocks must each come before the other (Gibbons and Korach, "Testing Shared Memories", 1997, whose
-//! clusters have no compare-and-set). To find out takes a sort.
+//! In any linearization, the call that sets a value and all reads of that value are contiguous. So
+//! are the calls on a chain of values that are linked by compare-and-set. Such a group of calls is
+//! a *block*. Block A must precede block B if some call in A returned before some call in B was
+//! invoked. A linearization exists if and only if no two blocks must each precede the other. See
+//! Gibbons and Korach, "Testing Shared Memories", 1997, whose clusters are blocks without
+//! compare-and-set. The check costs one sort.
 //!
-//! A call that was never answered took effect if its value was needed, and else may be left out.
+//! An unanswered call took effect if another call needs its value. Otherwise it can be ignored.
 
 mod prefix;
 
@@ -18,7 +19,7 @@ use super::problem::Call;
 use super::register::NIL;
 use prefix::Prefix;
 
-/// The calls on a register to which every value is written once at most.
+/// The calls on a register to which every value is written at most once.
 pub(super) struct OnceWritten<'a> {
     calls: &'a [Call],
     /// The call that sets each value.
@@ -32,52 +33,54 @@ pub(super) struct Precedes(pub usize, pub usize);
 /// Why calls cannot be ordered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Reason {
-    /// The call needs a value that no call had begun to set.
+    /// The call needs a value, but no call that sets the value had been invoked.
     NeverSet(usize),
     /// Both calls replaced the same value.
     ReplacedTwice([usize; 2]),
-    /// Each call needs the value that another one sets.
+    /// The calls form a cycle: each needs the value that another one sets.
     Circle,
-    /// The second call must come before the first.
+    /// The values require the second call to come first, which contradicts the real-time order.
     TooEarly(Precedes),
-    /// Of two blocks each must come before the other.
+    /// Two blocks must each precede the other.
     Interleaved([Precedes; 2]),
 }
 
-/// Calls that cannot be ordered, since no others set their values.
+/// A set of calls that cannot be ordered, given that no other calls set their values.
 #[derive(Clone, Debug)]
 pub(super) struct Conflict {
     pub reason: Reason,
     /// The calls in the order of their invocations.
     pub calls: Vec<usize>,
-    /// Which of them returned last, and when.
+    /// The return time and the index of the call that returned last.
     last: (usize, usize),
 }
 
-/// The first call that has no place.
+/// The first call that cannot be linearized, with the evidence.
 #[derive(Clone, Debug)]
 pub(super) struct Misfit {
     pub call: usize,
-    /// The values that the register can have held before.
+    /// The values that the register could have held before the call.
     pub states: BTreeSet<Symbol>,
     pub conflict: Conflict,
 }
 
-/// Calls that stand together. Moments are counted from 1, so that the initial value is there at 0.
+/// A group of calls that are contiguous in any linearization. Times are shifted by 1, so that time
+/// 0 is free for the initial value.
 #[derive(Clone, Copy, Debug)]
 struct Block {
-    /// The first value: it is written, or the initial one.
+    /// The first value, which is either set by a write or the initial value.
     first: Symbol,
     /// The last value.
     last: Symbol,
-    /// The first return, and whose it is; the initial value has no call.
+    /// The time of the earliest return, and the call that returned. The initial value has no call.
     returned: (usize, Option<usize>),
-    /// The last invocation, and whose it is.
+    /// The time of the latest invocation, and the call that was invoked.
     invoked: (usize, Option<usize>),
 }
 
 impl<'a> OnceWritten<'a> {
-    /// Takes the calls on a register that mention so many values; `None` if some value may have been set twice.
+    /// Indexes the calls on a register that has `values` distinct values. Returns `None` if some
+    /// value may have been set twice.
     pub fn new(calls: &'a [Call], values: usize) -> Option<OnceWritten<'a>> {
         let mut setters = vec![None; values];
         for (number, call) in calls.iter().enumerate() {
@@ -90,14 +93,16 @@ impl<'a> OnceWritten<'a> {
         Some(OnceWritten { calls, setters })
     }
 
-    /// Returns an order of the calls that took effect, or the first call that has no place.
+    /// Returns a linearization of the calls that took effect, or the first call that cannot be
+    /// linearized.
     pub fn decide(&self) -> Result<Vec<usize>, Misfit> {
         let mut conflict = match self.until(usize::MAX) {
             Ok((prefix, blocks)) => return Ok(prefix.order(blocks)),
             Err(conflict) => conflict,
         };
-        // A conflict proves that there is no order once its last call has returned. Mostly, there still was one
-        // just before; if not, half of the time that is left is tried as well.
+        // A conflict proves that the history is not linearizable once the conflict's last call has
+        // returned. Usually the prefix just before that return is linearizable. If it is not, also
+        // bisect the remaining time range.
         let mut possible = 0;
         loop {
             let (returned, call) = conflict.last;
@@ -119,7 +124,8 @@ impl<'a> OnceWritten<'a> {
         }
     }
 
-    /// The blocks of the calls before a moment. What returned later had not been answered yet.
+    /// Returns the blocks of the history up to time `end`. Calls that returned later count as
+    /// unanswered.
     fn until(&self, end: usize) -> Result<(Prefix<'_>, Vec<Block>), Conflict> {
         let prefix = Prefix::new(self, end)?;
         let mut blocks = prefix.blocks()?;
@@ -131,7 +137,7 @@ impl<'a> OnceWritten<'a> {
     }
 }
 
-/// For each number of first blocks the two among them with the latest invocations, the latest first.
+/// Returns, for each prefix of `blocks`, the two blocks with the latest invocations, latest first.
 fn latest(blocks: &[Block]) -> Vec<[Option<usize>; 2]> {
     let invoked = |block: Option<usize>| block.map(|block| blocks[block].invoked.0);
     let mut latest = vec![[None; 2]];
@@ -146,7 +152,7 @@ fn latest(blocks: &[Block]) -> Vec<[Option<usize>; 2]> {
     latest
 }
 
-/// Two blocks of which each must come before the other. The blocks are sorted by their first returns.
+/// Finds two blocks that must each precede the other. `blocks` must be sorted by earliest return.
 fn crossing(blocks: &[Block]) -> Option<[Block; 2]> {
     let latest = latest(blocks);
     (0..blocks.len()).find_map(|number| {
@@ -158,7 +164,7 @@ fn crossing(blocks: &[Block]) -> Option<[Block; 2]> {
     })
 }
 
-/// The values that some order of all blocks ends with.
+/// Returns the values that the register can hold after some linearization of all blocks.
 fn last_values(blocks: &[Block]) -> BTreeSet<Symbol> {
     let latest = latest(blocks)[blocks.len()];
     let may_be_last = |&number: &usize| {

@@ -1,7 +1,8 @@
-//! Values that had been overwritten before somebody saw them.
+//! A fast check for stale reads: calls that observed a value that had already been overwritten.
 //!
-//! A call has no place if, after each call that set the value it needs, another value was set, and all that before it
-//! began. To find out takes a sort, however many calls run beside each other.
+//! A call cannot be linearized if every write of the value that it needs was followed by a write of
+//! another value that completed before the call began. The check costs one sort, regardless of
+//! concurrency.
 
 use std::collections::BTreeMap;
 
@@ -9,17 +10,17 @@ use super::model::Symbol;
 use super::problem::Call;
 use super::register::NIL;
 
-/// A call that needs a value which was gone.
+/// A call that needs an overwritten value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Overwritten {
     pub call: usize,
-    /// The call that set the value and returned last; the register began with it if there is none.
+    /// The last call to return among those that set the value, or `None` for the initial value.
     pub setter: Option<usize>,
-    /// A call that set another value after that, and had returned when the first one began.
+    /// A call that set another value after `setter`, and returned before `call` began.
     pub by: usize,
 }
 
-/// Returns the first call, by invocation, that needs a value which was gone.
+/// Returns the first call, in invocation order, that needs an overwritten value.
 pub(super) fn find(calls: &[Call]) -> Option<Overwritten> {
     let setters = Setters::new(calls);
     let mut needing: Vec<(usize, Symbol)> = Vec::new();
@@ -56,12 +57,14 @@ pub(super) fn find(calls: &[Call]) -> Option<Overwritten> {
     None
 }
 
-/// For each value the calls that set it, by invocation, each with the last return until then.
+/// An index of the calls that set each value, in invocation order. Each entry holds an invocation
+/// time and the setter with the latest return among the calls invoked so far.
 struct Setters(BTreeMap<Symbol, Vec<(usize, Set)>>);
 
 #[derive(Clone, Copy)]
 struct Set {
-    /// `None` for the value that the register begins with, and a moment after all others for a call that never returned.
+    /// The return time. It is `None` for the initial value, and `usize::MAX` for a call that never
+    /// returned.
     returned: Option<usize>,
     call: Option<usize>,
 }
@@ -92,7 +95,8 @@ impl Setters {
         Setters(setters)
     }
 
-    /// The call that set a value and returned last, of those invoked before a moment.
+    /// Returns the setter of `value` that returned last, among the calls invoked before the time
+    /// `before`.
     fn last(&self, value: Symbol, before: Option<usize>) -> Option<Set> {
         let of_value = self.0.get(&value)?;
         let count = of_value.partition_point(|(invoked, _)| Some(*invoked) < before);
@@ -100,7 +104,7 @@ impl Setters {
     }
 }
 
-/// Of the calls so far the one that was invoked last, and the last one among those that set another value.
+/// The most recently invoked setter, and the most recently invoked setter of a different value.
 #[derive(Default)]
 struct Latest([Option<(usize, usize, Symbol)>; 2]);
 
@@ -117,7 +121,8 @@ impl Latest {
         };
     }
 
-    /// When the last call that set another value was invoked, and which one it is.
+    /// Returns the invocation time and index of the latest call that set a value other than
+    /// `value`.
     fn other_than(&self, value: Symbol) -> Option<(usize, usize)> {
         let mut others = self.0.into_iter().flatten();
         let (invoked, call, _) = others.find(|(.., other)| *other != value)?;
@@ -154,7 +159,7 @@ mod tests {
             by: 1,
         };
         assert_eq!(find(&calls), Some(expected));
-        // Another write of 1 that runs beside the read can be the one that it saw.
+        // The read may have observed a concurrent write of 1.
         calls.push(call(RegisterOp::Write(1), 4, 9));
         assert_eq!(find(&calls), None);
     }
@@ -162,7 +167,7 @@ mod tests {
     proptest! {
         #![proptest_config(ProptestConfig { cases: 200, ..crate::check::tests::deterministic() })]
 
-        /// What is found agrees with the definition, tried for all calls.
+        /// Compares `find` with a brute-force implementation of the definition.
         #[test]
         fn agrees_with_trying_all_calls(drawn in prop::collection::vec((0..4u32, 0..3u32, 0..20usize, 1..8usize, any::<bool>()), 1..9)) {
             let calls: Vec<_> = drawn.iter().enumerate().map(|(number, &(kind, value, begin, length, returns))| {
@@ -171,7 +176,7 @@ mod tests {
                     2 => RegisterOp::Write(value + 1),
                     _ => RegisterOp::Cas(value + 1, (value + 1) % 3 + 1),
                 };
-                // Every moment is that of one event.
+                // No two events have the same time.
                 let returned = returns.then_some(20 * (begin + length) + 10 + number);
                 Call { op, invoked: 20 * begin + number, returned }
             }).collect();

@@ -1,74 +1,76 @@
 //! The calls on one register, arranged for the search.
 //!
-//! Required calls stand in the order of their returns. A search has to place call *k* before its
-//! return, so *k* is also the *layer* that the search works on until it has placed it. Calls that
-//! were never answered may take effect at any time after their invocation, or never; equal ones
-//! are interchangeable, so a search only counts how many of each it has used.
+//! Answered calls are *required*, and are sorted by return time. The search must place call *k*
+//! before that call returns, and it is in *layer k* until it has done so. Unanswered calls are
+//! *optional*: they may take effect at any time after their invocation, or never. Equal unanswered
+//! calls are interchangeable and form a *class*, so the search only counts how many calls of each
+//! class it has used.
 
 use std::collections::BTreeMap;
 
 use super::model::{RegisterOp, Symbol};
 
-/// One operation on the register: what it did, and between which moments.
+/// One operation on the register, with its invocation and return times.
 #[derive(Clone, Copy, Debug)]
 pub struct Call {
-    /// What it did.
+    /// The operation and its result.
     pub op: RegisterOp,
-    /// The moment of its invocation. Moments only need an order: positions in a history will do.
+    /// The invocation time. Only the order of times matters, so history indices will do.
     pub invoked: usize,
-    /// The moment of its return, or `None` if it is not known whether it happened.
+    /// The return time, or `None` if the outcome is unknown.
     pub returned: Option<usize>,
 }
 
-/// A call that was answered, and has to be placed.
+/// An answered call, which every linearization must include.
 #[derive(Debug)]
 pub(super) struct Required {
     pub op: RegisterOp,
     pub invoked: usize,
     pub returned: usize,
-    /// Its position among the calls that the problem was made of.
+    /// The call's index in the input of `Problem::new`.
     pub call: usize,
 }
 
-/// Calls that were never answered and are equal to each other.
+/// A class of equal unanswered calls.
 #[derive(Debug)]
 pub(super) struct Optional {
     pub op: RegisterOp,
-    /// When each was invoked, in order, and its position among the calls.
+    /// The invocation time and the input index of each call, in invocation order.
     pub members: Vec<(usize, usize)>,
-    /// The class, if there is one, whose calls can stand in for these: they do the same in every
-    /// state.
+    /// The class of writes that set the same value, if there is one. They can replace the calls of
+    /// this class in any state.
     pub substitute: Option<u32>,
-    /// After this moment no call is left that could notice them.
+    /// The time after which no call can observe the effect of these calls.
     pub noticed_until: usize,
 }
 
-/// A call that an order places.
+/// One call in a linearization.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Step {
     /// A required call.
     Required(u32),
-    /// One more of a class of unanswered ones.
+    /// The next unused call of a class of unanswered calls.
     Optional(u32),
 }
 
 /// The calls on one register.
 #[derive(Debug)]
 pub(super) struct Problem {
-    /// In the order of their returns; a layer is an index into these.
+    /// The answered calls, sorted by return time. A layer is an index into this vector.
     pub required: Vec<Required>,
     pub optional: Vec<Optional>,
     /// The classes of unanswered calls that set each state, ascending.
     by_state: BTreeMap<Symbol, Vec<u32>>,
-    /// For each layer, the required calls from that layer on that were invoked before it returned, ascending.
+    /// For each layer, the required calls from that layer on that were invoked before the layer's
+    /// call returned, in ascending order.
     pending: Vec<u32>,
     /// Where each layer ends in `pending`.
     ends: Vec<u32>,
 }
 
 impl Problem {
-    /// Arranges `calls`. Those without consequences are left out: unanswered calls whose effect no other call could
-    /// notice.
+    /// Prepares `calls` for the search. Drops the unanswered calls whose effect no other call could
+    /// observe.
     pub fn new(calls: &[Call]) -> Problem {
         let mut required = Vec::new();
         let mut unanswered = Vec::new();
@@ -102,7 +104,7 @@ impl Problem {
         problem
     }
 
-    /// Fills in what is pending at each layer.
+    /// Computes the pending calls of each layer.
     fn lay_out(&mut self) {
         let mut by_invocation: Vec<u32> = (0..self.required.len() as u32).collect();
         by_invocation.sort_by_key(|&call| self.required[call as usize].invoked);
@@ -120,12 +122,14 @@ impl Problem {
         }
     }
 
-    /// The number of layers: a search that gets this far has placed everything.
+    /// Returns the number of layers. A search that reaches this layer has placed every required
+    /// call.
     pub fn layers(&self) -> u32 {
         self.required.len() as u32
     }
 
-    /// The required calls that are pending at a layer, ascending: those that change the state, or those that do not.
+    /// Returns the required calls that are pending at a layer, in ascending order. `change` selects
+    /// either the calls that change the state or the calls that do not.
     pub fn pending(&self, layer: u32, change: bool) -> impl Iterator<Item = u32> {
         let layer = layer as usize;
         let start = layer.checked_sub(1).map_or(0, |before| self.ends[before]);
@@ -134,23 +138,23 @@ impl Problem {
         calls.filter(move |&call| self.op(call).sets().is_some() == change)
     }
 
-    /// The classes of unanswered calls that set a state, ascending.
+    /// Returns the classes of unanswered calls that set `state`, in ascending order.
     pub fn leading_to(&self, state: Symbol) -> &[u32] {
         self.by_state.get(&state).map_or(&[], Vec::as_slice)
     }
 
-    /// The states that unanswered calls set.
+    /// Returns the states that unanswered calls set.
     pub fn optional_states(&self) -> impl ExactSizeIterator<Item = Symbol> {
         self.by_state.keys().copied()
     }
 
-    /// The required call of this index.
+    /// Returns the operation of a required call.
     pub fn op(&self, call: u32) -> RegisterOp {
         self.required[call as usize].op
     }
 
-    /// How many unanswered calls of a class were invoked before the layer's call returned; zero
-    /// once no call is left that could notice them.
+    /// Returns how many unanswered calls of a class were invoked before the layer's call returned.
+    /// Returns zero once no remaining call can observe the class.
     pub fn available(&self, class: u32, layer: u32) -> u32 {
         let Optional {
             members,
@@ -164,7 +168,7 @@ impl Problem {
         members.partition_point(|(invoked, _)| *invoked < returned) as u32
     }
 
-    /// The calls that the steps place, in order.
+    /// Returns the input indices of the calls that `steps` places, in order.
     pub fn calls_of(&self, steps: &[Step]) -> Vec<usize> {
         let mut used = vec![0; self.optional.len()];
         let call = |step: &Step| match *step {
@@ -180,18 +184,17 @@ impl Problem {
     }
 }
 
-/// Groups unanswered calls by operation, without those that can make no difference: those that set
-/// a state which no later call needs, be it an answered call or an unanswered one that itself makes
-/// a difference.
+/// Groups the observable unanswered calls into classes. A call is observable if it sets a state
+/// that a later call needs, and that later call is either answered or itself observable.
 fn noticeable(required: &[Required], unanswered: Vec<(RegisterOp, usize, usize)>) -> Vec<Optional> {
     let mut last_need = BTreeMap::new();
     for call in required {
-        // In the order of returns, so that the last one stays.
+        // The calls are sorted by return time, so the latest return wins.
         if let Some(state) = call.op.needs() {
             last_need.insert(state, call.returned);
         }
     }
-    // Until when somebody can notice the effect of an unanswered call.
+    // Returns the last time at which another call can observe an unanswered call.
     let noticed = |last_need: &BTreeMap<Symbol, usize>, op: RegisterOp, invoked: usize| {
         let until = last_need.get(&op.sets()?).copied();
         until.filter(|&until| invoked < until)
@@ -235,14 +238,14 @@ fn noticeable(required: &[Required], unanswered: Vec<(RegisterOp, usize, usize)>
     classes
 }
 
-/// Adds to a sorted set.
+/// Inserts an item into a sorted set.
 pub(super) fn insert(set: &mut Vec<u32>, item: u32) {
     if let Err(at) = set.binary_search(&item) {
         set.insert(at, item);
     }
 }
 
-/// Removes from a sorted set; whether it was there.
+/// Removes an item from a sorted set, and returns whether it was present.
 pub(super) fn remove(set: &mut Vec<u32>, item: u32) -> bool {
     let found = set.binary_search(&item);
     if let Ok(at) = found {

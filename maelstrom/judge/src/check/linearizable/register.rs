@@ -1,4 +1,4 @@
-//! From a history of many keys to the calls on one register.
+//! Splits a history by key, and converts each key's operations into calls on a register.
 
 use super::Options;
 use super::drawing::milliseconds;
@@ -8,29 +8,29 @@ use crate::check::numbers::Numbers;
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
 
-/// The register before anything was written to it.
+/// The symbol of the register's initial value.
 pub(crate) const NIL: Symbol = 0;
 
-/// Everything that happened to one key.
+/// The history of one key.
 #[derive(Debug)]
 pub(super) struct KeyHistory<'a> {
     pub history: &'a History,
     pub key: &'a Value,
     /// Every invocation, with its completion if it has one, in order.
     pub operations: Vec<(&'a Operation, Option<&'a Operation>)>,
-    /// Those that a linearization has to explain. Their moments are indices into the history.
+    /// The operations that a linearization must explain. Their times are indices into the history.
     pub calls: Vec<Call>,
-    /// The values that symbols stand for.
+    /// The interned values.
     pub symbols: Numbers<'a>,
-    /// Whether a read of nil saw the register without a value.
+    /// Whether a read of `nil` means that the register was empty.
     pub nil_is_a_value: bool,
-    /// The first operation that is none of a register's.
+    /// The first operation that is not a valid register operation.
     pub misfit: Option<&'a Operation>,
 }
 
-/// Splits a history by key: an object per key is linearizable if, and only if, the whole is
-/// (locality: Herlihy and Wing 1990). Entries whose value is no pair of key and argument belong to
-/// no key and are ignored.
+/// Splits a history by key. The whole history is linearizable if and only if each key's history is
+/// (locality: Herlihy and Wing 1990). Entries whose value is not a `[key argument]` pair are
+/// ignored.
 pub(super) fn by_key<'a>(history: &'a History, options: &'a Options<'_>) -> Vec<KeyHistory<'a>> {
     let mut numbers = Numbers::default();
     let mut keys: Vec<KeyHistory<'_>> = Vec::new();
@@ -47,7 +47,7 @@ pub(super) fn by_key<'a>(history: &'a History, options: &'a Options<'_>) -> Vec<
     keys
 }
 
-/// The operations on registers whose value names no key.
+/// Returns the register operations whose value has no key.
 pub(super) fn without_key(history: &History) -> impl Iterator<Item = &Operation> {
     let invocations = history.clients().filter(|op| op.kind == Kind::Invoke);
     invocations.filter(|op| {
@@ -55,7 +55,7 @@ pub(super) fn without_key(history: &History) -> impl Iterator<Item = &Operation>
     })
 }
 
-/// The parts of an operation's value.
+/// Splits an operation's value into its key and its argument.
 pub(super) fn key_and_argument(value: &Value) -> Option<(&Value, &Value)> {
     match value.as_seq()? {
         [key, argument] => Some((key, argument)),
@@ -80,8 +80,8 @@ impl<'a> KeyHistory<'a> {
 
     fn add(&mut self, invocation: &'a Operation, completion: Option<&'a Operation>) {
         self.operations.push((invocation, completion));
-        // Failed operations did not happen; reads without an answer say nothing about the register, and nor do
-        // those that were answered with nil, unless it is a value.
+        // Failed operations did not happen. Unanswered reads do not constrain the register. Neither
+        // do reads of nil, unless `nil_is_a_value` is set.
         let answer = match completion.map(|op| op.kind) {
             Some(Kind::Fail) => return,
             Some(Kind::Ok) => completion,
@@ -112,13 +112,13 @@ impl<'a> KeyHistory<'a> {
         self.symbols.of(value) as Symbol
     }
 
-    /// The value that a symbol stands for.
+    /// Returns the value that a symbol stands for.
     pub fn value(&self, symbol: Symbol) -> &'a Value {
         self.symbols.values[symbol as usize]
     }
 
-    /// The operations that failed, each as the call that it would have been had it taken effect. Those with values that
-    /// no call mentions are left out.
+    /// Returns the failed operations as if they were calls that took effect. Skips operations with
+    /// a value that appears in no call.
     pub fn failed_calls(&self) -> impl DoubleEndedIterator<Item = Call> {
         let symbol = |value: &Value| Some(self.symbols.get(value)? as Symbol);
         self.operations
@@ -139,7 +139,7 @@ impl<'a> KeyHistory<'a> {
             })
     }
 
-    /// The last operation that completed `ok` before a moment.
+    /// Returns the last operation that completed `ok` before the history index `moment`.
     pub fn previous_ok(&self, moment: usize) -> Option<&Operation> {
         let completions = self
             .operations
@@ -150,7 +150,7 @@ impl<'a> KeyHistory<'a> {
             .max_by_key(|op| op.index)
     }
 
-    /// An operation in words.
+    /// Formats an operation, such as `cas 1 to 2`.
     pub fn describe(&self, op: RegisterOp) -> String {
         match op {
             RegisterOp::Read(v) => format!("read {}", self.value(v)),
@@ -159,7 +159,7 @@ impl<'a> KeyHistory<'a> {
         }
     }
 
-    /// Whose call it is, and when it was under way: `process 3, 12.100–12.900 ms`.
+    /// Formats a call's process and time interval, such as `process 3, 12.100–12.900 ms`.
     pub fn when(&self, call: &Call) -> String {
         let operation = |index| self.history.get(index);
         let invocation = operation(call.invoked).expect("a call's moments are indices");
@@ -184,7 +184,7 @@ impl<'a> KeyHistory<'a> {
         }
     }
 
-    /// A call in words, with its time.
+    /// Formats a call with its process and time interval.
     pub fn name(&self, call: &Call) -> String {
         format!("{} ({})", self.describe(call.op), self.when(call))
     }

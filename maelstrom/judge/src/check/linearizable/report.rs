@@ -1,4 +1,4 @@
-//! The results map of one key, under the names that Knossos gives to these things.
+//! Builds the results map of one key, with the same field names as Knossos.
 
 use super::KeyAnalysis;
 use super::explain::Explanation;
@@ -8,10 +8,10 @@ use crate::check::{Analysis, CheckerError, Contradiction, Flaw, Verdict};
 use crate::edn::Value;
 use crate::history::Operation;
 
-/// How many examples a list of them holds.
+/// The maximum number of configurations or paths in a results map.
 const EXAMPLES: usize = 10;
 
-/// A key whose operations can be ordered, in this order if it is known.
+/// Reports a linearizable key. `order` is the linearization, if it is known.
 pub(super) fn ordered(key: &KeyHistory<'_>, order: Option<&[usize]>) -> KeyAnalysis {
     let configs = order.map(|order| final_configuration(key, order));
     let linearizable = Value::map([
@@ -26,8 +26,8 @@ pub(super) fn ordered(key: &KeyHistory<'_>, order: Option<&[usize]>) -> KeyAnaly
     }
 }
 
-/// What an order of all calls comes to: the state, the last answered operation, and the
-/// unanswered ones that were not needed.
+/// Returns the configuration at the end of a linearization: the state, the last answered operation,
+/// and the unanswered operations that were not needed.
 fn final_configuration(key: &KeyHistory<'_>, order: &[usize]) -> Value {
     let state = order.iter().fold(NIL, |state, &call| {
         let next = key.calls[call].op.step(state);
@@ -43,7 +43,7 @@ fn final_configuration(key: &KeyHistory<'_>, order: &[usize]) -> Value {
     configuration(key, state, last, pending.collect())
 }
 
-/// A state that a search can have come to.
+/// Returns a configuration in Knossos's format.
 fn configuration(
     key: &KeyHistory<'_>,
     state: Symbol,
@@ -57,7 +57,7 @@ fn configuration(
     ])
 }
 
-/// A key with a call that has no place.
+/// Reports a key that is not linearizable.
 pub(super) fn unordered(key: &KeyHistory<'_>, explanation: Explanation) -> KeyAnalysis {
     let Explanation {
         text,
@@ -113,7 +113,7 @@ pub(super) fn unordered(key: &KeyHistory<'_>, explanation: Explanation) -> KeyAn
     }
 }
 
-/// A key for which the budget was too small. The bound that stopped the search is named.
+/// Reports a key for which the search exhausted its budget. The message includes the budget.
 pub(super) fn undecided(key: &KeyHistory<'_>, budget: usize) -> KeyAnalysis {
     let unanswered = key
         .calls
@@ -128,7 +128,7 @@ pub(super) fn undecided(key: &KeyHistory<'_>, budget: usize) -> KeyAnalysis {
     ))
 }
 
-/// A key with an operation that no register has.
+/// Reports a key with an operation that registers do not support.
 pub(super) fn not_a_register(key: &KeyHistory<'_>, operation: &Operation) -> KeyAnalysis {
     unknown(format!(
         "key {} is undecided: a register has no operation {}",
@@ -154,7 +154,7 @@ fn record(name: &str, field: &str, value: Value) -> Value {
     Value::Tagged(Box::new((format!("knossos.model.{name}"), fields)))
 }
 
-/// The operation of this index, as one on its key's register.
+/// Returns the operation at `index` as EDN, with the key removed from its value.
 fn operation(key: &KeyHistory<'_>, index: usize) -> Option<Value> {
     let op = key.history.get(index)?;
     let argument = key_and_argument(&op.value).map(|(_, argument)| argument.clone());

@@ -1,11 +1,12 @@
-//! The search for an order of the calls that a register accepts.
+//! The depth-first search for a linearization of the calls on a register.
 //!
-//! Depth first, with a memory of dead ends: the algorithm of Wing and Gong ("Testing and verifying
-//! concurrent objects", 1993) as Lowe improved it ("Testing for linearizability", 2017). What is
-//! added here concerns unanswered calls, which otherwise multiply the dead ends: a dead end is
-//! remembered together with *why* it is one, that is how many unanswered calls of which kind had to
-//! be used up for it. The same situation with other calls used up as well is then known to be dead
-//! without a look; and if none had to be, it is dead for good.
+//! This is the algorithm of Wing and Gong ("Testing and verifying concurrent objects", 1993) with
+//! Lowe's memoization of dead ends ("Testing for linearizability", 2017).
+//!
+//! Unanswered calls would multiply the dead ends, so this implementation stores each dead end with
+//! its *cause*: how many unanswered calls of each class must be spent for it to be a dead end. The
+//! same configuration with additional calls spent is then pruned without a search. If the cause is
+//! empty, the configuration is a dead end regardless of the spent calls.
 
 use std::collections::BTreeSet;
 
@@ -18,26 +19,26 @@ use super::tally::Tally;
 /// How a search ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Outcome {
-    /// Every required call has a place, in this order if it is known.
+    /// The calls are linearizable. Contains the linearization, if it is known.
     Ordered(Option<Vec<Step>>),
-    /// There is no order.
+    /// The calls are not linearizable.
     Stuck(Frontier),
-    /// The budget is spent.
+    /// The budget is exhausted.
     Undecided,
 }
 
-/// How far the search got at most: everything before `layer` can be placed, the call of this layer
-/// cannot.
+/// The furthest point that the search reached. Every call before `layer` can be placed, but the
+/// call of that layer cannot.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Frontier {
-    /// The call that has no place.
+    /// The call that cannot be placed.
     pub layer: u32,
-    /// The states that were possible just before.
+    /// The possible states just before that call.
     pub states: BTreeSet<Symbol>,
 }
 
 impl Frontier {
-    /// Takes note of a configuration.
+    /// Records that the search reached a configuration.
     pub fn reach(&mut self, at: &Configuration) {
         if at.layer > self.layer {
             *self = Frontier {
@@ -51,8 +52,8 @@ impl Frontier {
     }
 }
 
-/// Decides whether the required calls can be ordered, from any of the states in `from`, by looking
-/// at or comparing no more than about `budget` configurations.
+/// Decides whether the required calls can be linearized, starting from any state in `from`.
+/// Examines or compares at most about `budget` configurations.
 pub(super) fn search(
     problem: &Problem,
     from: impl IntoIterator<Item = Symbol>,
@@ -69,7 +70,7 @@ pub(super) fn search(
     };
     while search.left() > 0 {
         let Some(next) = search.next_move() else {
-            // It has tried everything, unless it had to stop before.
+            // The search space is exhausted, unless the budget ran out first.
             return match search.left() {
                 0 => Outcome::Undecided,
                 _ => Outcome::Stuck(search.frontier),
@@ -88,39 +89,39 @@ pub(super) fn search(
 /// The state of a search.
 struct Search<'a> {
     problem: &'a Problem,
-    /// The configurations on the way to the current one.
+    /// The stack of configurations from a root to the current configuration.
     path: Vec<Frame>,
-    /// The ways to begin that are left.
+    /// The initial moves that have not been tried yet.
     roots: Vec<Move>,
-    /// Dead ends, each as if it had spent only what makes it one.
+    /// The dead ends. Each is stored with only the spent calls that cause it.
     dead: Memory,
     frontier: Frontier,
     budget: usize,
-    /// What was spent, beside the memory's comparisons.
+    /// The budget used so far, excluding the comparisons in `dead`.
     effort: usize,
 }
 
-/// A configuration on the way.
+/// An entry of the search stack.
 struct Frame {
-    /// Where it is, and what was placed to get here.
+    /// The move that led to this configuration.
     here: Move,
-    /// The ways on that are left: first without unanswered calls, then with them.
+    /// The untried moves. Moves with unanswered calls are added after all others have failed.
     moves: Vec<Move>,
     detoured: bool,
-    /// As far as the ways on were tried, each of them would be dead, or missing, as long as no less
-    /// than this is spent here.
+    /// The cause of the failures so far. Every move tried from here fails or is unavailable
+    /// whenever at least these calls are spent.
     because: Tally,
 }
 
 impl Search<'_> {
-    /// How much of the budget is left.
+    /// Returns the remaining budget.
     fn left(&self) -> usize {
         let spent = self.effort + self.dead.comparisons();
         self.budget.saturating_sub(spent)
     }
 
-    /// The next way to try, going back as far as necessary. None if there is none, or the budget is
-    /// spent.
+    /// Returns the next move to try, and backtracks as far as necessary. Returns `None` if no move
+    /// remains or the budget is exhausted.
     fn next_move(&mut self) -> Option<Move> {
         while !self.path.is_empty() {
             let left = self.left();
@@ -147,8 +148,8 @@ impl Search<'_> {
         self.roots.pop()
     }
 
-    /// Goes on to a configuration, unless it is known to be dead. It cannot be on the path, because
-    /// every move places a required call.
+    /// Pushes a configuration, unless it is a known dead end. It cannot already be on the stack,
+    /// because every move places a required call.
     fn enter(&mut self, here: Move) {
         if let Some(because) = self.dead.find(self.problem, &here.to) {
             self.blame(&because, &here.steps);
@@ -163,7 +164,7 @@ impl Search<'_> {
         });
     }
 
-    /// Goes back from a configuration that turned out to be dead.
+    /// Backtracks from a configuration that turned out to be a dead end.
     fn leave(&mut self) {
         if let Some(Frame { here, because, .. }) = self.path.pop() {
             self.blame(&because, &here.steps);
@@ -171,8 +172,9 @@ impl Search<'_> {
         }
     }
 
-    /// Notes that a move from the current configuration is dead as long as `because` is spent after
-    /// it: before it, that is less by what the move itself spends.
+    /// Records that a move from the current configuration fails whenever `because` is spent after
+    /// the move. The current configuration inherits that cause, minus the calls that the move
+    /// itself spends.
     fn blame(&mut self, because: &Tally, steps: &[Step]) {
         if let Some(frame) = self.path.last_mut() {
             for (class, count) in because.iter() {

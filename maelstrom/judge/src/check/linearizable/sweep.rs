@@ -1,10 +1,10 @@
-//! The search for a proof that there is no order.
+//! A breadth-first search that is good at proving that no linearization exists.
 //!
-//! Layer by layer, every configuration that can be reached: the just-in-time graph search of Lowe
-//! ("Testing for linearizability", 2017). Where the depth-first search has to understand each dead
-//! end before it can dismiss the like, here all configurations of a layer are side by side, and
-//! those that spent needlessly give way to the thrifty before anybody follows them. A layer is
-//! forgotten when the next ones are known.
+//! It visits every reachable configuration, layer by layer. This is Lowe's just-in-time graph
+//! search ("Testing for linearizability", 2017). The depth-first search must explore a dead end
+//! before it can prune similar configurations. The sweep holds all configurations of a layer at
+//! once, so it can discard those that spent more unanswered calls than necessary before it expands
+//! them. A layer is dropped once it has been expanded.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +14,8 @@ use super::problem::Problem;
 use super::register::NIL;
 use super::search::{Frontier, Outcome};
 
-/// Decides the same question as [`search`](super::search::search()), without finding the order.
+/// Decides the same question as [`search`](super::search::search()), but does not return a
+/// linearization.
 pub(super) fn sweep(problem: &Problem, supply: Supply, budget: usize) -> Outcome {
     let mut layers: BTreeMap<u32, Layer> = BTreeMap::new();
     let mut frontier = Frontier::default();
@@ -57,7 +58,7 @@ struct Layer {
 }
 
 impl Layer {
-    /// Adds a configuration, unless one that is as good has been seen.
+    /// Adds a configuration, unless a known configuration dominates it.
     fn add(&mut self, problem: &Problem, at: Configuration) {
         if self.seen.find(problem, &at).is_none() {
             self.seen.learn(problem, &at, at.spent.clone());

@@ -1,41 +1,41 @@
-//! How many unanswered calls of each class have been used.
+//! Counts how many unanswered calls of each class have been used.
 
-/// Counts by class. Classes that are not mentioned count zero.
+/// A count per class. Absent classes have a count of zero.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Tally(Vec<(u32, u32)>);
 
 impl Tally {
-    /// The count of a class.
+    /// Returns the count of a class.
     pub fn of(&self, class: u32) -> u32 {
         self.position(class).map_or(0, |at| self.0[at].1)
     }
 
-    /// Counts `more` of a class.
+    /// Adds `more` to the count of a class.
     pub fn add(&mut self, class: u32, more: u32) {
         self.change(class, |count| count + more);
     }
 
-    /// Makes the count of a class at least this.
+    /// Raises the count of a class to at least `least`.
     pub fn raise(&mut self, class: u32, least: u32) {
         self.change(class, |count| count.max(least));
     }
 
-    /// Forgets the classes that `keep` refuses.
+    /// Removes the classes for which `keep` returns `false`.
     pub fn retain(&mut self, keep: impl Fn(u32) -> bool) {
         self.0.retain(|&(class, _)| keep(class));
     }
 
-    /// Whether no count exceeds that of the other.
+    /// Returns whether every count is at most the corresponding count in `other`.
     pub fn at_most(&self, other: &Tally) -> bool {
         self.iter().all(|(class, count)| count <= other.of(class))
     }
 
-    /// The sum of all counts.
+    /// Returns the sum of all counts.
     pub fn total(&self) -> u32 {
         self.iter().map(|(_, count)| count).sum()
     }
 
-    /// The classes counted, in order.
+    /// Returns each class with its count, in ascending order of class.
     pub fn iter(&self) -> impl Iterator<Item = (u32, u32)> {
         self.0.iter().copied()
     }

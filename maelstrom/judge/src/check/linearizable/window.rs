@@ -1,9 +1,9 @@
-//! The shortest stretch of a history that shows why it cannot be ordered.
+//! Finds the shortest window of a history that proves that the history is not linearizable.
 //!
-//! A stretch stands on its own if it cannot be ordered *whatever* the register held before it, and
-//! even if calls from before it take effect inside it as it suits. Most anomalies have such a
-//! stretch of two or three operations, wherever in a long history they happened: a write, and the
-//! read that missed it.
+//! A window is a proof by itself if it cannot be ordered *regardless* of the register's earlier
+//! value, even if calls that started earlier may take effect anywhere inside it. Most anomalies
+//! have such a window of two or three operations, even in a long history: for example a write and
+//! the read that missed it.
 
 use std::collections::BTreeSet;
 
@@ -12,31 +12,32 @@ use super::problem::{Call, Problem};
 use super::register::NIL;
 use super::search::{Outcome, search};
 
-/// A value that no operation mentions.
+/// A value that appears in no operation.
 const OTHER: Symbol = Symbol::MAX;
 
-/// What one attempt may cost, in configurations: a proof that takes more is none that a reader
-/// could follow.
+/// The budget of one attempt, in configurations. A proof that needs more would be too hard for a
+/// reader to follow.
 const BUDGET: usize = 20_000;
 
-/// The longest stretches tried, in operations.
+/// The maximum length of a window, in operations.
 const LONGEST: usize = 32;
 
 /// Operations that cannot be ordered.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Window {
-    /// Those that were invoked and answered inside, in the order of their invocations. The last to
-    /// return is the one that has no place.
+    /// The calls that were invoked and answered inside the window, in invocation order. The last
+    /// one to return is the stuck call.
     pub calls: Vec<usize>,
-    /// Those that may take effect inside, or before, or after, or never: they were invoked
-    /// earlier, or not answered by the end.
+    /// The calls that were invoked before the window or not answered by its end. They may take
+    /// effect before, inside or after the window, or never.
     pub perhaps: Vec<usize>,
-    /// Whether it starts with the history, when the register is nil, or may start from any state.
+    /// Whether the window starts at the beginning of the history, where the register is nil.
+    /// Otherwise it may start from any state.
     pub from_start: bool,
 }
 
-/// Finds the shortest stretch that ends with the return of `stuck` and cannot be ordered, and
-/// leaves out what adds nothing to it. `None` if none of the lengths tried will do.
+/// Finds the shortest window that ends with the return of `stuck` and cannot be ordered, and
+/// removes its irrelevant calls. Returns `None` if there is no such window within the length limit.
 pub(super) fn shortest(calls: &[Call], stuck: usize) -> Option<Window> {
     let end = calls[stuck]
         .returned
@@ -48,7 +49,7 @@ pub(super) fn shortest(calls: &[Call], stuck: usize) -> Option<Window> {
     let mut returns: Vec<usize> = returns.filter(|&at| at <= end).collect();
     returns.sort();
     let mut window = (1..=returns.len().min(LONGEST)).find_map(|length| {
-        // Right after the return of the operation before the stretch.
+        // Start just after the last return that is outside the window.
         let start = returns
             .len()
             .checked_sub(length + 1)
@@ -74,7 +75,7 @@ pub(super) fn shortest(calls: &[Call], stuck: usize) -> Option<Window> {
 }
 
 impl Window {
-    /// The stretch from a moment, or from the very beginning, to the end.
+    /// Returns the window from `start` to `end`. Without `start`, it begins with the history.
     fn between(start: Option<usize>, end: usize, calls: &[Call], before: &[usize]) -> Window {
         let from = start.unwrap_or(0);
         let (calls, perhaps) = before
@@ -93,12 +94,12 @@ impl Window {
         }
     }
 
-    /// Whether the operations could be ordered if one more had, perhaps, taken effect.
+    /// Returns whether the operations could be ordered if `another` were allowed to take effect.
     pub fn would_be_ordered_with(&self, calls: &[Call], another: Call) -> bool {
         let moments = self.calls.iter().map(|&call| calls[call]);
         let starts = moments.clone().map(|call| call.invoked).min();
         let ends = moments.filter_map(|call| call.returned).max();
-        // One that was over before may have taken effect before, and explains nothing; nor does a later one.
+        // A call that ends before the window or starts after it cannot explain anything inside it.
         let is_over = another.returned.is_some_and(|at| Some(at) < starts);
         if is_over || Some(another.invoked) > ends {
             return false;
@@ -106,7 +107,7 @@ impl Window {
         !self.cannot_be_ordered(calls, Some(another))
     }
 
-    /// The operations as a problem of their own, in which another one may take effect.
+    /// Returns the window as a separate search problem, with `another` as an extra optional call.
     fn problem(&self, calls: &[Call], another: Option<Call>) -> Problem {
         let inside = self.calls.iter().map(|&call| calls[call]);
         let perhaps = self.perhaps.iter().map(|&call| calls[call]);
@@ -118,7 +119,7 @@ impl Window {
         Problem::new(&own)
     }
 
-    /// Whether they cannot be ordered, even if another one has taken effect.
+    /// Returns whether the operations cannot be ordered, even if `another` may take effect.
     fn cannot_be_ordered(&self, calls: &[Call], another: Option<Call>) -> bool {
         let problem = self.problem(calls, another);
         let mut states = BTreeSet::from([NIL]);

@@ -1,4 +1,4 @@
-//! The ways in which a log can be wrong.
+//! The anomalies that the log checker detects.
 
 use std::collections::BTreeMap;
 
@@ -6,22 +6,23 @@ use super::cycle::Edge;
 use super::parsed::{Key, Message, StepId};
 use crate::check::Flaw;
 
-/// A class of anomalies, under the name that Jepsen gives it. The order is that of the names, and later ones follow.
+/// A class of anomalies, named as in Jepsen. The variants are sorted by Jepsen's names, and later
+/// additions come last.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub enum ErrorType {
     /// A poll returned a message whose send failed.
     G1a,
-    /// A cycle of transactions, each of which polled what the one before sent.
+    /// A cycle of transactions, each of which polled a message that the previous one sent.
     G1c,
-    /// The same, with the order of real time for some of its steps: a message was polled before
-    /// its send began.
+    /// Like `G1c`, but the cycle includes real-time edges: a message was polled before its send
+    /// began.
     G1cRealtime,
-    /// Some cycle as in [`ErrorType::G1c`].
+    /// The dependency graph contains a cycle of the kind [`ErrorType::G1c`].
     Pl2CycleExists,
     /// A message is at several offsets of its key.
     Duplicate,
-    /// No operation depends on another, so that nothing was tested.
+    /// No operation depends on another, so nothing was tested.
     EmptyTransactionGraph,
     /// An offset holds several messages.
     InconsistentOffsets,
@@ -29,30 +30,31 @@ pub enum ErrorType {
     IntNonmonotonicPoll,
     /// Within one operation, sends go backwards in the log.
     IntNonmonotonicSend,
-    /// Within one operation, a poll leaves out messages.
+    /// Within one operation, a poll skips messages.
     IntPollSkip,
-    /// Between two sends of one operation there are messages of others.
+    /// Other clients' messages lie between two sends of one operation.
     IntSendSkip,
-    /// A message that took effect was never read, although later ones of its key were.
+    /// A committed message was never read, although later messages of its key were.
     LostWrite,
-    /// A process's next poll starts at, or before, the end of its last one.
+    /// A process's poll starts at or before the last message of its previous poll.
     NonmonotonicPoll,
     /// A process's sends go backwards in the log.
     NonmonotonicSend,
-    /// A process's next poll starts after messages that it has not seen.
+    /// A process's poll skips messages that follow its previous poll.
     PollSkip,
     /// A transaction polled its own message.
     PrecommittedRead,
-    /// Some cycle as in [`ErrorType::G1cRealtime`].
+    /// The dependency graph contains a cycle of the kind [`ErrorType::G1cRealtime`].
     StrongPl2CycleExists,
-    /// Acknowledged messages that no process polled up to the end of the run.
+    /// Acknowledged messages that no process had polled by the end of the run.
     Unseen,
-    /// Acknowledged messages that a client did not get in the end, although it read each log from the beginning.
+    /// Acknowledged messages that a client did not receive in the final phase, although it read
+    /// each log from the beginning.
     Unreached,
 }
 
 impl ErrorType {
-    /// The keyword in the results.
+    /// Returns the keyword that identifies this type in the results.
     pub fn name(self) -> &'static str {
         match self {
             ErrorType::G1a => "G1a",
@@ -77,7 +79,7 @@ impl ErrorType {
         }
     }
 
-    /// What is wrong, as far as it has a name of its own.
+    /// Returns the general category of this type.
     pub(super) fn flaw(self) -> Flaw {
         match self {
             ErrorType::LostWrite | ErrorType::Unreached | ErrorType::Unseen => Flaw::Lost,
@@ -88,7 +90,8 @@ impl ErrorType {
         }
     }
 
-    /// Whether it usually follows from another one: polls skip what was lost, and never see it.
+    /// Returns whether this type is usually a consequence of another anomaly. For example, polls
+    /// skip a lost message and never see it.
     pub fn is_consequence(self) -> bool {
         use ErrorType::{IntPollSkip, NonmonotonicPoll, PollSkip, Unreached, Unseen};
         matches!(
@@ -97,15 +100,15 @@ impl ErrorType {
         )
     }
 
-    /// Whether later operations can make it disappear: a poll from the beginning may still return a message that
-    /// no poll has returned yet.
+    /// Returns whether later operations can resolve the anomaly. For example, a poll from the
+    /// beginning may still return a message that no poll has returned yet.
     pub fn may_pass(self) -> bool {
         use ErrorType::{EmptyTransactionGraph, LostWrite, Unreached, Unseen};
         matches!(self, EmptyTransactionGraph | LostWrite | Unreached | Unseen)
     }
 
-    /// Whether it makes a run invalid. Sends of different clients may interleave, so
-    /// `int-send-skip` does not.
+    /// Returns whether this type makes a run invalid. `int-send-skip` does not, because the sends
+    /// of different clients may interleave.
     pub fn invalidates(self) -> bool {
         self != ErrorType::IntSendSkip
     }
@@ -114,50 +117,50 @@ impl ErrorType {
 /// One occurrence of an anomaly.
 #[derive(Clone, Debug)]
 pub(super) enum Anomaly {
-    /// Something is wrong with a log.
+    /// An anomaly in a single log.
     Fault(Fault),
-    /// Acknowledged messages that no ok poll returned, in their own order, for each key that has some.
+    /// The acknowledged messages that no ok poll returned, grouped by key and sorted by value.
     Unseen(Vec<(Key, Vec<Message>)>),
-    /// Each operation must come before the next, and the last before the first.
+    /// A cycle of dependencies between operations.
     Cycle(Vec<Edge>),
-    /// Operations that come before and after each other.
+    /// A strongly connected component of the dependency graph.
     Component(Vec<StepId>),
-    /// Nothing depends on anything.
+    /// The dependency graph has no edges.
     NoDependencies,
 }
 
-/// What is wrong with a log.
+/// An anomaly in a single log.
 #[derive(Clone, Debug)]
 pub(super) struct Fault {
     pub(super) key: Key,
-    /// The messages in question.
+    /// The affected messages.
     pub(super) messages: Vec<Message>,
-    /// The operations that prove it: those that sent the messages, if that matters, and then the others.
+    /// The operations that prove the anomaly. The senders come first, if they are relevant.
     pub(super) steps: Vec<StepId>,
     pub(super) what: What,
 }
 
-/// How a log is wrong.
+/// The details of a fault. "The last operation" means the last operation of its proof.
 #[derive(Clone, Debug)]
 pub(super) enum What {
     /// All messages are at the offset with this index.
     Conflict { index: usize },
     /// The message is at several offsets.
     Duplicate { offsets: Vec<i64> },
-    /// The last operation polled what it must not see.
+    /// The last operation polled an aborted or uncommitted message.
     Dirty,
     /// No operation read the message at `index`, but the last operation read the one at `max_read`.
     Lost { index: usize, max_read: usize },
-    /// From the first message to the second, of polls or of sends, within one operation or from one to the
-    /// next of a process, the index moves by `delta` instead of 1.
+    /// From the first message to the second, the index changes by `delta` instead of 1. The
+    /// messages are consecutive polls or sends of one operation or one process.
     Jump { delta: i64 },
-    /// The reader whose last poll the last operation is did not get the messages in the end, although it began at the
-    /// start, and others polled them.
+    /// A reader that started from the beginning never received the messages, although other clients
+    /// polled them. The last operation is that reader's final poll.
     Unreached,
 }
 
 impl Anomaly {
-    /// Returns the keys on which it occurs; none if it is not about certain keys.
+    /// Returns the affected keys. The result is empty if the anomaly is not specific to any key.
     pub(super) fn keys(&self) -> Vec<Key> {
         match self {
             Anomaly::Fault(fault) => vec![fault.key],
@@ -170,7 +173,8 @@ impl Anomaly {
         }
     }
 
-    /// For how many errors it counts: each message that was not delivered is one.
+    /// Returns the number of errors that this anomaly counts as. Each undelivered message is one
+    /// error.
     fn count(&self) -> usize {
         match self {
             Anomaly::Fault(fault) if matches!(fault.what, What::Unreached) => fault.messages.len(),
@@ -206,7 +210,7 @@ impl Findings {
         self.add(error, Anomaly::Fault(fault));
     }
 
-    /// The number of errors of each type.
+    /// Returns the number of errors of each type.
     pub(super) fn counts(&self) -> BTreeMap<ErrorType, usize> {
         let found = self.0.iter();
         found

@@ -1,4 +1,4 @@
-//! What the page of a run shows of its logs: how far readers were behind.
+//! The charts for a log workload's report, which show how far the consumers lagged behind.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -7,7 +7,7 @@ use super::lag;
 use super::parsed::ParsedHistory;
 use crate::chart::{Chart, Series};
 
-/// Draws the lag of polls, and the messages that no poll had returned yet.
+/// Returns charts of the poll lag and of the number of messages that no poll had returned yet.
 pub(super) fn draw(parsed: &ParsedHistory) -> Vec<Chart> {
     let seconds = |(time, lag): &(Duration, Duration)| (*time, lag.as_secs_f64());
     let lines = |title: &str, unit: &str, points, stepped| Chart::Lines {
@@ -38,7 +38,7 @@ pub(super) fn draw(parsed: &ParsedHistory) -> Vec<Chart> {
     ]
 }
 
-/// Returns the number of messages that are acknowledged and not yet polled, whenever it changes.
+/// Returns the number of acknowledged but unpolled messages at each time when it changes.
 fn unseen(parsed: &ParsedHistory) -> Vec<(Duration, f64)> {
     let mut changes: BTreeMap<Duration, f64> = BTreeMap::new();
     for message in parsed.keys.iter().flat_map(|key| &key.messages) {

@@ -1,5 +1,5 @@
-//! Circular information flow: cycles of "polled what the other sent" and "began after the other
-//! was over".
+//! Detects circular information flow: cycles of write-read edges (one operation polled what another
+//! sent) and real-time edges (one operation began after another completed).
 
 use super::Rules;
 use super::anomaly::{Anomaly, ErrorType, Findings};
@@ -10,31 +10,31 @@ use crate::check::txn::order::RealTime;
 use crate::check::txn::search::Paths;
 use crate::history::Kind;
 
-/// Why one operation comes before another.
+/// A dependency between two operations.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Edge {
     pub(super) from: StepId,
     pub(super) to: StepId,
-    /// The message that the first sent and the second polled; `None` if the second began after the first was
-    /// acknowledged.
+    /// The message that `from` sent and `to` polled, or `None` for a real-time edge, where `to`
+    /// began after `from` was acknowledged.
     pub(super) message: Option<(Key, Message)>,
 }
 
-/// Finds, for each strongly connected component, that it exists, and a short cycle of the worst
-/// kind in it. Finds as well if there are operations, but none that depends on another.
+/// Reports each strongly connected component, together with a short cycle of the most severe kind
+/// in it. Also reports a history that has operations but no dependencies.
 pub(super) fn find_cycles(parsed: &ParsedHistory, findings: &mut Findings) {
     let steps = &parsed.steps;
     let time = RealTime::new(steps.iter().map(|step| match step.kind {
         _ if !step.is_transaction() => (0, None),
         Kind::Ok => (step.invocation.index, Some(step.completion.index)),
-        // Nothing follows from an operation that failed, or that may still happen.
+        // A failed or indeterminate operation has no outgoing real-time edges.
         _ => (step.invocation.index, None),
     }));
     let graph = Graph::of(steps.len(), |reader, add| {
         let step = &steps[reader];
         for (writer, _) in polled(parsed, reader) {
-            // Nearly every link says what real time says anyway. They are left out where they
-            // cannot be part of a circle of messages alone.
+            // Real-time order implies nearly every write-read edge. Omit such an edge if it cannot
+            // be part of a pure write-read cycle.
             if !step.sends.is_empty() || !steps[writer].precedes(step) {
                 add(writer, Relation::Wr);
             }
@@ -52,7 +52,7 @@ pub(super) fn find_cycles(parsed: &ParsedHistory, findings: &mut Findings) {
         });
         let mut messages: Vec<(usize, usize)> = sent.collect();
         let mut links = messages.clone();
-        // Messages alone can make a circle only where transactions both send and poll.
+        // A pure write-read cycle needs transactions that both send and poll.
         let circles = Components::of(knot.len(), messages.iter().copied()).members;
         let circle = circles.into_iter().filter(|circle| circle.len() > 1);
         let (cycle, exists, members) = match circle.min_by_key(Vec::len) {
@@ -82,7 +82,8 @@ pub(super) fn find_cycles(parsed: &ParsedHistory, findings: &mut Findings) {
     }
 }
 
-/// The messages that an operation polled and others sent, each after the operation that sent it.
+/// Returns the messages that an operation polled from other operations, each paired with its
+/// sender.
 fn polled(
     parsed: &ParsedHistory,
     reader: StepId,
@@ -96,14 +97,15 @@ fn polled(
     sent.filter(move |(writer, _)| *writer != reader)
 }
 
-/// The reasons for a cycle that a message closes: from the last operation to the first one.
+/// Returns the edges of a cycle, starting with the write-read edge from its last operation to its
+/// first.
 fn edges(parsed: &ParsedHistory, walk: &[StepId]) -> Vec<Edge> {
     let mut edges: Vec<Edge> = Vec::new();
     for (&from, &to) in walk.iter().cycle().skip(walk.len() - 1).zip(walk) {
         let message = polled(parsed, to).find(|(writer, _)| *writer == from);
         let message = message.map(|(_, message)| message);
         match edges.last_mut() {
-            // Two steps in time are one: the operation between them proves nothing more.
+            // Merge consecutive real-time edges, because the operation between them adds nothing.
             Some(before) if before.message.is_none() && message.is_none() => before.to = to,
             _ => edges.push(Edge { from, to, message }),
         }

@@ -1,5 +1,5 @@
-//! Whether what was sent, and only that, was delivered: phantoms, aborted reads, lost writes, and
-//! messages that no poll had returned at the end.
+//! Checks that exactly the messages that were sent are delivered. Detects phantoms, aborted reads,
+//! lost writes, and messages that no poll had returned by the end of the run.
 
 use std::collections::BTreeSet;
 
@@ -71,8 +71,9 @@ pub(super) fn phantom<'h>(parsed: &ParsedHistory<'h>) -> Option<Phantom<'h>> {
     })
 }
 
-/// Returns whether a polled pair is an acknowledged send when it is read backwards, and so are nearly all others. The
-/// sends of the rest may have timed out, or the log may have other bugs too.
+/// Returns whether the polls list their pairs in reverse order: `example` and nearly all other
+/// polled pairs match an acknowledged send when they are swapped. A few exceptions are allowed,
+/// because sends may have timed out or the log may have other bugs.
 fn are_pairs_reversed(parsed: &ParsedHistory<'_>, key: Key, example: &Record) -> bool {
     let pairs = |logs: for<'s> fn(&'s Step<'_>) -> &'s Logs| {
         parsed
@@ -100,8 +101,9 @@ fn are_pairs_reversed(parsed: &ParsedHistory<'_>, key: Key, example: &Record) ->
     is_reversed(key, example) && 10 * reversed >= 9 * polled().count()
 }
 
-/// Finds a key that a poll listed without messages, and of which no message was ever read. Jepsen's checker crashes on
-/// that, because it looks for the highest message read at index -1.
+/// Finds a key that a poll listed without messages, and from which no message was ever read.
+/// Jepsen's checker crashes on such a key, because it looks for the highest message read at index
+/// -1.
 pub(super) fn never_read_key(parsed: &ParsedHistory) -> Option<Undecided> {
     parsed.keys.iter().enumerate().find_map(|(key, facts)| {
         let poll = facts.polled?;
@@ -139,7 +141,7 @@ pub(super) fn find_dirty_reads(parsed: &ParsedHistory, findings: &mut Findings) 
     }
 }
 
-/// A message that an operation both sent and polled.
+/// Returns a message that an operation both sent and polled.
 fn own_message(step: &Step) -> Option<(Key, Message)> {
     step.sends.iter().find_map(|(key, sent)| {
         let (_, polled) = step.polls.iter().find(|(polled, _)| polled == key)?;
@@ -152,9 +154,9 @@ fn own_message(step: &Step) -> Option<(Key, Message)> {
 
 /// Finds messages that were never read although some reader got past them.
 ///
-/// The highest index read bounds what must have been read. A message that was seen at several
-/// indices counts with its first one as a bound, and with its last one as something to be read, so
-/// that a duplicate alone makes nothing else look lost.
+/// Every message up to the highest index read must have been read. For a message that was seen at
+/// several indices, the first index counts toward that bound and the last index is compared with
+/// the bound. A duplicate alone therefore does not make other messages look lost.
 pub(super) fn find_lost_writes(
     parsed: &ParsedHistory,
     orders: &[VersionOrder],
@@ -188,7 +190,7 @@ pub(super) fn find_lost_writes(
     }
 }
 
-/// Finds what no ok poll had returned at the end of the run.
+/// Finds the acknowledged messages that no ok poll had returned by the end of the run.
 pub(super) fn find_unseen(parsed: &ParsedHistory, findings: &mut Findings) {
     let of_key = |(key, facts): (Key, &KeyFacts)| {
         let unseen = |message: &Message| {

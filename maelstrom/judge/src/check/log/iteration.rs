@@ -1,27 +1,28 @@
-//! The order in which Clojure goes through hashed collections.
+//! Reproduces the iteration order of Clojure's hash maps and hash sets.
 //!
-//! It decides, in Jepsen, which of two messages at one offset stands for that offset, and which of
-//! several keys with the same lag is reported. So it reaches counts and results, and agreeing with
-//! them takes the same order: by hash, five bits at a time from the lowest (the path through
-//! Clojure's hash array mapped trie), the hash being 32-bit Murmur3 with seed 0.
+//! In Jepsen, this order decides which of two messages at one offset represents that offset, and
+//! which of several keys with the same lag is reported. Matching Jepsen's counts and results
+//! therefore requires the same order.
+//!
+//! Clojure orders values by their hash, five bits at a time starting with the lowest bits, which is
+//! the path through its hash array mapped trie. The hash is 32-bit Murmur3 with seed 0.
 
 use crate::edn::Value;
 
-/// Maps of at most this many entries are kept in the order of insertion instead.
+/// Clojure keeps maps with at most this many entries in insertion order instead.
 pub(super) const ARRAY_MAP_MAX: usize = 8;
 
-/// A number by which to sort values into the order in which Clojure's hash maps and hash sets hold
-/// them.
+/// Returns a sort key that orders values as Clojure's hash maps and hash sets do.
 ///
-/// Exact for 64-bit integers and strings, the only messages and keys that the workload sends.
-/// Values of other types keep their given order, before the rest.
+/// The order is exact for 64-bit integers and strings, the only messages and keys that the workload
+/// sends. Values of other types come first and keep their relative order.
 pub(super) fn rank(value: &Value) -> u64 {
     let hash = match value {
         Value::Int(n) => hash_long(n.get() as i64),
         Value::Str(s) => hash_string(s),
         _ => 0,
     };
-    // The lowest five bits decide first.
+    // The lowest five bits are the most significant.
     (0..7).fold(0, |rank, level| {
         rank << 5 | u64::from(hash >> (5 * level)) & 0b11111
     })
@@ -35,7 +36,7 @@ fn hash_long(n: i64) -> u32 {
     finish(mix(low, (n >> 32) as u32), 8)
 }
 
-/// The hash of Java's `String.hashCode`.
+/// Applies Murmur3 to the result of Java's `String.hashCode`.
 fn hash_string(s: &str) -> u32 {
     let code = s.encode_utf16().fold(0u32, |code, unit| {
         code.wrapping_mul(31).wrapping_add(u32::from(unit))

@@ -1,8 +1,9 @@
-//! Real-time lag: for how long, at least, a poll's process had been behind the end of a log.
+//! Measures real-time lag: a lower bound on how long a polling process had been behind the end of a
+//! log.
 //!
 //! A process that has seen a log up to some offset is up to date until a later offset is known to
-//! exist. A poll that began after that moment, and still brought nothing later, is late by the time
-//! between the two.
+//! exist. If a poll begins after that time and still returns no later offset, its lag is the
+//! difference between the two times.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -18,18 +19,18 @@ use crate::history::{Kind, Process};
 pub struct RealtimeLag {
     /// When the poll began.
     pub time: Duration,
-    /// Who polled.
+    /// The process that polled.
     pub process: Process,
     /// The key of the log.
     pub key: Value,
-    /// At least for so long there had been something that the poll should have brought.
+    /// A lower bound on the age of the oldest message that the poll missed.
     pub lag: Duration,
 }
 
 /// The lags of a run.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Lags {
-    /// The greatest lag of any ok poll; the first of several. `None` if no process ever polled a key.
+    /// The first ok poll with the greatest lag, or `None` if no process ever polled a key.
     pub worst: Option<RealtimeLag>,
     /// The time at which each ok poll began, and its greatest lag over all keys, in order of time.
     pub by_poll: Vec<(Duration, Duration)>,
@@ -73,7 +74,7 @@ pub(super) fn measure(parsed: &ParsedHistory) -> Lags {
     Lags { worst, by_poll }
 }
 
-/// `{:time s :process p :key k :lag s}`; without a poll of any key, zeros.
+/// Returns `{:time s :process p :key k :lag s}`, or a zero time and lag if no key was polled.
 pub(super) fn to_edn(worst: Option<&RealtimeLag>) -> Value {
     let Some(worst) = worst else {
         return Value::map([("time", 0.0.into()), ("lag", 0.0.into())]);
@@ -88,7 +89,7 @@ pub(super) fn to_edn(worst: Option<&RealtimeLag>) -> Value {
     ])
 }
 
-/// When the end of a log was first known to have moved, and to which offset; both ascending.
+/// Each offset that extended a log, with the time at which it was first observed. Both ascend.
 #[derive(Clone, Default)]
 struct LogEnd(Vec<(i64, Duration)>);
 
@@ -99,7 +100,7 @@ impl LogEnd {
         }
     }
 
-    /// When an offset above `position` was first known to exist.
+    /// Returns when an offset above `position` was first known to exist.
     fn surpassed(&self, position: i64) -> Option<Duration> {
         let next = self.0.partition_point(|(end, _)| *end <= position);
         self.0.get(next).map(|(_, time)| *time)
@@ -122,16 +123,17 @@ fn max_offset(records: &[Record]) -> Option<i64> {
     records.iter().filter_map(|record| record.offset).max()
 }
 
-/// The highest offset that a process has seen of each of its keys, -1 for none.
+/// The highest offset that a process has seen for each of its keys, or -1 if it has seen none.
 #[derive(Default)]
 struct Positions {
-    /// In the order in which upstream looks at them, which decides between equal lags.
+    /// The positions in Maelstrom's iteration order, which breaks ties between equal lags.
     in_order: Vec<(Key, i64)>,
     at: BTreeMap<Key, usize>,
 }
 
 impl Positions {
-    /// Keeps the positions of keys that are still assigned; others begin before the first message.
+    /// Keeps the positions of the keys that remain assigned. New keys start before their first
+    /// message.
     fn assign(&mut self, keys: &[Key], parsed: &ParsedHistory) {
         let kept = std::mem::take(self);
         for &key in keys {
@@ -141,7 +143,7 @@ impl Positions {
         self.reorder(parsed);
     }
 
-    /// Moves on to what a poll returned, be it of assigned keys or of others.
+    /// Advances the positions past the messages of a poll, including keys that are not assigned.
     fn advance(&mut self, polls: &Logs, parsed: &ParsedHistory) {
         let keys = self.in_order.len();
         for (key, records) in polls {
@@ -160,7 +162,7 @@ impl Positions {
         }
     }
 
-    /// Large maps are hashed.
+    /// Switches from insertion order to hash order once the map is large, as Clojure does.
     fn reorder(&mut self, parsed: &ParsedHistory) {
         if self.in_order.len() > ARRAY_MAP_MAX {
             self.in_order

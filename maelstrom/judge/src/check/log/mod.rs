@@ -1,17 +1,21 @@
-//! The checker of the kafka workload: do logs keep what they acknowledged, in one order, and do
-//! their readers see all of it?
+//! The checker of the kafka workload. It checks that logs keep all acknowledged messages in a
+//! single order, and that consumers see all of them.
 //!
-//! The one idea is the *version order*. Every send that took effect and every poll tells which
-//! message is at which offset; together they give each key's log, and then each operation is held
-//! against it. A message at two offsets, or two at one, is a fault of the log itself. A message
-//! that readers passed without seeing it is lost. A process that goes back, or past messages, breaks
-//! the promise of a log to its readers. A message that was polled before it was sent, or although
-//! its send failed, breaks causality. Finally, what was acknowledged must be polled by the end, and every client
-//! that reads a log from the beginning in the end must get all of it.
+//! The central concept is the *version order*. Every committed send and every poll reveals which
+//! message is at which offset. Together they determine each key's log, and each operation is then
+//! checked against that log:
 //!
-//! Types of errors, their counts, and the verdict are those of Jepsen's `jepsen.tests.kafka`, which
-//! upstream uses, except for [`ErrorType::Unreached`]; so is the treatment of what cannot be known. Unlike there, offsets may be as sparse
-//! as they like: nothing here takes time or memory in proportion to them.
+//! - A message must have one offset, and an offset must have one message.
+//! - A message is lost if consumers moved past it without seeing it.
+//! - A process must not move backward or skip messages.
+//! - A message must not be polled before it was sent, or if its send failed.
+//! - Every acknowledged message must be polled by the end of the run.
+//! - A client that reads a log from the beginning in the final phase must receive all of it.
+//!
+//! The error types, their counts, the verdict and the treatment of undecidable cases match
+//! `jepsen.tests.kafka`, which Maelstrom uses. The exception is [`ErrorType::Unreached`]. Unlike in
+//! Jepsen, offsets may be arbitrarily sparse, because neither time nor memory grows with their
+//! size.
 
 mod anomaly;
 mod charts;
@@ -44,7 +48,7 @@ use crate::history::{History, Kind};
 pub use anomaly::ErrorType;
 pub use lag::RealtimeLag;
 
-/// What the checker found in a history.
+/// The result of the log checker.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct LogAnalysis {
@@ -58,37 +62,37 @@ pub struct LogAnalysis {
     counterexample: Option<Counterexample>,
 }
 
-/// The messages of a log that show the first finding.
+/// The messages of a log that demonstrate the first finding.
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct Counterexample {
     /// The key of the log.
     pub key: Value,
-    /// The messages in question.
+    /// The affected messages.
     pub messages: Vec<Value>,
-    /// The completions of the operations that sent and polled them, which prove it.
+    /// The history indices of the completions of the operations that sent and polled the messages.
     pub operations: Vec<usize>,
 }
 
 impl LogAnalysis {
-    /// The messages that show the first finding; `None` if there is none, or if it is about operations
-    /// and not about a log.
+    /// Returns the messages that demonstrate the first finding. Returns `None` if there is no
+    /// finding, or if the finding does not concern a single log.
     pub fn counterexample(&self) -> Option<&Counterexample> {
         self.counterexample.as_ref()
     }
 
-    /// How many errors of each type there are. Of [`ErrorType::Unseen`] it is the number of unseen
-    /// messages. Empty if the history could not be checked.
+    /// Returns the number of errors of each type. For [`ErrorType::Unseen`], this is the number of
+    /// unseen messages. The map is empty if the history could not be checked.
     pub fn errors(&self) -> &BTreeMap<ErrorType, usize> {
         &self.errors
     }
 
-    /// The poll that was furthest behind in time; `None` if no process ever polled a key.
+    /// Returns the poll with the greatest lag, or `None` if no process ever polled a key.
     pub fn worst_lag(&self) -> Option<&RealtimeLag> {
         self.worst_lag.as_ref()
     }
 
-    /// By how much any poll was behind, at the most; zero if there was none.
+    /// Returns the greatest lag of any poll, or zero if there were no polls.
     pub fn worst_realtime_lag(&self) -> Duration {
         self.worst_lag().map_or(Duration::ZERO, |worst| worst.lag)
     }
@@ -127,11 +131,12 @@ impl Analysis for LogAnalysis {
     }
 }
 
-/// Why there is no verdict. Jepsen's analysis ends in an exception in most of these cases.
+/// The reason why a history cannot be checked. Jepsen's analysis throws an exception in most of
+/// these cases.
 struct Undecided {
-    /// What stands under `:error` in the results.
+    /// The value of `:error` in the results.
     error: Value,
-    /// The same in plain words.
+    /// The error as a human-readable message.
     text: String,
 }
 
@@ -151,9 +156,10 @@ impl Undecided {
 
 /// Checks a history of `send`, `poll`, `assign` and `crash`.
 ///
-/// The verdict is unknown, as upstream's is, if a poll returned a message that was never sent, or if a poll
-/// listed without messages a key that is never read with any; see [`VALID_IN_EDDY`] for the latter. It is also unknown if clients sent the same message twice, and
-/// that looks like a fault of the log.
+/// As in Maelstrom, the verdict is unknown if a poll returned a message that was never sent, or if
+/// a poll listed a key without messages and no message of that key is ever read. See
+/// [`VALID_IN_EDDY`] for the second case. The verdict is also unknown if clients sent the same
+/// message twice and the history shows a duplicate or an aborted read.
 pub fn check(history: &History) -> LogAnalysis {
     check_by(history, Rules::Jepsen)
 }
@@ -161,14 +167,14 @@ pub fn check(history: &History) -> LogAnalysis {
 /// How to treat the cases in which Jepsen's checker departs from the definitions of its anomalies.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Rules {
-    /// As Jepsen does, so that a node gets Maelstrom's verdict.
+    /// Follow Jepsen, so that a node gets the same verdict as in Maelstrom.
     #[default]
     Jepsen,
-    /// By the definitions alone.
+    /// Follow the definitions strictly.
     Definition,
 }
 
-/// Checks a history under these rules.
+/// Checks a history under the given rules.
 pub(crate) fn check_by(history: &History, rules: Rules) -> LogAnalysis {
     judge(history, rules).unwrap_or_else(|Undecided { error, text }| LogAnalysis {
         verdict: Verdict::Unknown,
@@ -222,7 +228,7 @@ fn judge(history: &History, rules: Rules) -> Result<LogAnalysis, Undecided> {
 
     let worst_lag = lag::measure(parsed).worst;
     let errors = findings.counts();
-    // Messages are told apart by their values alone.
+    // Messages are identified only by their values, so a repeated send can look like an anomaly.
     if let Some((key, message)) = parsed.repeated
         && (errors.contains_key(&ErrorType::Duplicate) || errors.contains_key(&ErrorType::G1a))
     {
@@ -275,7 +281,7 @@ fn names(errors: &BTreeMap<ErrorType, usize>, which: impl Fn(ErrorType) -> bool)
     Value::list(names.into_iter().map(Value::keyword))
 }
 
-/// Why sends and polls ended without a known outcome: every error once, in order.
+/// Returns the distinct errors of the indeterminate sends and polls, in order of first appearance.
 fn info_causes(history: &History) -> Value {
     let mut known = BTreeSet::new();
     let causes = history

@@ -1,7 +1,7 @@
-//! Version orders: what each key's log looks like, put together from everything that was seen.
+//! Reconstructs the version order of each key's log from all sends and polls.
 //!
-//! A log's *index* is an offset's rank among the offsets of that key at which a message was seen.
-//! All comparisons are between indices, so that gaps between offsets mean nothing: offsets may be
+//! The *index* of an offset is its rank among the offsets of that key at which a message was seen.
+//! All comparisons use indices, so gaps between offsets are irrelevant. Offsets can even be
 //! timestamps.
 
 use super::Undecided;
@@ -14,11 +14,11 @@ use super::parsed::{Message, ParsedHistory};
 pub(super) struct VersionOrder {
     /// The offset at each index, ascending.
     pub(super) offsets: Vec<i64>,
-    /// The messages seen at each index: one, if all is well.
+    /// The messages seen at each index. A correct log has exactly one per index.
     pub(super) seen: Vec<Vec<Message>>,
-    /// The message that stands for each index.
+    /// The message that represents each index.
     pub(super) chosen: Vec<Message>,
-    /// For each message, the (last) index that it stands for.
+    /// For each message, the last index that it represents.
     index_of: Vec<Option<usize>>,
     /// For each message, the first index at which it was seen.
     pub(super) first: Vec<Option<usize>>,
@@ -27,14 +27,14 @@ pub(super) struct VersionOrder {
 }
 
 impl VersionOrder {
-    /// How many indices lie from one message to the other; `None` if the place of one of them is
-    /// not known.
+    /// Returns the signed distance between the indices of two messages, or `None` if either index
+    /// is unknown.
     pub(super) fn distance(&self, from: Message, to: Message) -> Option<i64> {
         let (from, to) = (self.index_of[from]?, self.index_of[to]?);
         Some(to as i64 - from as i64)
     }
 
-    /// The indices between two messages.
+    /// Returns the indices strictly between two messages.
     pub(super) fn between(&self, from: Message, to: Message) -> std::ops::Range<usize> {
         match (self.index_of[from], self.index_of[to]) {
             (Some(from), Some(to)) if from < to => from + 1..to,
@@ -42,7 +42,7 @@ impl VersionOrder {
         }
     }
 
-    /// The offset at which a message is taken to stand.
+    /// Returns the offset of the index that a message represents.
     pub(super) fn offset_of(&self, message: Message) -> Option<i64> {
         self.index_of[message].map(|index| self.offsets[index])
     }
@@ -63,7 +63,7 @@ impl VersionOrder {
                 order.first[message].get_or_insert(index);
                 order.last[message] = Some(index);
             }
-            // Upstream takes the first of a hash set.
+            // Maelstrom takes the first element of a hash set.
             let chosen = messages.iter().copied().min_by_key(|&m| ranks[m]);
             let chosen = chosen.expect("an offset is listed because a message was seen there");
             order.index_of[chosen] = Some(index);
@@ -75,17 +75,18 @@ impl VersionOrder {
     }
 }
 
-/// The version order of every key.
+/// Returns the version order of every key.
 ///
-/// Sends count once they are known to have taken effect. Polls always count, however their
-/// operation ended: what a poll returns must be in the log.
+/// A send counts only if it is known to have taken effect. A poll counts regardless of its
+/// operation's outcome, because any message that it returns must be in the log.
 ///
 /// # Errors
 ///
-/// If a message was seen at a negative offset.
+/// Returns an error if a message was seen at a negative offset.
 pub(super) fn version_orders(parsed: &ParsedHistory) -> Result<Vec<VersionOrder>, Undecided> {
     let mut seen_at: Vec<Vec<(i64, Message)>> = vec![Vec::new(); parsed.keys.len()];
-    // Where each message was seen last: it is nearly always seen there again.
+    // The last offset of each message. Messages nearly always reappear at the same offset, so this
+    // avoids most duplicate entries.
     let messages = parsed.keys.iter().map(|key| vec![None; key.messages.len()]);
     let mut latest: Vec<Vec<Option<i64>>> = messages.collect();
     for (id, step) in parsed.steps.iter().enumerate() {
@@ -137,7 +138,7 @@ pub(super) fn find_conflicts(
             let duplicated = messages.filter(|&m| order.first[m] != order.last[m]);
             places.extend(duplicated.map(|message| (message, *offset)));
         }
-        // By message; within one the offsets are and stay ascending.
+        // The sort is stable, so the offsets of each message stay in ascending order.
         places.sort_by_key(|(message, _)| *message);
         for places in places.chunk_by(|a, b| a.0 == b.0) {
             let message = places[0].0;

@@ -1,8 +1,8 @@
-//! What a history says about sends, polls and assignments, in a form that is quick to search.
+//! An indexed form of a history's sends, polls and assignments.
 //!
-//! The one idea: keys, and the messages of each key, become small numbers. Every later question
-//! ("who wrote it?", "was it ever read?", "where in the log is it?") is then an index into a
-//! vector, and nothing depends on how large the offsets are.
+//! Keys, and the messages of each key, are interned as small integers. Looking up a message's
+//! sender, reader or position is then a vector access, and no cost depends on the size of the
+//! offsets.
 
 use super::Rules;
 use crate::check::numbers::Numbers;
@@ -21,10 +21,10 @@ pub(super) type StepId = usize;
 pub(super) struct ParsedHistory<'h> {
     pub(super) rules: Rules,
     pub(super) steps: Vec<Step<'h>>,
-    /// The number of each key.
+    /// The interned keys.
     pub(super) numbers: Numbers<'h>,
     pub(super) keys: Vec<KeyFacts<'h>>,
-    /// Whether clients did anything at all, be it of other functions than these.
+    /// Whether the history has any client operation, including operations that are not about logs.
     pub(super) has_operations: bool,
     /// The first message that clients sent more than once.
     pub(super) repeated: Option<(Key, Message)>,
@@ -32,24 +32,24 @@ pub(super) struct ParsedHistory<'h> {
 
 /// One client operation that concerns logs, from invocation to completion.
 pub(super) struct Step<'h> {
-    /// The completion's invocation; the completion itself if the history has none.
+    /// The invocation, or the completion if the history contains no invocation for it.
     pub(super) invocation: &'h Operation,
-    /// How it ended; the invocation itself if the history breaks off before.
+    /// The completion, or the invocation if the operation never completed.
     pub(super) completion: &'h Operation,
-    /// `Ok`, `Fail` or `Info`; the last also for what never completed.
+    /// `Ok`, `Fail` or `Info`. An operation that never completed is `Info`.
     pub(super) kind: Kind,
-    /// The process polls these keys from now on, and no others, if the operation is an assignment.
+    /// For an assignment, the only keys that the process polls from now on.
     pub(super) assigned: Option<Box<[Key]>>,
-    /// What it sent.
+    /// The messages that the operation sent.
     pub(super) sends: Logs,
-    /// What it polled, in the order of the reply.
+    /// The messages that the operation polled, in the order of the reply.
     pub(super) polls: Logs,
 }
 
-/// What one operation sent or polled, by key.
+/// The messages that one operation sent or polled, grouped by key.
 pub(super) type Logs = Vec<(Key, Vec<Record>)>;
 
-/// A message and where it is, as one operation saw it.
+/// A message and its offset, as observed by one operation.
 #[derive(Clone, Copy)]
 pub(super) struct Record {
     /// Unknown for sends that were not acknowledged.
@@ -57,31 +57,31 @@ pub(super) struct Record {
     pub(super) message: Message,
 }
 
-/// What the whole history says about a key.
+/// Facts about a key, collected from the whole history.
 #[derive(Default)]
 pub(super) struct KeyFacts<'h> {
-    /// The number of each message.
+    /// The interned messages.
     pub(super) numbers: Numbers<'h>,
     pub(super) messages: Vec<MessageFacts>,
-    /// The first ok poll that lists the key, be it with messages or without.
+    /// The first ok poll that lists the key, with or without messages.
     pub(super) polled: Option<StepId>,
 }
 
-/// What the whole history says about a message.
+/// Facts about a message, collected from the whole history.
 #[derive(Clone, Default)]
 pub(super) struct MessageFacts {
-    /// The (last) operation that sent it.
+    /// The last operation that sent the message.
     pub(super) writer: Option<StepId>,
-    /// Some send of it failed.
+    /// Whether any send of the message failed.
     pub(super) failed: bool,
-    /// The first send of it that was acknowledged.
+    /// The first acknowledged send of the message.
     pub(super) acknowledged: Option<StepId>,
-    /// The first ok poll that returned it.
+    /// The first ok poll that returned the message.
     pub(super) read: Option<StepId>,
 }
 
 impl<'h> ParsedHistory<'h> {
-    /// Fills in what follows from the steps.
+    /// Derives the facts about keys and messages from the operations.
     pub(super) fn gather_facts(&mut self) {
         for key in &mut self.keys {
             key.messages = vec![MessageFacts::default(); key.numbers.values.len()];
@@ -111,24 +111,24 @@ impl<'h> ParsedHistory<'h> {
         }
     }
 
-    /// The value of a key.
+    /// Returns the value of a key.
     pub(super) fn key(&self, key: Key) -> &'h Value {
         self.numbers.values[key]
     }
 
-    /// The value of a message.
+    /// Returns the value of a message.
     pub(super) fn message(&self, key: Key, message: Message) -> &'h Value {
         self.keys[key].numbers.values[message]
     }
 
-    /// The (last) operation that sent a message.
+    /// Returns the last operation that sent a message.
     pub(super) fn writer(&self, key: Key, message: Message) -> StepId {
         let writer = self.keys[key].messages[message].writer;
         writer.expect("histories with messages that nobody sent are not judged")
     }
 
-    /// Whether an operation's sends took effect: it was acknowledged, or its outcome is
-    /// unknown but one of them was read.
+    /// Returns whether an operation's sends took effect. They did if the operation was
+    /// acknowledged, or if its outcome is unknown but one of its messages was read.
     pub(super) fn committed(&self, step: StepId) -> bool {
         let step = &self.steps[step];
         match step.kind {
@@ -145,18 +145,19 @@ impl<'h> ParsedHistory<'h> {
 }
 
 impl Step<'_> {
-    /// Whether it sends or polls, which makes it a node of the dependency graph.
+    /// Returns whether the operation sends or polls, which makes it a node of the dependency graph.
     pub(super) fn is_transaction(&self) -> bool {
         self.assigned.is_none()
     }
 
-    /// Whether it is an assignment after which the process reads each log from its beginning.
+    /// Returns whether this is an assignment after which the process reads each log from the
+    /// beginning.
     pub(super) fn seeks(&self) -> bool {
         let mut fields = self.invocation.extra.iter();
         fields.any(|(name, value)| *name == "seek-to-beginning?" && *value == Value::Bool(true))
     }
 
-    /// Whether it certainly took effect before `other` began.
+    /// Returns whether the operation definitely took effect before `other` began.
     pub(super) fn precedes(&self, other: &Step) -> bool {
         self.kind == Kind::Ok && self.completion.index < other.invocation.index
     }

@@ -1,8 +1,9 @@
-//! Checks that processes move through a log one message at a time, without a step back or a gap.
+//! Checks that processes move through a log one message at a time, without going backward or
+//! skipping messages.
 //!
-//! There are four sequences: the messages within one poll, the last message of a process's poll
-//! and the first of its next one, and the same two for sends. A message whose place in the log is
-//! unknown is passed over.
+//! It compares consecutive messages within one poll, and the last message of a process's poll with
+//! the first message of its next poll. It does the same for sends. Messages whose position in the
+//! log is unknown are ignored.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,19 +13,19 @@ use super::order::VersionOrder;
 use super::parsed::{Key, Logs, Message, ParsedHistory, Record, Step, StepId};
 use crate::history::{Kind, Process};
 
-/// One of the ways in which processes move through logs.
+/// The rules for one kind of progress through a log: polling or sending.
 struct Walk {
     /// The messages of an operation, by key.
     messages: for<'s> fn(&'s Step<'_>) -> &'s Logs,
-    /// Whether an operation that ended so moves its process.
+    /// Whether an operation with this outcome advances its process's position.
     moves: fn(Kind) -> bool,
-    /// Whether an assignment can move a process.
+    /// Whether an assignment can reset a process's position.
     follows_assignments: bool,
     within: Names,
     between: Names,
 }
 
-/// What a step of more than one, and one of less than one, is called.
+/// The error types for a step of more than one index and a step of less than one index.
 struct Names {
     skip: Option<ErrorType>,
     nonmonotonic: ErrorType,
@@ -53,24 +54,25 @@ const SENDS: Walk = Walk {
         nonmonotonic: ErrorType::IntNonmonotonicSend,
     },
     between: Names {
-        // Between two sends of one process others may send at will.
+        // Other processes may send between two sends of one process.
         skip: None,
         nonmonotonic: ErrorType::NonmonotonicSend,
     },
 };
 
-/// Where a process is in a log: its last operation there, and the last message of that one
-/// (none, if a poll came back empty).
+/// A process's position in a log: its last operation on the log, and that operation's last message.
+/// An empty poll has no message.
 type Position = (StepId, Option<Message>);
 
-/// Finds messages left out, and steps back, within operations and from one operation to the next.
+/// Finds skipped messages and backward steps, both within and between operations.
 pub(super) fn find_jumps(parsed: &ParsedHistory, orders: &[VersionOrder], findings: &mut Findings) {
     let is_jepsen = parsed.rules == Rules::Jepsen;
     for walk in [POLLS, SENDS] {
         let mut processes: BTreeMap<Process, BTreeMap<Key, Position>> = BTreeMap::new();
         for (id, step) in parsed.steps.iter().enumerate() {
             let positions = processes.entry(step.completion.process).or_default();
-            // An assignment that took effect, or may have, leaves a process the positions of the keys that it lists.
+            // After an assignment that may have taken effect, a process keeps only the positions of
+            // the assigned keys.
             if let Some(keys) = &step.assigned
                 && step.kind != Kind::Fail
                 && (walk.follows_assignments || is_jepsen)
@@ -107,8 +109,9 @@ pub(super) fn find_jumps(parsed: &ParsedHistory, orders: &[VersionOrder], findin
                 if let Some(before) = positions.get(key) {
                     compare(*before, first, &walk.between);
                 }
-                // In Jepsen, an empty poll or an indeterminate send replaces the position too. That hides a jump across
-                // it, and reports a send that took effect late.
+                // In Jepsen, an empty poll or an indeterminate send also replaces the position.
+                // Jepsen therefore misses a jump across such an operation, and reports a send that
+                // took effect late as an error.
                 if is_jepsen || (step.kind == Kind::Ok && !records.is_empty()) {
                     positions.insert(*key, last);
                 }

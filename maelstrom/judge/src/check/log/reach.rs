@@ -1,8 +1,8 @@
-//! Whether the readers of the final phase got everything.
+//! Checks that every reader in the final phase received all messages.
 //!
-//! In the end every client begins anew at the start of each log, and polls until it has all of it. A client that gets
-//! nothing more, although there is more, talks to a node that lacks messages. The polls of others do not show that:
-//! for them nothing is lost.
+//! At the end of a run, every client polls each log again from the beginning. If a client stops
+//! receiving messages before the end of the log, its node is missing messages. The other checks
+//! cannot detect this, because other clients did poll those messages.
 
 use std::collections::BTreeMap;
 
@@ -11,21 +11,23 @@ use super::order::VersionOrder;
 use super::parsed::{Key, Message, ParsedHistory, StepId};
 use crate::history::{Kind, Process};
 
-/// The number of empty polls in a row by which a reader has come to the end of what its node has.
+/// The number of consecutive empty polls after which a reader is assumed to have read all of its
+/// node's messages.
 const EMPTY_POLLS: usize = 3;
 
 /// A process that reads from the beginning.
 struct Reader {
-    /// The assignment with which it began.
+    /// The assignment that moved the reader to the beginning.
     begun: StepId,
-    /// For each key the index up to which it has read, if it got anything.
+    /// The last index that the reader has read for each key, if any.
     positions: BTreeMap<Key, Option<usize>>,
     /// The number of empty polls since the last message.
     empty_polls: usize,
     last_poll: StepId,
 }
 
-/// Finds what the readers of the final phase did not get, although it was acknowledged before they began.
+/// Finds the messages that a final reader did not receive, although they were acknowledged before
+/// that reader started.
 pub(super) fn find_unreached(
     parsed: &ParsedHistory,
     orders: &[VersionOrder],
@@ -83,7 +85,6 @@ impl Reader {
                 facts[message].read.is_some() && was_there && order.first[message] > position
             };
             let mut messages: Vec<Message> = (0..facts.len()).filter(is_missing).collect();
-            // In the order of the log.
             messages.sort_by_key(|&message| order.first[message]);
             if let Some(&first) = messages.first() {
                 let steps = vec![writer(first), self.last_poll];

@@ -5,17 +5,17 @@ use super::{Rules, Undecided};
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
 
-/// Whether operations of this function send or poll.
+/// Returns whether operations with the function `f` send or poll.
 pub(super) fn is_transactional(f: &str) -> bool {
     matches!(f, "send" | "poll" | "txn")
 }
 
 impl<'h> ParsedHistory<'h> {
-    /// Reads the operations `send`, `poll`, `txn` and `assign` of all clients.
+    /// Parses the `send`, `poll`, `txn` and `assign` operations of all clients.
     ///
     /// # Errors
     ///
-    /// Names the first operation whose value has not the shape that the workload gives it.
+    /// Returns an error that names the first operation whose value is malformed.
     pub(super) fn read(history: &'h History, rules: Rules) -> Result<ParsedHistory<'h>, Undecided> {
         let mut parsed = ParsedHistory {
             rules,
@@ -42,7 +42,7 @@ impl<'h> ParsedHistory<'h> {
         completion: &'h Operation,
         kind: Kind,
     ) -> Result<(), Undecided> {
-        // A client that got no response need not repeat its request.
+        // A completion without a response may omit the request's value.
         let value = if completion.value.is_nil() && kind != Kind::Ok {
             &invocation.value
         } else {
@@ -53,7 +53,7 @@ impl<'h> ParsedHistory<'h> {
                 let keys = keys.iter().map(|key| self.number(key)).collect();
                 (Some(keys), Logs::new(), Logs::new())
             }),
-            // After these, a consumer may continue anywhere.
+            // After these operations, a consumer may resume at any offset.
             "subscribe" | "crash" if self.rules == Rules::Definition => {
                 Some((Some(Box::default()), Logs::new(), Logs::new()))
             }
@@ -80,7 +80,7 @@ impl<'h> ParsedHistory<'h> {
         Ok(())
     }
 
-    /// What a transaction sent, and what it polled.
+    /// Parses a transaction into its sends and its polls.
     fn transaction(&mut self, value: &'h Value) -> Option<(Logs, Logs)> {
         let (mut sends, mut polls) = (Logs::new(), Logs::new());
         for step in items(value)? {
@@ -112,7 +112,8 @@ impl<'h> ParsedHistory<'h> {
                             .iter()
                             .map(|pair| self.record(key, pair.as_seq()?))
                             .collect::<Option<Vec<Record>>>()?;
-                        // The keys of one poll differ, and there may be thousands of them.
+                        // The keys of one poll are distinct and can number thousands, so avoid the
+                        // linear search.
                         match first {
                             true => polls.push((key, records)),
                             false => records_of(&mut polls, key).extend(records),
@@ -144,7 +145,7 @@ impl<'h> ParsedHistory<'h> {
     }
 }
 
-/// The items of a sequence; of `nil`, which JSON's `null` becomes, none.
+/// Returns the items of a sequence. `nil` (JSON's `null`) counts as an empty sequence.
 fn items(value: &Value) -> Option<&[Value]> {
     match value {
         Value::Nil => Some(&[]),
@@ -152,11 +153,12 @@ fn items(value: &Value) -> Option<&[Value]> {
     }
 }
 
-/// The records of a key: a key mentioned twice in a transaction has one list.
+/// Returns the records of a key, and creates an empty list if necessary. A key that appears twice
+/// in a transaction has a single list.
 fn records_of(logs: &mut Logs, key: Key) -> &mut Vec<Record> {
     let at = logs.iter().position(|(k, _)| *k == key);
     let at = at.unwrap_or_else(|| {
-        // Most operations have one record of one key, and there may be a million of them.
+        // Save memory: most operations have a single record, and there may be a million operations.
         if logs.is_empty() {
             logs.reserve_exact(1);
         }

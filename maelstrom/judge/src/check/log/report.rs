@@ -1,4 +1,4 @@
-//! What was found, under Jepsen's keys and in plain words.
+//! Formats the anomalies of a log, both as EDN with Jepsen's keys and as text.
 
 use std::collections::BTreeSet;
 
@@ -11,17 +11,17 @@ use crate::check::{Contradiction, Finding};
 use crate::edn::Value;
 use crate::history::Kind;
 
-/// How many examples of a type are shown: of those that are a line each, and of those that hold
-/// whole operations.
+/// The maximum number of examples per error type. The first limit is for one-line examples, and the
+/// second for examples that contain whole operations.
 const SHOWN_SMALL: usize = 32;
 const SHOWN_LARGE: usize = 8;
 
-/// An operation that polled more messages than this is shown only near those in question.
+/// If an operation polled more messages than this, only those near the affected messages are shown.
 const POLLED_MAX: usize = 1000;
-/// How near, in messages before and after.
+/// The number of messages shown before and after an affected message.
 const NEAR: usize = 8;
 
-/// Longer lists are cut off in sentences, and in what proves an anomaly.
+/// The maximum length of a list in an explanation or a counterexample.
 const LISTED_MAX: usize = 8;
 
 /// A type of error that occurred, with the explanation of its first anomaly.
@@ -29,12 +29,12 @@ pub(super) struct Explained {
     error: ErrorType,
     /// The number of errors.
     count: usize,
-    /// The keys on which they occur.
+    /// The keys on which the errors occur.
     keys: BTreeSet<Key>,
     text: String,
     /// The completions of the operations that prove the first anomaly.
     operations: Vec<usize>,
-    /// The messages in question, if it is about one log.
+    /// The affected messages, if the anomaly concerns a single log.
     pub(super) counterexample: Option<Counterexample>,
 }
 
@@ -55,15 +55,15 @@ impl Explained {
         format!("{} ({}): {}", self.error.name(), self.count, self.text)
     }
 
-    /// Returns whether these anomalies occur on keys of the other error only.
+    /// Returns whether this error occurs only on keys on which `other` occurs too.
     fn is_part_of(&self, other: &Explained) -> bool {
         !self.keys.is_empty() && self.keys.is_subset(&other.keys)
     }
 }
 
-/// Returns the explanation: a line for the first type of error. The other types get a line each if they
-/// occur on other keys too; else they are taken for other names of the same fault, and one line names
-/// them.
+/// Returns the explanation, which starts with a line for the first error type. Each further type
+/// gets its own line if it affects additional keys. The remaining types are assumed to be symptoms
+/// of the same bug, and share one line.
 pub(super) fn text(found: &[Explained]) -> String {
     let Some((root, rest)) = found.split_first() else {
         return String::new();
@@ -83,14 +83,15 @@ pub(super) fn text(found: &[Explained]) -> String {
     lines.join("\n")
 }
 
-/// Describes what was found in a history.
+/// Formats the anomalies found in a history.
 pub(super) struct Report<'a, 'h> {
     pub(super) parsed: &'a ParsedHistory<'h>,
     pub(super) orders: &'a [VersionOrder],
 }
 
 impl Report<'_, '_> {
-    /// The entry of each type of error in the results: how many there are, and the most telling.
+    /// Returns the results entry of each error type, with its count and its most informative
+    /// examples.
     pub(super) fn entries(&self, findings: &Findings) -> Vec<(&'static str, Value)> {
         let entry = |(error, anomalies): (&ErrorType, &Vec<Anomaly>)| {
             let edn = |anomaly: &Anomaly| self.describe(*error, anomaly).0;
@@ -110,15 +111,15 @@ impl Report<'_, '_> {
         findings.0.iter().map(entry).collect()
     }
 
-    /// Returns the types of error that make the run invalid, causes before what usually follows from
-    /// them.
+    /// Explains the error types that make the run invalid. Likely causes come before their
+    /// consequences.
     pub(super) fn explain(&self, findings: &Findings) -> Vec<Explained> {
         let mut counts: Vec<(ErrorType, usize)> = findings.counts().into_iter().collect();
         counts.retain(|(error, _)| error.invalidates());
         counts.sort_by_key(|(error, _)| (error.is_consequence(), *error == ErrorType::Unreached));
         let explained = counts.into_iter().filter_map(|(error, count)| {
             let anomalies = &findings.0[&error];
-            // The first one to show.
+            // Show the anomaly whose proof is complete earliest.
             let first = anomalies
                 .iter()
                 .min_by_key(|anomaly| self.proof(anomaly).0.into_iter().max())?;
@@ -152,7 +153,8 @@ impl Report<'_, '_> {
         explained.collect()
     }
 
-    /// The operations that prove an anomaly, and the messages in question if it is about one log.
+    /// Returns the operations that prove an anomaly, and the affected messages if it concerns a
+    /// single log.
     fn proof<'f>(&self, anomaly: &'f Anomaly) -> (Vec<StepId>, Option<(Key, &'f [Message])>) {
         match anomaly {
             Anomaly::Fault(fault) => (fault.steps.clone(), Some((fault.key, &fault.messages))),
@@ -168,7 +170,7 @@ impl Report<'_, '_> {
         }
     }
 
-    /// An anomaly as it stands in the results, and in words.
+    /// Formats an anomaly as EDN and as text.
     fn describe(&self, error: ErrorType, anomaly: &Anomaly) -> (Value, String) {
         match anomaly {
             Anomaly::Fault(fault) => self.fault(error, fault),
@@ -247,7 +249,7 @@ impl Report<'_, '_> {
         (Value::map(entries), text)
     }
 
-    /// Describes where a process went in a log instead of to the next message.
+    /// Describes a jump of a process to a message other than the next one.
     fn jump(
         &self,
         error: ErrorType,
@@ -314,7 +316,8 @@ impl Report<'_, '_> {
         text
     }
 
-    /// `{:time ns :unseen {key count} :messages {key (message …)}}`.
+    /// Formats unseen messages as `{:time ns :unseen {key count} :messages {key (message …)}}` and
+    /// as text.
     fn unseen(&self, unseen: &[(Key, Vec<Message>)]) -> (Value, String) {
         let by_key = |of_key: &dyn Fn(Key, &[Message]) -> Value| {
             let entries = unseen.iter();
@@ -416,7 +419,7 @@ impl Report<'_, '_> {
         self.parsed.message(key, message).clone()
     }
 
-    /// `7 (acknowledged in op 12), 8 (refused in op 14)`.
+    /// Formats messages like `7 (acknowledged in operation 12), 8 (refused in operation 14)`.
     fn messages_and_sends(&self, key: Key, messages: &[Message]) -> String {
         list(messages.iter().map(|&message| {
             let writer = &self.parsed.steps[self.parsed.writer(key, message)];
@@ -433,7 +436,7 @@ impl Report<'_, '_> {
         }))
     }
 
-    /// `op 12 (process 3)`.
+    /// Formats an operation like `operation 12 (process 3)`.
     fn step(&self, step: StepId) -> String {
         let completion = self.parsed.steps[step].completion;
         format!(
@@ -442,8 +445,8 @@ impl Report<'_, '_> {
         )
     }
 
-    /// An operation as it stands in the history, unless it polled very many messages: then only
-    /// those of `key` near the messages in question.
+    /// Returns an operation as EDN. A very large poll is trimmed to the messages of `key` around
+    /// the messages in `near`.
     fn operation(&self, step: StepId, key: Key, near: &[Message]) -> Value {
         let step = &self.parsed.steps[step];
         let polled: usize = step.polls.iter().map(|(_, records)| records.len()).sum();
@@ -468,8 +471,8 @@ impl Report<'_, '_> {
     }
 }
 
-/// The examples to show: the largest skips, the furthest steps back, the shortest cycles, the
-/// simplest conflicts.
+/// Selects the examples to show: the largest skips, the largest backward steps, the shortest cycles
+/// and the simplest conflicts.
 fn most_telling(anomalies: &[Anomaly]) -> Vec<&Anomaly> {
     let mut shown: Vec<&Anomaly> = anomalies.iter().collect();
     shown.sort_by_key(|anomaly| match anomaly {

@@ -1,39 +1,43 @@
-//! Whether calls can be ordered, with the order or with the reason why not.
+//! Decides whether calls are linearizable, and returns a linearization or a minimized
+//! counterexample.
 
 use super::layout::Equal;
 use super::search::{Found, search};
 use super::{Call, Model};
 
-/// The longest contradiction, in calls, that is made smaller.
+/// The maximum number of calls in a contradiction that is minimized.
 const MINIMISED: usize = 300;
 
-/// The number of situations that all attempts to make a contradiction smaller may look at.
+/// The total number of configurations that the minimization of a contradiction may visit.
 const MINIMISING_BUDGET: usize = 200_000;
 
-/// Whether calls can be ordered so that each has its result and comes between its invocation and its return.
+/// Whether calls can be ordered so that each has its recorded result and takes effect between its
+/// invocation and its return.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Answer<S> {
-    /// They can: the calls that took effect, by position, in such an order.
+    /// The calls are linearizable. Contains the indices of the calls that took effect, in
+    /// linearization order.
     Order(Vec<usize>),
-    /// They cannot.
+    /// The calls are not linearizable.
     Contradiction {
-        /// The calls, by position, that contradict each other whatever the others did, in the order of their
-        /// invocations. In a history of thousands of calls, all that were invoked in time.
+        /// The indices of calls that contradict each other regardless of the other calls, in
+        /// invocation order. In a history with thousands of calls, this list may not be minimized.
         calls: Vec<usize>,
-        /// The first of all calls to return that no order explains. It is one of `calls`.
+        /// The earliest-returning call that no order explains. It is one of `calls`.
         stuck: usize,
-        /// The states in which the object could be just before.
+        /// The possible states of the object just before that call.
         states: Vec<S>,
     },
-    /// The search was stopped. It had found an order of this many calls, in the order of their returns.
+    /// The search was stopped before it reached a verdict.
     Stopped {
-        /// The number of calls.
+        /// The number of calls, counted in return order, that the search had linearized.
         placed: usize,
     },
 }
 
-/// Looks for an order of calls, as long as `may_go_on` accepts the number of situations looked at. That number
-/// limits time and memory the same way on every machine; a limit in time looks at a clock instead:
+/// Searches for a linearization of `calls`. The search passes the number of visited configurations
+/// to `may_go_on`, and stops when it returns `false`. A limit on that number bounds time and memory
+/// identically on every machine. For a time limit, check a clock instead:
 ///
 /// ```
 /// # use std::time::{Duration, Instant};
@@ -75,8 +79,8 @@ pub fn judge<M: Model<Op: PartialEq>>(
     }
 }
 
-/// The calls without which those until the return of `stuck` could be ordered, in the order of their
-/// invocations.
+/// Returns a small set of calls that proves that the history up to the return of `stuck` is not
+/// linearizable, in invocation order.
 fn smallest<M: Model>(
     model: &M,
     calls: &[Call<&M::Op>],
@@ -90,7 +94,8 @@ fn smallest<M: Model>(
     let is_answered = |call: &usize| calls[*call].returned.is_some_and(|at| Some(at) <= end);
     let mut needed: Vec<usize> = before.iter().copied().filter(is_answered).collect();
     let mut looked_at = 0;
-    // Whether there is still no order if all other calls may take effect at any time, or never.
+    // Checks whether `kept` is still not linearizable if all other calls may take effect at any
+    // time, or never. Also returns whether any budget remains.
     let mut is_enough = |kept: &[usize]| {
         let mut is_kept = vec![false; calls.len()];
         kept.iter().for_each(|&call| is_kept[call] = true);
@@ -112,7 +117,7 @@ fn smallest<M: Model>(
             looked_at < MINIMISING_BUDGET,
         )
     };
-    // Most contradictions are between calls shortly before.
+    // Most contradictions involve only the calls shortly before the stuck call.
     needed.sort_by_key(|&call| calls[call].returned);
     let windows = (0..)
         .map(|power| 1 << power)
@@ -140,8 +145,9 @@ fn smallest<M: Model>(
     })
 }
 
-/// Leaves out items, half of them at once at first, as long as `enough` finds that the others do. It returns these, or
-/// even fewer.
+/// Minimizes `items` by removing chunks, starting with half of the items. Items for which
+/// `is_needed` is true are never removed. `enough` returns `None` to reject a smaller list, and
+/// accepts it by returning that list or a subset of it.
 pub(crate) fn without_needless<T: Clone>(
     mut items: Vec<T>,
     is_needed: impl Fn(&T) -> bool,

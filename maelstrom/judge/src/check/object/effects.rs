@@ -1,23 +1,27 @@
-//! What unanswered calls usually lead to.
+//! Prunes sequences of unanswered calls by caching each call's usual effect.
 //!
-//! A write leaves the same state whatever was there before, and a compare-and-set mostly has no effect at all.
-//! After another unanswered call, such a call leads to nothing that it would not have led to alone, and need not
-//! be tried. With hundreds of unanswered calls, that leaves hundreds of steps instead of tens of thousands.
-//! Nothing is assumed: each call is tried once in each state, and only what it did there counts.
+//! A write produces the same state regardless of the previous state, and a compare-and-set usually
+//! has no effect. After another unanswered call, such a call reaches no state that it could not
+//! reach alone, so the search can skip it. With hundreds of unanswered calls, this leaves hundreds
+//! of steps instead of tens of thousands.
+//!
+//! This makes no assumptions about the model. Each call is tried once in each state, and only the
+//! observed results are used.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-/// The number of states after which an object counts as one that collects what calls do, such as a queue or a
-/// counter, if no call had a usual effect in any of them.
+/// If no call had a usual effect in this many states, the cache gives up. The object then probably
+/// accumulates the effects of its calls, like a queue or a counter.
 const STATES_TRIED: usize = 16;
 
-/// What calls do in most states.
+/// The result that each unanswered call has in most states, and the exceptions.
 #[derive(Debug)]
 pub(super) struct UsualEffects<S> {
     /// The first result of each unanswered call.
     usual: Vec<Option<Vec<S>>>,
-    /// For each state how many calls were tried, and those that did something else; `None` if many did.
+    /// For each state, the number of calls tried and the calls whose result was unusual. The list
+    /// is `None` if there are too many such calls.
     exceptions: BTreeMap<Rc<S>, (u32, Option<Vec<u32>>)>,
     has_any: bool,
 }
@@ -31,8 +35,9 @@ impl<S: Clone + Ord> UsualEffects<S> {
         }
     }
 
-    /// The calls among the first `count` that do something unusual in a state, ascending; `None` if it may be
-    /// any of them. `step` returns what a call does there.
+    /// Returns the calls among the first `count` that have an unusual result in `state`, in
+    /// ascending order. Returns `None` if any call might. `step` returns the result of a call in
+    /// that state.
     pub(super) fn exceptions(
         &mut self,
         state: &Rc<S>,

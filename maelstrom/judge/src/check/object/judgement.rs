@@ -1,10 +1,11 @@
-//! What a test is told about its history.
+//! The result of checking a recorded history.
 
 use std::fmt;
 
 use crate::check::Verdict;
 
-/// Whether a recorded history is linearizable, and why. It prints itself for people.
+/// Whether a recorded history is linearizable, with the evidence. `Display` prints a readable
+/// explanation.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[must_use]
 pub struct Judgement {
@@ -16,19 +17,20 @@ pub struct Judgement {
 }
 
 impl Judgement {
-    /// `Valid` if there is an order, `Invalid` if there is none, and `Unknown` if the search was too long.
+    /// Returns `Valid` if there is a linearization, `Invalid` if there is none, and `Unknown` if
+    /// the search exceeded its budget.
     pub fn verdict(&self) -> Verdict {
         self.verdict
     }
 
-    /// The calls that took effect, by the number of their invocation from 0, in an order that explains every
-    /// answer. Empty unless the history is linearizable.
+    /// Returns the calls that took effect, in linearization order. Calls are numbered from 0 in
+    /// invocation order. The result is empty unless the history is linearizable.
     pub fn order(&self) -> &[usize] {
         &self.order
     }
 
-    /// The calls that contradict each other whatever the others did, by the number of their invocation from 0.
-    /// Empty unless the history is not linearizable.
+    /// Returns calls that contradict each other regardless of the other calls. Calls are numbered
+    /// from 0 in invocation order. The result is empty unless the verdict is `Invalid`.
     pub fn contradiction(&self) -> &[usize] {
         &self.contradiction
     }

@@ -1,26 +1,28 @@
 //! The calls on one object, arranged for the search.
 //!
-//! Answered calls stand in the order of their returns. A search has to place call *k* before its return, so
-//! *k* is also the *layer* on which the search works until it has placed it. Calls without an answer may take
-//! effect at any time after their invocation, or never.
+//! Answered calls are sorted by return time. The search must place call *k* before that call
+//! returns, and it is in *layer k* until it has done so. Unanswered calls may take effect at any
+//! time after their invocation, or never.
 
 use super::{Call, Model};
 
-/// Says whether two operations do the same in every state.
+/// A predicate for whether two operations behave identically in every state.
 pub(super) type Equal<'a, Op> = &'a dyn Fn(&Op, &Op) -> bool;
 
-/// The calls of one object, by their positions.
+/// The calls on one object, identified by their indices.
 #[derive(Debug)]
 pub(super) struct Layout {
-    /// The answered calls, in the order of their returns. A layer is an index into these.
+    /// The answered calls, sorted by return time. A layer is an index into this vector.
     pub answered: Vec<usize>,
-    /// For each layer, the answered calls from that layer on that were invoked before it returned.
+    /// For each layer, the answered calls from that layer on that were invoked before the layer's
+    /// call returned.
     pending: Vec<Vec<u32>>,
     /// The unanswered calls that could explain an answer, in the order of their invocations.
     pub unanswered: Vec<Unanswered>,
     /// The indices into `unanswered` of each group of equal calls.
     pub groups: Vec<Vec<u32>>,
-    /// For each layer, how many of the unanswered calls were invoked before it returned.
+    /// For each layer, the number of unanswered calls that were invoked before the layer's call
+    /// returned.
     available: Vec<u32>,
 }
 
@@ -28,7 +30,8 @@ pub(super) struct Layout {
 #[derive(Debug)]
 pub(super) struct Unanswered {
     pub call: usize,
-    /// Its group of equal calls, and the number of earlier calls in that group. They take effect in that order.
+    /// The call's group of equal calls. The calls of a group take effect in the order of `rank`,
+    /// which is the number of earlier calls in the group.
     pub group: u32,
     pub rank: u32,
 }
@@ -72,23 +75,25 @@ impl Layout {
         }
     }
 
-    /// The number of layers: a search that gets this far has placed every answered call.
+    /// Returns the number of layers. A search that reaches this layer has placed every answered
+    /// call.
     pub(super) fn layers(&self) -> u32 {
         self.answered.len() as u32
     }
 
-    /// The answered calls that may be next at a layer, ascending.
+    /// Returns the answered calls that may be placed next at a layer, in ascending order.
     pub(super) fn pending(&self, layer: u32) -> &[u32] {
         &self.pending[layer as usize]
     }
 
-    /// How many of the unanswered calls were invoked before a layer returned.
+    /// Returns the number of unanswered calls that were invoked before the layer's call returned.
     pub(super) fn available(&self, layer: u32) -> u32 {
         self.available[layer as usize]
     }
 }
 
-/// The unanswered calls that could explain an answer, directly or through another of them.
+/// Returns the unanswered calls that could explain a result, directly or through another unanswered
+/// call.
 fn explaining<M: Model>(model: &M, calls: &[Call<&M::Op>], answered: &[usize]) -> Vec<usize> {
     let op = |call: usize| calls[call].op;
     let mut left: Vec<usize> = (0..calls.len())
@@ -114,7 +119,7 @@ fn explaining<M: Model>(model: &M, calls: &[Call<&M::Op>], answered: &[usize]) -
     kept
 }
 
-/// Sorts unanswered calls into groups of equal ones.
+/// Partitions unanswered calls into groups of equal calls.
 fn grouped<Op>(
     positions: &[usize],
     calls: &[Call<&Op>],

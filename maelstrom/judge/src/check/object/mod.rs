@@ -1,8 +1,8 @@
 //! Linearizability of any object that you can describe as a sequential model.
 //!
-//! An object is a [`Model`]: the state that it begins in, and the states that an operation with its result can
-//! lead to. A test records what its clients asked and what they were answered, in a [`Recorder`], which then
-//! looks for one order of all operations that explains every answer:
+//! A [`Model`] specifies an object by its initial state and by the states that an operation with a
+//! given result can lead to. A test records its clients' requests and responses in a [`Recorder`],
+//! which then searches for an order of all operations that explains every response:
 //!
 //! ```
 //! use std::collections::VecDeque;
@@ -13,7 +13,7 @@
 //! #[derive(Clone, Debug, PartialEq)]
 //! enum Ask { Push(u32), Pop }
 //!
-//! /// A queue; an operation is what was asked, with the answer if there is one.
+//! /// A queue. An operation is a request with its response, if there is one.
 //! struct Queue;
 //!
 //! impl Model for Queue {
@@ -30,7 +30,7 @@
 //!             Ask::Push(item) => { next.push_back(*item); None }
 //!             Ask::Pop => next.pop_front(),
 //!         };
-//!         // Without an answer, any will do.
+//!         // An unanswered call may have had any result.
 //!         if answer.is_none_or(|answer| answer == popped) { vec![next] } else { vec![] }
 //!     }
 //! }
@@ -53,9 +53,10 @@
 //! history.check(&Queue).assert_valid();
 //! ```
 //!
-//! Nothing here needs threads or a clock, so a test in a simulator does the same: each simulated client calls
-//! [`invoke`](Recorder::invoke) before it sends a request, and [`complete`](Recorder::complete) when it has the
-//! reply. A client that gives up says nothing: its request may take effect at any later time, or never.
+//! The recorder needs neither threads nor a clock, so it also works in a simulator. Each simulated
+//! client calls [`invoke`](Recorder::invoke) before it sends a request, and
+//! [`complete`](Recorder::complete) when it receives the reply. A client that times out records
+//! nothing more, and its request may take effect at any later time, or never.
 //!
 //! ```
 //! use eddy_judge::check::Verdict;
@@ -89,7 +90,7 @@
 //! }
 //!
 //! # async fn request(_: &Ask) -> Result<Option<u32>, std::io::Error> { Ok(None) }
-//! /// What each client does, under `turmoil`, `madsim` or any other simulator.
+//! /// A client, running under `turmoil`, `madsim` or any other simulator.
 //! async fn client(process: u64, asks: Vec<Ask>, history: &Recorder<Ask, Option<u32>>) {
 //!     for ask in asks {
 //!         history.invoke(process, ask.clone());
@@ -106,17 +107,18 @@
 //! # let mut run = std::pin::pin!(run);
 //! # let _ = run.as_mut().poll(&mut std::task::Context::from_waker(std::task::Waker::noop()));
 //! # use std::future::Future;
-//! // Each key is an object of its own.
+//! // Each key is a separate object.
 //! let judgement = history.check_by_key(&Register, |ask| match ask {
 //!     Ask::Get(key) | Ask::Put(key, _) => *key,
 //! });
-//! // The stand-in for the store forgets what it was given.
+//! // The mock store loses every write.
 //! assert_eq!(judgement.verdict(), Verdict::Invalid);
 //! println!("{judgement}");
 //! ```
 //!
-//! [`judge`] is the same for calls from elsewhere, with a limit of your own. The lin-kv workload has a faster
-//! search, specialised on registers, in [`linearizable`](super::linearizable).
+//! [`judge`] checks calls that were recorded elsewhere, with a custom limit. The lin-kv workload
+//! uses a faster search that is specialized for registers, in
+//! [`linearizable`](super::linearizable).
 
 mod answer;
 mod effects;
@@ -135,29 +137,30 @@ pub use recorder::{Event, Recorder};
 
 use search::{Found, search};
 
-/// An object as a sequential specification.
+/// The sequential specification of an object.
 pub trait Model {
     /// A state of the object.
     type State: Clone + Ord;
-    /// An operation together with its result, or without one if it is unknown.
+    /// An operation together with its result, if the result is known.
     type Op;
 
-    /// The state before the first operation.
+    /// Returns the state before the first operation.
     fn initial(&self) -> Self::State;
 
-    /// The states in which `op` may leave the object, given its result. None if `op` cannot have
-    /// this result in `state`; several if the result does not determine the state.
+    /// Returns the states in which `op` may leave the object, given its result. The vector is empty
+    /// if `op` cannot have this result in `state`. It has several elements if the result does not
+    /// determine the state.
     fn step(&self, state: &Self::State, op: &Self::Op) -> Vec<Self::State>;
 
-    /// Whether `op` leaves every state as it is. The search is much faster if it knows which operations
-    /// only read.
+    /// Returns whether `op` never changes the state. Identifying read-only operations makes the
+    /// search much faster.
     fn is_read(&self, _op: &Self::Op) -> bool {
         false
     }
 
-    /// Whether `op` may have its result only because `unanswered`, a call without an answer, took effect
-    /// before it. The search leaves out unanswered calls that explain nothing: in a queue, those that added
-    /// what no call took out.
+    /// Returns whether the result of `op` may depend on the unanswered call `unanswered` having
+    /// taken effect. The search ignores unanswered calls that explain nothing. In a queue, those
+    /// are the calls that enqueued an item that no call dequeued.
     fn may_explain(&self, _unanswered: &Self::Op, _op: &Self::Op) -> bool {
         true
     }
@@ -168,29 +171,30 @@ pub trait Model {
 pub struct Call<Op> {
     /// The operation with its result.
     pub op: Op,
-    /// The moment of its invocation, such as an index in the history.
+    /// The invocation time, such as an index in the history.
     pub invoked: usize,
-    /// The moment of its return. A call without one took effect at any time after its invocation, or
-    /// never.
+    /// The return time. A call that never returned may take effect at any time after its
+    /// invocation, or never.
     pub returned: Option<usize>,
 }
 
-/// What a search came to.
+/// The outcome of a search.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Outcome {
-    /// The calls can be ordered.
+    /// The calls are linearizable.
     Linearizable,
-    /// They cannot: this call, by its position, is the first to return that no order explains.
+    /// The calls are not linearizable. Contains the index of the earliest-returning call that no
+    /// order explains.
     Stuck(usize),
-    /// The budget was spent before it was known.
+    /// The budget ran out before the search reached a verdict.
     Undecided,
 }
 
-/// Whether the calls can be ordered so that each has its result and comes between its invocation and
-/// its return. The budget limits the number of situations that are looked at.
+/// Decides whether the calls can be ordered so that each has its recorded result and takes effect
+/// between its invocation and its return. `budget` limits the number of visited configurations.
 ///
-/// [`judge`] also returns the order or a small contradiction. It knows equal operations, which makes it faster
-/// where many calls have no answer.
+/// [`judge`] also returns the linearization or a small contradiction. It detects equal operations,
+/// which makes it faster when many calls are unanswered.
 pub fn linearize<M: Model>(model: &M, calls: &[Call<M::Op>], budget: usize) -> Outcome {
     let calls: Vec<Call<&M::Op>> = calls.iter().map(Call::as_ref).collect();
     match search(model, &calls, &|_, _| false, &mut |looked_at| {

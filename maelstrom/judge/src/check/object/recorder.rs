@@ -1,4 +1,4 @@
-//! Recording what the clients of an object ask and are answered, in a test.
+//! Records the requests and responses of an object's clients during a test.
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
@@ -9,19 +9,19 @@ use super::judgement::Judgement;
 use super::{Call, Model};
 use crate::check::Verdict;
 
-/// The number of situations that a check looks at before it gives up, for each key. That takes some seconds,
-/// and a few hundred megabytes if states are small.
+/// The number of configurations per key that a check visits before it gives up. That takes several
+/// seconds, and a few hundred megabytes if states are small.
 const BUDGET: usize = 2_000_000;
 
-/// The number of states that a judgement shows.
+/// The maximum number of states in an explanation.
 const STATES_SHOWN: usize = 3;
 
 /// A history of calls with inputs `I` and outputs `O`, recorded while they happen.
 ///
-/// A process makes one call at a time. Processes may be threads, tasks, or simulated clients: every method takes
-/// `&self`. The order in which the methods are called is the order of the history, so call
-/// [`invoke`](Recorder::invoke) before the request leaves, and [`complete`](Recorder::complete) once the reply
-/// is there.
+/// A process makes one call at a time. Every method takes `&self`, so processes may be threads,
+/// tasks or simulated clients. The order of the method calls is the order of the history. Call
+/// [`invoke`](Recorder::invoke) before you send the request, and [`complete`](Recorder::complete)
+/// after you receive the reply.
 #[derive(Debug)]
 pub struct Recorder<I, O> {
     entries: Mutex<Entries<I, O>>,
@@ -30,7 +30,7 @@ pub struct Recorder<I, O> {
 #[derive(Debug)]
 struct Entries<I, O> {
     calls: Vec<Recorded<I, O>>,
-    /// The call that each process has open.
+    /// The open call of each process.
     open: BTreeMap<u64, usize>,
     /// The number of invocations and completions so far.
     moment: usize,
@@ -39,7 +39,7 @@ struct Entries<I, O> {
 #[derive(Clone, Debug)]
 struct Recorded<I, O> {
     process: u64,
-    /// `None` if the call certainly did not take effect.
+    /// The call, or `None` if it definitely did not take effect.
     call: Option<Call<(I, Option<O>)>>,
 }
 
@@ -62,8 +62,8 @@ impl<I, O> Recorder<I, O> {
         Recorder::default()
     }
 
-    /// Records that a process begins a call. If its previous call is still open, that one never gets an answer:
-    /// it may take effect at any time, or never.
+    /// Records that a process begins a call. If the process's previous call is still open, that
+    /// call remains unanswered: it may take effect at any time, or never.
     pub fn invoke(&self, process: u64, input: I) {
         let mut entries = self.entries();
         let invoked = entries.tick();
@@ -79,11 +79,11 @@ impl<I, O> Recorder<I, O> {
         });
     }
 
-    /// Records the answer to the open call of a process.
+    /// Records the response to the open call of a process.
     ///
     /// # Panics
     ///
-    /// If the process has no open call.
+    /// Panics if the process has no open call.
     #[track_caller]
     pub fn complete(&self, process: u64, output: O) {
         let mut entries = self.entries();
@@ -96,18 +96,18 @@ impl<I, O> Recorder<I, O> {
         call.returned = Some(returned);
     }
 
-    /// Records that the open call of a process certainly did not take effect, and never will.
+    /// Records that the open call of a process definitely did not take effect, and never will.
     ///
     /// # Panics
     ///
-    /// If the process has no open call.
+    /// Panics if the process has no open call.
     #[track_caller]
     pub fn fail(&self, process: u64) {
         *self.entries().ending(process) = None;
     }
 
     fn entries(&self) -> MutexGuard<'_, Entries<I, O>> {
-        // A thread that panicked elsewhere leaves the history as it was.
+        // The history is still consistent after another thread has panicked.
         self.entries.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -134,7 +134,7 @@ pub enum Event<I, O> {
     Invoke(I),
     /// The call is answered.
     Complete(O),
-    /// The call certainly did not take effect.
+    /// The call definitely did not take effect.
     Fail,
 }
 
@@ -164,8 +164,8 @@ where
     I: Clone + Debug + PartialEq,
     O: Clone + Debug + PartialEq,
 {
-    /// Judges whether the calls so far are linearizable: one order of them explains every answer, and each takes
-    /// effect between its beginning and its end.
+    /// Checks whether the calls recorded so far are linearizable: some order of the calls explains
+    /// every response, and each call takes effect between its invocation and its completion.
     pub fn check<M>(&self, model: &M) -> Judgement
     where
         M: Model<Op = (I, Option<O>), State: Debug>,
@@ -173,8 +173,8 @@ where
         self.check_by_key(model, |_| ())
     }
 
-    /// The same for calls on many objects that `model` describes: `key` names the one that a call is on.
-    /// Objects are judged one after the other, until one is not linearizable.
+    /// Checks calls on many independent objects that all follow `model`. `key` returns the object
+    /// that a call operates on. The check stops at the first object that is not linearizable.
     pub fn check_by_key<M, K>(&self, model: &M, key: impl Fn(&I) -> K) -> Judgement
     where
         M: Model<Op = (I, Option<O>), State: Debug>,
@@ -202,7 +202,8 @@ where
             };
             match answer {
                 Answer::Order(order) => {
-                    // A call takes effect right after those before it, and not before it began.
+                    // A call takes effect just after its predecessors, but not before its
+                    // invocation.
                     let mut at = 0;
                     points.extend(order.iter().map(|position| {
                         at = at.max(own[*position].invoked);

@@ -1,13 +1,15 @@
-//! The search for an order of the calls that the model accepts.
+//! The depth-first search for a linearization that the model accepts.
 //!
-//! Depth first, with a memory of dead ends: the algorithm of Wing and Gong ("Testing and verifying concurrent
-//! objects", 1993) as Lowe improved it ("Testing for linearizability", 2017). Four rules keep it short:
+//! This is the algorithm of Wing and Gong ("Testing and verifying concurrent objects", 1993) with
+//! Lowe's memoization of dead ends ("Testing for linearizability", 2017). Four rules prune the
+//! search:
 //!
-//! - An operation that never changes the object is placed as soon as it fits.
-//! - Of equal calls the one that returns first goes first, and those without an answer go last.
-//! - A situation is dead if one like it was, in which fewer unanswered calls had been used up.
-//! - Unanswered calls are tried last, and few at a time: first none of them, then one before each answered
-//!   call, and only then any number.
+//! - A read-only operation is placed as soon as it is legal.
+//! - Among equal calls, the call that returns first is placed first, and unanswered calls last.
+//! - A configuration is a dead end if the same configuration with a subset of its unanswered calls
+//!   was a dead end.
+//! - Unanswered calls are tried last, with iterative deepening: first none, then a few before each
+//!   answered call, and finally any number.
 
 mod unanswered;
 mod used;
@@ -24,22 +26,24 @@ use super::{Call, Model};
 /// How a search ended.
 #[derive(Debug)]
 pub(super) enum Found<S> {
-    /// The calls that took effect, by position, in this order.
+    /// The indices of the calls that took effect, in linearization order.
     Order(Vec<usize>),
-    /// There is no order. This call is the first to return that none explains; before it, the object could be
-    /// in these states.
+    /// There is no linearization. `call` is the earliest-returning call that no order explains, and
+    /// `states` are the possible states just before it.
     Stuck { call: usize, states: Vec<S> },
-    /// It was stopped. All calls up to this layer had a place.
+    /// The search was stopped after it had placed all calls before `layer`.
     Stopped { layer: usize },
 }
 
-/// The numbers of unanswered calls that may take effect in a row, one attempt after the other.
+/// For each attempt, the maximum number of unanswered calls that may take effect in a row.
 const DETOURS: [usize; 4] = [0, 1, 3, usize::MAX];
 
-/// The number of frames at the end of the path that keep their moves. A search rarely backtracks further.
+/// The number of frames at the top of the stack that keep their moves in memory. The search rarely
+/// backtracks further.
 const RECENT_FRAMES: usize = 256;
 
-/// Searches for an order, as long as `may_go_on` accepts the number of situations looked at.
+/// Searches for a linearization while `may_go_on` returns `true` for the number of visited
+/// configurations.
 pub(super) fn search<M: Model>(
     model: &M,
     calls: &[Call<&M::Op>],
@@ -49,7 +53,7 @@ pub(super) fn search<M: Model>(
     let layout = Layout::new(model, calls, equal);
     let (mut looked_at, mut furthest) = (0, 0);
     for (attempt, longest) in DETOURS.into_iter().enumerate() {
-        // An attempt that gets nowhere leaves most of the time to the next ones.
+        // Limit the early attempts, so that most of the budget remains for the later ones.
         let last = attempt + 1 == DETOURS.len();
         let share = match last {
             true => usize::MAX,
@@ -93,32 +97,34 @@ pub(super) fn search<M: Model>(
     }
 }
 
-/// What has been placed so far.
+/// A state of the search: the calls placed so far and their effect.
 #[derive(Clone)]
 struct Situation<S> {
-    /// All answered calls before this one have a place, and this one has not.
+    /// The index of the first answered call that has not been placed.
     layer: u32,
     state: Rc<S>,
-    /// The answered calls beyond the layer that have a place already, ascending.
+    /// The answered calls beyond the layer that have already been placed, in ascending order.
     placed: Vec<u32>,
     /// The unanswered calls that have taken effect.
     used: Used,
-    /// The calls that were placed to get here from the situation before, in order.
+    /// The calls that were placed since the previous configuration, in order.
     steps: Vec<usize>,
 }
 
-/// A situation on the way to the current one.
+/// An entry of the search stack.
 struct Frame<S> {
     at: Situation<S>,
-    /// The ways on that are left, the most promising last.
+    /// The untried moves, most promising last.
     moves: Vec<Situation<S>>,
-    /// The number of moves that were dropped to save memory. They are computed again if the search comes back.
+    /// The number of moves that were dropped to save memory. They are recomputed if the search
+    /// backtracks to this frame.
     dropped: usize,
-    /// The ways on through unanswered calls, once the others have failed.
+    /// The paths through unanswered calls, which are explored after all other moves have failed.
     paths: Option<Box<UnansweredPaths<S>>>,
 }
 
-/// Situations that lead nowhere, by layer, placed calls and state; each with the unanswered calls used.
+/// The known dead ends. Maps a layer, the placed calls and a state to the sets of used unanswered
+/// calls with which they failed.
 type Dead<S> = BTreeMap<(u32, Vec<u32>, Rc<S>), Vec<Used>>;
 
 struct Search<'a, M: Model> {
@@ -126,9 +132,9 @@ struct Search<'a, M: Model> {
     calls: &'a [Call<&'a M::Op>],
     layout: &'a Layout,
     equal: Equal<'a, M::Op>,
-    /// The longest sequence of unanswered calls that is tried.
+    /// The maximum length of a sequence of unanswered calls.
     longest: usize,
-    /// Whether longer ones might have led on.
+    /// Whether that limit cut off a sequence.
     is_limited: bool,
     is_stopped: bool,
     path: Vec<Frame<M::State>>,
@@ -142,7 +148,7 @@ struct Search<'a, M: Model> {
 }
 
 impl<M: Model> Search<'_, M> {
-    /// Returns the order, if one was found.
+    /// Returns the linearization, if one was found.
     fn run(&mut self, may_go_on: &mut dyn FnMut(usize) -> bool) -> Option<Vec<usize>> {
         let root = Situation {
             layer: 0,
@@ -194,7 +200,8 @@ impl<M: Model> Search<'_, M> {
         }
     }
 
-    /// The next way to try, going back as far as necessary; `None` if there is none, or if it was stopped.
+    /// Returns the next move to try, and backtracks as far as necessary. Returns `None` if no move
+    /// remains or the search was stopped.
     fn next_move(
         &mut self,
         may_go_on: &mut dyn FnMut(usize) -> bool,
@@ -217,7 +224,8 @@ impl<M: Model> Search<'_, M> {
         None
     }
 
-    /// Places what needs no choice: pending reads that fit, layer after layer.
+    /// Places the calls that involve no choice, layer by layer: pending reads that are legal in the
+    /// current state.
     fn settled(&self, mut at: Situation<M::State>) -> Situation<M::State> {
         while at.layer < self.layout.layers() {
             for &call in self.layout.pending(at.layer) {
@@ -238,7 +246,7 @@ impl<M: Model> Search<'_, M> {
         at
     }
 
-    /// The ways on that place one answered call, the one that returns first last.
+    /// Returns the moves that place one answered call, in descending order of return time.
     fn moves(&self, at: &Situation<M::State>) -> Vec<Situation<M::State>> {
         let mut moves = Vec::new();
         let open: Vec<u32> = self.open(at).collect();
@@ -259,7 +267,7 @@ impl<M: Model> Search<'_, M> {
         moves
     }
 
-    /// The pending calls that have no place yet.
+    /// Returns the pending calls that have not been placed yet.
     fn open(&self, at: &Situation<M::State>) -> impl Iterator<Item = u32> {
         let pending = self.layout.pending(at.layer).iter().copied();
         pending.filter(|call| at.placed.binary_search(call).is_err())

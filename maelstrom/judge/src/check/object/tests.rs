@@ -1,6 +1,6 @@
 use super::*;
 
-/// A register; `Some(v)` writes and `None` reads, each with the value that is there afterwards.
+/// A register. The operation `(true, v)` writes `v`, and `(false, v)` is a read that returns `v`.
 struct Register;
 
 impl Model for Register {
@@ -64,7 +64,7 @@ fn search_that_spends_its_budget_is_undecided() {
     assert_eq!(linearize(&Register, &calls, 10_000), Outcome::Linearizable);
 }
 
-/// Hundreds of unanswered writes leave a search as many choices before each read.
+/// With hundreds of unanswered writes, the search has hundreds of choices before each read.
 #[test]
 fn unanswered_calls_do_not_multiply_the_search() {
     for values in [4, 1000] {
@@ -109,7 +109,7 @@ fn contradiction_leaves_out_what_adds_nothing() {
     else {
         panic!("{answer:?}");
     };
-    // A later write, and the write before it of what was read.
+    // The write of the value that was read, any later write, and the read.
     assert!(matches!(needed[..], [7, 8..20, 21]), "{needed:?}");
     assert_eq!(states, [19]);
 }

@@ -1,11 +1,11 @@
-//! The analysis against its definition, taken literally: element by element, read by read.
+//! Compares the set checker with a naive implementation of its definition.
 
 use proptest::prelude::*;
 
 use super::*;
 use crate::check::tests::{deterministic, history};
 
-/// What becomes of `element` by the definition, with its latency.
+/// Returns the outcome and latency of `element` according to the definition.
 fn fate(history: &History, element: i64) -> Option<(Outcome, Duration)> {
     let element = Value::from(element);
     let add = history
@@ -58,8 +58,9 @@ fn fate(history: &History, element: i64) -> Option<(Outcome, Duration)> {
     })
 }
 
-/// Steps of up to five processes: each ends what its process has open, or else begins something.
-/// The elements added are 0, 1, 2, …; reads list any of the first ten. Reads from some step on are final.
+/// Generates histories of up to five processes. Each step completes the open operation of a
+/// process, or invokes a new one. The added elements are 0, 1, 2, …, and reads return any of the
+/// first ten. All reads after a random step are final.
 fn histories() -> impl Strategy<Value = History> {
     let step = (
         0..5usize,

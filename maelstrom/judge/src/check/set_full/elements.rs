@@ -1,11 +1,11 @@
-//! The elements of a set, and what the reads have shown of them.
+//! Tracks which reads contained or missed each element of a set.
 
 use std::cmp::Reverse;
 
 use crate::check::numbers::Numbers;
 use crate::edn::Value;
 
-/// One element. Reads are named by the index of their invocation.
+/// The observations of one element. Reads are identified by the index of their invocation.
 #[derive(Clone, Debug)]
 pub(super) struct Element<'h> {
     pub value: &'h Value,
@@ -19,15 +19,16 @@ pub(super) struct Element<'h> {
     pub last_absent: Option<usize>,
     /// Whether it was known when the final phase began, and a read of that phase misses it.
     pub is_missed_at_end: bool,
-    /// The highest number of copies in one read.
+    /// The highest number of copies in a single read.
     pub copies_max: usize,
-    /// The completion of the read that listed it and was looked at last, and its number of copies there.
+    /// The completion of the most recently processed read that contained the element. `copies` is
+    /// the number of copies in that read.
     listed_by: Option<usize>,
     copies: usize,
 }
 
 impl Element<'_> {
-    /// Notes a completion that proves the existence of the element.
+    /// Records a completion that proves that the element exists.
     fn prove(&mut self, completion: usize) {
         self.known = Some(self.known.map_or(completion, |known| known.min(completion)));
     }
@@ -43,7 +44,7 @@ pub(super) struct Read<'h> {
     pub completion: usize,
 }
 
-/// Every element whose add was invoked, in the order of these invocations.
+/// Every element whose add was invoked, in invocation order.
 #[derive(Default)]
 pub(super) struct Elements<'h> {
     elements: Vec<Element<'h>>,
@@ -51,7 +52,7 @@ pub(super) struct Elements<'h> {
 }
 
 impl<'h> Elements<'h> {
-    /// Takes note of the invocation of an add. Invocations must come in their order.
+    /// Records the invocation of an add. Invocations must be recorded in history order.
     pub fn insert(&mut self, value: &'h Value, invocation: usize) {
         if self.places.of(value) == self.elements.len() {
             self.elements.push(Element {
@@ -68,25 +69,25 @@ impl<'h> Elements<'h> {
         }
     }
 
-    /// Takes note that the add of this value completed.
+    /// Records that the add of `value` was acknowledged.
     pub fn acknowledge(&mut self, value: &Value, completion: usize) {
         if let Some(place) = self.places.get(value) {
             self.elements[place].prove(completion);
         }
     }
 
-    /// Fills in what the reads show, once all adds are known.
+    /// Processes the reads. All adds must have been recorded first.
     ///
-    /// Reads are looked at from the last invocation to the first. So the first one found that misses an
-    /// element is the last that does, and the element needs no further look. Until then each look at it
-    /// is due to a read that lists it. Therefore the time is proportional to the length of all reads,
-    /// also where many reads list few elements.
+    /// Reads are processed in reverse invocation order. The first read found to miss an element is
+    /// therefore the last read that missed it, and the element needs no further visits. Every
+    /// earlier visit is paid for by a read that lists the element. The running time is thus linear
+    /// in the total length of all reads, even if many reads are short.
     pub fn follow(&mut self, mut reads: Vec<Read<'h>>) {
         reads.sort_by_key(|read| Reverse(read.invocation));
         let mut never_missed = Remaining::all(self.elements.len());
         for read in &reads {
             self.list(read);
-            // A read says nothing about elements whose add began after it.
+            // Ignore the elements whose add began after the read completed.
             let end = self
                 .elements
                 .partition_point(|element| element.added < read.completion);
@@ -101,7 +102,7 @@ impl<'h> Elements<'h> {
         }
     }
 
-    /// Takes note of the elements that a read lists. Values whose add has not begun are passed over.
+    /// Records the elements that a read lists. Ignores values whose add had not begun.
     fn list(&mut self, read: &Read<'_>) {
         for value in read.listed.items().iter() {
             let Some(place) = self.places.get(value) else {
@@ -122,14 +123,14 @@ impl<'h> Elements<'h> {
         }
     }
 
-    /// Returns all elements, ascending by value. The final phase begins with the operation of that index, if
-    /// there is one.
+    /// Returns all elements, sorted by value. `final_phase` is the index of the first operation of
+    /// the final phase, if there is one.
     pub fn sorted(self, final_phase: Option<usize>) -> Vec<Element<'h>> {
         let mut elements = self.elements;
         if let Some(begin) = final_phase {
             for element in &mut elements {
                 let was_known = element.known.is_some_and(|known| known < begin);
-                // If any read of the phase misses the element, the last read that does is one of them.
+                // If any final read misses the element, then the last read that misses it is final.
                 element.is_missed_at_end = was_known && element.last_absent >= Some(begin);
             }
         }
@@ -138,21 +139,21 @@ impl<'h> Elements<'h> {
     }
 }
 
-/// A set of places from which places are only removed: a linked list in ascending order.
+/// A set of indices that supports only removal, stored as a linked list in ascending order.
 struct Remaining {
-    /// The first place, and then for each place the next one.
+    /// `next[0]` is the first index, and `next[i + 1]` is the successor of index `i`.
     next: Vec<u32>,
 }
 
 impl Remaining {
-    /// Creates the set of the places `0 .. count`.
+    /// Creates the set `0..count`.
     fn all(count: usize) -> Remaining {
         Remaining {
             next: (0..=count as u32).collect(),
         }
     }
 
-    /// Removes the places before `end` that `keep` refuses.
+    /// Removes the indices below `end` for which `keep` returns `false`.
     fn retain_before(&mut self, end: usize, mut keep: impl FnMut(usize) -> bool) {
         let mut link = 0;
         while (self.next[link] as usize) < end {

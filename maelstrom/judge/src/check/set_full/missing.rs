@@ -1,4 +1,4 @@
-//! Which nodes lack what: the end of the reads, node by node.
+//! Describes which nodes are missing which elements, based on each node's last read.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,17 +7,18 @@ use super::elements::Element;
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
 
-/// At most this many values of a group are listed.
+/// The maximum number of values listed per group.
 const LISTED: usize = 10;
 
-/// At most this many groups are described. With 25 nodes, nearly every value may have a group of its own.
+/// The maximum number of groups described. With 25 nodes, nearly every value may have its own
+/// group.
 const GROUPS_MAX: usize = 3;
 
-/// The number of nodes that are named of a large group.
+/// The number of nodes that are named in a large group.
 const NAMES_MAX: usize = 3;
 
-/// Where lost elements are missing, in sentences: elements that the same nodes lack are one group. And values that the last
-/// reads show although they were never added.
+/// Returns sentences that describe where the lost elements are missing. Elements that are missing
+/// on the same nodes form one group. Also lists the values in the last reads that were never added.
 pub(super) fn describe(
     history: &History,
     elements: &[Element],
@@ -31,7 +32,7 @@ pub(super) fn describe(
         let process = || format!("process {}", read.process);
         (node_of(read.process).unwrap_or_else(process), read)
     });
-    // The last read of each node, or of each process where nodes are not known: later ones replace earlier ones.
+    // Keep the last read of each node, or of each process if the nodes are unknown.
     let last: BTreeMap<String, &Operation> = named.collect();
     let shown = last.iter().map(|(name, read)| {
         let values = read.value.as_seq().unwrap_or_default();
@@ -44,7 +45,7 @@ pub(super) fn describe(
             .iter()
             .filter(|(_, shown)| !shown.contains(element.value));
         let mut lacking: Vec<&str> = lacking.map(|(name, _)| name.as_str()).collect();
-        // n9 before n10.
+        // Sort n9 before n10.
         lacking.sort_by_key(|name| (name.len(), *name));
         groups.entry(lacking).or_default().push(element.value);
     }
@@ -60,7 +61,7 @@ pub(super) fn describe(
         let place = match names.len() {
             0 => "from earlier reads, but not from the last ones".to_owned(),
             n if n == shown.len() && n > 1 => "on every node".to_owned(),
-            // A process reads values; only a node holds them.
+            // Use different wording for processes, which read values but do not store them.
             _ if names[0].starts_with("process ") => {
                 let plural = if count == 1 { "" } else { "s" };
                 let (who, values) = (first_names(&names), listed(&values));
@@ -90,7 +91,7 @@ pub(super) fn describe(
     lines
 }
 
-/// Returns a few names, and the number of the others: `n0, n1, n2 and 21 others`.
+/// Formats the first few names and counts the rest: `n0, n1, n2 and 21 others`.
 fn first_names(names: &[&str]) -> String {
     match names.split_at_checked(NAMES_MAX) {
         Some((first, others @ [_, _, ..])) => {

@@ -1,4 +1,4 @@
-//! From the elements' fates to the results, and to words.
+//! Builds the results and the explanation from the outcomes of the elements.
 
 use std::cmp::Reverse;
 use std::time::Duration;
@@ -11,13 +11,13 @@ use crate::check::{Analysis, Contradiction, Figure, Finding, Flaw, Verdict, cite
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation, quantile};
 
-/// How many lost elements an explanation spells out.
+/// The maximum number of lost elements that an explanation describes.
 const EXPLAINED: usize = 3;
 
-/// How many lost elements are kept as contradictions.
+/// The maximum number of lost elements that are kept as contradictions.
 const KEPT: usize = 20;
 
-/// Sums up what became of the elements, which are in ascending order.
+/// Summarizes the outcomes of `elements`, which must be in ascending order.
 pub(super) fn analyse(
     history: &History,
     add: &str,
@@ -78,7 +78,7 @@ pub(super) fn analyse(
     }
 }
 
-/// The lost elements with the completions that prove it, in the order in which they became known.
+/// Returns the lost elements with their evidence, in the order in which they became known.
 fn lost_elements(history: &History, lost: &[&Element]) -> Vec<LostElement> {
     let completion = |invocation: usize| {
         let completion = history.completion(history.get(invocation)?)?;
@@ -97,8 +97,8 @@ fn lost_elements(history: &History, lost: &[&Element]) -> Vec<LostElement> {
     elements
 }
 
-/// For each stable element the time from when it was known to the answer of the first read that shows
-/// it after the last one that missed it; sorted.
+/// Returns the sorted upper bounds on the stable latencies. A bound is the time from when an
+/// element became known to the completion of the first read after the last read that missed it.
 fn stable_bounds(history: &History, stable: &[(Duration, &Element)]) -> Vec<Duration> {
     let reads = history.pairs().filter(|(op, _)| op.f == "read");
     let reads: Vec<(usize, Duration)> = reads
@@ -131,7 +131,7 @@ fn stale_element(
 ) -> Option<StaleElement> {
     let mut known = history.get(element.known?)?.clone();
     if known.f == add {
-        // The analysis is that of a set, whatever the workload calls its adds.
+        // The results always use `add`, even if the workload has another name for it.
         known.f = "add".into();
     }
     Some(StaleElement {
@@ -142,7 +142,7 @@ fn stale_element(
     })
 }
 
-/// A lost element with the operations that prove it.
+/// Describes a lost element with the operations that prove the loss.
 fn contradiction(history: &History, element: &Element) -> Contradiction {
     // Explanations and pages refer to an operation by its completion.
     let cited = |index: Option<usize>| {
@@ -174,7 +174,7 @@ fn explain_unknown(history: &History, add: &str, attempted: usize) -> String {
     )
 }
 
-/// How many lost elements are followed from node to node.
+/// The number of lost elements whose path through the cluster is traced.
 const TRACED: usize = 2;
 
 impl Analysis for SetAnalysis {
@@ -222,7 +222,7 @@ impl Analysis for SetAnalysis {
                 "worst-stale",
                 Value::list(self.worst_stale.iter().map(StaleElement::to_edn)),
             ),
-            // Upstream means to list repeated elements here but never does.
+            // Maelstrom intends to list repeated elements here, but never does.
             ("duplicated-count", 0.into()),
             ("duplicated", Value::map([])),
         ];
@@ -277,7 +277,7 @@ impl Analysis for SetAnalysis {
 }
 
 fn quantiles(latencies: &[Duration]) -> Value {
-    // 0 and 1 as integers, as upstream prints them.
+    // Maelstrom prints 0 and 1 as integers.
     let keys = [0.into(), 0.5.into(), 0.95.into(), 0.99.into(), 1.into()];
     let entries = keys.into_iter().filter_map(|key: Value| {
         let latency = quantile(latencies, key.as_number()?)?;

@@ -6,7 +6,7 @@ fn analyse(text: &str) -> SetAnalysis {
     check(&history(text), "add")
 }
 
-/// What became of the single element of a history, and its latency in ms.
+/// Returns the outcome of a history's only element, and its latency in milliseconds.
 fn fate(text: &str) -> (Outcome, Option<u128>) {
     let analysis = analyse(text);
     assert_eq!(analysis.attempt_count, 1);
@@ -37,7 +37,7 @@ fn an_element_that_the_last_read_misses_is_lost() {
 
 #[test]
 fn a_read_that_misses_an_element_delays_its_stability_and_no_more() {
-    // Known at 10 ms; the read that misses it begins at 20 ms.
+    // The element is known at 10 ms, and the read that misses it begins at 20 ms.
     let text = format!(
         "{ADDED}1 invoke read nil
          1 ok read []
@@ -81,7 +81,7 @@ fn an_element_shown_first_and_missed_last_is_lost_after_that_time() {
     );
 }
 
-/// Two clients read in the final phase. The one that begins first misses the element.
+/// Checks a history with two final reads. The read that begins first misses the element.
 fn final_reads(add_end: &str, second: &str) -> SetAnalysis {
     analyse(&format!(
         "0 invoke add 5
@@ -145,7 +145,7 @@ fn a_read_that_began_before_the_element_was_known_may_miss_it() {
                 0 ok add 5
                 1 ok read []";
     assert_eq!(fate(text), (Outcome::NeverRead, None));
-    // The twin: it began afterwards.
+    // A read that begins after the acknowledgement must not miss the element.
     let text = "0 invoke add 5
                 0 ok add 5
                 1 invoke read nil
@@ -250,8 +250,8 @@ fn repeated_elements_are_told_and_change_no_verdict() {
 
 #[test]
 fn latencies_round_down_to_whole_milliseconds() {
-    // Known at 10 ms; the last read that misses it begins 1,999,999 ns or 1,999,998 ns later, and
-    // one nanosecond counts on top.
+    // The element is known at 10 ms. The last read that misses it begins 1,999,999 ns or 1,999,998
+    // ns later, and the checker adds one nanosecond.
     for (time, latency) in [(11_999_999, 2), (11_999_998, 1), (9_000_000, 0)] {
         let text = format!(
             "{ADDED}1 invoke read nil :time {time}

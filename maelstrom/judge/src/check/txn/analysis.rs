@@ -1,4 +1,5 @@
-//! What was found in a history, and what the models asked for make of it.
+//! Collects the anomalies of a history, and derives the verdict from the requested consistency
+//! models.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,16 +13,16 @@ use super::transaction::Transactions;
 use crate::check::{self, Analysis, CheckerError, Contradiction, Verdict};
 use crate::edn::Value;
 
-/// How many examples of one anomaly are kept, each with whole transactions.
+/// The maximum number of examples kept per anomaly. Each example contains whole transactions.
 const EXAMPLES_MAX: usize = 1_000;
 
-/// How many anomalies are explained in words.
+/// The maximum number of anomalies that an explanation describes.
 const EXPLAINED_MAX: usize = 3;
 
-/// How many examples of one anomaly are returned as contradictions.
+/// The maximum number of examples per anomaly that are returned as contradictions.
 const CONTRADICTIONS_MAX: usize = 5;
 
-/// Everything that was found of one anomaly.
+/// The occurrences of one anomaly.
 #[derive(Clone, Debug, Default)]
 struct Findings {
     count: usize,
@@ -33,7 +34,7 @@ struct Findings {
 pub struct Found(BTreeMap<Anomaly, Findings>);
 
 impl Found {
-    /// Adds one.
+    /// Records an occurrence of an anomaly. `finding` is called only if the example is kept.
     pub fn add(&mut self, anomaly: Anomaly, finding: impl FnOnce() -> Finding) {
         let findings = self.0.entry(anomaly).or_default();
         findings.count += 1;
@@ -60,7 +61,7 @@ pub struct Requested {
 }
 
 impl Requested {
-    /// The models of these names. One that is not known makes the verdict unknown.
+    /// Looks up models by name. An unknown name makes the verdict unknown.
     pub fn of(names: &[String]) -> Requested {
         let models = names.iter().filter_map(|name| model::named(name));
         let unknown = names.iter().find(|name| model::named(name).is_none());
@@ -70,7 +71,7 @@ impl Requested {
         }
     }
 
-    /// A remark if the models forbid nothing: then every history is valid.
+    /// Returns a remark if the models forbid nothing, which makes every history valid.
     fn remark(&self) -> Option<String> {
         let forbids_nothing = self.forbidden.is_empty() && self.unknown.is_none();
         forbids_nothing.then(|| {
@@ -79,7 +80,7 @@ impl Requested {
         })
     }
 
-    /// Whether a transaction has to see what was written before it began.
+    /// Returns whether a transaction must see the writes that completed before it began.
     pub fn forbids_stale_reads(&self) -> bool {
         let stale = Class {
             shape: Shape::GSingle,
@@ -88,8 +89,8 @@ impl Requested {
         self.forbidden.contains(&Anomaly::Cycle(stale))
     }
 
-    /// The strongest order in time that a forbidden cycle may need. Stronger ones would only add
-    /// links.
+    /// Returns the strongest order that a forbidden cycle can involve. A stronger order would only
+    /// add irrelevant edges.
     fn order(&self) -> Order {
         let order = |anomaly: &Anomaly| match anomaly {
             Anomaly::Cycle(class) => class.order,
@@ -103,7 +104,8 @@ impl Requested {
     }
 }
 
-/// Looks for cycles of dependencies in the data, and in the order that the models ask for.
+/// Finds cycles among the data dependencies and the process or real-time order that the models
+/// require.
 pub fn find_cycles<'h>(
     txns: &Transactions<'h>,
     dependencies: &dyn Dependencies<'h>,
@@ -112,7 +114,7 @@ pub fn find_cycles<'h>(
     found: &mut Found,
 ) {
     let order = match requested.order() {
-        // Completions alone say nothing about the time between processes.
+        // Without invocations, the real-time order between processes is unknown.
         Order::Realtime if !txns.have_invocations() => Order::Process,
         order => order,
     };
@@ -153,13 +155,13 @@ pub struct TxnAnalysis {
     data: DataType,
     failure: Option<CheckerError>,
     found: Found,
-    /// Which of the anomalies found count.
+    /// The anomalies found that count toward the verdict.
     reported: BTreeSet<Anomaly>,
-    /// The keys whose versions have no certain order, since reads contradict each other about it, or an update was
-    /// lost. What follows from their order proves nothing more.
+    /// The keys whose version order is uncertain, because reads disagree about it or an update was
+    /// lost. Cycles that rely on the order of such a key are not independent evidence.
     disputed: BTreeSet<Value>,
     boundary: Boundary,
-    /// What to make of a history in which no transaction depends on another.
+    /// The verdict for a history in which no transaction depends on another.
     if_empty: Verdict,
     remarks: Vec<String>,
 }
@@ -191,26 +193,26 @@ impl TxnAnalysis {
         }
     }
 
-    /// Adds something that the user should know whatever the verdict is.
+    /// Adds a note for the user that applies regardless of the verdict.
     pub(super) fn remarking(mut self, remark: Option<String>) -> TxnAnalysis {
         self.remarks.extend(remark);
         self
     }
 
-    /// Counts it as an anomaly if no transaction depends on another, as Maelstrom does in a run of
-    /// txn-rw-register: there, nodes that answer nothing useful are at fault. Else such a history is undecided.
+    /// Makes a history without any dependencies invalid instead of unknown. Maelstrom does this for
+    /// txn-rw-register, where such a history means that the nodes returned nothing useful.
     pub fn with_dependencies_demanded(mut self) -> TxnAnalysis {
         self.if_empty = Verdict::Invalid;
         self
     }
 
-    /// The names of the anomalies that count under the models asked for, sorted.
+    /// Returns the sorted names of the anomalies that count under the requested models.
     pub fn anomaly_types(&self) -> Vec<&'static str> {
         names(&self.reported)
     }
 
-    /// The names of all anomalies found with how often, sorted; those that the models asked for
-    /// permit are among them.
+    /// Returns the number of occurrences of each anomaly found, including anomalies that the
+    /// requested models permit.
     pub fn anomalies(&self) -> BTreeMap<&'static str, usize> {
         let found = self.found.0.iter();
         found
@@ -218,7 +220,8 @@ impl TxnAnalysis {
             .collect()
     }
 
-    /// Each anomaly found, by name: what it means, and all examples kept, in words.
+    /// Returns the name of each anomaly found, with a text that gives its meaning and all stored
+    /// examples.
     pub fn descriptions(&self) -> impl Iterator<Item = (&'static str, String)> {
         self.found.0.iter().map(|(anomaly, findings)| {
             let mut text = format!("{}\nfound: {}", anomaly.meaning(), findings.count);
@@ -229,8 +232,8 @@ impl TxnAnalysis {
         })
     }
 
-    /// The dependencies of the cycle by which [`findings`](Analysis::findings) show an anomaly, in the order of
-    /// the cycle. Empty if the anomaly was not found or is no cycle.
+    /// Returns the dependencies of the cycle that [`findings`](Analysis::findings) shows for an
+    /// anomaly, in cycle order. The result is empty if the anomaly was not found or is not a cycle.
     pub fn cycle(&self, anomaly: &str) -> &[Dependency] {
         let mut found = self.found.0.iter();
         let found = found.find(|(found, _)| found.name() == anomaly);
@@ -238,8 +241,8 @@ impl TxnAnalysis {
         example.map_or(&[], |example| &example.cycle)
     }
 
-    /// The shortest cycle of each anomaly that counts, with its name. Cycles that need the order of a key about which
-    /// reads contradict each other are left out.
+    /// Returns the name and shortest cycle of each reported anomaly. Omits cycles that rely on a
+    /// key whose version order is disputed.
     pub fn cycles(&self) -> Vec<(&'static str, &[Dependency])> {
         let cycles = self.reported.iter().filter_map(|anomaly| {
             let examples = self.found.0[anomaly].examples.iter();
@@ -252,7 +255,8 @@ impl TxnAnalysis {
         cycles.collect()
     }
 
-    /// The example that takes the fewest words; one that needs no disputed order, if there is one.
+    /// Returns the example with the shortest text, and prefers examples that do not rely on a
+    /// disputed order.
     fn smallest<'f>(&self, findings: &'f Findings) -> Option<&'f Finding> {
         let examples = findings.examples.iter();
         examples.min_by_key(|example| (!self.is_certain(example), example.words.len()))
@@ -263,13 +267,14 @@ impl TxnAnalysis {
         keys.all(|key| !self.disputed.contains(key))
     }
 
-    /// The anomalies to explain: all that were found if there is no verdict, else those that count.
+    /// Returns the anomalies to explain: all anomalies if the check failed, and otherwise only the
+    /// reported ones.
     fn shown(&self) -> Vec<Anomaly> {
         let mut shown: Vec<Anomaly> = match self.failure {
             Some(_) => self.found.0.keys().copied().collect(),
             None => self.reported.iter().copied().collect(),
         };
-        // It explains something only where nothing else does.
+        // Mention an empty graph only if there is nothing else to explain.
         if self.failure.is_some() || shown.len() > 1 {
             shown.retain(|anomaly| *anomaly != Anomaly::EmptyTransactionGraph);
         }
@@ -277,13 +282,13 @@ impl TxnAnalysis {
         shown
     }
 
-    /// Whether only a disputed order shows an anomaly.
+    /// Returns whether every example of an anomaly relies on a disputed order.
     fn is_doubtful(&self, anomaly: &Anomaly) -> bool {
         let mut examples = self.found.0[anomaly].examples.iter();
         !examples.any(|example| self.is_certain(example))
     }
 
-    /// The anomalies to hold against the run: none if there is no verdict.
+    /// Returns the anomalies that count against the run. There are none if the check failed.
     fn counted(&self) -> Vec<Anomaly> {
         match self.failure {
             Some(_) => Vec::new(),
@@ -291,7 +296,7 @@ impl TxnAnalysis {
         }
     }
 
-    /// An anomaly in words, by its smallest example.
+    /// Describes an anomaly using its smallest example.
     fn describe(&self, anomaly: Anomaly) -> check::Finding {
         let findings = &self.found.0[&anomaly];
         let smallest = self.smallest(findings);
@@ -306,7 +311,7 @@ impl TxnAnalysis {
         check::Finding::new(name, text, operations)
     }
 
-    /// The models that the run violates, whether asked for or not.
+    /// Returns the models that the run violates, including models that were not requested.
     pub fn boundary(&self) -> &Boundary {
         &self.boundary
     }
@@ -322,7 +327,7 @@ fn names<'a>(anomalies: impl IntoIterator<Item = &'a Anomaly>) -> Vec<&'static s
 }
 
 impl Analysis for TxnAnalysis {
-    /// Upstream's search for dirty updates gives up on an element that was never appended.
+    /// Maelstrom's search for dirty updates crashes on an element that was never appended.
     fn aborts_run(&self) -> bool {
         self.failure.as_ref().is_some_and(|failure| failure.fatal)
     }

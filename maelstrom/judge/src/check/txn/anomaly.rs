@@ -1,28 +1,28 @@
-//! The names of what can be wrong with transactions, after Adya's thesis and Elle's refinements.
+//! The transactional anomalies, as defined in Adya's thesis and refined by Elle.
 
 use crate::check::Flaw;
 
-/// The shape of a cycle of dependencies, by its anti-dependencies (`rw`).
+/// The shape of a dependency cycle, classified by its anti-dependencies (`rw`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Shape {
     /// Only write dependencies: dirty writes.
     G0,
     /// Write and read dependencies: circular information flow.
     G1c,
-    /// Exactly one anti-dependency: read skew, lost updates.
+    /// Exactly one anti-dependency: read skew or a lost update.
     GSingle,
-    /// Several anti-dependencies, no two in a row: long forks.
+    /// Several anti-dependencies, none of them adjacent: a long fork.
     GNonadjacent,
-    /// Anti-dependencies in a row: write skew.
+    /// Adjacent anti-dependencies: write skew.
     G2,
 }
 
-/// The order besides the data that a cycle contradicts.
+/// The order that a cycle involves in addition to data dependencies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Order {
-    /// None: the data alone contradict themselves.
+    /// No additional order: the cycle consists only of data dependencies.
     Data,
-    /// The order in which each process did its transactions.
+    /// The order in which each process executed its transactions.
     Process,
     /// Real time: one transaction had ended before the other began.
     Realtime,
@@ -31,14 +31,14 @@ pub enum Order {
 /// The class of a cycle.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Class {
-    /// Its anti-dependencies.
+    /// The arrangement of the cycle's anti-dependencies.
     pub shape: Shape,
-    /// The strongest order that it needs.
+    /// The strongest order that the cycle involves.
     pub order: Order,
 }
 
 impl Class {
-    /// Every class, worst first: a class comes after all that imply it.
+    /// Returns every class, most severe first. Each class comes after all classes that imply it.
     pub fn all() -> impl Iterator<Item = Class> {
         [Order::Data, Order::Process, Order::Realtime]
             .into_iter()
@@ -54,12 +54,12 @@ impl Class {
             })
     }
 
-    /// Whether a cycle of this class leaves nothing to learn from one of the other: whatever model
-    /// forbids `other` forbids this one as well.
+    /// Returns whether a cycle of this class makes a cycle of `other` redundant, because every
+    /// model that forbids `other` also forbids this class.
     ///
-    /// A `G0` is a `G1c`, and a `G-single` is a `G-nonadjacent` is a `G2`; but circular information
-    /// flow says nothing about anti-dependencies. What the data alone contradict is also
-    /// contradicted by the data and an order together.
+    /// A `G0` is also a `G1c`. A `G-single` is also a `G-nonadjacent`, which is also a `G2`.
+    /// Circular information flow implies nothing about anti-dependencies. A cycle of data
+    /// dependencies remains a cycle when process or real-time order is added.
     pub fn implies(self, other: Class) -> bool {
         let flow = |shape| matches!(shape, Shape::G0 | Shape::G1c);
         self.order <= other.order
@@ -68,35 +68,35 @@ impl Class {
     }
 }
 
-/// What can be wrong with a history of transactions.
+/// An anomaly in a history of transactions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Anomaly {
-    /// A list was read that holds one element several times.
+    /// A read returned a list that contains an element more than once.
     DuplicateElements,
-    /// The versions of a register follow each other in a circle.
+    /// The version order of a register has a cycle.
     CyclicVersions,
-    /// Of two lists read for one key neither is a prefix of the other.
+    /// Two reads of one key returned lists of which neither is a prefix of the other.
     IncompatibleOrder,
-    /// A transaction read what a failed one wrote: an aborted read.
+    /// An aborted read: a transaction read a write of a failed transaction.
     G1a,
-    /// A transaction read what another one wrote and then wrote over: an intermediate read.
+    /// An intermediate read: a transaction read a value that its writer later overwrote.
     G1b,
-    /// A successful write built upon a failed one.
+    /// A committed write built on an aborted write.
     DirtyUpdate,
-    /// A transaction read what it was still to write.
+    /// A transaction read a value that it wrote only later.
     FutureRead,
     /// A transaction's read contradicts its own earlier reads and writes.
     Internal,
-    /// Several transactions read one version of a key and wrote it anew.
+    /// Several transactions read the same version of a key and then wrote the key.
     LostUpdate,
     /// A cycle of dependencies.
     Cycle(Class),
-    /// No two transactions depend on each other: there is nothing to search.
+    /// No transaction depends on another, so there is nothing to check.
     EmptyTransactionGraph,
 }
 
 impl Anomaly {
-    /// The name in results.
+    /// Returns the name that identifies the anomaly in the results.
     pub fn name(self) -> &'static str {
         use {Order::*, Shape::*};
         match self {
@@ -130,12 +130,12 @@ impl Anomaly {
         }
     }
 
-    /// Whether it shows that the versions of its key have no certain order.
+    /// Returns whether the anomaly makes the version order of its key uncertain.
     pub fn disputes_order(self) -> bool {
         matches!(self.flaw(), Flaw::Disordered | Flaw::Overwritten)
     }
 
-    /// What is wrong, as far as that has a name.
+    /// Returns the general category of the anomaly.
     pub fn flaw(self) -> Flaw {
         match self {
             Anomaly::DuplicateElements => Flaw::Duplicated,
@@ -146,7 +146,7 @@ impl Anomaly {
         }
     }
 
-    /// What it is called in plain words.
+    /// Returns a short description of the anomaly.
     pub fn meaning(self) -> &'static str {
         match self {
             Anomaly::DuplicateElements => "an element appears twice in one list",

@@ -1,16 +1,18 @@
-//! Strongly connected components: the parts of a graph in which every node can be reached from every other,
-//! so that each holds a cycle.
+//! Finds strongly connected components: the parts of a graph in which every node can reach every
+//! other node. Every cycle lies within one component.
 //!
-//! [`knots`] searches the graph of a whole history, which may be large, and [`Components`] any small one.
+//! [`knots`] handles the graph of a whole history, which may be large. [`Components`] handles any
+//! small graph.
 
 use super::graph::{Graph, Node};
 use super::order::RealTime;
 
-/// The parts of the graph that contain cycles, together with the order of real time: its strongly connected components of
-/// more than one transaction, each sorted, in the order of their first transactions.
+/// Returns the strongly connected components of the graph combined with the real-time order, if
+/// they have more than one transaction. Each component is sorted, and the components are sorted by
+/// their first transaction.
 pub fn knots(graph: &Graph, time: &RealTime) -> Vec<Vec<Node>> {
     let nodes = graph.nodes();
-    // The moments come after the transactions.
+    // The vertices are the transactions, followed by the moments of `time`.
     let before = |vertex: usize, link: usize| match vertex.checked_sub(nodes) {
         Some(moment) => match link {
             0 => Some(time.ended_at(moment)),
@@ -37,11 +39,11 @@ pub fn knots(graph: &Graph, time: &RealTime) -> Vec<Vec<Node>> {
     knots
 }
 
-/// Yields each strongly connected component of a graph, before those to which a link leads from it. `before` returns the
-/// start of each link that leads to a node, by the number of the link.
+/// Yields the strongly connected components of a graph in topological order. `before(node, i)`
+/// returns the source of the node's `i`th incoming edge.
 ///
-/// Tarjan's algorithm ("Depth-first search and linear graph algorithms", 1972), which follows all links back. It keeps its own
-/// stack instead of recursing.
+/// This is Tarjan's algorithm ("Depth-first search and linear graph algorithms", 1972) on the
+/// reversed edges, with an explicit stack instead of recursion.
 fn each_component(
     nodes: usize,
     before: impl Fn(Node, usize) -> Option<Node>,
@@ -49,13 +51,12 @@ fn each_component(
 ) {
     const UNSEEN: u32 = 0;
     const DONE: u32 = u32::MAX;
-    // The number of each node in the order of first visits, and the lowest number of a node in
-    // the same component that is known to lead to it.
+    // Tarjan's preorder number and lowlink of each node.
     let mut number = vec![UNSEEN; nodes];
     let mut lowest = number.clone();
     let mut visited = UNSEEN;
-    // Nodes whose component is not complete, and the path to the present node, with the next link
-    // to follow of each node.
+    // `open` holds the nodes whose component is not complete. `path` holds the nodes on the path to
+    // the current node, each with its next edge to follow.
     let mut open: Vec<Node> = Vec::new();
     let mut path: Vec<(Node, usize)> = Vec::new();
     for root in 0..nodes {
@@ -98,15 +99,15 @@ fn each_component(
 /// Strongly connected components.
 #[derive(Default)]
 pub struct Components {
-    /// The component of each node. A link leads to a component of the same or a higher number. If nodes are numbered by time,
-    /// components are too as far as links allow it.
+    /// The component number of each node. Edges never lead to a component with a lower number. If
+    /// the nodes are numbered chronologically, so are the components, as far as the edges allow.
     pub of: Vec<usize>,
     /// The nodes of each component, ascending.
     pub members: Vec<Vec<Node>>,
 }
 
 impl Components {
-    /// The components of a graph with these links.
+    /// Computes the components of the graph with the given edges.
     pub fn of(nodes: usize, links: impl Iterator<Item = (Node, Node)>) -> Components {
         let mut links_to = vec![Vec::new(); nodes];
         links.for_each(|(first, second)| links_to[second].push(first));

@@ -1,4 +1,4 @@
-//! Findings in words and as results: what was seen, and for a cycle why each of its links exists.
+//! Formats anomalies as text and as EDN, including the reason for each edge of a cycle.
 
 use std::time::Duration;
 
@@ -10,17 +10,17 @@ use super::words::in_words;
 use crate::edn::Value;
 use crate::history::Operation;
 
-/// What the transactions read and write.
+/// The type of the objects that the transactions read and write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DataType {
     /// Lists, to which elements are appended.
     List,
-    /// Registers, which hold what was written last.
+    /// Registers, which hold the last value written.
     Register,
 }
 
 impl DataType {
-    /// The value by which results denote that nothing has been written yet.
+    /// Returns the value that represents a key's initial version in the results.
     fn initial_version(self) -> Value {
         match self {
             DataType::List => Value::keyword("elle.list-append/init"),
@@ -32,22 +32,22 @@ impl DataType {
 /// One example of an anomaly.
 #[derive(Clone, Debug)]
 pub struct Finding {
-    /// As it stands in results.
+    /// The example as it appears in the results.
     pub edn: Value,
-    /// In words, over several lines, none of them ended.
+    /// The example as text. It may have several lines, and has no trailing newline.
     pub words: String,
-    /// The same in one sentence, if that is shorter.
+    /// A one-sentence summary, if there is one.
     pub short: Option<String>,
     /// The indices of the operations that prove it.
     pub operations: Vec<usize>,
-    /// The key that it is about, if it is about one, and the versions of it that are in question.
+    /// The affected key and its affected versions, if the example concerns a single key.
     pub subject: Option<(Value, Vec<Value>)>,
-    /// For a cycle, what makes each transaction depend on the one before it.
+    /// For a cycle, the dependency of each transaction on the previous one.
     pub cycle: Vec<Dependency>,
 }
 
 impl Finding {
-    /// An example that is no cycle.
+    /// Creates an example that is not a cycle.
     pub fn new(edn: Value, words: String, operations: Vec<usize>) -> Finding {
         Finding {
             edn,
@@ -59,7 +59,8 @@ impl Finding {
         }
     }
 
-    /// An example of a read, with its value in words, that contradicts something.
+    /// Creates an example of an anomalous read. `value` is the formatted result of the read, and
+    /// `what` describes the fact that it contradicts.
     pub fn of_read(
         txns: &Transactions<'_>,
         txn: &Transaction<'_>,
@@ -86,7 +87,7 @@ impl Finding {
         }
     }
 
-    /// Names the key that it is about, and the versions of it that are in question.
+    /// Sets the affected key and versions.
     pub fn about(self, key: &Value, versions: Vec<Value>) -> Finding {
         Finding {
             subject: Some((key.clone(), versions)),
@@ -94,49 +95,50 @@ impl Finding {
         }
     }
 
-    /// Adds an operation that proves it, such as the one that wrote what was read.
+    /// Adds an operation to the proof, such as the writer of the value that was read.
     pub fn also_proven_by(mut self, operation: usize) -> Finding {
         self.operations.insert(0, operation);
         self
     }
 }
 
-/// A dependency between two transactions of a cycle, with what proves it.
+/// A dependency between two transactions of a cycle, with its evidence.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Dependency {
-    /// The index of the operation that comes first: the completion of the transaction, or its invocation if it
-    /// has no completion.
+    /// The history index of the first transaction's completion, or of its invocation if it never
+    /// completed.
     pub first: usize,
-    /// The index of the operation that depends on it.
+    /// The history index of the second transaction, which depends on the first.
     pub second: usize,
-    /// How it depends on it: `ww`, `wr`, `rw`, `process` or `realtime`.
+    /// The kind of dependency: `ww`, `wr`, `rw`, `process` or `realtime`.
     pub relation: &'static str,
-    /// The key through which it does; `None` for an order in time.
+    /// The key that causes the dependency, or `None` for process and real-time order.
     pub key: Option<Value>,
-    /// The version that the first transaction wrote or read; `None` for an order in time, and if there was none yet.
+    /// The version that the first transaction wrote or read. It is `None` for the initial version,
+    /// and for process and real-time order.
     pub version: Option<Value>,
     /// The version that the second transaction wrote; `None` if it only read.
     pub next: Option<Value>,
-    /// The positions of the reads and writes that show it, in the first and in the second transaction; `None`
-    /// for an order in time.
+    /// The positions of the relevant micro-operations in the first and second transaction, or
+    /// `None` for process and real-time order.
     pub steps: Option<(usize, usize)>,
-    /// The reason in words, in which the transactions of the cycle are `T1`, `T2` and so on.
+    /// The reason as text, in which the transactions of the cycle are called `T1`, `T2` and so on.
     pub reason: String,
 }
 
-/// Explains cycles by the evidence that made their links.
+/// Explains cycles using the evidence for their edges.
 pub struct Explainer<'a, 'h> {
     /// The transactions.
     pub txns: &'a Transactions<'h>,
-    /// Where the links through data came from.
+    /// The source of the data dependencies.
     pub dependencies: &'a dyn Dependencies<'h>,
-    /// What the transactions read and write.
+    /// The type of the objects that the transactions read and write.
     pub data: DataType,
 }
 
 impl<'h> Explainer<'_, 'h> {
-    /// A cycle with the reason of each of its links.
+    /// Describes a cycle with the reason for each of its edges.
     pub fn cycle(&self, cycle: &Cycle) -> Finding {
         let operations = cycle.nodes.iter();
         let operations = operations.map(|&node| self.txns.all[node].operation);
@@ -175,7 +177,8 @@ impl<'h> Explainer<'_, 'h> {
         }
     }
 
-    /// Why a transaction of a cycle comes before the next one: as data, and as it stands in results.
+    /// Returns the dependency between two adjacent transactions of a cycle, both as a struct and as
+    /// EDN.
     fn dependency(&self, cycle: &Cycle, first: usize, second: usize) -> (Dependency, Value) {
         let relation = cycle.relations[first];
         let [a, b] = [first, second].map(|place| format!("T{}", place + 1));
@@ -229,7 +232,7 @@ impl<'h> Explainer<'_, 'h> {
         (dependency, Value::map(step))
     }
 
-    /// The link between two transactions, with its evidence.
+    /// Returns the link between two transactions, with its evidence.
     fn link(&self, first: Node, second: Node, relation: Relation) -> Link<'h> {
         let mut found = None;
         self.dependencies.links_to(second, &mut |link| {
@@ -242,7 +245,7 @@ impl<'h> Explainer<'_, 'h> {
 
     fn reason(&self, a: &str, b: &str, link: &Link<'h>) -> String {
         let key = self.txns.keys[link.key as usize];
-        // An append or write is the second version of all but read dependencies.
+        // Only read dependencies have no `next` version.
         let [version, next] = [link.version, link.next].map(|it| it.unwrap_or(&Value::Nil));
         match (self.data, link.relation) {
             (DataType::List, Relation::Ww) => {
@@ -275,7 +278,8 @@ impl<'h> Explainer<'_, 'h> {
     }
 }
 
-/// Returns two times in seconds, with as many decimals as it takes to tell them apart; `None` unless the first is earlier.
+/// Formats two times in seconds, with enough decimals to distinguish them. Returns `None` unless
+/// the first time is earlier.
 fn distinct_seconds(first: Duration, second: Duration) -> Option<[String; 2]> {
     [3, 6, 9]
         .into_iter()

@@ -1,30 +1,31 @@
 //! The dependency graph: which transaction must come before which, and why.
 //!
-//! What finds dependencies is kept apart from what searches them. Analyses of the data and of time
-//! [yield links](Dependencies), each with its evidence. The [`Graph`] keeps of every link only the
-//! relations, since a search needs no more; for the few links of a cycle that is found, the
-//! evidence is asked for again. So no cycle can be reported without the reason of each step. What follows from
-//! [time](super::order) alone is no link of the graph: there would be too many of them.
+//! Inferring dependencies is separate from searching them. The analyses of the data [yield
+//! links](Dependencies), each with its evidence. The [`Graph`] stores only the relation of each
+//! link, because the search needs nothing else. The evidence is recomputed for the few links of a
+//! reported cycle, so every reported link has a reason. The [real-time order](super::order) is not
+//! stored in the graph, because it would need too many links.
 //!
-//! Two transactions are often related in several ways at once: the second wrote over what the first had read,
-//! and began after the first had ended. Each relation closes cycles of its own, so a link keeps them all.
+//! Two transactions are often related in several ways. For example, the second may overwrite what
+//! the first read, and also begin after the first ended. Each relation can close different cycles,
+//! so the graph keeps all of them.
 
 use super::transaction::Key;
 use crate::edn::Value;
 
-/// A transaction: its position among all.
+/// A transaction, identified by its index.
 pub type Node = usize;
 
-/// What kind of dependency a link is.
+/// The kind of a dependency.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Relation {
-    /// Write dependency: the second wrote the version after the first's.
+    /// Write dependency: the second transaction overwrote a version that the first wrote.
     Ww,
     /// Read dependency: the second read what the first wrote.
     Wr,
-    /// Anti-dependency: the second wrote the version after the one that the first read.
+    /// Anti-dependency: the second transaction overwrote a version that the first read.
     Rw,
-    /// The first came before the second in their process.
+    /// The same process executed the first transaction before the second.
     Process,
     /// The first had ended before the second began.
     Realtime,
@@ -40,7 +41,7 @@ impl Relation {
         Relation::Realtime,
     ];
 
-    /// The name in results.
+    /// Returns the name that identifies the relation in the results.
     pub fn name(self) -> &'static str {
         match self {
             Relation::Ww => "ww",
@@ -57,7 +58,7 @@ impl Relation {
 pub struct Relations(u8);
 
 impl Relations {
-    /// These relations.
+    /// Creates a set of the given relations.
     pub const fn of(relations: &[Relation]) -> Relations {
         let (mut bits, mut i) = (0, 0);
         while i < relations.len() {
@@ -67,22 +68,22 @@ impl Relations {
         Relations(bits)
     }
 
-    /// Whether the relation is one of them.
+    /// Returns whether the set contains `relation`.
     pub fn contain(self, relation: Relation) -> bool {
         self.0 & (1 << relation as u8) != 0
     }
 
-    /// These relations and the others.
+    /// Returns the union of the two sets.
     pub fn and(self, others: Relations) -> Relations {
         Relations(self.0 | others.0)
     }
 
-    /// Whether some relation is in both sets.
+    /// Returns whether the two sets intersect.
     pub fn intersect(self, others: Relations) -> bool {
         self.0 & others.0 != 0
     }
 
-    /// The relations that are in both sets, in the order in which [`Relation`] lists them.
+    /// Returns the relations that are in both sets, in the declaration order of [`Relation`].
     pub fn common(self, others: Relations) -> impl Iterator<Item = Relation> {
         let both = Relations(self.0 & others.0);
         Relation::ALL
@@ -91,7 +92,8 @@ impl Relations {
     }
 }
 
-/// A step of a transaction. A long history has millions of them.
+/// A reference to one micro-operation (step) of a transaction. It is compact because a long history
+/// has millions of them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Access {
     node: u32,
@@ -99,7 +101,7 @@ pub struct Access {
 }
 
 impl Access {
-    /// The step of this number.
+    /// Creates a reference to step `step` of transaction `node`.
     pub fn new(node: Node, step: usize) -> Access {
         Access {
             node: node as u32,
@@ -107,71 +109,73 @@ impl Access {
         }
     }
 
-    /// The transaction.
+    /// Returns the transaction.
     pub fn node(self) -> Node {
         self.node as Node
     }
 
-    /// The number of the step.
+    /// Returns the index of the step within its transaction.
     pub fn step(self) -> usize {
         self.step as usize
     }
 }
 
-/// A dependency through versions of a key: the transaction of `second` must come after that of `first`.
+/// A data dependency on a key: the transaction of `second` must follow the transaction of `first`.
 #[derive(Clone, Copy, Debug)]
 pub struct Link<'h> {
-    /// What kind of dependency it is.
+    /// The kind of dependency.
     pub relation: Relation,
-    /// The step that shows it of the transaction that comes first.
+    /// The relevant step of the transaction that comes first.
     pub first: Access,
-    /// The step that shows it of the transaction that depends on it.
+    /// The relevant step of the dependent transaction.
     pub second: Access,
     /// The key.
     pub key: Key,
-    /// The version that the first wrote or read; `None` is the initial one.
+    /// The version that the first transaction wrote or read, or `None` for the initial version.
     pub version: Option<&'h Value>,
-    /// The version after it, which the second wrote (not of `wr`).
+    /// The next version, which the second transaction wrote. It is `None` for `wr`.
     pub next: Option<&'h Value>,
 }
 
 /// A source of links.
 pub trait Dependencies<'h> {
-    /// Yields every link to this transaction. Links of a transaction to itself may be among them.
+    /// Yields every incoming link of a transaction, possibly including links from the transaction
+    /// to itself.
     fn links_to(&self, second: Node, yield_link: &mut dyn FnMut(Link<'h>));
 }
 
-/// How a transaction depends on another one. A history of a million transactions has some ten million links, so one
-/// takes four bytes: the number of the first transaction (below 2^27) above a bit for each relation.
+/// An incoming link of a transaction. A history of a million transactions has about ten million
+/// links, so each is packed into four bytes: the source transaction (below 2^27) in the high bits,
+/// and one low bit per relation.
 #[derive(Clone, Copy, Debug)]
 pub struct Edge(u32);
 
 impl Edge {
     const RELATION_BITS: u32 = Relation::ALL.len() as u32;
 
-    /// The transaction that comes first.
+    /// Returns the transaction that comes first.
     pub fn first(self) -> Node {
         (self.0 >> Self::RELATION_BITS) as Node
     }
 
-    /// How the other one depends on it.
+    /// Returns the relations of the link.
     pub fn relations(self) -> Relations {
         Relations((self.0 & ((1 << Self::RELATION_BITS) - 1)) as u8)
     }
 }
 
-/// Which transactions depend on which, and how.
+/// The dependencies between transactions, stored as adjacency lists of incoming links.
 #[derive(Debug)]
 pub struct Graph {
-    /// Where the links to each node begin in `links`, and after the last node their number.
+    /// The offset in `links` of each node's incoming links, followed by the total number of links.
     starts: Vec<u32>,
-    /// The links to each node. Several may come from one transaction.
+    /// The incoming links of all nodes. Several links may connect the same two transactions.
     links: Vec<Edge>,
 }
 
 impl Graph {
-    /// The graph of all links between `nodes` transactions. `links_to` yields those to one of them: the transaction that
-    /// comes first, and the relation.
+    /// Builds the graph of `nodes` transactions. `links_to` yields the source and relation of each
+    /// incoming link of a transaction.
     pub fn of(
         nodes: usize,
         mut links_to: impl FnMut(Node, &mut dyn FnMut(Node, Relation)),
@@ -194,17 +198,17 @@ impl Graph {
         Graph { starts, links }
     }
 
-    /// The number of nodes.
+    /// Returns the number of nodes.
     pub fn nodes(&self) -> usize {
         self.starts.len() - 1
     }
 
-    /// Whether no two transactions depend on each other.
+    /// Returns whether the graph has no links.
     pub fn is_empty(&self) -> bool {
         self.links.is_empty()
     }
 
-    /// What a transaction depends on, and how.
+    /// Returns the incoming links of a transaction.
     pub fn links_to(&self, second: Node) -> &[Edge] {
         &self.links[self.starts[second] as usize..self.starts[second + 1] as usize]
     }

@@ -1,8 +1,8 @@
-//! Transactions that append unique elements to lists, and read lists whole.
+//! Checks transactions that append unique elements to lists and read entire lists.
 //!
-//! A list is the best kind of value for a checker: each read tells the whole order in which the
-//! elements came into it. So the order of the versions of each key is known, up to the longest list
-//! that was read, and with it every kind of dependency.
+//! Lists are ideal for a checker, because each read reveals the order in which its elements were
+//! appended. The longest read of a key therefore determines the key's version order, from which all
+//! kinds of dependencies follow.
 
 mod reads;
 #[cfg(test)]
@@ -21,9 +21,9 @@ use versions::{Versions, list};
 /// Checks the `txn` operations of a history against consistency models, named as for Maelstrom's
 /// `--consistency-models`.
 ///
-/// The verdict is unknown if a model is not known, if a read yields something that is not a list,
-/// if the transactions share no key, if an element was appended twice to one list, and if
-/// reads agree on an element that was never appended.
+/// The verdict is unknown if a model is unknown, a read returns something other than a list, the
+/// transactions share no key, an element was appended twice to one list, or reads agree on an
+/// element that was never appended.
 pub fn check(history: &History, models: &[String]) -> TxnAnalysis {
     let requested = Requested::of(models);
     let mut found = Found::default();
@@ -46,14 +46,14 @@ pub fn check(history: &History, models: &[String]) -> TxnAnalysis {
     TxnAnalysis::new(DataType::List, &requested, found, failure)
 }
 
-/// The dependencies that lists show.
+/// Infers dependencies from lists.
 struct Lists<'a, 'h> {
     txns: &'a Transactions<'h>,
     versions: &'a Versions<'h>,
 }
 
 impl Lists<'_, '_> {
-    /// An append, unless its transaction failed.
+    /// Returns `append` unless its transaction failed.
     fn unfailed(&self, append: Option<Access>) -> Option<Access> {
         append.filter(|append| !self.txns.all[append.node()].is_failed())
     }
@@ -65,7 +65,7 @@ impl<'h> Dependencies<'h> for Lists<'_, 'h> {
         if txn.is_failed() {
             return;
         }
-        // Appending comes after appending what stands before it, and after every read that ends there.
+        // An append depends on the previous append, and on every read that ends just before it.
         for (step, append) in txn.writes() {
             let (second, key) = (Access::new(node, step), self.versions.key(append.key));
             let length = self.versions.length(second);
@@ -86,7 +86,7 @@ impl<'h> Dependencies<'h> for Lists<'_, 'h> {
             key.readers_at(length)
                 .for_each(|reader| link(Relation::Rw, reader));
         }
-        // Reading comes after appending the element read last.
+        // A read depends on the append of its last element.
         for (step, read) in txn.reads().filter(|_| txn.is_ok()) {
             let second = Access::new(node, step);
             if let Some(last) = list(read.value).and_then(<[_]>::last)

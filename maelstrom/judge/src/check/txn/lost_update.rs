@@ -1,4 +1,5 @@
-//! Lost updates: several transactions that read one version of a key and each wrote the next one.
+//! Finds lost updates: several transactions that read the same version of a key and then each wrote
+//! the key.
 
 use super::analysis::Found;
 use super::anomaly::Anomaly;
@@ -13,18 +14,21 @@ use crate::history::Operation;
 #[derive(Clone, Copy)]
 struct Update<'h> {
     key: Key,
-    /// The length of a list, by which most versions differ; 0 for other values.
+    /// The length of a list, or 0 for other values. Comparing lengths distinguishes most versions
+    /// cheaply.
     length: u32,
     version: &'h Value,
     node: Node,
 }
 
-/// Finds the versions that more than one transaction read and then wrote over.
+/// Finds the versions that more than one transaction read and then overwrote.
 ///
-/// A transaction counts for what it read of a key first, if it wrote the key later.
+/// Only a transaction's first read of a key counts, and only if the transaction wrote the key
+/// later.
 pub fn find(txns: &Transactions<'_>, found: &mut Found) {
     let mut updates: Vec<Update<'_>> = Vec::new();
-    // For each key the transaction that read it last, and the version that it read first, until it writes.
+    // For each key, the latest transaction that read it and the version of its first read. The
+    // version is cleared when that transaction writes the key.
     let mut first_reads: Vec<Option<(Node, Option<&Value>)>> = vec![None; txns.keys.len()];
     for (node, txn) in txns.ok() {
         for mop in &txn.mops {
@@ -56,7 +60,7 @@ pub fn find(txns: &Transactions<'_>, found: &mut Found) {
     }
 }
 
-/// An empty list is the same version as `nil`.
+/// Normalizes an empty list to `nil`, which is the same version.
 fn comparable(value: &Value) -> &Value {
     static NOTHING: Value = Value::Nil;
     match value.as_seq() {

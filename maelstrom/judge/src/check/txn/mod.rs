@@ -1,22 +1,24 @@
-//! The checkers of transactions: which isolation anomalies a history shows.
+//! The transaction checkers, which find isolation anomalies in a history.
 //!
-//! Nobody sees the order in which a database executes transactions. But what each of them read and
-//! wrote tells of any two whether one must have come before the other; and where these dependencies
-//! run in a circle, no order could have been. The class of the circle tells which isolation levels
-//! it violates. The method is that of Kingsbury and Alvaro, "Elle: Inferring Isolation Anomalies
-//! from Experimental Observations" (VLDB 2020), on the classes of Adya, "Weak Consistency" (1999).
+//! Clients cannot observe the order in which a database executes transactions. But the values that
+//! transactions read and write imply dependencies between them, and if those dependencies form a
+//! cycle, no serial order exists. The class of the cycle determines which isolation levels it
+//! violates. The method is from Kingsbury and Alvaro, "Elle: Inferring Isolation Anomalies from
+//! Experimental Observations" (VLDB 2020), and the classes are from Adya, "Weak Consistency"
+//! (1999).
 //!
-//! - [`list_append`] and [`rw_register`] infer the order of versions, find the anomalies that take
-//!   no search, and yield dependencies, which `graph` collects;
-//! - `order` knows which transaction had ended before another one began, when a model asks for it;
-//! - `components` finds the parts of the graph that contain cycles, and `search` the cycles of each
-//!   class; `explain` gives the reason of each link;
-//! - `model` knows what each consistency model forbids, and `analysis` draws the conclusion.
+//! - [`list_append`] and [`rw_register`] infer the version order, find the non-cycle anomalies, and
+//!   yield the dependencies that `graph` collects.
+//! - `order` provides the real-time order, for the models that require it.
+//! - `components` finds the strongly connected components, and `search` finds the cycles of each
+//!   class in them.
+//! - `explain` gives the reason for each link of a cycle.
+//! - `model` defines what each consistency model forbids, and `analysis` derives the verdict.
 //!
-//! Verdicts, anomalies and models are those of Maelstrom, whose checker is Elle. Only its search
-//! for cycles is limited to a second per component, and explains each link by one relation even if there are
-//! several; ours is complete, and considers them all. So ours may name a worse class, and names the class
-//! where Elle says only that a cycle exists.
+//! Verdicts, anomalies and models match Maelstrom, which uses Elle. However, Elle limits its cycle
+//! search to one second per component, and explains each link by a single relation even if several
+//! apply. This search is complete and considers all relations. It may therefore report a more
+//! severe class, and it names the class where Elle reports only that a cycle exists.
 
 mod analysis;
 pub(crate) mod anomaly;

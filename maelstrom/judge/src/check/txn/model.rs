@@ -1,10 +1,11 @@
-//! Consistency models: which anomalies each forbids, and which models it contains.
+//! The consistency models, with the anomalies that each forbids and the weaker models that it
+//! implies.
 //!
-//! A model forbids what its own row forbids and all that the weaker models it contains forbid. So
-//! one table answers both questions of a checker: does this anomaly matter to the models asked for,
-//! and which models does the run violate. The levels are those of Adya's thesis ("Weak
-//! Consistency", 1999), of Cerone, Bernardi and Gotsman ("A Framework for Transactional Consistency
-//! Models with Atomic Visibility", 2015), and their session and strong variants.
+//! A model forbids the anomalies in its own row and everything that the weaker models it contains
+//! forbid. One table therefore determines both whether an anomaly matters to the requested models,
+//! and which models a run violates. The models come from Adya's thesis ("Weak Consistency", 1999)
+//! and from Cerone, Bernardi and Gotsman ("A Framework for Transactional Consistency Models with
+//! Atomic Visibility", 2015), plus their session and strong variants.
 
 use std::collections::BTreeSet;
 
@@ -15,13 +16,13 @@ use super::anomaly::{Class, Order};
 
 /// A consistency model.
 pub struct Model {
-    /// Its usual name.
+    /// The canonical name.
     pub name: &'static str,
-    /// Its other names.
+    /// Alternative names.
     aliases: &'static [&'static str],
-    /// The next weaker models: a history that violates one of these violates this one.
+    /// The next weaker models. A history that violates one of them also violates this model.
     contains: &'static [&'static str],
-    /// What it forbids beyond what those forbid.
+    /// The anomalies that this model forbids in addition to those of the weaker models.
     forbids: &'static [Anomaly],
 }
 
@@ -43,8 +44,9 @@ const fn cycle(shape: Shape, order: Order) -> Anomaly {
     Cycle(Class { shape, order })
 }
 
-/// Every model, weaker ones first. The last ones are known names that forbid nothing here: they speak of single
-/// operations, or of orders that cannot be read off the dependencies between transactions.
+/// Every model, weakest first. The models at the end are recognized but forbid nothing here. They
+/// concern single operations, or orders that cannot be inferred from the dependencies between
+/// transactions.
 #[rustfmt::skip]
 static MODELS: &[Model] = &[
     model("read-uncommitted", &["PL-1"], &[],
@@ -109,12 +111,12 @@ static MODELS: &[Model] = &[
     model("writes-follow-reads", &[], &[], &[]),
 ];
 
-/// Whether a consistency model of this name is known.
+/// Returns whether `name` is a known consistency model.
 pub fn is_model(name: &str) -> bool {
     named(name).is_some()
 }
 
-/// All names of all consistency models, weaker ones first.
+/// Returns the names and aliases of all consistency models, weakest first.
 pub fn model_names() -> Vec<&'static str> {
     let names = MODELS.iter().flat_map(|model| {
         let usual = std::iter::once(&model.name);
@@ -123,7 +125,7 @@ pub fn model_names() -> Vec<&'static str> {
     names.copied().collect()
 }
 
-/// The model of a name, by any of its names.
+/// Looks up a model by its name or an alias.
 pub fn named(name: &str) -> Option<&'static Model> {
     MODELS
         .iter()
@@ -131,7 +133,7 @@ pub fn named(name: &str) -> Option<&'static Model> {
 }
 
 impl Model {
-    /// This model and every weaker one.
+    /// Returns this model and every weaker model that it contains.
     fn closure(&'static self) -> Vec<&'static Model> {
         let mut all = vec![self];
         let mut next = 0;
@@ -147,7 +149,7 @@ impl Model {
         all
     }
 
-    /// Everything that a run under this model must not show.
+    /// Returns all anomalies that this model forbids.
     pub fn forbidden(&'static self) -> BTreeSet<Anomaly> {
         self.closure()
             .iter()
@@ -160,18 +162,18 @@ impl Model {
 /// The models that a run violates.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Boundary {
-    /// The weakest of them.
+    /// The weakest violated models.
     pub not: BTreeSet<&'static str>,
-    /// Those that are violated only because they contain a violated one.
+    /// The models that are violated because they contain a violated model.
     pub also_not: BTreeSet<&'static str>,
 }
 
-/// Which models the anomalies found rule out.
+/// Returns the models that the given anomalies rule out.
 pub fn boundary(found: &BTreeSet<Anomaly>) -> Boundary {
     let violated = |model: &'static Model| !model.forbidden().is_disjoint(found);
     let mut boundary = Boundary::default();
     for model in MODELS.iter().filter(|model| violated(model)) {
-        // The first of its closure is the model itself.
+        // The first element of the closure is the model itself.
         if model.closure()[1..].iter().any(|weaker| violated(weaker)) {
             boundary.also_not.insert(model.name);
         } else {

@@ -1,18 +1,20 @@
-//! The order that real time imposes: a transaction that had ended before another one began came before it.
+//! The real-time order: a transaction precedes every transaction that began after it ended.
 
 use super::graph::Node;
 
-/// Which transactions had ended when others began. These are far too many pairs to list, so only numbers are kept.
+/// The real-time order of a history. There are far too many ordered pairs to list, so it stores one
+/// count per transaction.
 #[derive(Clone, Debug, Default)]
 pub struct RealTime {
-    /// The transactions that certainly took place, in the order of their ends.
+    /// The committed transactions, in completion order.
     ended: Vec<u32>,
-    /// For each transaction how many of these had ended when it began.
+    /// For each transaction, the number of transactions in `ended` that had ended when it began.
     before: Vec<u32>,
 }
 
 impl RealTime {
-    /// Takes for each transaction when it began and, if it certainly took place, when it ended. The ends ascend.
+    /// Builds the order from each transaction's start time and, if it definitely committed, its end
+    /// time. The end times must be ascending.
     pub fn new(spans: impl Iterator<Item = (usize, Option<usize>)> + Clone) -> RealTime {
         let ended = spans.clone().zip(0..);
         let ended = ended.filter_map(|((_, end), node)| Some((end?, node)));
@@ -24,28 +26,30 @@ impl RealTime {
         }
     }
 
-    /// Whether no transaction had ended when another one began.
+    /// Returns whether no transaction ended before another one began.
     pub fn is_empty(&self) -> bool {
         self.before.iter().all(|count| *count == 0)
     }
 
-    /// The number of moments. A moment comes after one transaction that ended, and after the moment before it. So a few links
-    /// lead from each transaction to all that came before it.
+    /// Returns the number of moments. A *moment* is an auxiliary graph node that follows one
+    /// completed transaction and the previous moment. Moments connect each transaction to all its
+    /// predecessors with only a few links.
     pub fn moments(&self) -> usize {
         self.ended.len()
     }
 
-    /// The last moment before a transaction began.
+    /// Returns the last moment before a transaction began.
     pub fn moment_before(&self, node: Node) -> Option<usize> {
         (*self.before.get(node)? as usize).checked_sub(1)
     }
 
-    /// The transaction that ended at a moment.
+    /// Returns the transaction that ended at a moment.
     pub fn ended_at(&self, moment: usize) -> Node {
         self.ended[moment] as Node
     }
 
-    /// Yields pairs of these transactions, by their positions, of which the first came before the second.
+    /// Yields the pairs of indices into `nodes` whose first transaction directly precedes the
+    /// second.
     pub fn each_pair(&self, nodes: &[Node], yield_pair: impl FnMut(usize, usize)) {
         if !self.ended.is_empty() {
             let ended = |node: Node| self.ended.binary_search(&(node as u32)).ok();
@@ -56,12 +60,13 @@ impl RealTime {
     }
 }
 
-/// Yields pairs of spans, by their positions, of which the first ended before the second began. A span without an end
-/// precedes nothing.
+/// Yields pairs of indices into `spans` such that the first span ended before the second began. A
+/// span without an end precedes nothing.
 ///
-/// Pairs that follow from others are left out. At any time the frontier holds the spans that have ended and that none comes
-/// after yet which has ended as well. A new span comes directly after the frontier, and takes its place there once it
-/// ends. So there are no more pairs with one span than there are clients.
+/// Pairs that follow by transitivity are omitted. The frontier holds the completed spans that no
+/// other completed span follows. A new span directly follows the spans in the frontier, and
+/// replaces them once it ends. A span therefore has at most as many direct predecessors as there
+/// are clients.
 pub fn each_successor(spans: &[(usize, Option<usize>)], mut yield_pair: impl FnMut(usize, usize)) {
     let mut events: Vec<(usize, bool, usize)> = Vec::new();
     for (span, (began, ended)) in spans.iter().enumerate() {

@@ -1,9 +1,9 @@
-//! Transactions that write unique values to registers, and read them.
+//! Checks transactions that read registers and write unique values to them.
 //!
-//! A register forgets what it held before, so of its versions little is known: the initial one
-//! comes first, and a transaction that read one version and wrote another put the second after the
-//! first. Dependencies of writes on writes are seen only through such reads, and what a history
-//! shows of registers is less than what it shows of [lists](super::list_append).
+//! A write erases a register's previous value, so little is known about the version order. The
+//! initial version comes first, and a transaction that reads one version and writes another orders
+//! those two versions. Write dependencies are visible only through such reads, so a history of
+//! registers reveals less than a history of [lists](super::list_append).
 
 mod reads;
 mod recency;
@@ -24,14 +24,14 @@ use versions::{Versions, external_reads, external_writes};
 /// Checks the `txn` operations of a history against consistency models, named as for Maelstrom's
 /// `--consistency-models`.
 ///
-/// The verdict is unknown if a model is not known, if several transactions wrote one value to
-/// one key that another one read, and if the transactions share no key.
+/// The verdict is unknown if a model is unknown, a transaction read a value that several
+/// transactions wrote to that key, or the transactions share no key.
 pub fn check(history: &History, models: &[String]) -> TxnAnalysis {
     check_with(history, models, false)
 }
 
-/// [`check`] with the order of versions that follows from real time, if the models demand that a transaction sees
-/// what was written before it began. Maelstrom's checker does without: it finds fewer anomalies.
+/// Like [`check`], but also infers the version order from real time if the models forbid stale
+/// reads. Maelstrom's checker does not do this, so it finds fewer anomalies.
 pub fn check_in_real_time(history: &History, models: &[String]) -> TxnAnalysis {
     check_with(history, models, true)
 }
@@ -65,7 +65,7 @@ fn check_with(history: &History, models: &[String], in_real_time: bool) -> TxnAn
     TxnAnalysis::new(DataType::Register, &requested, found, failure).remarking(unwritten)
 }
 
-/// The dependencies that registers show.
+/// Infers dependencies from registers.
 struct Registers<'a, 'h> {
     txns: &'a Transactions<'h>,
     versions: &'a Versions<'h>,

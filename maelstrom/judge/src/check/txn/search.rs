@@ -1,22 +1,23 @@
-//! The search for cycles: for each class of anomaly the shortest one that it can show.
+//! Searches the dependency graph for a short cycle of each class of anomaly.
 //!
-//! A cycle is sought within one strongly connected component at a time, worst class first, and
-//! classes that a cycle already found [implies](Class::implies) are left out. Whether a component
-//! has a cycle of some class is decided by strongly connected components again, of a part of the
-//! graph or of a product of it, and by reachability; so none is missed for want of time. Only how
-//! hard we look for a *shorter* example is limited.
+//! The search handles one strongly connected component at a time, starting with the most severe
+//! class. It skips a class if a cycle already found [implies](Class::implies) it. Whether a
+//! component has a cycle of some class is decided exactly, using reachability and the components of
+//! a subgraph or product graph. No class is missed because of a time limit. Only the effort spent
+//! on finding a *shorter* example is limited.
 //!
-//! Where two transactions are related in several ways, a cycle counts as the worst class that these ways allow:
-//! a link is an anti-dependency only if nothing else explains it. Which classes a cycle has also depends on
-//! the orders in time that are considered. Two transactions that each overwrite what the other has read are a
-//! `G2`; if one had ended before the other began, they are a `G-single-realtime` as well.
+//! If two transactions are related in several ways, a cycle gets the most severe class that those
+//! relations allow. A link counts as an anti-dependency only if no other relation explains it. The
+//! classes of a cycle also depend on which orders are considered. Two transactions that each
+//! overwrite what the other read form a `G2`. If one ended before the other began, they also form a
+//! `G-single-realtime`.
 //!
-//! - `G0`, `G1c`, `G2`: a link of the kind that the class needs lies on a cycle if and only if both
-//!   its ends are in one component of the links that the class allows.
-//! - `G-single`: an anti-dependency lies on a cycle without another one if and only if its target
-//!   reaches its source over other links.
-//! - `G-nonadjacent`: cycles without two anti-dependencies in a row are the cycles of the product
-//!   of the graph with one bit: whether the last link was an anti-dependency.
+//! - `G0`, `G1c`, `G2`: a link of the required kind lies on a cycle if and only if both its ends
+//!   are in the same component of the subgraph that the class allows.
+//! - `G-single`: an anti-dependency lies on a cycle without other anti-dependencies if and only if
+//!   its target reaches its source through other kinds of links.
+//! - `G-nonadjacent`: the cycles without adjacent anti-dependencies are the cycles of a product
+//!   graph whose nodes carry one extra bit: whether the last link was an anti-dependency.
 
 mod paths;
 
@@ -27,19 +28,19 @@ use super::order::RealTime;
 pub use paths::Paths;
 use paths::closed_by_a_path;
 
-/// A cycle: each transaction depends on the one before it, and the first on the last.
+/// A cycle in which each transaction depends on the previous one, and the first on the last.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Cycle {
-    /// Its class, by the relations of its links.
+    /// The class, as determined by the relations of the links.
     pub class: Class,
-    /// Its transactions, each of them once.
+    /// The transactions, without repetition.
     pub nodes: Vec<Node>,
-    /// For each transaction how the next one depends on it.
+    /// The relation from each transaction to the next.
     pub relations: Vec<Relation>,
 }
 
-/// The cycles of a graph together with the order of real time: of each component one for each class, but for classes that
-/// another of its cycles implies.
+/// Returns the cycles of a graph combined with the real-time order. Each component yields at most
+/// one cycle per class, and none for a class that another of its cycles implies.
 pub fn cycles(graph: &Graph, time: &RealTime) -> Vec<Cycle> {
     let mut local = vec![0; graph.nodes()];
     let knots = knots(graph, time).into_iter();
@@ -52,7 +53,7 @@ pub fn cycles(graph: &Graph, time: &RealTime) -> Vec<Cycle> {
         .collect()
 }
 
-/// The relations other than anti-dependencies that may explain the links of a cycle of a class.
+/// Returns the relations other than anti-dependencies that a cycle of `class` may use.
 fn flow(class: Class) -> Relations {
     let data: &[Relation] = match class.shape {
         Shape::G0 => &[Relation::Ww],
@@ -66,7 +67,7 @@ fn flow(class: Class) -> Relations {
     Relations::of(data).and(Relations::of(order))
 }
 
-/// The class of a cycle with these relations, in order.
+/// Returns the class of a cycle with this sequence of relations.
 fn class_of(relations: &[Relation]) -> Class {
     let has = |relation| relations.contains(&relation);
     let anti = |i: usize| relations[i % relations.len()] == Relation::Rw;
@@ -87,7 +88,7 @@ fn class_of(relations: &[Relation]) -> Class {
     Class { shape, order }
 }
 
-/// A strongly connected component, its transactions numbered from 0.
+/// A strongly connected component, with its transactions renumbered from 0.
 struct Knot<'a> {
     nodes: &'a [Node],
     links: Vec<Vec<(usize, Relations)>>,
@@ -98,7 +99,8 @@ impl<'a> Knot<'a> {
         let mut links = vec![Vec::new(); nodes.len()];
         for (second, &node) in nodes.iter().enumerate() {
             for edge in graph.links_to(node) {
-                // `local` holds numbers of other components too: a node is ours if it is where it says.
+                // `local` also holds indices of other components, so verify that the node is in
+                // this one.
                 let first = local[edge.first()];
                 if nodes.get(first) == Some(&edge.first()) {
                     links[first].push((second, edge.relations()));
@@ -129,7 +131,7 @@ impl<'a> Knot<'a> {
             let Some(walk) = self.find(class) else {
                 continue;
             };
-            // Rarely, a better class than the one sought: a cycle is what it is.
+            // In rare cases, the cycle has a different class than the one searched for.
             let cycle = self.classified(&walk, class.order);
             let cycle = cycle.expect("a cycle follows allowed links");
             if !found.iter().any(|other| other.class.implies(cycle.class)) {
@@ -139,8 +141,8 @@ impl<'a> Knot<'a> {
         found
     }
 
-    /// The cycle through these transactions as the worst class that it shows if this order in time is considered;
-    /// `None` if some link needs a stronger order.
+    /// Classifies the cycle through `walk` as the most severe class that it has under `order`.
+    /// Returns `None` if some link requires a stronger order.
     fn classified(&self, walk: &[usize], order: Order) -> Option<Cycle> {
         let next = walk.iter().cycle().skip(1);
         let link = |(&first, &second): (&usize, &usize)| {
@@ -153,7 +155,7 @@ impl<'a> Knot<'a> {
         let only_writes = links.iter().all(|link| link.intersect(writes));
         let explained = |link: &Relations| match only_writes {
             true => link.common(writes).next(),
-            // That a transaction read a value says more than that it also replaced it.
+            // Prefer the read dependency, which is more informative than the write dependency.
             false if link.contain(Relation::Wr) => Some(Relation::Wr),
             false => link
                 .common(any)
@@ -168,7 +170,7 @@ impl<'a> Knot<'a> {
         })
     }
 
-    /// A short cycle for this class, given that there is none of a class that implies it.
+    /// Finds a short cycle of this class, assuming that no class that implies it has a cycle.
     fn find(&self, class: Class) -> Option<Vec<usize>> {
         let flow = flow(class);
         let flows = |link: Relations| link.intersect(flow);
@@ -188,7 +190,7 @@ impl<'a> Knot<'a> {
         }
     }
 
-    /// The links whose relations are of some kind.
+    /// Returns the links whose relations satisfy `kind`.
     fn links(&self, kind: impl Fn(Relations) -> bool) -> impl Iterator<Item = (usize, usize)> {
         let numbered = self.links.iter().enumerate();
         let all = numbered.flat_map(|(first, links)| links.iter().map(move |link| (first, *link)));
@@ -196,7 +198,7 @@ impl<'a> Knot<'a> {
             .map(|(first, (second, _))| (first, second))
     }
 
-    /// A cycle of allowed links, one of which at least is of the kind of the pivots.
+    /// Finds a cycle of `allowed` links that includes at least one link that satisfies `pivots`.
     fn through(
         &self,
         pivots: impl Fn(Relations) -> bool,
@@ -206,7 +208,7 @@ impl<'a> Knot<'a> {
         shortest_cycle(self.nodes.len(), &links, self.links(pivots), |_| true)
     }
 
-    /// A cycle of one anti-dependency and else only other links.
+    /// Finds a cycle with exactly one anti-dependency.
     fn through_one(
         &self,
         anti: impl Fn(Relations) -> bool,
@@ -219,7 +221,7 @@ impl<'a> Knot<'a> {
         Paths::new(size, others.into_iter()).shortest_cycle(closed.into_iter(), |_| true)
     }
 
-    /// A cycle without two anti-dependencies in a row.
+    /// Finds a cycle without adjacent anti-dependencies.
     fn through_no_two_in_a_row(
         &self,
         anti: impl Fn(Relations) -> bool,
@@ -233,10 +235,10 @@ impl<'a> Knot<'a> {
             [false, true].map(|anti| (after(first, anti), after(second, false)))
         });
         let links: Vec<(usize, usize)> = antis.chain(others).collect();
-        // Only an anti-dependency leads to a state after one.
+        // The links that lead to an odd state are exactly the anti-dependencies.
         let pivots = links.iter().copied().filter(|link| link.1 % 2 == 1);
-        // A walk in the product may come past one transaction twice, if there is a G0 or a G1c for
-        // it to go round. It then falls apart into that and a G2: nothing new.
+        // A walk in the product graph may visit a transaction twice by going around a G0 or G1c
+        // cycle. Reject such a walk, because it decomposes into that cycle and a G2.
         let simple = |walk: &[usize]| {
             let mut nodes: Vec<usize> = walk.iter().map(|state| state / 2).collect();
             nodes.sort_unstable();
@@ -247,7 +249,8 @@ impl<'a> Knot<'a> {
     }
 }
 
-/// The shortest acceptable cycle of these links that one of the pivots lies on. It runs within a component.
+/// Finds the shortest acceptable cycle through one of the pivot links. Only links within a strongly
+/// connected component are searched.
 fn shortest_cycle(
     size: usize,
     links: &[(usize, usize)],

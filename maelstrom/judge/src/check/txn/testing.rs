@@ -1,12 +1,12 @@
-//! Small histories for the tests of checkers.
+//! Helpers that build small histories for the tests of the transaction checkers.
 
 use super::TxnAnalysis;
 use crate::check::{Analysis, Verdict};
 use crate::history::History;
 use crate::notation::history;
 
-/// The beginning and the end of a transaction, such as `[[:append x 1] [:r y [2 3]]]`, perhaps with `fail` or `info`
-/// before.
+/// Returns the invocation and completion of a transaction such as `[[:append x 1] [:r y [2 3]]]`. A
+/// prefix of `fail` or `info` sets the outcome.
 fn entries(process: u64, txn: &str) -> [String; 2] {
     let (end, steps) = match txn.split_once(' ') {
         Some((end @ ("fail" | "info"), steps)) => (end, steps),
@@ -15,14 +15,14 @@ fn entries(process: u64, txn: &str) -> [String; 2] {
     ["invoke", end].map(|kind| format!("{process} {kind} txn {steps}"))
 }
 
-/// Transactions that all began before any of them ended, each in a process of its own.
+/// Returns a history in which all transactions are concurrent, each in its own process.
 pub fn concurrent(txns: &[&str]) -> History {
     let entries = (0..).zip(txns).map(|(process, txn)| entries(process, txn));
     let (begins, ends): (Vec<String>, Vec<String>) = entries.map(<(_, _)>::from).unzip();
     history(&[begins, ends].concat().join("\n"))
 }
 
-/// Transactions one after another, each with the process that does it.
+/// Returns a history in which the transactions run one after another, each in the given process.
 pub fn sequential(txns: &[(u64, &str)]) -> History {
     let entries = txns
         .iter()
@@ -30,13 +30,13 @@ pub fn sequential(txns: &[(u64, &str)]) -> History {
     history(&entries.collect::<Vec<_>>().join("\n"))
 }
 
-/// Models by name.
+/// Converts model names to owned strings.
 pub fn models(names: &[&str]) -> Vec<String> {
     names.iter().map(|name| (*name).to_owned()).collect()
 }
 
-/// Asserts that a checker finds `anomalies` and nothing else in a history under a model that
-/// forbids them, explains them, and gives the verdict `invalid`; none of them means `valid`.
+/// Asserts that an analysis reports exactly `anomalies`, explains them, and has the verdict
+/// `invalid`. If `anomalies` is empty, the verdict must be `valid`.
 #[track_caller]
 pub fn assert_finds(analysis: &TxnAnalysis, anomalies: &[&str]) {
     let text = analysis.explanation();

@@ -1,4 +1,4 @@
-//! The transactions of a history, taken apart into their reads and writes.
+//! Parses the transactions of a history into their reads and writes.
 
 use std::collections::BTreeMap;
 
@@ -11,24 +11,25 @@ use crate::history::{History, Kind, Operation, Process};
 /// A key, numbered in order of first appearance.
 pub type Key = u32;
 
-/// One step of a transaction.
+/// A micro-operation: one read or write step of a transaction.
 #[derive(Clone, Copy, Debug)]
 pub struct Mop<'h> {
-    /// Whether it reads, as `[:r k v]` does, and does not write, as `[:append k v]` and `[:w k v]` do.
+    /// Whether this is a read (`[:r k v]`) and not a write (`[:append k v]` or `[:w k v]`).
     pub is_read: bool,
     /// The key.
     pub key: Key,
-    /// Whether it concerns other transactions: a read of a key that no earlier step touched, or the last
-    /// write of its key.
+    /// Whether the step interacts with other transactions. That is true for a read of a key that no
+    /// earlier step accessed, and for the last write to a key.
     pub is_external: bool,
-    /// What was read (`nil` in a transaction that did not end well), or is written.
+    /// The value read or written. Reads of a transaction that did not end `ok` have the value
+    /// `nil`.
     pub value: &'h Value,
 }
 
-/// A transaction: how it ended, and its steps.
+/// A transaction with its outcome and its steps.
 #[derive(Clone, Debug)]
 pub struct Transaction<'h> {
-    /// The completion, or the invocation of one that has none.
+    /// The completion, or the invocation if the transaction never completed.
     pub operation: &'h Operation,
     /// The invocation, if the history has it.
     invocation: Option<&'h Operation>,
@@ -39,27 +40,27 @@ pub struct Transaction<'h> {
 }
 
 impl<'h> Transaction<'h> {
-    /// The operation that stands for the beginning.
+    /// Returns the invocation, or the completion if the history has no invocation.
     pub fn beginning(&self) -> &'h Operation {
         self.invocation.unwrap_or(self.operation)
     }
 
-    /// Whether it certainly took place.
+    /// Returns whether the transaction definitely committed.
     pub fn is_ok(&self) -> bool {
         self.outcome == Kind::Ok
     }
 
-    /// Whether it certainly did not.
+    /// Returns whether the transaction definitely aborted.
     pub fn is_failed(&self) -> bool {
         self.outcome == Kind::Fail
     }
 
-    /// The reads, with their positions.
+    /// Returns the reads with their positions.
     pub fn reads(&self) -> impl Iterator<Item = (usize, &Mop<'h>)> {
         self.mops.iter().enumerate().filter(|(_, mop)| mop.is_read)
     }
 
-    /// The writes, with their positions.
+    /// Returns the writes with their positions.
     pub fn writes(&self) -> impl Iterator<Item = (usize, &Mop<'h>)> {
         self.mops.iter().enumerate().filter(|(_, mop)| !mop.is_read)
     }
@@ -68,20 +69,21 @@ impl<'h> Transaction<'h> {
 /// Every transaction of a history, in the order of their completions.
 #[derive(Clone, Debug, Default)]
 pub struct Transactions<'h> {
-    /// The transactions; their positions here are the nodes of the dependency graph.
+    /// The transactions. Their indices are the nodes of the dependency graph.
     pub all: Vec<Transaction<'h>>,
     /// The keys by number.
     pub keys: Vec<&'h Value>,
 }
 
 impl<'h> Transactions<'h> {
-    /// Takes the `txn` operations of clients apart. `write` is the name of the function that
-    /// writes: `append` or `w`.
+    /// Parses the `txn` operations of clients. `write` is the name of the write function: `append`
+    /// or `w`.
     ///
     /// # Errors
     ///
-    /// Names the first operation that is not a sequence of `[f k v]`, `f` being `r` or `write`, or
-    /// that ended ok with other steps than it asked for.
+    /// Returns an error that names the first invalid operation. An operation is invalid if it is
+    /// not a sequence of `[f k v]` in which `f` is `r` or `write`, or if it ended ok with different
+    /// steps than it requested.
     pub fn parse(history: &'h History, write: &str) -> Result<Transactions<'h>, String> {
         let mut parsed = Transactions::default();
         let mut keys = Numbers::default();
@@ -92,7 +94,7 @@ impl<'h> Transactions<'h> {
                 Kind::Invoke => (Some(operation), Kind::Info),
                 outcome => (history.invocation(operation), outcome),
             };
-            // The invocation says what was to be done, if the completion does not repeat it.
+            // If the completion has no value, use the steps of the invocation.
             let value = match (&operation.value, invocation) {
                 (Value::Nil, Some(invocation)) => &invocation.value,
                 (value, _) => value,
@@ -133,22 +135,22 @@ impl<'h> Transactions<'h> {
         Ok(parsed)
     }
 
-    /// Whether the history tells when transactions began.
+    /// Returns whether the history records when transactions began.
     pub fn have_invocations(&self) -> bool {
         self.all.iter().any(|txn| txn.invocation.is_some())
     }
 
-    /// When the transactions took place. Those that failed did not, and have no order.
+    /// Returns the real-time order of the transactions. Failed transactions are unordered.
     pub fn real_time(&self) -> RealTime {
         RealTime::new(self.all.iter().map(|txn| match txn.outcome {
             Kind::Ok => (txn.beginning().index, Some(txn.operation.index)),
             Kind::Fail => (0, None),
-            // It is unknown when it takes place: maybe after all others.
+            // An indeterminate transaction may take effect after all others.
             Kind::Info | Kind::Invoke => (txn.beginning().index, None),
         }))
     }
 
-    /// For each transaction that took place the one that its process did before it.
+    /// Returns, for each committed transaction, the previous committed transaction of its process.
     pub fn sessions(&self) -> Vec<Option<Node>> {
         let mut latest: BTreeMap<Process, Node> = BTreeMap::new();
         let mut before = vec![None; self.all.len()];
@@ -158,7 +160,7 @@ impl<'h> Transactions<'h> {
         before
     }
 
-    /// The transactions that certainly took place, with their positions.
+    /// Returns the committed transactions with their indices.
     pub fn ok(&self) -> impl Iterator<Item = (usize, &Transaction<'h>)> {
         self.all.iter().enumerate().filter(|(_, txn)| txn.is_ok())
     }
@@ -172,7 +174,7 @@ struct LatestAccess {
 }
 
 impl LatestAccess {
-    /// Marks the external steps of the transaction of this number.
+    /// Marks the external steps of transaction `txn`.
     fn mark_external(&mut self, mops: &mut [Mop<'_>], txn: usize, keys: usize) {
         self.touched.resize(keys, None);
         self.written.resize(keys, None);
@@ -187,8 +189,8 @@ impl LatestAccess {
     }
 }
 
-/// Whether a reply has the steps of the request: as many, each with the same function and key, and
-/// what is written with the same value.
+/// Returns whether a reply repeats the steps of its request, with the same functions, keys and
+/// written values.
 fn repeats(reply: &[Value], request: &[Value]) -> bool {
     let same = |(reply, request): (&Value, &Value)| match (reply.as_seq(), request.as_seq()) {
         (Some([f, key, value]), Some([asked_f, asked_key, asked_value])) => {

@@ -1,9 +1,9 @@
-//! Transactions as people read them.
+//! Formats transactions as human-readable text.
 
 use crate::edn::Value;
 
-/// Returns a step of a transaction, or of an operation on a log, in words: `read key 3: 5 6`. Of a longer list only the
-/// last elements are shown.
+/// Formats a step of a transaction or of a log operation, such as `read key 3: 5 6`. Shows only the
+/// last `elements_max` elements of a list.
 pub fn step_in_words(step: &Value, elements_max: usize) -> String {
     let Some([name, key, value]) = step.as_seq() else {
         return match step.as_seq() {
@@ -35,14 +35,14 @@ pub fn step_in_words(step: &Value, elements_max: usize) -> String {
     }
 }
 
-/// Returns a whole transaction in words.
+/// Formats a whole transaction.
 pub(crate) fn in_words(transaction: &Value) -> String {
     let steps = transaction.as_seq().unwrap_or_default().iter();
     let steps: Vec<String> = steps.map(|step| step_in_words(step, usize::MAX)).collect();
     steps.join(", ")
 }
 
-/// Returns a list in words: `1 2 3`.
+/// Formats a list like `1 2 3`.
 pub(crate) fn list_in_words(list: &Value) -> String {
     match list.as_seq() {
         Some([]) => "empty".to_owned(),

@@ -1,4 +1,4 @@
-//! The calls on a register as they were at some moment, and the blocks that they form.
+//! A prefix of a register's history, and the blocks that its calls form.
 
 use std::collections::BTreeSet;
 
@@ -6,30 +6,30 @@ use super::{Block, Conflict, OnceWritten, Precedes, Reason};
 use crate::check::linearizable::model::{RegisterOp, Symbol};
 use crate::check::linearizable::register::NIL;
 
-/// What is known of a value.
+/// The calls that use one value.
 #[derive(Clone, Copy, Debug, Default)]
 struct Known {
-    /// Whether an answered call needs it, directly or not.
+    /// Whether an answered call needs the value, directly or indirectly.
     is_needed: bool,
     /// The read that returned first.
     first_read: Option<u32>,
     /// The read that was invoked last.
     last_read: Option<u32>,
-    /// The compare-and-set that replaced it.
+    /// The compare-and-set that replaced the value.
     replaced_by: Option<u32>,
 }
 
-/// The calls before a moment.
+/// The history up to time `end`.
 pub struct Prefix<'a> {
     once: &'a OnceWritten<'a>,
     end: usize,
     values: Vec<Known>,
-    /// The number of values that were set for certain.
+    /// The number of values that were definitely set.
     set: usize,
 }
 
 impl<'a> Prefix<'a> {
-    /// Finds out who needs and who replaced each value.
+    /// Determines which calls need each value, and which call replaced it.
     pub fn new(once: &'a OnceWritten<'a>, end: usize) -> Result<Prefix<'a>, Conflict> {
         let mut prefix = Prefix {
             once,
@@ -69,7 +69,7 @@ impl<'a> Prefix<'a> {
         self.once.calls[call].op
     }
 
-    /// When a call returned, if it has.
+    /// Returns the call's return time, if it returned within the prefix.
     fn returned(&self, call: usize) -> Option<usize> {
         self.once.calls[call].returned.filter(|at| *at < self.end)
     }
@@ -97,7 +97,8 @@ impl<'a> Prefix<'a> {
         }
     }
 
-    /// Takes note that a call needs a value. If an unanswered compare-and-set has set it, that needed another one.
+    /// Records that a call needs a value. If an unanswered compare-and-set produced the value, the
+    /// value that it replaced is needed too.
     fn need(&mut self, mut value: Symbol, mut call: usize) -> Result<(), Conflict> {
         while !std::mem::replace(&mut self.values[value as usize].is_needed, true) && value != NIL {
             let setter = self.once.setters[value as usize];
@@ -114,14 +115,14 @@ impl<'a> Prefix<'a> {
         Ok(())
     }
 
-    /// The call that set a value for certain.
+    /// Returns the call that set a value, if that call definitely took effect.
     fn setter(&self, value: Symbol) -> Option<usize> {
         let setter = self.once.setters[value as usize]?;
         let has_effect = self.returned(setter).is_some() || self.values[value as usize].is_needed;
         has_effect.then_some(setter)
     }
 
-    /// The values of a block from one of them on.
+    /// Returns the values of a block, starting at `first`.
     fn values_from(&self, first: Symbol) -> impl Iterator<Item = Symbol> + '_ {
         std::iter::successors(Some(first), |&value| {
             let next = self.values[value as usize].replaced_by?;
@@ -129,7 +130,7 @@ impl<'a> Prefix<'a> {
         })
     }
 
-    /// The blocks, in any order.
+    /// Returns the blocks in arbitrary order.
     pub fn blocks(&self) -> Result<Vec<Block>, Conflict> {
         let Known {
             first_read,
@@ -140,7 +141,7 @@ impl<'a> Prefix<'a> {
         let mut placed = 0;
         if first_read.is_some() || replaced_by.is_some() {
             blocks.push(self.block(NIL, &mut placed)?);
-            // Nobody set it.
+            // No call sets the initial value, so it does not count.
             placed -= 1;
         }
         for value in 0..self.values.len() as Symbol {
@@ -155,7 +156,8 @@ impl<'a> Prefix<'a> {
         }
     }
 
-    /// The block that begins with a value. Each call in it must not have returned before an earlier one began.
+    /// Builds the block that starts with the value `first`. Fails if a call returned before an
+    /// earlier call in the block was invoked.
     fn block(&self, first: Symbol, placed: &mut usize) -> Result<Block, Conflict> {
         let mut block = Block {
             first,
@@ -180,7 +182,8 @@ impl<'a> Prefix<'a> {
         Ok(block)
     }
 
-    /// Adds calls to a block: the one of them that returned first, and the one that was invoked last.
+    /// Adds a group of calls to a block. `first` is the call in the group that returned first, and
+    /// `last` is the call that was invoked last.
     fn append(&self, block: &mut Block, first: usize, last: usize) -> Result<(), Conflict> {
         if let Some(returned) = self.returned(first) {
             if let (invoked, Some(before)) = block.invoked
@@ -199,11 +202,11 @@ impl<'a> Prefix<'a> {
 
     /// Explains why two blocks must each come before the other.
     pub fn interleaved(&self, a: Block, b: Block) -> Conflict {
-        // The initial value comes before everything else, whatever returned when.
+        // The initial value precedes everything else, regardless of return times.
         let precedes = |a: &Block, b: &Block| Some(Precedes(a.returned.1?, b.invoked.1?));
         let linked = |block: &Block| -> Vec<usize> {
             let calls = [block.returned.1, block.invoked.1];
-            // What the initial value was turned into shows only from there on.
+            // In the block of the initial value, the chain must be shown from its start.
             let values = calls.map(|call| call.map_or(NIL, |call| self.value(call)));
             let setters = self.setters_between(block.first, values);
             setters.chain(calls.into_iter().flatten()).collect()
@@ -216,14 +219,15 @@ impl<'a> Prefix<'a> {
         self.conflict(reason, &[linked(&a), linked(&b)].concat())
     }
 
-    /// The value that a call sets, or needs if it sets none.
+    /// Returns the value that a call sets, or for a read the value that it needs.
     fn value(&self, call: usize) -> Symbol {
         let (RegisterOp::Read(value) | RegisterOp::Write(value) | RegisterOp::Cas(_, value)) =
             self.op(call);
         value
     }
 
-    /// The calls that set the values of a block from one of two to the other.
+    /// Returns the calls that set the values from `one` to `other`, in either order, in the block
+    /// that starts with `first`.
     fn setters_between(
         &self,
         first: Symbol,
@@ -242,7 +246,8 @@ impl<'a> Prefix<'a> {
         between.filter_map(|value| self.setter(value))
     }
 
-    /// Finds calls that each need the value that the next one sets, given the blocks of all others.
+    /// Finds a cycle of calls in which each needs the value that the next one sets. `blocks`
+    /// contains the calls that are not on a cycle.
     fn circle(&self, blocks: &[Block]) -> Conflict {
         let mut placed = vec![false; self.values.len()];
         for block in blocks {
@@ -253,7 +258,7 @@ impl<'a> Prefix<'a> {
         let start = all.find(|&value| !placed[value as usize] && self.setter(value).is_some());
         let mut value = start.expect("some value is in no block");
         let mut circle = Vec::new();
-        // From each value to the one that it replaced, until one comes again.
+        // Follow each value to the value that it replaced, until a value repeats.
         while !std::mem::replace(&mut placed[value as usize], true) {
             circle.push(value);
             let replaced = self
@@ -270,7 +275,8 @@ impl<'a> Prefix<'a> {
         self.conflict(Reason::Circle, &calls)
     }
 
-    /// Adds the calls that prove that unanswered ones took effect.
+    /// Builds a conflict from `calls`, and adds the calls that prove that the unanswered calls took
+    /// effect.
     fn conflict(&self, reason: Reason, calls: &[usize]) -> Conflict {
         let mut all = BTreeSet::new();
         for &call in calls {
@@ -293,7 +299,7 @@ impl<'a> Prefix<'a> {
         }
     }
 
-    /// A call that needs a value.
+    /// Returns a call that needs `value`.
     fn witness(&self, value: Symbol) -> Option<usize> {
         let known = self.values[value as usize];
         if let Some(call) = known.first_read.or(known.replaced_by) {
@@ -308,8 +314,8 @@ impl<'a> Prefix<'a> {
         })
     }
 
-    /// The calls in an order: the blocks by the middle between their first return and last invocation, which
-    /// respects time wherever two of them have an order.
+    /// Returns a linearization. Blocks are sorted by the midpoint between their earliest return and
+    /// their latest invocation, which respects the real-time order between any two blocks.
     pub fn order(&self, mut blocks: Vec<Block>) -> Vec<usize> {
         blocks.sort_unstable_by_key(|block| block.returned.0 + block.invoked.0);
         let mut places = vec![0_u32; self.values.len()];

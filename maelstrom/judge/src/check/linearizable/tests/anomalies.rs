@@ -1,4 +1,4 @@
-//! Every anomaly is caught, and its near twin passes.
+//! Tests that each anomaly is detected, and that a similar valid history passes.
 
 use expect_test::{Expect, expect};
 

@@ -1,5 +1,5 @@
-//! The checker is checked: by hand-written anomalies, by an independent checker, and here by its
-//! results and its endurance.
+//! Tests of the linearizability checker. The submodules cover known anomalies and compare the
+//! checker with an independent one. This module covers the results format and large histories.
 
 mod anomalies;
 mod once_written;
@@ -17,8 +17,8 @@ use crate::check::{Analysis, Verdict};
 use crate::edn::{self, Value};
 use crate::history::{History, Kind, Operation, Process};
 
-/// A history of one key, an entry a word apart: process, kind, function, argument. An entry a
-/// millisecond.
+/// Parses a history of one key. Each line has a process, a kind, a function and an argument,
+/// separated by spaces. Entries are one millisecond apart.
 fn history(entries: &str) -> History {
     let entries = entries
         .lines()
@@ -161,8 +161,8 @@ fn keys_are_judged_each_on_its_own() {
     assert_eq!(analysis.verdict(), Verdict::Invalid);
 }
 
-/// The default budget is enough for long histories, for one key that holds all of them, and for
-/// hundreds of operations on it that were never answered.
+/// The default budget is enough for a long history on a single key, even with hundreds of
+/// unanswered operations.
 #[test]
 fn thousands_of_operations_on_one_key_are_decided() {
     for (processes, values, unanswered) in [(20, 5, 0.03), (10, 5, 0.1), (10, 1000, 0.03)] {
@@ -175,14 +175,14 @@ fn thousands_of_operations_on_one_key_are_decided() {
         };
         let right = simulated::history(clients, 0, 0);
         assert_eq!(check(&right).verdict(), Verdict::Valid, "{clients:?}");
-        // A value that nobody wrote, so that there is no doubt about the verdict.
+        // Reading a value that was never written is certain to be invalid.
         let wrong = simulated::misread(&right, i64::MAX, 0).expect("it has reads");
         assert_eq!(check(&wrong).verdict(), Verdict::Invalid, "{clients:?}");
     }
 }
 
-/// Writes of these values, all at once, that were never answered; and then reads of those, one
-/// after the other.
+/// Returns a history with concurrent unanswered writes of `writes`, followed by sequential reads of
+/// `reads`.
 fn written_and_never_answered(writes: &[u32], reads: &[u32]) -> History {
     let invoked = (0..).zip(writes);
     let invoked = invoked.map(|(process, value)| format!("{process} invoke write {value}"));
@@ -191,8 +191,8 @@ fn written_and_never_answered(writes: &[u32], reads: &[u32]) -> History {
     history(&entries.join("\n"))
 }
 
-/// They take effect in any order, but once each: a value that was overwritten does not come back,
-/// unless it was written twice.
+/// Unanswered writes take effect in any order, but at most once each. An overwritten value cannot
+/// reappear unless it was written twice.
 #[test]
 fn three_hundred_unanswered_writes_take_effect_late_and_once_each() {
     let values: Vec<u32> = (0..300).map(|i| i * 77 % 300).collect();
@@ -207,8 +207,8 @@ fn three_hundred_unanswered_writes_take_effect_late_and_once_each() {
     assert_eq!(verdict(&written_twice, &twice), Verdict::Valid);
 }
 
-/// With so many unanswered operations to choose from, neither the search nor counting all of them comes
-/// to an end. Counting those that set one value is enough.
+/// With this many unanswered operations, neither the search nor the exact sweep terminates. The
+/// sweep that counts only the operations that set one value decides the history.
 #[test]
 fn value_set_once_too_often_is_found_among_hundreds_of_unanswered_cas() {
     const VALUES: u32 = 20;
@@ -217,7 +217,7 @@ fn value_set_once_too_often_is_found_among_hundreds_of_unanswered_cas() {
     let cas = pairs
         .zip(0..)
         .map(|((from, to), process)| format!("{process} invoke cas [{from} {to}]"));
-    // Each cas to 0 is needed at once, and then one more.
+    // The reads use up every cas to 0, and then need one more.
     let walk = (0..VALUES).flat_map(|i| [0, 1 + i % 3, 4 + i % 7]);
     let reads = walk.map(|value| format!("1000 invoke read\n1000 ok read {value}"));
     let start = ["1000 invoke write 19\n1000 ok write 19".to_owned()].into_iter();
@@ -226,7 +226,6 @@ fn value_set_once_too_often_is_found_among_hundreds_of_unanswered_cas() {
     assert_eq!(analysis.verdict(), Verdict::Invalid);
 }
 
-/// Undecided keys name the bound.
 #[test]
 fn undecided_key_names_the_bound_that_stopped_the_search() {
     let analysis = super::check_within(

@@ -1,4 +1,4 @@
-//! Registers to which every value is written once: what is derived from the reads, against the definition.
+//! Compares the check for registers with unique writes against the definition of linearizability.
 
 use expect_test::{Expect, expect};
 use rand::{RngExt, SeedableRng};
@@ -13,8 +13,8 @@ use crate::check::linearizable::once_written::{Misfit, OnceWritten};
 use crate::check::linearizable::problem::Call;
 use crate::check::linearizable::register::{self, NIL};
 
-/// Calls around the moments at which they took effect on a register, in half of the cases with a read of
-/// another value; and one more than the greatest value.
+/// Generates calls whose intervals surround the times at which they took effect on a register. For
+/// half of the seeds, one read returns a random value instead. Also returns the number of values.
 fn calls(seed: u64) -> (Vec<Call>, usize) {
     let mut rng = ChaCha8Rng::seed_from_u64(seed);
     let (mut state, mut next) = (NIL, 1);
@@ -30,7 +30,7 @@ fn calls(seed: u64) -> (Vec<Call>, usize) {
         next += Symbol::from(to == next);
         let is_lost = rng.random_bool(0.1) && op.sets().is_some();
         state = if is_lost { state } else { to };
-        // No two moments are equal.
+        // No two events have the same time.
         let moment = |at: usize, end: usize| (at * 10 + number) * 2 + end;
         calls.push(Call {
             op,
@@ -51,7 +51,7 @@ fn calls(seed: u64) -> (Vec<Call>, usize) {
     (calls, next as usize + 1)
 }
 
-/// The calls that were invoked before a moment; those that return later are unanswered.
+/// Returns the calls that were invoked before `end`. Calls that return later become unanswered.
 fn before(calls: &[Call], end: usize) -> Vec<Call> {
     let begun = calls.iter().filter(|call| call.invoked < end);
     let cut = begun.map(|call| Call {
@@ -61,7 +61,7 @@ fn before(calls: &[Call], end: usize) -> Vec<Call> {
     cut.collect()
 }
 
-/// Asserts that an order is one of a register, and that it respects time.
+/// Asserts that `order` is legal for a register and respects real time.
 fn assert_order(calls: &[Call], order: &[usize], seed: u64) {
     let (mut state, mut latest_invocation) = (NIL, 0);
     for &call in order {
@@ -86,7 +86,8 @@ fn assert_order(calls: &[Call], order: &[usize], seed: u64) {
     );
 }
 
-/// Asserts that there is an order until the misfit returns, and that the calls of the conflict have none.
+/// Asserts that the history is linearizable exactly until the violating call returns, and that the
+/// calls of the conflict are not linearizable by themselves.
 fn assert_misfit(calls: &[Call], misfit: &Misfit, seed: u64) {
     let end = calls[misfit.call].returned.expect("it has returned");
     let until = before(calls, end);
@@ -110,7 +111,7 @@ fn assert_misfit(calls: &[Call], misfit: &Misfit, seed: u64) {
         .map(|&call| calls[call])
         .collect();
     let sets = |value| shown.iter().any(|call| call.op.sets() == Some(value));
-    // Where the first value came from is not shown.
+    // The conflict omits the call that set its first value, so treat that cas as a write.
     let proof = before(&shown, end + 1).into_iter().map(|call| Call {
         op: match call.op {
             RegisterOp::Cas(from, to) if from != NIL && !sets(from) => RegisterOp::Write(to),

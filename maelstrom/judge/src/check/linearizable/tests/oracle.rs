@@ -1,4 +1,4 @@
-//! The checker against an independent one, on small random histories.
+//! Compares the checker with an independent implementation on small random histories.
 
 use std::collections::BTreeSet;
 
@@ -15,7 +15,7 @@ use crate::check::linearizable::{check, check_within};
 use crate::check::{Analysis, Verdict};
 use crate::history::History;
 
-/// How many seeds each property is tried on; `SEEDS` in the environment widens it.
+/// Returns the number of seeds per property. The environment variable `EDDY_SEEDS` overrides it.
 fn seeds() -> u64 {
     let given = std::env::var("EDDY_SEEDS")
         .ok()
@@ -33,14 +33,15 @@ fn calls(history: &History) -> Vec<Call> {
     std::mem::take(&mut key.calls)
 }
 
-/// Decides linearizability by the definition, independently of the checker: it tries every call
-/// whose predecessors are done next, and leaves out unanswered calls as it likes.
+/// Decides linearizability by brute force, independently of the checker. At each step it tries
+/// every call whose predecessors are done. Unanswered calls may be omitted.
 pub(super) fn is_linearizable(calls: &[Call]) -> bool {
     assert!(calls.len() <= 64, "the set of finished calls is one word");
     can_finish(calls, 0, NIL, &mut BTreeSet::new())
 }
 
-/// Whether the calls that are not in the set `done` can be ordered, starting from `value`.
+/// Returns whether the calls that are not in the bit set `done` can be ordered, starting from
+/// `value`.
 fn can_finish(
     calls: &[Call],
     done: u64,
@@ -69,7 +70,7 @@ fn can_finish(
     finished
 }
 
-/// Histories of many shapes, right and wrong ones.
+/// Generates a variety of valid and invalid histories.
 fn shapes() -> impl Iterator<Item = (u64, Clients, History)> {
     (0..seeds()).flat_map(|seed| {
         let clients = Clients {
@@ -132,7 +133,7 @@ fn a_history_of_an_atomic_register_is_linearizable() {
     }
 }
 
-/// The order found is a proof that can be checked without the search.
+/// A linearization is a proof that can be verified without the search.
 #[test]
 fn an_order_respects_time_and_the_register() {
     for (seed, _, history) in shapes() {
@@ -171,7 +172,7 @@ fn an_order_respects_time_and_the_register() {
     }
 }
 
-/// The two searches share the moves, but neither the memory nor the order.
+/// The two searches share their move generation, but not their memoization or traversal order.
 #[test]
 fn the_sweep_gets_as_far_as_the_search() {
     for (seed, _, history) in shapes() {
@@ -200,7 +201,7 @@ fn what_has_no_order_with_larger_supplies_has_none() {
     }
 }
 
-/// What an explanation shows is a proof of its own.
+/// The window in an explanation must prove the violation by itself.
 #[test]
 fn the_stretch_shown_has_no_order_from_any_state() {
     let mut shown = 0;
@@ -218,7 +219,8 @@ fn the_stretch_shown_has_no_order_from_any_state() {
             continue;
         }
         assert!(window.calls.contains(&stuck), "seed {seed}");
-        // After a write that leaves any of the values that there can be, and one that cannot.
+        // Prepend a write, which the loop below sets to each possible value and to one unused
+        // value.
         let mut stretch = vec![Call {
             op: RegisterOp::Write(NIL),
             invoked: 0,

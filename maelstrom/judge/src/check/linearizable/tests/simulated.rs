@@ -1,6 +1,6 @@
-//! Histories of clients on an atomic register, for the tests: linearizable by construction, since
-//! each operation really takes effect at one moment, drawn between its ends; and such histories
-//! with a fault put in.
+//! Generates test histories by simulating clients of an atomic register. These histories are
+//! linearizable by construction, because each operation takes effect at a random instant between
+//! its invocation and its completion. Faults can be injected to make them invalid.
 
 use std::borrow::Cow;
 use std::time::Duration;
@@ -11,20 +11,21 @@ use rand_chacha::ChaCha8Rng;
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation, Process};
 
-/// Who uses the register, and how.
+/// The parameters of the simulated clients.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Clients {
-    /// How many there are.
+    /// The number of concurrent clients.
     pub processes: u64,
-    /// How many operations they begin.
+    /// The total number of operations.
     pub operations: usize,
-    /// Values are drawn from 0 to this, exclusive.
+    /// Values are sampled from `0..values`.
     pub values: i64,
-    /// The share of operations that are never answered. Half of them take effect, some much later.
+    /// The fraction of operations that are never answered. Half of them take effect, some much
+    /// later.
     pub unanswered: f64,
-    /// The share of late effects that come once more, which no register allows.
+    /// The probability that a late operation takes effect again, which is a fault.
     pub again: f64,
-    /// How likely an idle client begins an operation rather than a pending one moving on.
+    /// The probability that the next step starts an operation instead of advancing a pending one.
     pub eager: f64,
 }
 
@@ -41,7 +42,7 @@ impl Default for Clients {
     }
 }
 
-/// An operation under way.
+/// An operation in progress.
 struct Pending {
     process: u64,
     f: &'static str,
@@ -52,15 +53,15 @@ struct Pending {
 enum Stage {
     /// Will take effect, and then be answered or not.
     Waiting { answered: bool },
-    /// Has taken effect, or been refused; the answer is on its way.
+    /// Has taken effect or failed, and the reply is in flight.
     Done(Kind, Value),
-    /// Will never take effect, nor be answered.
+    /// Will never take effect or be answered.
     Lost,
-    /// The client has given up; it takes effect all the same.
+    /// Will take effect although the client has given up.
     Late,
 }
 
-/// The operations of `clients` on one register, as a history with this key.
+/// Simulates `clients` on one register, and returns a history for `key`.
 pub(super) fn history(clients: Clients, key: i64, seed: u64) -> History {
     let mut run = Run {
         rng: ChaCha8Rng::seed_from_u64(seed),
@@ -122,7 +123,7 @@ impl Run {
         }
     }
 
-    /// Takes an operation one stage further. `None` when nothing more will come of it.
+    /// Advances an operation by one stage. Returns `None` once the operation is finished.
     fn advance(&mut self, op: Pending) -> Option<Pending> {
         let Pending {
             process,
@@ -148,7 +149,7 @@ impl Run {
                 self.give_up(process, f, argument);
                 return None;
             }
-            // Rarely, so that some come much later.
+            // Usually keep waiting, so that some operations take effect much later.
             Stage::Late if self.rng.random_bool(0.8) => Stage::Late,
             Stage::Late => {
                 self.take_effect(f, &argument);
@@ -176,7 +177,7 @@ impl Run {
         (Kind::Ok, argument.clone())
     }
 
-    /// The client goes on as a new process.
+    /// Records a timeout. The client continues as a new process.
     fn give_up(&mut self, process: u64, f: &'static str, argument: Value) {
         self.record(process, Kind::Info, f, argument);
         self.idle.push(self.next_process);
@@ -198,8 +199,8 @@ impl Run {
     }
 }
 
-/// The history with one read, drawn by `seed`, answered with another value. `None` if it has no
-/// read that was answered.
+/// Returns a copy of the history in which a random read returns a random value below `values`.
+/// Returns `None` if the history has no successful read.
 pub(super) fn misread(history: &History, values: i64, seed: u64) -> Option<History> {
     let mut rng = ChaCha8Rng::seed_from_u64(seed);
     let reads: Vec<usize> = history

@@ -1,4 +1,4 @@
-//! For each type of error: a history that must be caught, and a near-twin that must pass.
+//! Tests each error type with a history that must be rejected and a similar history that must pass.
 
 use super::{analysis, errors};
 use crate::check::{Analysis, Finding, Verdict};
@@ -222,7 +222,8 @@ fn a_message_must_not_be_polled_before_its_send_begins() {
 
 #[test]
 fn a_message_must_not_come_from_the_future_by_way_of_a_transaction() {
-    // 2 polled what 1 sent after it had polled what 0 sent, and 2 was over before 0 began.
+    // Process 1 polls the message of process 0, and then sends a message that process 2 polls. But
+    // process 2 completes before process 0 begins.
     let history = |polls_first| {
         let (before, after) = if polls_first {
             (POLL, SEND)
@@ -299,7 +300,7 @@ fn an_acknowledged_message_must_be_polled_by_the_end() {
     passes("0 info send [[:send \"x\" 7]]\n 1 ok poll [[:poll {}]]\n 1 ok poll [[:poll {}]]");
 }
 
-/// Returns the errors of a history in which every assignment lets its process read from the beginning.
+/// Returns the errors of a history in which every assignment seeks to the beginning.
 fn errors_of_readers(text: &str) -> Vec<&'static str> {
     let entries = super::history(text);
     let entries = entries.iter().cloned().map(|mut operation| {
@@ -321,12 +322,12 @@ fn client_that_reads_from_the_beginning_must_get_every_acknowledged_message() {
     let empty = "\n2 ok poll [[:poll {}]]";
     let errors = |polls: &str| errors_of_readers(&format!("{seen}\n{assigned}{polls}"));
     assert_eq!(errors(&empty.repeat(3)), ["unreached"]);
-    // It may still be on its way.
+    // After only two empty polls, the message may still arrive.
     assert!(errors(&empty.repeat(2)).is_empty());
     let late = "\n2 ok poll [[:poll {\"x\" [[0 7]]}]]";
     assert!(errors(&[&empty.repeat(3), late].concat()).is_empty());
     assert!(errors(&[late, &empty.repeat(3)].concat()).is_empty());
-    // A message that was sent after the reader had begun is none that it had to get.
+    // The reader does not have to receive a message that was sent after it started.
     let before = format!("{assigned}\n{seen}{}", empty.repeat(3));
     assert!(errors_of_readers(&before).is_empty());
 }

@@ -1,4 +1,5 @@
-//! Where the rules end: what is not compared, what cannot be judged, and how lag is measured.
+//! Tests edge cases: messages that are not compared, histories that cannot be checked, and the
+//! measurement of lag.
 
 use std::time::Duration;
 
@@ -6,7 +7,8 @@ use super::{analysis, errors};
 use crate::check::{Analysis, Verdict};
 use crate::edn::Value;
 
-/// Three messages, of which process 1 polled the first; process 2 polls them all.
+/// Returns a history with three messages, followed by `rest`. Process 1 has polled the first
+/// message, and process 2 has polled all three.
 fn after_the_first_poll(rest: &str) -> String {
     format!(
         r#"0 ok send [[:send "x" [0 7]]]
@@ -85,7 +87,7 @@ fn a_send_without_a_known_offset_proves_nothing_about_the_order() {
 
 #[test]
 fn of_several_messages_at_an_offset_the_one_stands_for_it_that_upstream_takes() {
-    // In Clojure #{3 4} begins with 4: 3 has no place, so polls of it are not compared.
+    // Clojure's set #{3 4} starts with 4. So 3 has no index, and polls of 3 are not compared.
     let history = |message| {
         format!(
             r#"0 ok send [[:send "x" [0 1]]]
@@ -201,7 +203,7 @@ fn a_history_that_breaks_off_leaves_its_open_sends_possible() {
 
 #[test]
 fn the_worst_lag_is_from_the_proof_of_a_later_message_to_the_poll_that_missed_it() {
-    // The second message is known from second 3 on; the poll that misses it begins at 8.
+    // The second message is acknowledged at 3 s, and the poll that misses it begins at 8 s.
     let history = r#"0 ok send [[:send "x" [0 7]]]
                      0 ok send [[:send "x" [1000000000000 8]]]
                      1 ok assign ["x"]

@@ -1,4 +1,4 @@
-//! Histories written for the purpose: each anomaly, and near it a history without.
+//! Tests of the log checker on small example histories, and their shared helpers.
 
 mod anomalies;
 mod boundaries;
@@ -11,10 +11,10 @@ use crate::check::{Analysis, Verdict};
 use crate::edn;
 use crate::history::{History, Kind, Operation, Process};
 
-/// A history from lines `process kind f value`.
+/// Parses a history from lines of the form `process kind f value`.
 ///
-/// A completion whose invocation is not written out has it directly before it. The *n*th entry
-/// happens after *n* seconds.
+/// If a completion has no invocation, one is inserted directly before it. The *n*th entry happens
+/// at *n* seconds.
 pub(super) fn history(text: &str) -> History {
     let mut history = History::default();
     let mut open = Vec::new();
@@ -56,7 +56,7 @@ fn append(history: &mut History, mut operation: Operation) {
     history.push(operation);
 }
 
-/// Checks a history, and that what the analysis says in numbers, in the results and in words agrees.
+/// Checks a history, and asserts that the error counts, the results map and the explanation agree.
 pub(super) fn analysis(text: &str) -> LogAnalysis {
     let analysis = check(&history(text));
     let (results, explanation) = (analysis.to_edn(), analysis.explanation());
@@ -80,7 +80,8 @@ pub(super) fn analysis(text: &str) -> LogAnalysis {
     analysis
 }
 
-/// The types of the errors in a history, as `name` or, of several, `name*count`.
+/// Returns the error types in a history. Each is formatted as `name`, or as `name*count` if it
+/// occurs more than once.
 pub(super) fn errors(text: &str) -> String {
     let analysis = analysis(text);
     let errors = analysis.errors().iter().map(|(error, count)| match count {

@@ -1,10 +1,10 @@
-//! Properties over random histories of a log that is correct, or is wrong in one place.
+//! Property tests on random histories of a log that is correct or has a single fault.
 
 use proptest::prelude::*;
 
 use super::errors;
 
-/// What a process does next: send to a key, or poll at most so many messages of it.
+/// An action of a process: send to a key, or poll up to `limit` of a key's messages.
 #[derive(Clone, Debug)]
 enum Act {
     Send {
@@ -30,8 +30,8 @@ fn acts() -> impl Strategy<Value = Vec<Act>> {
     prop::collection::vec(act, 1..40)
 }
 
-/// Performs the acts one after the other on logs whose *n*th message is at offset `place(n)`; in the
-/// end process 9 polls everything. The logs are correct if `place` ascends.
+/// Returns the history of running the actions sequentially on logs whose *n*th message is at offset
+/// `place(n)`. Finally, process 9 polls everything. The logs are correct if `place` is increasing.
 fn parsed(acts: &[Act], place: impl Fn(usize) -> usize) -> String {
     let mut lines = Vec::new();
     let mut logs = [0usize; 2];
@@ -90,7 +90,7 @@ proptest! {
         gap in 1usize..1 << 40,
         swapped in 0usize..8,
     ) {
-        // Two neighbours in each log have changed places.
+        // Swap two adjacent messages in each log.
         let swap = |n: usize| if n == swapped { n + 1 } else if n == swapped + 1 { n - 1 } else { n };
         let dense = errors(&parsed(&acts, swap));
         let sparse = errors(&parsed(&acts, |n| swap(n) * gap));
@@ -99,7 +99,7 @@ proptest! {
 
     #[test]
     fn a_send_is_never_missing_unnoticed(acts in acts(), dropped in any::<prop::sample::Index>()) {
-        // Forget one of the sends: whatever is polled of it comes from nobody.
+        // Drop one send, so that the polls return a message that was never sent.
         let text = parsed(&acts, |n| n);
         let lines: Vec<&str> = text.lines().collect();
         let sends: Vec<usize> =

@@ -1,4 +1,4 @@
-//! Paths to further states through calls that have no answer.
+//! Explores the states that sequences of unanswered calls can reach.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -6,20 +6,21 @@ use std::rc::Rc;
 use super::{Frame, Search, Situation, Used};
 use crate::check::object::Model;
 
-/// So many steps through unanswered calls, most of which lead to known states, cost as much as one situation.
+/// The number of steps through unanswered calls that cost as much budget as one configuration. Most
+/// of these steps lead to known states.
 const STEPS_AT_ONCE: usize = 16;
 
-/// Sequences of unanswered calls from a situation, as long as they lead to something new.
+/// A breadth-first exploration of the sequences of unanswered calls from one configuration.
 pub(super) struct UnansweredPaths<S> {
     length: usize,
-    /// The sequences of this length.
+    /// The sequences of the current length.
     latest: Vec<Situation<S>>,
-    /// What was used to reach each state.
+    /// The sets of unanswered calls with which each state was reached.
     known: BTreeMap<Rc<S>, Vec<Used>>,
 }
 
 impl<S: Clone + Ord> UnansweredPaths<S> {
-    /// The empty sequence.
+    /// Starts an exploration with the empty sequence.
     pub(super) fn from(at: &Situation<S>) -> UnansweredPaths<S> {
         let mut here = at.clone();
         here.steps.clear();
@@ -32,8 +33,8 @@ impl<S: Clone + Ord> UnansweredPaths<S> {
 }
 
 impl<M: Model> Search<'_, M> {
-    /// Lets one more unanswered call take effect before the next answered one. Returns whether that leads to
-    /// something new.
+    /// Extends each sequence by one unanswered call. Returns whether any sequence remains to be
+    /// extended.
     pub(super) fn lengthen(
         &mut self,
         frame: &mut Frame<M::State>,
@@ -90,7 +91,7 @@ impl<M: Model> Search<'_, M> {
                     to.steps.push(position);
                     let (layer, placed) = (to.layer, to.placed.len());
                     let next = self.settled(to);
-                    // Where reads fit, the search goes on from there.
+                    // If reads could be placed, the main search continues from this configuration.
                     if (next.layer, next.placed.len()) != (layer, placed) {
                         frame.moves.push(next);
                         continue;
@@ -109,7 +110,8 @@ impl<M: Model> Search<'_, M> {
         !paths.latest.is_empty()
     }
 
-    /// The unanswered calls that do something unusual in one of these states; `None` if it may be any.
+    /// Returns the unanswered calls that have an unusual result in one of `states`, or `None` if
+    /// any call might.
     fn exceptions(&mut self, layer: u32, states: [&Rc<M::State>; 2]) -> Option<Vec<u32>> {
         let (model, layout, calls) = (self.model, self.layout, self.calls);
         let count = layout.available(layer);

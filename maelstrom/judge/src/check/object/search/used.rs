@@ -4,8 +4,9 @@ use std::rc::Rc;
 
 use crate::check::object::layout::{Layout, Unanswered};
 
-/// For each group of equal unanswered calls that has been used, its number and how many of its calls, sorted by group.
-/// Every situation on the search path has one, so it is shared, and does not list the calls one by one.
+/// A count of used calls for each group of equal unanswered calls, sorted by group. Every
+/// configuration on the search stack holds one, so it is reference-counted and stores counts
+/// instead of individual calls.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Used(Rc<[(u32, u32)]>);
 
@@ -15,7 +16,7 @@ impl Used {
         at.map_or(0, |at| self.0[at].1)
     }
 
-    /// Returns whether all calls of `other` are among these.
+    /// Returns whether this set includes all calls of `other`.
     pub fn includes(&self, other: &Used) -> bool {
         Rc::ptr_eq(&self.0, &other.0)
             || other
@@ -24,7 +25,7 @@ impl Used {
                 .all(|&(group, count)| self.count(group) >= count)
     }
 
-    /// Returns these calls and one more; `None` unless it is the next of its group.
+    /// Returns this set with `call` added, or `None` if `call` is not the next call of its group.
     pub fn with(&self, call: &Unanswered) -> Option<Used> {
         (self.count(call.group) == call.rank).then(|| {
             let before = self.0.iter().filter(|(group, _)| *group < call.group);
@@ -34,7 +35,8 @@ impl Used {
         })
     }
 
-    /// Returns the next call of each group, if it was invoked in time for a layer, in the order of invocation.
+    /// Returns the next unused call of each group that is available at `layer`, in invocation
+    /// order.
     pub fn candidates(&self, layout: &Layout, layer: u32) -> Vec<u32> {
         let mut calls: Vec<u32> = (0..)
             .zip(&layout.groups)

@@ -1,4 +1,4 @@
-//! The answer is that of a search that tries every order.
+//! Compares the search with a brute-force search that tries every order.
 
 use std::collections::VecDeque;
 use std::fmt::Debug;
@@ -10,7 +10,8 @@ use super::*;
 
 const HISTORIES: u64 = 3000;
 
-/// A queue of small numbers: `Ok` adds one, `Err` takes one out or finds none.
+/// A queue of small numbers. `Ok` enqueues an item. `Err` dequeues an item or finds the queue
+/// empty.
 struct Queue;
 
 type QueueOp = Result<u8, Option<Option<u8>>>;
@@ -45,7 +46,7 @@ impl Model for Queue {
     }
 }
 
-/// A bag from which an operation without an answer takes any item: several next states.
+/// A multiset. An unanswered removal may take any item, so it has several next states.
 struct Bag;
 
 impl Model for Bag {
@@ -79,7 +80,7 @@ impl Model for Bag {
     }
 }
 
-/// Tries every order of the calls that are left.
+/// Tries every order of the remaining calls.
 fn is_linearizable<M: Model>(model: &M, state: &M::State, left: &[&Call<M::Op>]) -> bool {
     let Some(first_return) = left.iter().filter_map(|call| call.returned).min() else {
         return true;
@@ -94,8 +95,8 @@ fn is_linearizable<M: Model>(model: &M, state: &M::State, left: &[&Call<M::Op>])
         })
 }
 
-/// Draws calls on an object: each takes effect at a moment between its invocation and its return, some are never
-/// answered, and of some histories one answer is replaced.
+/// Generates random calls on an object. Each call takes effect between its invocation and its
+/// return. Some calls are never answered, and some histories have one corrupted result.
 fn draw<M: Model<Op: Clone>>(
     model: &M,
     rng: &mut ChaCha8Rng,
@@ -145,7 +146,7 @@ fn draw<M: Model<Op: Clone>>(
     calls
 }
 
-/// Compares verdicts on one history. Returns whether it is linearizable.
+/// Compares the verdicts on one history, and returns whether the history is linearizable.
 fn compare<M: Model<Op: PartialEq + Clone + Debug, State: Debug>>(
     model: &M,
     calls: &[Call<M::Op>],

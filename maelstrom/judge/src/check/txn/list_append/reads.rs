@@ -1,4 +1,5 @@
-//! The anomalies of lists that take no search: each shows in one read, or in one key's versions.
+//! Finds the list anomalies that need no cycle search, because a single read or the versions of a
+//! single key reveal them.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +12,7 @@ use crate::check::txn::transaction::{Key, Mop, Transaction, Transactions};
 use crate::check::txn::words::{in_words, list_in_words};
 use crate::edn::Value;
 
-/// Finds them all.
+/// Adds all non-cycle anomalies to `found`.
 pub fn find(txns: &Transactions<'_>, versions: &Versions<'_>, found: &mut Found) {
     for (number, key) in versions.keys() {
         incompatible_orders(txns, number, key, found);
@@ -28,7 +29,7 @@ pub fn find(txns: &Transactions<'_>, versions: &Versions<'_>, found: &mut Found)
                 elements: list(mop.value).expect("versions are made only of reads of lists"),
             })
         };
-        // Of what contradicts itself, one example a transaction is enough.
+        // Report at most one future read per transaction.
         let _ = reads().any(|read| read.future(found));
         for read in reads() {
             read.duplicates(versions.key(read.mop.key), found);
@@ -38,7 +39,7 @@ pub fn find(txns: &Transactions<'_>, versions: &Versions<'_>, found: &mut Found)
     }
 }
 
-/// A read that took place.
+/// A read of a committed transaction.
 struct Read<'a, 'h> {
     txns: &'a Transactions<'h>,
     txn: &'a Transaction<'h>,
@@ -48,7 +49,7 @@ struct Read<'a, 'h> {
 }
 
 impl Read<'_, '_> {
-    /// A finding about this read.
+    /// Creates a finding about this read.
     fn finding(&self, more: Vec<(&str, Value)>, what: std::fmt::Arguments<'_>) -> Finding {
         let read = (self.mop, list_in_words(self.mop.value));
         Finding::of_read(self.txns, self.txn, read, more, what)
@@ -72,7 +73,7 @@ impl Read<'_, '_> {
     }
 
     fn duplicates(&self, key: &ListKey<'_>, found: &mut Found) {
-        // The longest list has some at most if the reads agree, and none in most cases.
+        // If all reads agree, a read can have duplicates only if the longest list has some.
         if !key.is_disputed && !key.has_duplicates {
             return;
         }
@@ -135,16 +136,17 @@ impl Read<'_, '_> {
     }
 }
 
-/// What a transaction knows of a list by its own reads and appends.
+/// The expected contents of a list, given a transaction's own reads and appends.
 #[derive(Default)]
 struct Known<'h> {
-    /// Whether the transaction has read the list. Else there may be more before the elements.
+    /// Whether the transaction has read the list. If not, unknown elements may precede `elements`.
     is_read: bool,
     elements: Vec<&'h Value>,
 }
 
 impl Known<'_> {
-    /// Whether a list is what it should be, or at least ends so.
+    /// Returns whether `list` matches the expected contents, or ends with them if the prefix is
+    /// unknown.
     fn permits(&self, list: &[Value]) -> bool {
         let before = list.len().checked_sub(self.elements.len());
         before.is_some_and(|before| {
@@ -153,7 +155,7 @@ impl Known<'_> {
         })
     }
 
-    /// The list that should have been read; what is not known of it is an ellipsis.
+    /// Returns the expected list, with an ellipsis for an unknown prefix.
     fn expected(&self) -> Value {
         let start = (!self.is_read).then(ellipsis);
         let elements = self.elements.iter().map(|element| (*element).clone());
@@ -161,9 +163,9 @@ impl Known<'_> {
     }
 }
 
-/// Finds a read that does not show what the transaction read of the key before, and what it has
-/// appended since. A key that was read as `nil` must be empty, as elle demands since 0.2.7.
-/// Maelstrom 0.2.4 uses an older elle, which permits any list after `nil`.
+/// Finds a read that is inconsistent with the transaction's own earlier reads and appends. A key
+/// that was read as `nil` must be empty, as Elle has required since 0.2.7. Maelstrom 0.2.4 uses an
+/// older Elle, which permits any list after `nil`.
 fn internal<'h>(txns: &Transactions<'h>, txn: &Transaction<'h>, found: &mut Found) {
     if txn.reads().all(|(_, read)| read.is_external) {
         return;
@@ -184,8 +186,8 @@ fn internal<'h>(txns: &Transactions<'h>, txn: &Transaction<'h>, found: &mut Foun
                 let read = (mop, list_in_words(mop.value));
                 Finding::of_read(txns, txn, read, vec![("expected", expected)], what)
             });
-            // What follows a contradiction proves nothing, except after `nil`: there the findings are to
-            // be those of the older elle, and some more.
+            // Later reads prove nothing after a contradiction. Continue only after `nil`, which the
+            // older Elle accepts, so that the findings include all of that version's findings.
             if !key.is_read || !key.elements.is_empty() {
                 return;
             }
@@ -218,7 +220,7 @@ fn incompatible_orders(txns: &Transactions<'_>, key: Key, list: &ListKey<'_>, fo
     }
 }
 
-/// An append that failed is in the list, and one after it succeeded.
+/// Finds dirty updates: committed appends that follow a failed append in a list.
 fn dirty_updates(txns: &Transactions<'_>, key: Key, list: &ListKey<'_>, found: &mut Found) {
     if !list.has_failed_appends {
         return;

@@ -12,7 +12,7 @@ fn under(model: &str, history: &History) -> TxnAnalysis {
     check(history, &models(&[model]))
 }
 
-/// What serializability forbids in transactions that ran all at once.
+/// Asserts that concurrent transactions have exactly these anomalies under serializability.
 #[track_caller]
 fn finds(txns: &[&str], anomalies: &[&str]) {
     assert_finds(&under("serializable", &concurrent(txns)), anomalies);
@@ -173,7 +173,7 @@ fn a_transaction_must_agree_with_itself() {
     // Without a read, only the end of the list is known.
     finds(&[before, "[[:append x 2] [:r x [1]]]"], &["internal"]);
     finds(&[before, "[[:append x 2] [:r x [1 2]]]"], &[]);
-    // A key that changes from empty is also read skew.
+    // A key that changes between two reads is also read skew.
     finds(
         &[before, "[[:r x nil] [:r x [1]]]"],
         &["G-single-item", "internal"],

@@ -1,4 +1,4 @@
-//! The versions of lists: in which order elements were appended to each key.
+//! Infers the version order of lists: the order in which elements were appended to each key.
 
 use std::collections::BTreeMap;
 
@@ -7,10 +7,10 @@ use crate::check::txn::transaction::{Key, Transactions};
 use crate::edn::Value;
 use crate::history::Kind;
 
-/// The length of a list that is not known.
+/// The marker for an unknown list length.
 const UNKNOWN: u32 = u32::MAX;
 
-/// The elements of what a read yielded. `nil` is the empty list.
+/// Returns the elements of a read's result, or `None` if it is not a list. `nil` is the empty list.
 pub fn list(value: &Value) -> Option<&[Value]> {
     match value {
         Value::Nil => Some(&[]),
@@ -18,34 +18,34 @@ pub fn list(value: &Value) -> Option<&[Value]> {
     }
 }
 
-/// What is known of one key.
+/// The versions, writers and readers of one key.
 #[derive(Clone, Debug, Default)]
 pub struct ListKey<'h> {
-    /// The longest list read: its elements in the order of their appends.
+    /// The longest list that was read. Its elements are in append order.
     pub elements: &'h [Value],
-    /// Who appended each element of the longest list.
+    /// The append of each element of the longest list.
     writers: Vec<Option<Access>>,
-    /// Every element that was appended, in order, and who did so.
+    /// Every appended element with its append, sorted by element.
     appends: Vec<(&'h Value, Access)>,
-    /// The places in the longest list, in the order of their elements.
+    /// The indices into the longest list, sorted by element.
     places: Vec<u32>,
-    /// The reads that took place, sorted by the length of the list at which they saw the key.
+    /// The committed reads, each with the list length that it observed, sorted by length.
     readers: Vec<(u32, Access)>,
     /// Whether the longest list holds some element twice.
     pub has_duplicates: bool,
-    /// An element that several steps appended, with two of them.
+    /// An element that was appended more than once, with two of its appends.
     appended_twice: Option<(&'h Value, [Access; 2])>,
     /// Whether some element was appended by a transaction that failed.
     pub has_failed_appends: bool,
-    /// Whether some read is no prefix of the longest list.
+    /// Whether some read is not a prefix of the longest list.
     pub is_disputed: bool,
-    /// Two lists read of which neither is a prefix of the other, each with a transaction that read it: the
-    /// shortest such.
+    /// The shortest pair of reads of which neither is a prefix of the other, each with its
+    /// transaction.
     pub disagreement: Option<[(&'h [Value], Node); 2]>,
 }
 
 impl<'h> ListKey<'h> {
-    /// Who appended an element.
+    /// Returns the append of an element.
     pub fn writer(&self, element: &Value) -> Option<Access> {
         let at = self
             .appends
@@ -53,12 +53,12 @@ impl<'h> ListKey<'h> {
         at.ok().map(|at| self.appends[at].1)
     }
 
-    /// Who appended the last element of the list of this length.
+    /// Returns the append of the last element of the version with this length.
     pub fn last_writer(&self, length: usize) -> Option<Access> {
         self.writers[length.checked_sub(1)?]
     }
 
-    /// The reads that saw the list at this length.
+    /// Returns the reads that observed the version with this length.
     pub fn readers_at(&self, length: usize) -> impl Iterator<Item = Access> {
         let length = length as u32;
         let start = self.readers.partition_point(|reader| reader.0 < length);
@@ -68,8 +68,8 @@ impl<'h> ListKey<'h> {
             .map(|reader| reader.1)
     }
 
-    /// The length at which a read saw this key, if its last element has a place; the last place of one that is
-    /// there several times.
+    /// Returns the length of the version that a read observed, or `None` if its last element is not
+    /// in the longest list. If that element appears several times, its last position counts.
     fn length_of(&self, read: &[Value]) -> Option<u32> {
         let Some(last) = read.last() else {
             return Some(0);
@@ -80,8 +80,9 @@ impl<'h> ListKey<'h> {
         (element(place) == last).then_some(place + 1)
     }
 
-    /// Sorts the appends, finds their places in the longest list, and yields each with the length that the list
-    /// had before. An element that no read shows was appended after all that are in the longest one.
+    /// Sorts the appends, locates them in the longest list, and yields each append with the length
+    /// of the list before it. An element that was never read is ordered after the whole longest
+    /// list.
     fn arrange(&mut self, txns: &Transactions<'h>, mut yield_length: impl FnMut(Access, u32)) {
         let (elements, length) = (self.elements, self.elements.len() as u32);
         self.places = (0..length).collect();
@@ -95,7 +96,7 @@ impl<'h> ListKey<'h> {
         let mut places = self.places.iter().copied().peekable();
         for appends in self.appends.chunk_by(|a, b| a.0 == b.0) {
             let element = appends[0].0;
-            // Should several have appended it, then rather one that may have done so.
+            // If several transactions appended the element, prefer one that did not fail.
             let is_failed = |append: &&(&Value, Access)| txns.all[append.1.node()].is_failed();
             let writer = appends.iter().find(|append| !is_failed(append));
             let writer = writer.unwrap_or(&appends[appends.len() - 1]);
@@ -123,19 +124,20 @@ impl<'h> ListKey<'h> {
     }
 }
 
-/// What is known of every key.
+/// The versions of every key.
 #[derive(Clone, Debug, Default)]
 pub struct Versions<'h> {
     keys: Vec<ListKey<'h>>,
-    /// For each step of each transaction the length at which it saw the list: as a read shows it, and before an
-    /// append.
+    /// The list length that each step of each transaction observed: the length that a read
+    /// returned, or the length before an append.
     lengths: Vec<u32>,
-    /// Where the steps of each transaction begin in `lengths`.
+    /// The offset in `lengths` of each transaction's steps.
     starts: Vec<u32>,
 }
 
 impl<'h> Versions<'h> {
-    /// In words, an element that was appended to one list more than once: then no read tells which one it shows.
+    /// Describes an element that was appended to one list more than once, if there is one. A read
+    /// cannot distinguish between such appends.
     pub fn ambiguous(&self, txns: &Transactions<'h>) -> Option<String> {
         let mut keys = self.keys.iter().zip(&txns.keys);
         keys.find_map(|(list, key)| {
@@ -148,11 +150,11 @@ impl<'h> Versions<'h> {
         })
     }
 
-    /// The versions that the transactions show.
+    /// Infers the versions from the transactions.
     ///
     /// # Errors
     ///
-    /// Names the first read that yielded something else than a list.
+    /// Returns an error that names the first read whose result is not a list.
     pub fn of(txns: &Transactions<'h>) -> Result<Versions<'h>, String> {
         let mut keys = vec![ListKey::default(); txns.keys.len()];
         let mut starts = Vec::with_capacity(txns.all.len());
@@ -211,24 +213,24 @@ impl<'h> Versions<'h> {
         })
     }
 
-    /// What is known of a key.
+    /// Returns the versions of a key.
     pub fn key(&self, key: Key) -> &ListKey<'h> {
         &self.keys[key as usize]
     }
 
-    /// Every key.
+    /// Returns every key with its versions.
     pub fn keys(&self) -> impl Iterator<Item = (Key, &ListKey<'h>)> {
         (0..).zip(&self.keys)
     }
 
-    /// The length at which a step saw its list: as a read shows it, and before an append. `None` for a read whose
-    /// last element is not in the longest list.
+    /// Returns the list length that a step observed: the length that a read returned, or the length
+    /// before an append. Returns `None` for a read whose last element is not in the longest list.
     pub fn length(&self, step: Access) -> Option<usize> {
         let length = self.lengths[self.starts[step.node()] as usize + step.step()];
         (length != UNKNOWN).then_some(length as usize)
     }
 
-    /// Who appended the last element that a read yielded.
+    /// Returns the append of the last element that a read returned.
     pub fn writer_of_last(&self, read: Access, key: Key, last: &Value) -> Option<Access> {
         let key = self.key(key);
         match self.length(read) {
@@ -237,7 +239,8 @@ impl<'h> Versions<'h> {
         }
     }
 
-    /// Describes an element that was never appended, of a key whose reads agree that it is there.
+    /// Describes an element that was never appended although the reads of its key agree on it, if
+    /// there is one.
     pub fn unexplained(&self, txns: &Transactions<'h>) -> Option<String> {
         let agreed = self.keys().filter(|(_, key)| key.disagreement.is_none());
         let mut unexplained = agreed.filter_map(|(number, key)| {
@@ -253,8 +256,8 @@ impl<'h> Versions<'h> {
     }
 }
 
-/// Fills in the disagreements: of the different lists read for a key, sorted by length, the first
-/// that is no prefix of the next.
+/// Records a disagreement for each disputed key. With the key's reads sorted by length, it is the
+/// first read that is not a prefix of the next one.
 fn disagree<'h>(txns: &Transactions<'h>, keys: &mut [ListKey<'h>]) {
     let mut reads: BTreeMap<Key, Vec<(&'h [Value], Node)>> = BTreeMap::new();
     if keys.iter().any(|key| key.is_disputed) {

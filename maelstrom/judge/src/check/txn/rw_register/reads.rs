@@ -1,4 +1,4 @@
-//! The anomalies of registers that take no search: each shows in one read.
+//! Finds the register anomalies that need no cycle search, because a single read reveals them.
 
 use std::collections::BTreeMap;
 
@@ -10,10 +10,11 @@ use crate::check::txn::transaction::{Key, Mop, Transaction, Transactions};
 use crate::check::txn::words::in_words;
 use crate::edn::Value;
 
-/// Finds them all. Returns a remark if transactions read what none wrote: that is no anomaly for Maelstrom, since
-/// the value may have been there before.
+/// Adds all non-cycle anomalies to `found`. Returns a remark if transactions read a value that no
+/// transaction wrote. Maelstrom does not treat that as an anomaly, because the value may predate
+/// the history.
 pub fn find(txns: &Transactions<'_>, found: &mut Found) -> Option<String> {
-    // Should several have written one value, then rather one that may have done so.
+    // If several transactions wrote a value, prefer one that did not fail.
     let mut writes: BTreeMap<(Key, &Value), Access> = BTreeMap::new();
     for (node, txn) in txns.all.iter().enumerate() {
         for (step, mop) in txn.writes() {
@@ -46,7 +47,7 @@ pub fn find(txns: &Transactions<'_>, found: &mut Found) -> Option<String> {
     ))
 }
 
-/// A read of what another transaction wrote: did that one fail, or write more?
+/// Checks whether a read of another transaction's write is an aborted or intermediate read.
 fn foreign(
     txns: &Transactions<'_>,
     txn: &Transaction<'_>,
@@ -71,9 +72,9 @@ fn foreign(
     });
 }
 
-/// Finds a read that does not show what the transaction itself read or wrote last. A key that was
-/// read as `nil` must stay `nil`, as elle demands since 0.2.7. Maelstrom 0.2.4 uses an older elle,
-/// which permits any value after `nil`.
+/// Finds a read that differs from the transaction's own last read or write of the key. A key that
+/// was read as `nil` must stay `nil`, as Elle has required since 0.2.7. Maelstrom 0.2.4 uses an
+/// older Elle, which permits any value after `nil`.
 fn internal(txns: &Transactions<'_>, txn: &Transaction<'_>, found: &mut Found) {
     let mut known: BTreeMap<Key, &Value> = BTreeMap::new();
     for mop in &txn.mops {
@@ -84,8 +85,8 @@ fn internal(txns: &Transactions<'_>, txn: &Transaction<'_>, found: &mut Found) {
                 let more = vec![("expected", expected.clone())];
                 Finding::of_read(txns, txn, (mop, mop.value.words()), more, what)
             });
-            // What follows a contradiction proves nothing, except after `nil`: there the findings
-            // are to be those of the older elle, and some more.
+            // Later reads prove nothing after a contradiction. Continue only after `nil`, which the
+            // older Elle accepts, so that the findings include all of that version's findings.
             if !expected.is_nil() {
                 return;
             }

@@ -1,20 +1,22 @@
-//! The order of versions that follows from real time.
+//! Infers the version order of registers from real time.
 //!
-//! If a transaction sees everything that was written before it began, then the version of a register that one transaction
-//! left behind, or found, is no newer than what a later transaction finds. Elle calls such keys linearizable.
+//! Suppose that every transaction sees all writes that completed before it began. Then the version
+//! that one transaction read or wrote is no newer than the version that any later transaction
+//! reads. Elle calls this assumption "linearizable keys".
 
 use super::versions::{external_reads, external_writes};
 use crate::check::txn::order;
 use crate::check::txn::transaction::{Key, Transactions};
 use crate::edn::Value;
 
-/// Yields for each register pairs of versions of which the first precedes the second, with the operations that show it.
-/// Those that follow from others are left out.
+/// Yields, for each register, pairs of versions of which the first precedes the second, with the
+/// operations that prove it. Pairs that follow by transitivity are omitted.
 pub fn each_successor<'h>(
     txns: &Transactions<'h>,
     mut yield_pair: impl FnMut(Key, &'h Value, &'h Value, [usize; 2]),
 ) {
-    // For each register when transactions accessed it, and the versions that each of them found and left behind.
+    // For each register, the time span of each transaction that accessed it, and the first and last
+    // version that the transaction read or wrote.
     type Accesses<'h> = (Vec<(usize, Option<usize>)>, Vec<[&'h Value; 2]>);
     let mut registers: Vec<Accesses<'h>> = vec![Default::default(); txns.keys.len()];
     for (_, txn) in txns.ok() {

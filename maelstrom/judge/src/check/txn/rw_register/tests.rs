@@ -10,7 +10,7 @@ fn under(model: &str, history: &History) -> TxnAnalysis {
     check(history, &models(&[model]))
 }
 
-/// What serializability forbids in transactions that ran all at once.
+/// Asserts that concurrent transactions have exactly these anomalies under serializability.
 #[track_caller]
 fn finds(txns: &[&str], anomalies: &[&str]) {
     assert_finds(&under("serializable", &concurrent(txns)), anomalies);
@@ -33,7 +33,7 @@ fn read_skew_is_a_g_single() {
 fn versions_follow_each_other_where_they_were_read_before_a_write() {
     let (first, second) = ("[[:w x 1]]", "[[:r x 1] [:w x 2] [:w y 1]]");
     finds(&[first, second, "[[:r x 1] [:r y 1]]"], &["G-single-item"]);
-    // A blind write may have come before or after.
+    // A blind write may be ordered before or after the first write.
     finds(&[first, "[[:w x 2] [:w y 1]]", "[[:r x 1] [:r y 1]]"], &[]);
 }
 
@@ -98,7 +98,8 @@ fn versions_in_a_circle_are_an_anomaly_and_tell_no_order() {
     finds(&circle, &["G1c", "cyclic-versions"]);
     finds(&["[[:r x nil] [:w x 1]]", "[[:r x 1] [:w x 2]]"], &[]);
 
-    // Of other keys, too, only the initial versions are then known to come first.
+    // A version cycle also discards the inferred order of all other keys, except that their initial
+    // versions come first.
     let lost = ["[[:w y 1]]", "[[:r y 1] [:w y 2]]", "[[:r y 1] [:w y 3]]"];
     finds(&lost, &["G2-item", "lost-update"]);
     finds(

@@ -1,4 +1,4 @@
-//! The versions of registers, as far as transactions show that one follows another.
+//! Infers the partial order of each register's versions from the transactions.
 
 use std::collections::BTreeMap;
 
@@ -12,48 +12,51 @@ use crate::check::txn::graph::Access;
 use crate::check::txn::transaction::{Key, Mop, Transaction, Transactions};
 use crate::edn::Value;
 
-/// What a transaction read of others: its reads of keys that it had not touched before.
+/// Returns a transaction's external reads: its reads of keys that it had not accessed before.
 pub fn external_reads<'a, 'h>(
     txn: &'a Transaction<'h>,
 ) -> impl Iterator<Item = (usize, &'a Mop<'h>)> {
     txn.reads().filter(|(_, read)| read.is_external)
 }
 
-/// What a transaction wrote for others: its last write of each key.
+/// Returns a transaction's external writes: its last write to each key.
 pub fn external_writes<'a, 'h>(
     txn: &'a Transaction<'h>,
 ) -> impl Iterator<Item = (usize, &'a Mop<'h>)> {
     txn.writes().filter(|(_, write)| write.is_external)
 }
 
-/// Accesses to one key, each with its version. They are sorted by version once all are there.
+/// The accesses to one key, each with its version. They are sorted by version once all are
+/// collected.
 type Accesses<'h> = Vec<(&'h Value, Access)>;
 
-/// The accesses to a version.
+/// Returns the accesses to a version.
 fn to<'a, 'h>(accesses: &'a Accesses<'h>, version: &Value) -> &'a [(&'h Value, Access)] {
     let start = accesses.partition_point(|access| access.0 < version);
     let end = accesses.partition_point(|access| access.0 <= version);
     &accesses[start..end]
 }
 
-/// What is known of one key, from the transactions that took place.
+/// The versions, writers and readers of one key, according to the committed transactions.
 #[derive(Clone, Debug, Default)]
 struct Register<'h> {
     writers: Accesses<'h>,
     readers: Accesses<'h>,
-    /// For each version those that it directly followed, with the operations that had the one and the other.
+    /// The direct predecessors of each version. Each comes with the two operations that observed
+    /// the earlier and the later version.
     before: BTreeMap<&'h Value, BTreeMap<&'h Value, [usize; 2]>>,
 }
 
-/// What is known of every key.
+/// The versions of every key.
 #[derive(Clone, Debug, Default)]
 pub struct Versions<'h>(Vec<Register<'h>>);
 
 impl<'h> Versions<'h> {
-    /// The versions that the transactions show. Where they follow each other in a circle, that is
-    /// an anomaly, and reads before writes then say nothing about any order of versions.
+    /// Infers the version order. A cycle of versions is reported as an anomaly, and the inferred
+    /// order of all keys is then discarded.
     ///
-    /// In real time, what a transaction found or left precedes what a later one found.
+    /// With `in_real_time`, a version that a transaction read or wrote also precedes the version
+    /// that a later transaction read.
     pub fn of(txns: &Transactions<'h>, in_real_time: bool, found: &mut Found) -> Versions<'h> {
         let mut keys = vec![Register::default(); txns.keys.len()];
         for (node, txn) in txns.ok() {
@@ -64,7 +67,7 @@ impl<'h> Versions<'h> {
             for (step, write) in external_writes(txn) {
                 let key = &mut keys[write.key as usize];
                 key.writers.push((write.value, Access::new(node, step)));
-                // A transaction has one external read of a key at most.
+                // A transaction has at most one external read of a key.
                 let read = key.readers.last().filter(|read| read.1.node() == node);
                 let version = read.map(|read| read.0).filter(|value| !value.is_nil());
                 if let Some(version) = version.filter(|&version| version != write.value) {
@@ -81,7 +84,7 @@ impl<'h> Versions<'h> {
         }
         let mut cyclic = false;
         for (number, key) in keys.iter_mut().enumerate() {
-            // Accesses to one version stay in their order.
+            // The sort is stable, so the accesses to one version keep their order.
             key.writers.sort_by_key(|access| access.0);
             key.readers.sort_by_key(|access| access.0);
             for circle in circles(key) {
@@ -96,25 +99,26 @@ impl<'h> Versions<'h> {
         Versions(keys)
     }
 
-    /// Who wrote this version.
+    /// Returns the writes of a version.
     pub fn writers(&self, key: Key, version: &Value) -> impl Iterator<Item = Access> {
         let writers = to(&self.0[key as usize].writers, version).iter();
         writers.map(|writer| writer.1)
     }
 
-    /// Who read this version.
+    /// Returns the reads of a version.
     pub fn readers(&self, key: Key, version: &Value) -> impl Iterator<Item = Access> {
         let readers = to(&self.0[key as usize].readers, version).iter();
         readers.map(|reader| reader.1)
     }
 
-    /// The versions that this one directly followed. Besides, all follow the initial one.
+    /// Returns the direct predecessors of a version. The initial version, which precedes all
+    /// others, is not included.
     pub fn before(&self, key: Key, version: &Value) -> impl Iterator<Item = &'h Value> {
         let before = self.0[key as usize].before.get(version);
         before.into_iter().flat_map(BTreeMap::keys).copied()
     }
 
-    /// In words, a version that was read, and that several transactions wrote.
+    /// Describes a version that was read and that several transactions wrote, if there is one.
     pub fn ambiguous(&self, txns: &Transactions<'h>) -> Option<String> {
         self.0.iter().zip(&txns.keys).find_map(|(register, key)| {
             let read = |value: &Value| !to(&register.readers, value).is_empty();
@@ -134,7 +138,7 @@ impl<'h> Versions<'h> {
     }
 }
 
-/// The versions of a key that follow each other in a circle.
+/// Returns the strongly connected components of a key's version order that contain a cycle.
 fn circles<'h>(key: &Register<'h>) -> Vec<Vec<&'h Value>> {
     let mut versions = Numbers::default();
     let mut links = Vec::new();
@@ -154,7 +158,7 @@ fn circles<'h>(key: &Register<'h>) -> Vec<Vec<&'h Value>> {
 }
 
 fn finding(key: &Value, register: &Register<'_>, circle: &[&Value]) -> Finding {
-    // Going back from any version leads to one that was passed before.
+    // Follow predecessors until a version repeats.
     let (mut steps, mut new) = (Vec::new(), circle[0]);
     while steps.iter().all(|(_, passed, _)| *passed != new) {
         let mut before = register.before[new].iter();

@@ -1,20 +1,21 @@
-//! Paths back: which links lie on a cycle, and on how short a one.
+//! Path searches that determine which links lie on a cycle, and find the shortest such cycle.
 
 use std::collections::VecDeque;
 
 use crate::check::txn::components::Components;
 
-/// How many links are followed per class in search of an example shorter than the first.
+/// The number of links per class that the search may follow while it looks for a shorter example.
 const EFFORT: usize = 1_000_000;
 
-/// Those of the `pivots` whose second node reaches their first one over `links`.
+/// Returns the `pivots` that lie on a cycle: their target reaches their source through `links`.
 ///
-/// The components of the links have an order in which links only lead onwards. A pivot whose second
-/// node stands behind its first is not closed: with nodes numbered by time, that settles nearly all of
-/// them. The others are carried through the components, as many at once as a word has bits, and only
-/// from the first of their second nodes to the last of their first ones. So this takes time in
-/// proportion to links × pivots / 128 at worst, and to links + pivots if the two nodes of a pivot are near
-/// each other in time, as two accesses to one key are.
+/// The components of `links` are sorted topologically. A pivot whose target comes after its source
+/// in that order cannot lie on a cycle. With chronologically numbered nodes, that eliminates nearly
+/// all pivots. Reachability for the rest is propagated through the components in batches of 128,
+/// with one bit per pivot, and only from the batch's first target to its last source.
+///
+/// This takes O(links × pivots / 128) time in the worst case. It takes O(links + pivots) if the two
+/// nodes of each pivot are close in time, as accesses to the same key are.
 pub fn closed_by_a_path(
     size: usize,
     pivots: &[(usize, usize)],
@@ -56,18 +57,18 @@ pub fn closed_by_a_path(
     closed.map(|(&pivot, _)| pivot).collect()
 }
 
-/// Breadth-first search, over and over in one graph.
+/// Reusable state for repeated breadth-first searches in one graph.
 pub struct Paths {
     links: Vec<Vec<usize>>,
-    /// Where the current search came to each node from, and which search that was.
+    /// For each node, its predecessor and the number of the last search that reached it.
     from: Vec<(usize, usize)>,
     searches: usize,
-    /// How many links have been followed in all.
+    /// The total number of links followed.
     effort: usize,
 }
 
 impl Paths {
-    /// The graph of these links.
+    /// Builds a graph of `size` nodes from its links.
     pub fn new(size: usize, all: impl Iterator<Item = (usize, usize)>) -> Paths {
         let mut links = vec![Vec::new(); size];
         all.for_each(|(first, second)| links[first].push(second));
@@ -79,8 +80,8 @@ impl Paths {
         }
     }
 
-    /// The shortest acceptable cycle that the `pivots` lie on, each of them a link from whose end a
-    /// path leads back; or the shortest so far when effort runs out.
+    /// Returns the shortest acceptable cycle through one of the `pivots`, each of which must lie on
+    /// a cycle. If the effort limit is reached, returns the shortest cycle found so far.
     pub fn shortest_cycle(
         &mut self,
         pivots: impl Iterator<Item = (usize, usize)>,
@@ -100,7 +101,7 @@ impl Paths {
         best
     }
 
-    /// The shortest path, both ends included, if it has at most `longest` nodes.
+    /// Returns the shortest path, including both ends, if it has at most `longest` nodes.
     fn path(&mut self, start: usize, end: usize, longest: usize) -> Option<Vec<usize>> {
         self.searches += 1;
         self.from[start] = (start, self.searches);
@@ -140,7 +141,7 @@ mod tests {
 
     #[test]
     fn anti_dependencies_are_closed_in_batches_as_one_by_one() {
-        // More pivots than a batch has bits; every third target leads back.
+        // Use more pivots than fit into one batch. Every third target links back to the source.
         let n = 600;
         let pivots: Vec<_> = (1..n).map(|i| (0, i)).collect();
         let links: Vec<_> = (1..n).filter(|i| i % 3 == 0).map(|i| (i, 0)).collect();

@@ -58,7 +58,7 @@ fn what_a_worse_cycle_implies_is_left_out() {
     // A G-single and a G2 through the same transactions.
     let links = [(0, 1, Rw), (1, 0, Ww), (1, 2, Rw), (2, 1, Rw)];
     assert_eq!(found(3, &links), [(Shape::GSingle, Order::Data, 2)]);
-    // Circular information flow says nothing about anti-dependencies.
+    // Circular information flow implies nothing about anti-dependencies.
     let links = [(0, 1, Ww), (1, 0, Ww), (1, 2, Rw), (2, 1, Rw)];
     assert_eq!(
         found(3, &links),
@@ -68,7 +68,7 @@ fn what_a_worse_cycle_implies_is_left_out() {
 
 #[test]
 fn going_round_a_g0_does_not_part_two_anti_dependencies() {
-    // 0 → 1 and 1 → 3 are adjacent, unless one goes 1 → 2 → 1 between them.
+    // 0 → 1 and 1 → 3 are adjacent, unless the walk takes the detour 1 → 2 → 1.
     let links = [(0, 1, Rw), (1, 2, Ww), (2, 1, Ww), (1, 3, Rw), (3, 0, Ww)];
     assert_eq!(
         found(4, &links),
@@ -97,13 +97,14 @@ fn transactions_that_are_related_in_several_ways_close_cycles_by_each() {
         ]
     );
     assert_eq!(found(2, &[skew[0], skew[2]]), [(Shape::G2, Order::Data, 2)]);
-    // The second read and overwrote what the first had written, and the other way round: writes suffice.
+    // Each transaction read and overwrote the other's write, so the write dependencies alone form a
+    // cycle.
     let both = [(0, 1, Ww), (0, 1, Wr), (1, 0, Ww), (1, 0, Wr)];
     assert_eq!(found(2, &both), [(Shape::G0, Order::Data, 2)]);
     assert_eq!(found(2, &both[1..]), [(Shape::G1c, Order::Data, 2)]);
 }
 
-/// The classes of every simple cycle of a small graph, by brute force.
+/// Returns the classes of all simple cycles of a small graph, found by brute force.
 fn all_classes(graph: &Graph) -> Vec<Class> {
     let nodes: Vec<Node> = (0..graph.nodes()).collect();
     let whole = Knot::new(graph, &RealTime::default(), &nodes, &nodes);
@@ -132,7 +133,7 @@ prop_compose! {
             0..24,
         ),
     ) -> Graph {
-        // Real time has no circles.
+        // The real-time order is acyclic.
         let acyclic = |link: &(_, _, _)| link.2 != Realtime || link.0 < link.1;
         graph(7, &links.into_iter().filter(acyclic).collect::<Vec<_>>())
     }
@@ -149,7 +150,7 @@ proptest! {
             prop_assert!(all.contains(class), "{class:?} is not among {all:?}");
         }
         for class in &all {
-            // Where a G0 or G1c is near, a long fork may be told apart from it no longer.
+            // The search may miss a long fork that overlaps a G0 or G1c cycle.
             let forks = class.shape == Shape::GNonadjacent
                 && found.iter().any(|found| found.shape <= Shape::G1c);
             let implied = found.iter().any(|found| found.implies(*class));

@@ -1,4 +1,4 @@
-//! Which models forbid what.
+//! Tests which anomalies each consistency model forbids.
 
 use expect_test::expect;
 
@@ -53,7 +53,7 @@ fn what_may_never_have_happened_precedes_nothing_in_real_time() {
         (1, "[[:r x [1]]]"),
     ]);
     assert_finds(&under("strict-serializable", &unseen), &[]);
-    // But it began only after the first read had ended.
+    // The append cannot be read by a transaction that ended before the append began.
     let early = sequential(&[(1, "[[:r x [1]]]"), (0, "info [[:append x 1]]")]);
     assert_finds(&under("strict-serializable", &early), &["G1c-realtime"]);
 }
@@ -87,10 +87,11 @@ fn an_unknown_model_gives_no_verdict() {
     );
 }
 
-/// For each model, which of these it forbids: a duplicate, a dirty write, an aborted read, an intermediate one, a dirty
-/// update, circular information flow, reads in two orders, a read of the future, a transaction that
-/// contradicts itself, a lost update, read skew, a long fork, write skew, a session that forgets
-/// its own write, one that sees a stale state of others.
+/// Each column of the table is one history, and `x` means that the model forbids it. From left to
+/// right, the histories show: a duplicate, a dirty write, an aborted read, an intermediate read, a
+/// dirty update, circular information flow, incompatible orders, a future read, an internal
+/// inconsistency, a lost update, read skew, a long fork, write skew, a session that misses its own
+/// write, and a stale read of another session's write.
 #[test]
 fn each_model_draws_its_own_line() {
     let writes = [
