@@ -132,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn three_of_four_are_enough_for_three_quarters_and_not_for_more() {
+    fn three_successes_of_four_meet_at_most_75_percent() {
         for enough in [None, Some("0"), Some("3/4"), Some("0.75")] {
             let analysis = three_of_four(enough);
             assert_eq!(analysis.verdict(), Verdict::Valid, "{enough:?}");
@@ -154,13 +154,13 @@ mod tests {
     }
 
     #[test]
-    fn without_operations_everything_was_available() {
+    fn empty_history_is_totally_available() {
         let analysis = check(&history(""), Some(Availability::Total));
         assert_eq!(analysis.verdict(), Verdict::Valid);
     }
 
     #[test]
-    fn what_is_no_share_is_refused() {
+    fn invalid_fraction_is_rejected() {
         for text in ["", "some", "-0.1", "1.5", "3/2", "NaN", "1 2"] {
             text.parse::<Availability>().expect_err(text);
         }

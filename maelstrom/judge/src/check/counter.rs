@@ -15,7 +15,7 @@ use crate::history::{History, Kind, Operation};
 const RANGES_MAX: usize = 1 << 18;
 
 /// The maximum number of wrong reads that an explanation lists.
-const EXPLAINED: usize = 8;
+const MAX_EXPLAINED: usize = 8;
 
 /// The final reads of a run and the values that they may return.
 #[derive(Clone, Debug)]
@@ -158,7 +158,7 @@ impl Analysis for CounterAnalysis {
     }
 
     fn contradictions(&self) -> Vec<Contradiction> {
-        let wrong = self.errors.iter().take(EXPLAINED).map(|op| {
+        let wrong = self.errors.iter().take(MAX_EXPLAINED).map(|op| {
             let read = Contradiction::new("wrong-sum", describe(op), [op.index]);
             read.about(Flaw::Balance, None, vec![op.value.clone()])
         });
@@ -192,18 +192,18 @@ impl Analysis for CounterAnalysis {
         }
         let shown = acceptable
             .iter()
-            .take(EXPLAINED)
+            .take(MAX_EXPLAINED)
             .map(|(lo, hi)| match lo == hi {
                 true => lo.to_string(),
                 false => format!("{lo} to {hi}"),
             });
-        let more = if acceptable.len() > EXPLAINED {
+        let more = if acceptable.len() > MAX_EXPLAINED {
             " or …"
         } else {
             ""
         };
         let shown = shown.collect::<Vec<_>>().join(" or ");
-        let wrong = indented(self.errors.iter().map(describe), EXPLAINED);
+        let wrong = indented(self.errors.iter().map(describe), MAX_EXPLAINED);
         Some(format!(
             "a final read must return {shown}{more}, because {adds}. These did not:{wrong}"
         ))
@@ -233,7 +233,7 @@ mod tests {
     }
 
     #[test]
-    fn an_uncertain_add_may_count_or_not_and_a_failed_one_never() {
+    fn uncertain_add_may_count_but_failed_add_may_not() {
         for read in ["5", "8"] {
             let analysis = final_read(read);
             assert_eq!(analysis.verdict(), Verdict::Valid, "{read}");
@@ -271,7 +271,7 @@ mod tests {
     }
 
     #[test]
-    fn without_final_reads_there_is_nothing_wrong() {
+    fn history_without_final_reads_is_valid() {
         for text in [
             "",
             "0 invoke add 1\n0 ok add 1\n0 invoke read nil :final? true",
@@ -312,7 +312,7 @@ mod tests {
     }
 
     #[test]
-    fn thousands_of_uncertain_adds_stay_few_ranges_and_a_hopeless_case_is_undecided() {
+    fn subset_sums_handle_many_deltas_and_give_up_on_too_many_ranges() {
         let deltas: Vec<i128> = (0..5000).map(|i| i % 10 - 5).collect();
         assert_eq!(subset_sums(0, &deltas).unwrap().len(), 1);
         let even = subset_sums(0, &vec![2; 200_000]).unwrap();

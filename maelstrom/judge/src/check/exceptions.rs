@@ -99,7 +99,7 @@ mod tests {
     }
 
     #[test]
-    fn no_exceptions_no_list() {
+    fn results_omit_the_list_if_there_are_no_exceptions() {
         let analysis = check(&history("0 invoke add 1\n0 info add 1 :error :net-timeout"));
         assert_eq!(analysis.to_edn(), value("{:valid? true}"));
     }

@@ -109,9 +109,9 @@ pub fn indented(
 
 /// Returns whether there is a finding that is not in `excluded`. Callers exclude the anomalies that
 /// only a finished run can prove.
-pub fn has_other_than(findings: &[Finding], needing_the_end: &[&str]) -> bool {
+pub fn has_other_than(findings: &[Finding], excluded: &[&str]) -> bool {
     let mut names = findings.iter().map(|finding| &*finding.anomaly);
-    names.any(|name| !needing_the_end.contains(&name))
+    names.any(|name| !excluded.contains(&name))
 }
 
 /// Converts findings to EDN for a results map.

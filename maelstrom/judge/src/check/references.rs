@@ -137,7 +137,7 @@ mod tests {
     }
 
     #[test]
-    fn reference_to_an_operation_is_found_again() {
+    fn formatted_reference_is_parsed_back() {
         let history = history("3 invoke read nil :time 1500400000");
         let operation = history.get(0).unwrap();
         let text = format!("missed by {}", cite(operation));
@@ -155,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_of_operations_are_told_from_other_numbers() {
+    fn operation_indices_are_distinguished_from_other_numbers() {
         for (text, expected) in [
             (
                 "operations 12, 14 and 15 are ordered",

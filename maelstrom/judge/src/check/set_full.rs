@@ -161,7 +161,7 @@ pub fn check_with_nodes(history: &History, add: &str, node_of: &NodeOf<'_>) -> S
     elements.follow(reads);
     let finals = history.clients().find(|op| op.f == "read" && op.is_final());
     let elements = elements.sorted(finals.map(|op| op.index));
-    report::analyse(history, add, elements, node_of)
+    report::analyze(history, add, elements, node_of)
 }
 
 impl Element<'_> {

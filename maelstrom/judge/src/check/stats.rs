@@ -95,7 +95,7 @@ impl StatsAnalysis {
     }
 
     /// Returns the functions that should have ended `ok` at least once but never did.
-    fn barren(&self) -> impl Iterator<Item = (&str, &Counts)> {
+    fn never_succeeded(&self) -> impl Iterator<Item = (&str, &Counts)> {
         let is_excused = self.accepts_any_success && self.overall.ok > 0;
         self.by_f
             .iter()
@@ -107,7 +107,7 @@ impl StatsAnalysis {
 
 impl Analysis for StatsAnalysis {
     fn verdict(&self) -> Verdict {
-        Verdict::from_valid(self.barren().next().is_none())
+        Verdict::from_valid(self.never_succeeded().next().is_none())
     }
 
     fn to_edn(&self) -> Value {
@@ -123,7 +123,7 @@ impl Analysis for StatsAnalysis {
 
     fn explanation(&self) -> Option<String> {
         let lines: Vec<_> = self
-            .barren()
+            .never_succeeded()
             .map(|(f, Counts { fail, info, .. })| {
                 let error = match self.errors.get(f) {
                     Some(error) => format!(". The first error: {}", plain(error)),
@@ -150,7 +150,7 @@ mod tests {
     use crate::check::tests::{history, value};
 
     #[test]
-    fn any_success_can_be_enough_but_none_is_not() {
+    fn accepting_any_success_requires_one_success() {
         let failed = "0 invoke cas [1 2]\n0 fail cas [1 2]";
         let verdict = |text: &str| check(&history(text)).accepting_any_success().verdict();
         assert_eq!(verdict(failed), Verdict::Invalid);
@@ -185,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn a_function_that_never_succeeds_is_invalid_unless_it_cannot() {
+    fn a_function_that_never_succeeds_is_invalid_unless_exempt() {
         let run = |f: &str| {
             check(&history(&format!(
                 "0 invoke read 1\n0 ok read 1\n1 invoke {f} 1\n1 info {f} 1"
@@ -209,7 +209,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_at_all_is_valid() {
+    fn empty_history_is_valid() {
         assert_eq!(check(&history("")).verdict(), Verdict::Valid);
     }
 }

@@ -121,7 +121,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn moments_read_back_and_count_from_1970() {
+    fn timestamps_round_trip_and_count_from_1970() {
         for (seconds, text, printed) in [
             (0, "1970", "1970-01-01T00:00:00.000-00:00"),
             (-60, "1969-12-31 23:59", "1969-12-31T23:59:00.000-00:00"),
@@ -131,10 +131,10 @@ mod tests {
                 "2000-02-29T12:00:00.000-00:00",
             ),
         ] {
-            let moment = Instant::parse(text).expect(text);
-            assert_eq!(moment, Instant(seconds * NANOS_PER_SECOND), "{text}");
-            assert_eq!(moment.to_string(), printed);
-            assert_eq!(Instant::parse(printed), Some(moment));
+            let instant = Instant::parse(text).expect(text);
+            assert_eq!(instant, Instant(seconds * NANOS_PER_SECOND), "{text}");
+            assert_eq!(instant.to_string(), printed);
+            assert_eq!(Instant::parse(printed), Some(instant));
         }
         let fine = Instant::parse("1970-01-01T01:00:00.000001500+01:00").unwrap();
         assert_eq!(fine.to_string(), "1970-01-01T00:00:00.000001500-00:00");

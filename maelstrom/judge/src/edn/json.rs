@@ -145,15 +145,19 @@ impl Value {
         self.write_like_json(false, out);
     }
 
-    /// Appends the value as JSON. With `for_people`, adds spaces and omits the quotes around plain
+    /// Appends the value as JSON. With `human_readable`, adds spaces and omits the quotes around plain
     /// words.
-    pub(super) fn write_like_json(&self, for_people: bool, out: &mut String) {
-        let (comma, colon) = if for_people { (", ", ": ") } else { (",", ":") };
+    pub(super) fn write_like_json(&self, human_readable: bool, out: &mut String) {
+        let (comma, colon) = if human_readable {
+            (", ", ": ")
+        } else {
+            (",", ":")
+        };
         let mut write_items = |items: &mut dyn Iterator<Item = &Value>| {
             out.push('[');
             for (i, item) in items.enumerate() {
                 out.push_str(if i > 0 { comma } else { "" });
-                item.write_like_json(for_people, out);
+                item.write_like_json(human_readable, out);
             }
             out.push(']');
         };
@@ -165,17 +169,17 @@ impl Value {
                 for (i, (name, value)) in fields(entries).into_iter().enumerate() {
                     out.push_str(if i > 0 { comma } else { "" });
                     // Field names are always strings, so numeric names need no quotes either.
-                    match for_people && !name.is_empty() && name.chars().all(is_part_of_word) {
+                    match human_readable && !name.is_empty() && name.chars().all(is_part_of_word) {
                         true => out.push_str(&name),
                         false => write_json_text(&name, out),
                     }
                     out.push_str(colon);
-                    value.write_like_json(for_people, out);
+                    value.write_like_json(human_readable, out);
                 }
                 out.push('}');
             }
-            Value::Tagged(tagged) => tagged.1.write_like_json(for_people, out),
-            Value::Str(text) | Value::Keyword(text) | Value::Symbol(text) if !for_people => {
+            Value::Tagged(tagged) => tagged.1.write_like_json(human_readable, out),
+            Value::Str(text) | Value::Keyword(text) | Value::Symbol(text) if !human_readable => {
                 write_json_text(text, out);
             }
             Value::Str(word) | Value::Keyword(word) | Value::Symbol(word) if is_word(word) => {

@@ -413,9 +413,9 @@ impl<'t> Reader<'t> {
                 let value = self.value(cells)?;
                 let value = cells.value(value);
                 // Normalize timestamps, because one instant can be written in many ways.
-                let moment = value.as_str().filter(|_| tag == "inst");
-                let moment = moment.and_then(Instant::parse);
-                let value = moment.map_or(value, |moment| Value::from(moment.to_string()));
+                let instant = value.as_str().filter(|_| tag == "inst");
+                let instant = instant.and_then(Instant::parse);
+                let value = instant.map_or(value, |instant| Value::from(instant.to_string()));
                 Value::Tagged(Box::new((tag.to_owned(), value)))
             }
         };

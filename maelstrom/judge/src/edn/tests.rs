@@ -93,7 +93,7 @@ fn integers_and_floats_ascend_together() {
 }
 
 #[test]
-fn entries_in_an_order_of_their_own_read_back_as_a_map() {
+fn in_order_entries_parse_back_as_a_map() {
     let entries = || {
         vec![
             ("workload", parse("{:b 1}").unwrap()),
@@ -108,7 +108,7 @@ fn entries_in_an_order_of_their_own_read_back_as_a_map() {
 }
 
 #[test]
-fn map_keeps_the_last_one_of_equal_keys() {
+fn map_keeps_the_last_entry_of_a_duplicate_key() {
     let mut map =
         Map::from([(2, 1), (1, 2), (2, 3)].map(|(k, v)| (Value::from(k), Value::from(v))));
     assert_eq!(Value::Map(map.clone()), parse("{1 2, 2 3}").unwrap());
@@ -118,7 +118,7 @@ fn map_keeps_the_last_one_of_equal_keys() {
 }
 
 #[test]
-fn discarded_values_may_stand_anywhere() {
+fn discarded_values_may_appear_anywhere() {
     let expected = parse("[1 {:a 2}]").unwrap();
     for text in [
         "[1 #_2 {:a 2}]",
@@ -130,12 +130,12 @@ fn discarded_values_may_stand_anywhere() {
 }
 
 #[test]
-fn single_precision_figures_print_with_single_precision() {
+fn single_precision_floats_print_with_single_precision() {
     assert_eq!(Value::single(0.944_105_7).to_string(), "0.9441057");
 }
 
 #[test]
-fn malformed_text_is_refused() {
+fn malformed_text_is_rejected() {
     for text in ["", "[1 2", "{:a}", "\"abc", "1x", ")", "[1] 2"] {
         parse(text).expect_err(text);
     }

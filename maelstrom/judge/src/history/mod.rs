@@ -124,7 +124,7 @@ impl Operation {
 
 /// The history length at which equal values start to share memory. In a shorter history, the cache
 /// would take more memory than the values.
-const SHARING_FROM: usize = 1000;
+const SHARING_THRESHOLD: usize = 1000;
 
 /// Every operation of a run, in order.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -182,7 +182,7 @@ impl History {
 
     fn append(&mut self, mut operation: Operation) -> &Operation {
         let position = self.operations.len();
-        if position >= SHARING_FROM {
+        if position >= SHARING_THRESHOLD {
             self.recent.share(&mut operation.value);
         }
         // The fault injector records a request and its result, both as `info`.

@@ -9,7 +9,7 @@ use crate::edn::Value;
 
 /// The number of slots in the cache. Operations mostly repeat recent values, so a larger cache
 /// would find few additional duplicates.
-const PLACES: usize = 1 << 16;
+const SLOTS: usize = 1 << 16;
 
 /// A cache of recent values. A later equal value shares the memory of the cached one. Duplicates
 /// are common, because completions repeat the steps of their invocations, and clients read values
@@ -18,7 +18,7 @@ const PLACES: usize = 1 << 16;
 pub struct Recent {
     /// A direct-mapped table: a value's hash selects its slot, and a collision evicts the old
     /// value.
-    places: Vec<Value>,
+    slots: Vec<Value>,
     /// Whether sharing is disabled. For a short-lived history, the cache would not save memory.
     pub is_off: bool,
 }
@@ -40,18 +40,18 @@ impl Recent {
         if let Value::List(items) | Value::Vector(items) = value {
             items.pack();
         }
-        if self.places.is_empty() {
-            self.places = vec![Value::Nil; PLACES];
+        if self.slots.is_empty() {
+            self.slots = vec![Value::Nil; SLOTS];
         }
-        let place = FixedState::default().hash_one(&*value) as usize % PLACES;
+        let slot = FixedState::default().hash_one(&*value) as usize % SLOTS;
         // A list equals a vector but prints differently, so compare the variants too.
-        let is_alike = discriminant(&self.places[place]) == discriminant(value);
-        if is_alike && self.places[place] == *value {
-            *value = self.places[place].clone();
+        let is_alike = discriminant(&self.slots[slot]) == discriminant(value);
+        if is_alike && self.slots[slot] == *value {
+            *value = self.slots[slot].clone();
             return;
         }
         value.for_each_part(&mut |part| self.share(part));
-        self.places[place] = value.clone();
+        self.slots[slot] = value.clone();
     }
 }
 

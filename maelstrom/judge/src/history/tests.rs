@@ -21,7 +21,7 @@ fn completion_belongs_to_the_open_invocation_of_its_process() {
 }
 
 #[test]
-fn completion_without_an_invocation_stands_alone() {
+fn completion_without_an_invocation_is_unpaired() {
     let history = history(
         "0 ok read [1]
          0 invoke read nil
@@ -134,7 +134,7 @@ fn exception_is_grouped_by_its_outermost_class() {
 }
 
 #[test]
-fn file_that_cannot_be_read_is_named() {
+fn read_error_names_the_file() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("history.txt");
     let expected = history("0 invoke read nil\n0 ok read [1 2]");
@@ -162,17 +162,17 @@ fn equal_values_of_a_long_history_share_memory() {
 #[test]
 fn long_reads_of_integers_are_packed_and_stay_packed_while_they_are_checked_and_written() {
     let mut text = String::new();
-    for n in 0..SHARING_FROM / 2 {
+    for n in 0..SHARING_THRESHOLD / 2 {
         text += &format!("0 invoke add {n}\n0 ok add {n}\n");
     }
-    let integers = Value::vector((0..SHARING_FROM / 2).rev());
+    let integers = Value::vector((0..SHARING_THRESHOLD / 2).rev());
     let negative = Value::vector(-1..500);
     for read in [&negative, &integers] {
         text += &format!("0 invoke read nil\n0 ok read {read}\n");
     }
     let history = crate::notation::history(&text);
     let analysis = crate::check::set_full::check(&history, "add");
-    assert_eq!(analysis.stable_count, SHARING_FROM / 2);
+    assert_eq!(analysis.stable_count, SHARING_THRESHOLD / 2);
 
     let reads = history
         .iter()

@@ -26,18 +26,18 @@ impl Operation {
             ("f", Value::keyword(&*self.f)),
             ("value", self.value.clone()),
         ];
-        let further = self
-            .further()
+        let optional_fields = self
+            .optional_fields()
             .map(|(name, value)| (Value::keyword(name), value.clone()));
         let fields = fields
             .into_iter()
             .map(|(name, value)| (Value::keyword(name), value));
-        let entries = Value::Map(fields.chain(further).collect());
+        let entries = Value::Map(fields.chain(optional_fields).collect());
         Value::Tagged(Box::new(("jepsen.history.Op".to_owned(), entries)))
     }
 
     /// Returns the optional fields with their names.
-    fn further(&self) -> impl Iterator<Item = (&str, &Value)> {
+    fn optional_fields(&self) -> impl Iterator<Item = (&str, &Value)> {
         let extra = self.extra.iter().map(|(name, value)| (&**name, value));
         let error = self.error.iter().map(|error| ("error", &**error));
         let exception = self.exception.iter().map(|cause| ("exception", &**cause));
@@ -59,7 +59,7 @@ impl Operation {
         let mut write = || -> fmt::Result {
             write!(out, "{{:index {index}, :time {time}, :type :{kind}, ")?;
             write!(out, ":process {process}, :f :{f}, :value {value}")?;
-            for (key, value) in self.further() {
+            for (key, value) in self.optional_fields() {
                 write!(out, ", :{key} {value}")?;
             }
             out.write_char('}')
@@ -102,7 +102,7 @@ impl Operation {
     /// if the other fields may not be enough to read the operation back exactly, since JSON has no keywords or sets.
     pub fn write_compact_json(&self, out: &mut String) {
         let is_exact = self.process != Process::Nemesis
-            && self.further().next().is_none()
+            && self.optional_fields().next().is_none()
             && is_exact_in_json(&self.value);
         self.write_json_object(!is_exact, out);
     }
@@ -121,7 +121,8 @@ impl Operation {
         };
         field("process", &self.process.to_edn());
         field("value", &self.value);
-        self.further().for_each(|(name, value)| field(name, value));
+        self.optional_fields()
+            .for_each(|(name, value)| field(name, value));
         if has_edn {
             out.push_str(",\"edn\":");
             write_json_text(&self.edn_line(), out);

@@ -70,7 +70,7 @@ fn verdict_of_adya(history: &adya::History, data: Data, model: &str) -> Verdict 
 }
 
 #[test]
-fn small_histories_get_the_verdicts_of_another_checker() {
+fn verdicts_on_small_histories_match_adya() {
     const ISOLATIONS: [Isolation; 5] = [
         Isolation::Serial,
         Isolation::Stale,

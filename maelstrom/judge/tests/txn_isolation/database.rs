@@ -107,7 +107,7 @@ pub fn run(isolation: Isolation, data: Data, txns: &[Vec<Step>], schedule: &[u8]
     for &choice in schedule {
         let client = usize::from(choice) % CLIENTS as usize;
         if !database.clients[client].txn.is_empty() {
-            database.go_on(client, choice / CLIENTS as u8);
+            database.advance(client, choice / CLIENTS as u8);
         } else if let Some(txn) = txns.next() {
             database.begin(client, txn);
         }
@@ -139,18 +139,18 @@ impl Database {
     }
 
     /// Performs the next step of a client's transaction, or ends it.
-    fn go_on(&mut self, client: usize, luck: u8) {
-        let in_one_moment = matches!(self.isolation, Isolation::Serial | Isolation::Stale);
-        if in_one_moment && self.clients[client].step == 0 {
+    fn advance(&mut self, client: usize, outcome_sample: u8) {
+        let is_atomic = matches!(self.isolation, Isolation::Serial | Isolation::Stale);
+        if is_atomic && self.clients[client].step == 0 {
             self.state.commits += 1;
         }
         while let Some(&step) = self.clients[client].txn.get(self.clients[client].step) {
             self.step(client, step);
-            if !in_one_moment {
+            if !is_atomic {
                 return;
             }
         }
-        self.end(client, luck);
+        self.end(client, outcome_sample);
     }
 
     fn step(&mut self, client: usize, (is_read, key, value): (bool, u64, u64)) {
@@ -185,7 +185,7 @@ impl Database {
         });
     }
 
-    fn end(&mut self, client: usize, luck: u8) {
+    fn end(&mut self, client: usize, outcome_sample: u8) {
         let this = &mut self.clients[client];
         let (txn, reads) = (
             std::mem::take(&mut this.txn),
@@ -200,7 +200,7 @@ impl Database {
             self.state.commits += 1;
             writes().for_each(|&(_, key, value)| self.state.write(key, value));
         }
-        let (kind, reads) = match luck {
+        let (kind, reads) = match outcome_sample {
             _ if conflict => (Kind::Fail, vec![]),
             0 => (Kind::Info, vec![]),
             _ => (Kind::Ok, reads),

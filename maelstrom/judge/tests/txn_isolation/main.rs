@@ -83,7 +83,7 @@ proptest! {
 }
 
 /// Generates `txns` pseudorandom transactions and a schedule.
-fn many(txns: usize) -> (Vec<Vec<Step>>, Vec<u8>) {
+fn random_workload(txns: usize) -> (Vec<Vec<Step>>, Vec<u8>) {
     let mut state = 88_172_645_463_325_252_u64;
     let mut next = move || {
         // Marsaglia's xorshift.
@@ -108,7 +108,7 @@ fn many(txns: usize) -> (Vec<Vec<Step>>, Vec<u8>) {
 /// The anomalies that a level permits are found when a stronger level is requested.
 #[test]
 fn each_level_is_distinguished_from_the_next() {
-    let (txns, schedule) = many(1_000);
+    let (txns, schedule) = random_workload(1_000);
     for (isolation, data, model, expected) in [
         (
             Isolation::Stale,
@@ -163,7 +163,7 @@ fn each_level_is_distinguished_from_the_next() {
 /// connected component that spans nearly all transactions.
 #[test]
 fn hundred_thousand_transactions_get_a_verdict() {
-    let (txns, schedule) = many(100_000);
+    let (txns, schedule) = random_workload(100_000);
     for (isolation, verdict) in [
         (Isolation::Serial, Verdict::Valid),
         (Isolation::Stale, Verdict::Invalid),

@@ -66,7 +66,7 @@ pub(super) struct UnansweredPaths {
 }
 
 /// The number of path comparisons that cost as much budget as one configuration.
-const COMPARED_AT_ONCE: usize = 16;
+const COMPARISONS_PER_CONFIGURATION: usize = 16;
 
 /// A sequence of unanswered calls and the state that it reaches.
 #[derive(Clone, Default)]
@@ -147,7 +147,7 @@ impl Problem {
         let mut moves: Vec<_> = candidates
             .map(|call| self.place(at, call, here.clone()))
             .collect();
-        self.promising_last(&mut moves);
+        self.sort_most_promising_last(&mut moves);
         moves
     }
 
@@ -189,7 +189,7 @@ impl Problem {
                 moves.push(self.settled(to, path.steps));
             }
         }
-        self.promising_last(moves);
+        self.sort_most_promising_last(moves);
         Some(paths)
     }
 
@@ -213,7 +213,7 @@ impl Problem {
         let mut found = vec![start];
         let (mut next, mut compared) = (0, 0);
         while next < found.len() {
-            if compared / COMPARED_AT_ONCE > effort_max {
+            if compared / COMPARISONS_PER_CONFIGURATION > effort_max {
                 return None;
             }
             for &(class, available) in classes {
@@ -250,7 +250,7 @@ impl Problem {
             }
             next += 1;
         }
-        *effort = compared / COMPARED_AT_ONCE;
+        *effort = compared / COMPARISONS_PER_CONFIGURATION;
         Some(found)
     }
 
@@ -288,7 +288,7 @@ impl Problem {
         mut wanted: BTreeSet<Symbol>,
     ) -> Vec<(u32, u32)> {
         let op = |class: u32| self.optional[class as usize].op;
-        let plays_a_part = |class: &u32| {
+        let is_useful = |class: &u32| {
             self.available(*class, at.layer) > 0
                 && candidates.iter().all(|&call| self.op(call) != op(*class))
         };
@@ -296,7 +296,7 @@ impl Problem {
         let mut new: Vec<Symbol> = wanted.iter().copied().collect();
         while !new.is_empty() {
             let leading = new.drain(..).flat_map(|state| self.leading_to(state));
-            let mut classes: Vec<u32> = leading.copied().filter(plays_a_part).collect();
+            let mut classes: Vec<u32> = leading.copied().filter(is_useful).collect();
             classes.sort_unstable();
             for class in classes {
                 useful.push((class, self.available(class, at.layer)));
@@ -309,13 +309,17 @@ impl Problem {
     /// Sorts the best guess to the end. The best move satisfies the most returns and then spends
     /// the fewest unanswered calls. Among those, it spends the fewest writes, which are more useful
     /// elsewhere because they apply in any state.
-    fn promising_last(&self, moves: &mut [Move]) {
-        let dear = |class: u32| self.optional[class as usize].op.needs().is_none();
+    fn sort_most_promising_last(&self, moves: &mut [Move]) {
+        let is_write = |class: u32| self.optional[class as usize].op.needs().is_none();
         moves.sort_by_key(|Move { to, steps }| {
-            let dear = steps
+            let is_write = steps
                 .iter()
-                .filter(|s| matches!(s, Step::Optional(c) if dear(*c)));
-            (to.layer, Reverse(to.spent.total()), Reverse(dear.count()))
+                .filter(|s| matches!(s, Step::Optional(c) if is_write(*c)));
+            (
+                to.layer,
+                Reverse(to.spent.total()),
+                Reverse(is_write.count()),
+            )
         });
     }
 }

@@ -7,20 +7,20 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::drawing::{drawing, milliseconds};
 use super::model::{RegisterOp, Symbol};
-use super::once_written::{Misfit, Precedes, Reason};
+use super::once_written::{Precedes, Reason, Violation};
 use super::overwritten::Overwritten;
 use super::register::KeyHistory;
 use super::window::{self, Window};
 use crate::edn::Value;
 
 /// The maximum number of indeterminate operations that are listed individually.
-const LISTED: usize = 8;
+const MAX_LISTED: usize = 8;
 
 /// The number of preceding operations that are drawn if no window proves the violation by itself.
 const CONTEXT: usize = 6;
 
 /// The maximum number of operations that are drawn for a conflict between values.
-const DRAWN: usize = 24;
+const MAX_DRAWN: usize = 24;
 
 /// Why a key is not linearizable.
 pub(super) struct Explanation {
@@ -34,22 +34,22 @@ pub(super) struct Explanation {
 }
 
 /// Explains a violation on a register to which each value is written only once.
-pub(super) fn misfit(key: &KeyHistory<'_>, misfit: Misfit) -> Explanation {
-    let stuck = misfit.call;
+pub(super) fn violation(key: &KeyHistory<'_>, violation: Violation) -> Explanation {
+    let stuck = violation.call;
     let returned = key.calls[stuck].returned;
     let before = key.calls.iter().filter(|call| call.returned.is_some());
     let before = before.filter(|call| call.returned < returned).count();
-    let (calls, hidden) = shown(&misfit);
+    let (calls, hidden) = shown(&violation);
     let window = Window {
         calls,
-        perhaps: Vec::new(),
+        indeterminate: Vec::new(),
         from_start: true,
     };
     let mut text = format!(
         "{}.\n{}{}\nNo other operation sets these values, so these operations cannot be ordered:\n{}",
-        no_place(key, stuck),
+        headline(key, stuck),
         ordered_before(before),
-        contradiction(key, &misfit.conflict.reason),
+        contradiction(key, &violation.conflict.reason),
         drawing(key, &window, stuck)
     );
     if hidden > 0 {
@@ -59,7 +59,7 @@ pub(super) fn misfit(key: &KeyHistory<'_>, misfit: Misfit) -> Explanation {
         text,
         calls: window.calls,
         stuck,
-        states: misfit.states,
+        states: violation.states,
     }
 }
 
@@ -76,13 +76,13 @@ pub(super) fn overwritten(key: &KeyHistory<'_>, found: Overwritten) -> Explanati
     };
     let window = Window {
         calls: setter.into_iter().chain([by, stuck]).collect(),
-        perhaps: Vec::new(),
+        indeterminate: Vec::new(),
         from_start: setter.is_none(),
     };
     let text = format!(
         "{}.\n{since} Then {} overwrote it, and ended before this operation began.\nSo these operations cannot \
          be ordered:\n{}",
-        no_place(key, stuck),
+        headline(key, stuck),
         key.name(&key.calls[by]),
         drawing(key, &window, stuck),
     );
@@ -94,7 +94,7 @@ pub(super) fn overwritten(key: &KeyHistory<'_>, found: Overwritten) -> Explanati
     }
 }
 
-fn no_place(key: &KeyHistory<'_>, stuck: usize) -> String {
+fn headline(key: &KeyHistory<'_>, stuck: usize) -> String {
     let call = key.name(&key.calls[stuck]);
     format!(
         "key {} is not linearizable: {call} fits no order of the operations",
@@ -119,20 +119,20 @@ fn last_to_set(key: &KeyHistory<'_>, setter: usize) -> String {
 }
 
 /// Returns the calls of a conflict that are drawn, and the number of omitted calls.
-fn shown(misfit: &Misfit) -> (Vec<usize>, usize) {
-    let mut calls = misfit.conflict.calls.clone();
+fn shown(violation: &Violation) -> (Vec<usize>, usize) {
+    let mut calls = violation.conflict.calls.clone();
     let all = calls.len();
-    if all > DRAWN {
-        let named = match misfit.conflict.reason {
+    if all > MAX_DRAWN {
+        let named = match violation.conflict.reason {
             Reason::NeverSet(call) => vec![call],
             Reason::ReplacedTwice(calls) => calls.to_vec(),
-            Reason::Circle => Vec::new(),
+            Reason::Cycle => Vec::new(),
             Reason::TooEarly(Precedes(a, b)) => vec![a, b],
             Reason::Interleaved([Precedes(a, b), Precedes(c, d)]) => vec![a, b, c, d],
         };
-        let mut others = DRAWN - named.len() - 1;
+        let mut others = MAX_DRAWN - named.len() - 1;
         calls.retain(|call| {
-            let is_named = named.contains(call) || *call == misfit.call;
+            let is_named = named.contains(call) || *call == violation.call;
             let is_drawn = is_named || others > 0;
             others -= usize::from(is_drawn && !is_named);
             is_drawn
@@ -165,7 +165,7 @@ fn contradiction(key: &KeyHistory<'_>, reason: &Reason) -> String {
             name(b),
             needed(key, a),
         ),
-        Reason::Circle => {
+        Reason::Cycle => {
             "Each of these operations needs the value that another one sets.".to_owned()
         }
         Reason::TooEarly(Precedes(a, b)) => format!(
@@ -203,12 +203,12 @@ pub(super) fn stuck(
     before: usize,
 ) -> Explanation {
     let window = window::shortest(&key.calls, stuck);
-    let mut text = no_place(key, stuck) + &instead(key, stuck, &states) + "\n";
+    let mut text = headline(key, stuck) + &describe_possible_values(key, stuck, &states) + "\n";
     text += &ordered_before(before);
     if let Some(origin) = origin(key, stuck, window.as_ref()) {
         text += &(origin + "\n");
     }
-    let perhaps_title = match window {
+    let indeterminate_title = match window {
         Some(_) => "even if these took effect at any time, or not at all:",
         None => "in progress, or never answered:",
     };
@@ -221,8 +221,8 @@ pub(super) fn stuck(
     };
     let window = window.unwrap_or_else(|| context(key, stuck));
     text += &format!("{title}\n{}", drawing(key, &window, stuck));
-    if !window.perhaps.is_empty() {
-        text += &format!("  {perhaps_title}\n{}", perhaps(key, &window));
+    if !window.indeterminate.is_empty() {
+        text += &format!("  {indeterminate_title}\n{}", indeterminate(key, &window));
     }
     Explanation {
         text,
@@ -233,7 +233,11 @@ pub(super) fn stuck(
 }
 
 /// Describes the values that the register could hold instead of the value that `stuck` needs.
-fn instead(key: &KeyHistory<'_>, stuck: usize, states: &BTreeSet<Symbol>) -> String {
+fn describe_possible_values(
+    key: &KeyHistory<'_>,
+    stuck: usize,
+    states: &BTreeSet<Symbol>,
+) -> String {
     let call = &key.calls[stuck];
     let possible = with_unanswered(key, states, call.returned);
     if call
@@ -291,13 +295,13 @@ fn alternatives(key: &KeyHistory<'_>, states: &BTreeSet<Symbol>) -> String {
 fn origin(key: &KeyHistory<'_>, stuck: usize, window: Option<&Window>) -> Option<String> {
     let call = &key.calls[stuck];
     let value = call.op.needs()?;
-    let denied = window.and_then(|window| {
+    let failed_setter = window.and_then(|window| {
         let mut failed = key.failed_calls().rev();
         failed.find(|call| {
             call.op.sets() == Some(value) && window.would_be_ordered_with(&key.calls, *call)
         })
     });
-    if let Some(call) = denied {
+    if let Some(call) = failed_setter {
         return Some(format!(
             "It would fit if a failed operation had taken effect: {}.",
             key.name(&call)
@@ -329,14 +333,16 @@ fn context(key: &KeyHistory<'_>, stuck: usize) -> Window {
     let returned = key.calls[stuck].returned;
     let invoked = key.calls[stuck].invoked;
     let mut before: Vec<(usize, usize)> = Vec::new();
-    let mut perhaps = Vec::new();
+    let mut indeterminate = Vec::new();
     for (call, other) in key.calls.iter().enumerate() {
         let changes = other.op.sets().is_some();
         match other.returned {
             Some(at) if Some(at) < returned && (at > invoked || changes) => {
                 before.push((at, call));
             }
-            at if at != returned && changes && Some(other.invoked) < returned => perhaps.push(call),
+            at if at != returned && changes && Some(other.invoked) < returned => {
+                indeterminate.push(call)
+            }
             _ => {}
         }
     }
@@ -346,7 +352,7 @@ fn context(key: &KeyHistory<'_>, stuck: usize) -> Window {
     calls.push(stuck);
     calls.sort_by_key(|&call| key.calls[call].invoked);
     Window {
-        perhaps,
+        indeterminate,
         calls,
         from_start: false,
     }
@@ -354,13 +360,13 @@ fn context(key: &KeyHistory<'_>, stuck: usize) -> Window {
 
 /// Lists the operations that may or may not have taken effect, one per line. If there are many,
 /// equal operations share a line.
-fn perhaps(key: &KeyHistory<'_>, window: &Window) -> String {
+fn indeterminate(key: &KeyHistory<'_>, window: &Window) -> String {
     let mut kinds: BTreeMap<RegisterOp, Vec<usize>> = BTreeMap::new();
-    for &call in &window.perhaps {
+    for &call in &window.indeterminate {
         kinds.entry(key.calls[call].op).or_default().push(call);
     }
     let mut text = String::new();
-    let each = window.perhaps.len() <= LISTED;
+    let each = window.indeterminate.len() <= MAX_LISTED;
     for (op, calls) in kinds {
         let name = key.describe(op);
         if each {

@@ -13,12 +13,12 @@ use crate::check::numbers::contains;
 
 /// The parts of two configurations that must be equal for one to dominate the other: the layer, the
 /// state and the placed effects.
-type Place = (u32, Symbol, Box<[u32]>);
+type Key = (u32, Symbol, Box<[u32]>);
 
 /// A set of known configurations.
 #[derive(Default)]
 pub(super) struct Memory {
-    known: foldhash::HashMap<Place, Vec<Known>>,
+    known: foldhash::HashMap<Key, Vec<Known>>,
     comparisons: usize,
 }
 
@@ -32,10 +32,10 @@ impl Memory {
     /// If a known configuration dominates `at`, returns the subset of `at.spent` that is enough for
     /// it to be dominated.
     pub fn find(&mut self, problem: &Problem, at: &Configuration) -> Option<Tally> {
-        let known = self.known.get(&place(at))?;
+        let known = self.known.get(&key(at))?;
         for (compared, known) in (1..).zip(known) {
             if contains(&known.reads, &at.reads)
-                && let Some(part) = part_as_dear(problem, &known.spent, &at.spent)
+                && let Some(part) = covering_subset(problem, &known.spent, &at.spent)
             {
                 self.comparisons += compared;
                 return Some(part);
@@ -48,20 +48,20 @@ impl Memory {
     /// Stores `at` as if it had spent only `spent`, and removes the configurations that it
     /// dominates.
     pub fn learn(&mut self, problem: &Problem, at: &Configuration, spent: Tally) {
-        let known = self.known.entry(place(at)).or_default();
+        let known = self.known.entry(key(at)).or_default();
         self.comparisons += known.len();
         known.retain(|known| {
             !contains(&at.reads, &known.reads)
-                || part_as_dear(problem, &spent, &known.spent).is_none()
+                || covering_subset(problem, &spent, &known.spent).is_none()
         });
         let reads = at.reads.as_slice().into();
         known.push(Known { reads, spent });
     }
 
     /// Returns whether exactly this configuration is currently stored.
-    pub fn holds(&self, at: &Configuration) -> bool {
+    pub fn contains_exactly(&self, at: &Configuration) -> bool {
         let same = |known: &Known| *known.reads == *at.reads && known.spent == at.spent;
-        let known = self.known.get(&place(at));
+        let known = self.known.get(&key(at));
         known.is_some_and(|known| known.iter().any(same))
     }
 
@@ -72,14 +72,14 @@ impl Memory {
     }
 }
 
-fn place(at: &Configuration) -> Place {
+fn key(at: &Configuration) -> Key {
     (at.layer, at.state, at.effects.as_slice().into())
 }
 
 /// Returns a subset of `spent` that restricts the search at least as much as `other`, if there is
 /// one. The subset consists of the calls in `other`, or of substitutes that have the same effect in
 /// any state.
-fn part_as_dear(problem: &Problem, other: &Tally, spent: &Tally) -> Option<Tally> {
+fn covering_subset(problem: &Problem, other: &Tally, spent: &Tally) -> Option<Tally> {
     // This loop rejects most inputs before anything is allocated.
     for (class, count) in other.iter() {
         let short = count.saturating_sub(spent.of(class));

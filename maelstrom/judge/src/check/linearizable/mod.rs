@@ -139,12 +139,12 @@ pub(crate) fn have_order(calls: &[Call], values: usize) -> bool {
 }
 
 fn check_key(key: &KeyHistory<'_>, budget: usize) -> KeyAnalysis {
-    if let Some(misfit) = key.misfit {
-        return report::not_a_register(key, misfit);
+    if let Some(operation) = key.unsupported {
+        return report::not_a_register(key, operation);
     }
     let by_reads = |once_written: &OnceWritten<'_>| match once_written.decide() {
         Ok(order) => report::ordered(key, Some(&order)),
-        Err(misfit) => report::unordered(key, explain::misfit(key, misfit)),
+        Err(violation) => report::unordered(key, explain::violation(key, violation)),
     };
     let once_written = OnceWritten::new(&key.calls, key.symbols.values.len());
     let first_budget = match &once_written {

@@ -38,7 +38,7 @@ pub(super) enum Reason {
     /// Both calls replaced the same value.
     ReplacedTwice([usize; 2]),
     /// The calls form a cycle: each needs the value that another one sets.
-    Circle,
+    Cycle,
     /// The values require the second call to come first, which contradicts the real-time order.
     TooEarly(Precedes),
     /// Two blocks must each precede the other.
@@ -57,7 +57,7 @@ pub(super) struct Conflict {
 
 /// The first call that cannot be linearized, with the evidence.
 #[derive(Clone, Debug)]
-pub(super) struct Misfit {
+pub(super) struct Violation {
     pub call: usize,
     /// The values that the register could have held before the call.
     pub states: BTreeSet<Symbol>,
@@ -95,7 +95,7 @@ impl<'a> OnceWritten<'a> {
 
     /// Returns a linearization of the calls that took effect, or the first call that cannot be
     /// linearized.
-    pub fn decide(&self) -> Result<Vec<usize>, Misfit> {
+    pub fn decide(&self) -> Result<Vec<usize>, Violation> {
         let mut conflict = match self.until(usize::MAX) {
             Ok((prefix, blocks)) => return Ok(prefix.order(blocks)),
             Err(conflict) => conflict,
@@ -108,7 +108,7 @@ impl<'a> OnceWritten<'a> {
             let (returned, call) = conflict.last;
             match self.until(returned) {
                 Ok((_, blocks)) => {
-                    return Err(Misfit {
+                    return Err(Violation {
                         call,
                         states: last_values(&blocks),
                         conflict,

@@ -59,10 +59,10 @@ pub(super) fn find(calls: &[Call]) -> Option<Overwritten> {
 
 /// An index of the calls that set each value, in invocation order. Each entry holds an invocation
 /// time and the setter with the latest return among the calls invoked so far.
-struct Setters(BTreeMap<Symbol, Vec<(usize, Set)>>);
+struct Setters(BTreeMap<Symbol, Vec<(usize, Setter)>>);
 
 #[derive(Clone, Copy)]
-struct Set {
+struct Setter {
     /// The return time. It is `None` for the initial value, and `usize::MAX` for a call that never
     /// returned.
     returned: Option<usize>,
@@ -73,7 +73,7 @@ impl Setters {
     fn new(calls: &[Call]) -> Setters {
         let mut order: Vec<usize> = (0..calls.len()).collect();
         order.sort_unstable_by_key(|&number| calls[number].invoked);
-        let initial = Set {
+        let initial = Setter {
             returned: None,
             call: None,
         };
@@ -83,8 +83,8 @@ impl Setters {
             let Some(value) = call.op.sets() else {
                 continue;
             };
-            let of_value: &mut Vec<(usize, Set)> = setters.entry(value).or_default();
-            let set = Set {
+            let of_value: &mut Vec<(usize, Setter)> = setters.entry(value).or_default();
+            let set = Setter {
                 returned: Some(call.returned.unwrap_or(usize::MAX)),
                 call: Some(number),
             };
@@ -97,7 +97,7 @@ impl Setters {
 
     /// Returns the setter of `value` that returned last, among the calls invoked before the time
     /// `before`.
-    fn last(&self, value: Symbol, before: Option<usize>) -> Option<Set> {
+    fn last(&self, value: Symbol, before: Option<usize>) -> Option<Setter> {
         let of_value = self.0.get(&value)?;
         let count = of_value.partition_point(|(invoked, _)| Some(*invoked) < before);
         Some(of_value[count.checked_sub(1)?].1)
@@ -147,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn value_is_gone_once_another_one_was_set_after_it() {
+    fn read_of_overwritten_value_is_found() {
         let mut calls = vec![
             call(RegisterOp::Write(1), 0, 1),
             call(RegisterOp::Write(2), 2, 3),
@@ -169,8 +169,8 @@ mod tests {
 
         /// Compares `find` with a brute-force implementation of the definition.
         #[test]
-        fn agrees_with_trying_all_calls(drawn in prop::collection::vec((0..4u32, 0..3u32, 0..20usize, 1..8usize, any::<bool>()), 1..9)) {
-            let calls: Vec<_> = drawn.iter().enumerate().map(|(number, &(kind, value, begin, length, returns))| {
+        fn find_agrees_with_brute_force(samples in prop::collection::vec((0..4u32, 0..3u32, 0..20usize, 1..8usize, any::<bool>()), 1..9)) {
+            let calls: Vec<_> = samples.iter().enumerate().map(|(number, &(kind, value, begin, length, returns))| {
                 let op = match kind {
                     0 | 1 => RegisterOp::Read(value + 1),
                     2 => RegisterOp::Write(value + 1),
@@ -181,7 +181,7 @@ mod tests {
                 Call { op, invoked: 20 * begin + number, returned }
             }).collect();
             let sets = |call: &Call, value| call.op.sets() == Some(value);
-            let is_gone = |call: &Call| {
+            let is_stale = |call: &Call| {
                 let (Some(value), Some(returned)) = (call.op.needs(), call.returned) else { return false };
                 let mut setters = calls.iter().filter(|other| sets(other, value) && other.invoked < returned).peekable();
                 setters.peek().is_some() && setters.all(|setter| calls.iter().any(|other| {
@@ -190,7 +190,7 @@ mod tests {
                         && other.returned.is_some_and(|at| at < call.invoked)
                 }))
             };
-            prop_assert_eq!(find(&calls).is_some(), calls.iter().any(is_gone));
+            prop_assert_eq!(find(&calls).is_some(), calls.iter().any(is_stale));
         }
     }
 }

@@ -41,7 +41,7 @@ pub(super) struct Optional {
     /// this class in any state.
     pub substitute: Option<u32>,
     /// The time after which no call can observe the effect of these calls.
-    pub noticed_until: usize,
+    pub observable_until: usize,
 }
 
 /// One call in a linearization.
@@ -86,7 +86,7 @@ impl Problem {
             }
         }
         required.sort_by_key(|call| call.returned);
-        let optional = noticeable(&required, unanswered);
+        let optional = observable_classes(&required, unanswered);
         let mut by_state: BTreeMap<Symbol, Vec<u32>> = BTreeMap::new();
         for (number, class) in (0..).zip(&optional) {
             if let Some(state) = class.op.sets() {
@@ -100,12 +100,12 @@ impl Problem {
             pending: Vec::new(),
             ends: Vec::new(),
         };
-        problem.lay_out();
+        problem.compute_pending();
         problem
     }
 
     /// Computes the pending calls of each layer.
-    fn lay_out(&mut self) {
+    fn compute_pending(&mut self) {
         let mut by_invocation: Vec<u32> = (0..self.required.len() as u32).collect();
         by_invocation.sort_by_key(|&call| self.required[call as usize].invoked);
         let mut arriving = by_invocation.into_iter().peekable();
@@ -158,11 +158,11 @@ impl Problem {
     pub fn available(&self, class: u32, layer: u32) -> u32 {
         let Optional {
             members,
-            noticed_until,
+            observable_until,
             ..
         } = &self.optional[class as usize];
         let returned = self.required[layer as usize].returned;
-        if *noticed_until < returned {
+        if *observable_until < returned {
             return 0;
         }
         members.partition_point(|(invoked, _)| *invoked < returned) as u32
@@ -186,7 +186,10 @@ impl Problem {
 
 /// Groups the observable unanswered calls into classes. A call is observable if it sets a state
 /// that a later call needs, and that later call is either answered or itself observable.
-fn noticeable(required: &[Required], unanswered: Vec<(RegisterOp, usize, usize)>) -> Vec<Optional> {
+fn observable_classes(
+    required: &[Required],
+    unanswered: Vec<(RegisterOp, usize, usize)>,
+) -> Vec<Optional> {
     let mut last_need = BTreeMap::new();
     for call in required {
         // The calls are sorted by return time, so the latest return wins.
@@ -195,14 +198,14 @@ fn noticeable(required: &[Required], unanswered: Vec<(RegisterOp, usize, usize)>
         }
     }
     // Returns the last time at which another call can observe an unanswered call.
-    let noticed = |last_need: &BTreeMap<Symbol, usize>, op: RegisterOp, invoked: usize| {
+    let last_observation = |last_need: &BTreeMap<Symbol, usize>, op: RegisterOp, invoked: usize| {
         let until = last_need.get(&op.sets()?).copied();
         until.filter(|&until| invoked < until)
     };
     loop {
         let mut settled = true;
         for &(op, invoked, _) in &unanswered {
-            if let Some(until) = noticed(&last_need, op, invoked)
+            if let Some(until) = last_observation(&last_need, op, invoked)
                 && let Some(needed) = op.needs()
                 && last_need.get(&needed).is_none_or(|&last| last < until)
             {
@@ -216,12 +219,12 @@ fn noticeable(required: &[Required], unanswered: Vec<(RegisterOp, usize, usize)>
     }
     let mut classes: BTreeMap<RegisterOp, Optional> = BTreeMap::new();
     for (op, invoked, call) in unanswered {
-        if let Some(noticed_until) = noticed(&last_need, op, invoked) {
+        if let Some(observable_until) = last_observation(&last_need, op, invoked) {
             let class = classes.entry(op).or_insert_with(|| Optional {
                 op,
                 members: Vec::new(),
                 substitute: None,
-                noticed_until,
+                observable_until,
             });
             class.members.push((invoked, call));
         }

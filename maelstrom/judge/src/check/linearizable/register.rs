@@ -25,7 +25,7 @@ pub(super) struct KeyHistory<'a> {
     /// Whether a read of `nil` means that the register was empty.
     pub nil_is_a_value: bool,
     /// The first operation that is not a valid register operation.
-    pub misfit: Option<&'a Operation>,
+    pub unsupported: Option<&'a Operation>,
 }
 
 /// Splits a history by key. The whole history is linearizable if and only if each key's history is
@@ -74,7 +74,7 @@ impl<'a> KeyHistory<'a> {
             calls: Vec::new(),
             symbols,
             nil_is_a_value: options.nil_is_a_value,
-            misfit: None,
+            unsupported: None,
         }
     }
 
@@ -104,7 +104,7 @@ impl<'a> KeyHistory<'a> {
                 invoked: invocation.index,
                 returned: answer.map(|op| op.index),
             }),
-            None => _ = self.misfit.get_or_insert(invocation),
+            None => _ = self.unsupported.get_or_insert(invocation),
         }
     }
 

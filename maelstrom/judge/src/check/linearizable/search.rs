@@ -107,10 +107,10 @@ struct Frame {
     here: Move,
     /// The untried moves. Moves with unanswered calls are added after all others have failed.
     moves: Vec<Move>,
-    detoured: bool,
+    tried_unanswered: bool,
     /// The cause of the failures so far. Every move tried from here fails or is unavailable
     /// whenever at least these calls are spent.
-    because: Tally,
+    cause: Tally,
 }
 
 impl Search<'_> {
@@ -129,7 +129,7 @@ impl Search<'_> {
             if let Some(next) = frame.moves.pop() {
                 return Some(next);
             }
-            if frame.detoured {
+            if frame.tried_unanswered {
                 self.leave();
                 continue;
             }
@@ -140,9 +140,9 @@ impl Search<'_> {
             };
             self.effort += paths.effort;
             frame.moves = paths.moves;
-            frame.detoured = true;
+            frame.tried_unanswered = true;
             for (class, count) in paths.missing.iter() {
-                frame.because.raise(class, count);
+                frame.cause.raise(class, count);
             }
         }
         self.roots.pop()
@@ -151,38 +151,38 @@ impl Search<'_> {
     /// Pushes a configuration, unless it is a known dead end. It cannot already be on the stack,
     /// because every move places a required call.
     fn enter(&mut self, here: Move) {
-        if let Some(because) = self.dead.find(self.problem, &here.to) {
-            self.blame(&because, &here.steps);
+        if let Some(cause) = self.dead.find(self.problem, &here.to) {
+            self.blame(&cause, &here.steps);
             return;
         }
         self.frontier.reach(&here.to);
         self.path.push(Frame {
             moves: self.problem.moves(&here.to),
             here,
-            detoured: false,
-            because: Tally::default(),
+            tried_unanswered: false,
+            cause: Tally::default(),
         });
     }
 
     /// Backtracks from a configuration that turned out to be a dead end.
     fn leave(&mut self) {
-        if let Some(Frame { here, because, .. }) = self.path.pop() {
-            self.blame(&because, &here.steps);
-            self.dead.learn(self.problem, &here.to, because);
+        if let Some(Frame { here, cause, .. }) = self.path.pop() {
+            self.blame(&cause, &here.steps);
+            self.dead.learn(self.problem, &here.to, cause);
         }
     }
 
-    /// Records that a move from the current configuration fails whenever `because` is spent after
+    /// Records that a move from the current configuration fails whenever `cause` is spent after
     /// the move. The current configuration inherits that cause, minus the calls that the move
     /// itself spends.
-    fn blame(&mut self, because: &Tally, steps: &[Step]) {
+    fn blame(&mut self, cause: &Tally, steps: &[Step]) {
         if let Some(frame) = self.path.last_mut() {
-            for (class, count) in because.iter() {
+            for (class, count) in cause.iter() {
                 let own = steps
                     .iter()
                     .filter(|&&step| step == Step::Optional(class))
                     .count();
-                frame.because.raise(class, count.saturating_sub(own as u32));
+                frame.cause.raise(class, count.saturating_sub(own as u32));
             }
         }
     }

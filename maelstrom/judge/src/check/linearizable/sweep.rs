@@ -20,9 +20,9 @@ pub(super) fn sweep(problem: &Problem, supply: Supply, budget: usize) -> Outcome
     let mut layers: BTreeMap<u32, Layer> = BTreeMap::new();
     let mut frontier = Frontier::default();
     let mut moves = vec![problem.root(NIL)];
-    let mut looks = 0;
-    while looks < budget {
-        looks += moves.len();
+    let mut effort = 0;
+    while effort < budget {
+        effort += moves.len();
         for Move { to, .. } in moves.drain(..) {
             if to.layer == problem.layers() {
                 return Outcome::Ordered(None);
@@ -33,17 +33,17 @@ pub(super) fn sweep(problem: &Problem, supply: Supply, budget: usize) -> Outcome
             return Outcome::Stuck(frontier);
         };
         let Some(at) = layer.get_mut().waiting.pop() else {
-            looks += layer.remove().seen.comparisons();
+            effort += layer.remove().seen.comparisons();
             continue;
         };
-        if layer.get().seen.holds(&at) {
+        if layer.get().seen.contains_exactly(&at) {
             frontier.reach(&at);
             moves = problem.moves(&at);
-            let Some(paths) = problem.unanswered_paths(&at, supply, budget.saturating_sub(looks))
+            let Some(paths) = problem.unanswered_paths(&at, supply, budget.saturating_sub(effort))
             else {
                 return Outcome::Undecided;
             };
-            looks += paths.effort;
+            effort += paths.effort;
             moves.extend(paths.moves);
         }
     }

@@ -20,7 +20,7 @@ const OTHER: Symbol = Symbol::MAX;
 const BUDGET: usize = 20_000;
 
 /// The maximum length of a window, in operations.
-const LONGEST: usize = 32;
+const MAX_LENGTH: usize = 32;
 
 /// Operations that cannot be ordered.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -30,7 +30,7 @@ pub(super) struct Window {
     pub calls: Vec<usize>,
     /// The calls that were invoked before the window or not answered by its end. They may take
     /// effect before, inside or after the window, or never.
-    pub perhaps: Vec<usize>,
+    pub indeterminate: Vec<usize>,
     /// Whether the window starts at the beginning of the history, where the register is nil.
     /// Otherwise it may start from any state.
     pub from_start: bool,
@@ -48,7 +48,7 @@ pub(super) fn shortest(calls: &[Call], stuck: usize) -> Option<Window> {
     let returns = before.iter().filter_map(|&call| calls[call].returned);
     let mut returns: Vec<usize> = returns.filter(|&at| at <= end).collect();
     returns.sort();
-    let mut window = (1..=returns.len().min(LONGEST)).find_map(|length| {
+    let mut window = (1..=returns.len().min(MAX_LENGTH)).find_map(|length| {
         // Start just after the last return that is outside the window.
         let start = returns
             .len()
@@ -67,10 +67,12 @@ pub(super) fn shortest(calls: &[Call], stuck: usize) -> Option<Window> {
         }
     }
     let problem = window.problem(calls, None);
-    let ids = [window.calls.as_slice(), &window.perhaps].concat();
+    let ids = [window.calls.as_slice(), &window.indeterminate].concat();
     let members = problem.optional.iter().flat_map(|class| &class.members);
-    window.perhaps = members.map(|&(_, call)| ids[call]).collect();
-    window.perhaps.sort_by_key(|&call| calls[call].invoked);
+    window.indeterminate = members.map(|&(_, call)| ids[call]).collect();
+    window
+        .indeterminate
+        .sort_by_key(|&call| calls[call].invoked);
     Some(window)
 }
 
@@ -78,7 +80,7 @@ impl Window {
     /// Returns the window from `start` to `end`. Without `start`, it begins with the history.
     fn between(start: Option<usize>, end: usize, calls: &[Call], before: &[usize]) -> Window {
         let from = start.unwrap_or(0);
-        let (calls, perhaps) = before
+        let (calls, indeterminate) = before
             .iter()
             .filter(|&&call| calls[call].returned.is_none_or(|at| at >= from))
             .partition(|&&call| {
@@ -89,7 +91,7 @@ impl Window {
             });
         Window {
             calls,
-            perhaps,
+            indeterminate,
             from_start: start.is_none(),
         }
     }
@@ -110,12 +112,12 @@ impl Window {
     /// Returns the window as a separate search problem, with `another` as an extra optional call.
     fn problem(&self, calls: &[Call], another: Option<Call>) -> Problem {
         let inside = self.calls.iter().map(|&call| calls[call]);
-        let perhaps = self.perhaps.iter().map(|&call| calls[call]);
-        let perhaps = perhaps.chain(another).map(|call| Call {
+        let indeterminate = self.indeterminate.iter().map(|&call| calls[call]);
+        let indeterminate = indeterminate.chain(another).map(|call| Call {
             returned: None,
             ..call
         });
-        let own: Vec<_> = inside.chain(perhaps).collect();
+        let own: Vec<_> = inside.chain(indeterminate).collect();
         Problem::new(&own)
     }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::cycle::Edge;
-use super::parsed::{Key, Message, StepId};
+use super::parsed::{Key, Message, OpId};
 use crate::check::Flaw;
 
 /// A class of anomalies, named as in Jepsen. The variants are sorted by Jepsen's names, and later
@@ -124,7 +124,7 @@ pub(super) enum Anomaly {
     /// A cycle of dependencies between operations.
     Cycle(Vec<Edge>),
     /// A strongly connected component of the dependency graph.
-    Component(Vec<StepId>),
+    Component(Vec<OpId>),
     /// The dependency graph has no edges.
     NoDependencies,
 }
@@ -136,13 +136,13 @@ pub(super) struct Fault {
     /// The affected messages.
     pub(super) messages: Vec<Message>,
     /// The operations that prove the anomaly. The senders come first, if they are relevant.
-    pub(super) steps: Vec<StepId>,
-    pub(super) what: What,
+    pub(super) ops: Vec<OpId>,
+    pub(super) kind: FaultKind,
 }
 
 /// The details of a fault. "The last operation" means the last operation of its proof.
 #[derive(Clone, Debug)]
-pub(super) enum What {
+pub(super) enum FaultKind {
     /// All messages are at the offset with this index.
     Conflict { index: usize },
     /// The message is at several offsets.
@@ -177,7 +177,9 @@ impl Anomaly {
     /// error.
     fn count(&self) -> usize {
         match self {
-            Anomaly::Fault(fault) if matches!(fault.what, What::Unreached) => fault.messages.len(),
+            Anomaly::Fault(fault) if matches!(fault.kind, FaultKind::Unreached) => {
+                fault.messages.len()
+            }
             Anomaly::Unseen(messages) => messages.iter().map(|(_, messages)| messages.len()).sum(),
             _ => 1,
         }
@@ -198,14 +200,14 @@ impl Findings {
         error: ErrorType,
         key: Key,
         messages: Vec<Message>,
-        steps: Vec<StepId>,
-        what: What,
+        ops: Vec<OpId>,
+        kind: FaultKind,
     ) {
         let fault = Fault {
             key,
             messages,
-            steps,
-            what,
+            ops,
+            kind,
         };
         self.add(error, Anomaly::Fault(fault));
     }

@@ -43,7 +43,7 @@ fn unseen(parsed: &ParsedHistory) -> Vec<(Duration, f64)> {
     let mut changes: BTreeMap<Duration, f64> = BTreeMap::new();
     for message in parsed.keys.iter().flat_map(|key| &key.messages) {
         let times = [message.acknowledged, message.read];
-        let times = times.map(|step| Some(parsed.steps[step?].completion.time));
+        let times = times.map(|op| Some(parsed.ops[op?].completion.time));
         // A message that was polled before its acknowledgement is never unseen.
         if let [Some(from), polled] = times
             && polled.is_none_or(|to| to > from)

@@ -3,8 +3,8 @@
 
 use super::Rules;
 use super::anomaly::{Anomaly, ErrorType, Findings};
-use super::parsed::{Key, Message, ParsedHistory, StepId};
-use crate::check::txn::components::{Components, knots};
+use super::parsed::{Key, Message, OpId, ParsedHistory};
+use crate::check::txn::components::{Components, cyclic_components};
 use crate::check::txn::graph::{Graph, Relation};
 use crate::check::txn::order::RealTime;
 use crate::check::txn::search::Paths;
@@ -13,8 +13,8 @@ use crate::history::Kind;
 /// A dependency between two operations.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Edge {
-    pub(super) from: StepId,
-    pub(super) to: StepId,
+    pub(super) from: OpId,
+    pub(super) to: OpId,
     /// The message that `from` sent and `to` polled, or `None` for a real-time edge, where `to`
     /// began after `from` was acknowledged.
     pub(super) message: Option<(Key, Message)>,
@@ -23,19 +23,19 @@ pub(super) struct Edge {
 /// Reports each strongly connected component, together with a short cycle of the most severe kind
 /// in it. Also reports a history that has operations but no dependencies.
 pub(super) fn find_cycles(parsed: &ParsedHistory, findings: &mut Findings) {
-    let steps = &parsed.steps;
-    let time = RealTime::new(steps.iter().map(|step| match step.kind {
-        _ if !step.is_transaction() => (0, None),
-        Kind::Ok => (step.invocation.index, Some(step.completion.index)),
+    let ops = &parsed.ops;
+    let time = RealTime::new(ops.iter().map(|op| match op.kind {
+        _ if !op.is_transaction() => (0, None),
+        Kind::Ok => (op.invocation.index, Some(op.completion.index)),
         // A failed or indeterminate operation has no outgoing real-time edges.
-        _ => (step.invocation.index, None),
+        _ => (op.invocation.index, None),
     }));
-    let graph = Graph::of(steps.len(), |reader, add| {
-        let step = &steps[reader];
+    let graph = Graph::of(ops.len(), |reader, add| {
+        let op = &ops[reader];
         for (writer, _) in polled(parsed, reader) {
             // Real-time order implies nearly every write-read edge. Omit such an edge if it cannot
             // be part of a pure write-read cycle.
-            if !step.sends.is_empty() || !steps[writer].precedes(step) {
+            if !op.sends.is_empty() || !ops[writer].precedes(op) {
                 add(writer, Relation::Wr);
             }
         }
@@ -44,51 +44,50 @@ pub(super) fn find_cycles(parsed: &ParsedHistory, findings: &mut Findings) {
     if is_untested && parsed.rules == Rules::Jepsen {
         findings.add(ErrorType::EmptyTransactionGraph, Anomaly::NoDependencies);
     }
-    for knot in knots(&graph, &time) {
-        let sent = knot.iter().enumerate().flat_map(|(reader, &step)| {
-            let writers = graph.links_to(step).iter();
-            let writers = writers.filter_map(|link| knot.binary_search(&link.first()).ok());
+    for scc in cyclic_components(&graph, &time) {
+        let sent = scc.iter().enumerate().flat_map(|(reader, &op)| {
+            let writers = graph.links_to(op).iter();
+            let writers = writers.filter_map(|link| scc.binary_search(&link.first()).ok());
             writers.map(move |writer| (writer, reader))
         });
         let mut messages: Vec<(usize, usize)> = sent.collect();
         let mut links = messages.clone();
         // A pure write-read cycle needs transactions that both send and poll.
-        let circles = Components::of(knot.len(), messages.iter().copied()).members;
-        let circle = circles.into_iter().filter(|circle| circle.len() > 1);
-        let (cycle, exists, members) = match circle.min_by_key(Vec::len) {
-            Some(circle) => {
-                let inside = |place: &usize| circle.binary_search(place).is_ok();
+        let components = Components::of(scc.len(), messages.iter().copied()).members;
+        let component = components
+            .into_iter()
+            .filter(|component| component.len() > 1);
+        let (cycle, exists, members) = match component.min_by_key(Vec::len) {
+            Some(component) => {
+                let inside = |place: &usize| component.binary_search(place).is_ok();
                 messages.retain(|(writer, reader)| inside(writer) && inside(reader));
-                (ErrorType::G1c, ErrorType::Pl2CycleExists, circle)
+                (ErrorType::G1c, ErrorType::Pl2CycleExists, component)
             }
             None => {
-                time.each_pair(&knot, |first, second| links.push((first, second)));
+                time.each_pair(&scc, |first, second| links.push((first, second)));
                 // A message that was polled before its send began makes the shortest cycle.
-                let step = |place: usize| &steps[knot[place]];
+                let op = |place: usize| &ops[scc[place]];
                 let backwards = messages.iter().map(|&(writer, reader)| (reader, writer));
-                links.extend(backwards.filter(|&(a, b)| step(a).precedes(step(b))));
-                let all = (0..knot.len()).collect();
+                links.extend(backwards.filter(|&(a, b)| op(a).precedes(op(b))));
+                let all = (0..scc.len()).collect();
                 (ErrorType::G1cRealtime, ErrorType::StrongPl2CycleExists, all)
             }
         };
-        let members = members.into_iter().map(|place| knot[place]).collect();
+        let members = members.into_iter().map(|place| scc[place]).collect();
         findings.add(exists, Anomaly::Component(members));
-        let mut paths = Paths::new(knot.len(), links.into_iter());
+        let mut paths = Paths::new(scc.len(), links.into_iter());
         let shortest = paths.shortest_cycle(messages.into_iter(), |_| true);
         let shortest =
             shortest.expect("time alone makes no cycle, so every one has a message in it");
-        let walk: Vec<StepId> = shortest.into_iter().map(|place| knot[place]).collect();
+        let walk: Vec<OpId> = shortest.into_iter().map(|place| scc[place]).collect();
         findings.add(cycle, Anomaly::Cycle(edges(parsed, &walk)));
     }
 }
 
 /// Returns the messages that an operation polled from other operations, each paired with its
 /// sender.
-fn polled(
-    parsed: &ParsedHistory,
-    reader: StepId,
-) -> impl Iterator<Item = (StepId, (Key, Message))> {
-    let polls = parsed.steps[reader].polls.iter();
+fn polled(parsed: &ParsedHistory, reader: OpId) -> impl Iterator<Item = (OpId, (Key, Message))> {
+    let polls = parsed.ops[reader].polls.iter();
     let messages = polls.flat_map(|(key, records)| {
         let records = records.iter();
         records.map(move |record| (*key, record.message))
@@ -99,7 +98,7 @@ fn polled(
 
 /// Returns the edges of a cycle, starting with the write-read edge from its last operation to its
 /// first.
-fn edges(parsed: &ParsedHistory, walk: &[StepId]) -> Vec<Edge> {
+fn edges(parsed: &ParsedHistory, walk: &[OpId]) -> Vec<Edge> {
     let mut edges: Vec<Edge> = Vec::new();
     for (&from, &to) in walk.iter().cycle().skip(walk.len() - 1).zip(walk) {
         let message = polled(parsed, to).find(|(writer, _)| *writer == from);

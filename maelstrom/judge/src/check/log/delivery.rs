@@ -4,9 +4,9 @@
 use std::collections::BTreeSet;
 
 use super::Undecided;
-use super::anomaly::{Anomaly, ErrorType, Findings, What};
+use super::anomaly::{Anomaly, ErrorType, FaultKind, Findings};
 use super::order::VersionOrder;
-use super::parsed::{Key, KeyFacts, Logs, Message, ParsedHistory, Record, Step};
+use super::parsed::{Key, KeyFacts, LogOp, Logs, Message, ParsedHistory, Record};
 use crate::edn::Value;
 use crate::history::Kind;
 
@@ -55,13 +55,13 @@ impl Phantom<'_> {
 
 /// Finds the first polled message that nobody sent.
 pub(super) fn phantom<'h>(parsed: &ParsedHistory<'h>) -> Option<Phantom<'h>> {
-    parsed.steps.iter().find_map(|step| {
-        step.polls.iter().find_map(|&(key, ref records)| {
+    parsed.ops.iter().find_map(|op| {
+        op.polls.iter().find_map(|&(key, ref records)| {
             let messages = &parsed.keys[key].messages;
             let mut records = records.iter();
             let record = records.find(|record| messages[record.message].writer.is_none())?;
             Some(Phantom {
-                poll: step.completion.index,
+                poll: op.completion.index,
                 key: parsed.key(key),
                 message: parsed.message(key, record.message),
                 offset: record.offset,
@@ -75,9 +75,9 @@ pub(super) fn phantom<'h>(parsed: &ParsedHistory<'h>) -> Option<Phantom<'h>> {
 /// polled pairs match an acknowledged send when they are swapped. A few exceptions are allowed,
 /// because sends may have timed out or the log may have other bugs.
 fn are_pairs_reversed(parsed: &ParsedHistory<'_>, key: Key, example: &Record) -> bool {
-    let pairs = |logs: for<'s> fn(&'s Step<'_>) -> &'s Logs| {
+    let pairs = |logs: for<'s> fn(&'s LogOp<'_>) -> &'s Logs| {
         parsed
-            .steps
+            .ops
             .iter()
             .flat_map(logs)
             .flat_map(|(key, records)| records.iter().map(|record| (*key, record)))
@@ -88,13 +88,13 @@ fn are_pairs_reversed(parsed: &ParsedHistory<'_>, key: Key, example: &Record) ->
             parsed.message(key, record.message).as_int()?,
         ])
     };
-    let sent: BTreeSet<(Key, [i64; 2])> = pairs(|step| &step.sends)
+    let sent: BTreeSet<(Key, [i64; 2])> = pairs(|op| &op.sends)
         .filter_map(|(key, record)| Some((key, numbers(key, record)?)))
         .collect();
     let is_reversed = |key: Key, record: &Record| {
         numbers(key, record).is_some_and(|[first, second]| sent.contains(&(key, [second, first])))
     };
-    let polled = || pairs(|step| &step.polls);
+    let polled = || pairs(|op| &op.polls);
     let reversed = polled()
         .filter(|(key, record)| is_reversed(*key, record))
         .count();
@@ -110,7 +110,7 @@ pub(super) fn never_read_key(parsed: &ParsedHistory) -> Option<Undecided> {
         if facts.messages.iter().any(|message| message.read.is_some()) {
             return None;
         }
-        let (op, key) = (parsed.steps[poll].completion.index, parsed.key(key));
+        let (op, key) = (parsed.ops[poll].completion.index, parsed.key(key));
         let text = format!(
             "the poll in operation {op} lists key {key} without messages, and no poll ever returned any for that key. \
              The protocol allows this, but Maelstrom's checker crashes on it, so leave out keys without messages"
@@ -122,29 +122,29 @@ pub(super) fn never_read_key(parsed: &ParsedHistory) -> Option<Undecided> {
 
 /// Finds polls of messages whose send failed, and of a transaction's own messages.
 pub(super) fn find_dirty_reads(parsed: &ParsedHistory, findings: &mut Findings) {
-    for (reader, step) in parsed.steps.iter().enumerate() {
+    for (reader, op) in parsed.ops.iter().enumerate() {
         let mut add = |error, key, message| {
-            let steps = vec![parsed.writer(key, message), reader];
-            findings.add_fault(error, key, vec![message], steps, What::Dirty);
+            let ops = vec![parsed.writer(key, message), reader];
+            findings.add_fault(error, key, vec![message], ops, FaultKind::Dirty);
         };
-        for (key, records) in &step.polls {
+        for (key, records) in &op.polls {
             let messages = &parsed.keys[*key].messages;
             for record in records {
-                if step.kind == Kind::Ok && messages[record.message].failed {
+                if op.kind == Kind::Ok && messages[record.message].failed {
                     add(ErrorType::G1a, *key, record.message);
                 }
             }
         }
-        if let Some((key, message)) = own_message(step) {
+        if let Some((key, message)) = own_message(op) {
             add(ErrorType::PrecommittedRead, key, message);
         }
     }
 }
 
 /// Returns a message that an operation both sent and polled.
-fn own_message(step: &Step) -> Option<(Key, Message)> {
-    step.sends.iter().find_map(|(key, sent)| {
-        let (_, polled) = step.polls.iter().find(|(polled, _)| polled == key)?;
+fn own_message(op: &LogOp) -> Option<(Key, Message)> {
+    op.sends.iter().find_map(|(key, sent)| {
+        let (_, polled) = op.polls.iter().find(|(polled, _)| polled == key)?;
         let own = sent
             .iter()
             .find(|s| polled.iter().any(|p| p.message == s.message));
@@ -182,8 +182,8 @@ pub(super) fn find_lost_writes(
                     && parsed.committed(writer)
                 {
                     let index = order.first[message].unwrap_or(index);
-                    let (steps, what) = (vec![writer, reader], What::Lost { index, max_read });
-                    findings.add_fault(ErrorType::LostWrite, key, vec![message], steps, what);
+                    let (ops, kind) = (vec![writer, reader], FaultKind::Lost { index, max_read });
+                    findings.add_fault(ErrorType::LostWrite, key, vec![message], ops, kind);
                 }
             }
         }

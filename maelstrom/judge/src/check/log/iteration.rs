@@ -77,13 +77,13 @@ mod tests {
     }
 
     #[test]
-    fn integers_stand_as_a_clojure_session_prints_a_set_of_them() {
+    fn integers_are_ordered_as_in_a_clojure_set() {
         let ten = (0..10).map(Value::from).collect();
         assert_eq!(in_order(ten), "[0 7 1 4 6 3 2 9 5 8]");
     }
 
     #[test]
-    fn strings_stand_as_in_the_polls_of_a_recorded_history() {
+    fn strings_are_ordered_as_in_a_recorded_history() {
         let recorded = "9 3 4 8 14 20 19 17 15 7 5 18 12 13 6 1 11 2 16 10";
         let keys = (1..=20).map(|n| Value::from(n.to_string())).collect();
         assert_eq!(in_order(keys).replace(['[', ']', '"'], ""), recorded);

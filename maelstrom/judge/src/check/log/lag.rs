@@ -42,14 +42,14 @@ pub(super) fn measure(parsed: &ParsedHistory) -> Lags {
     let ends = log_ends(parsed);
     let mut processes: BTreeMap<Process, Positions> = BTreeMap::new();
     let mut worst: Option<(Duration, Duration, Process, Key)> = None;
-    for step in parsed.steps.iter().filter(|step| step.kind == Kind::Ok) {
-        let process = step.completion.process;
+    for op in parsed.ops.iter().filter(|op| op.kind == Kind::Ok) {
+        let process = op.completion.process;
         let positions = processes.entry(process).or_default();
-        if let Some(keys) = &step.assigned {
+        if let Some(keys) = &op.assigned {
             positions.assign(keys, parsed);
-        } else if step.completion.f != "send" {
-            positions.advance(&step.polls, parsed);
-            let time = step.invocation.time;
+        } else if op.completion.f != "send" {
+            positions.advance(&op.polls, parsed);
+            let time = op.invocation.time;
             let mut greatest_of_poll = Duration::ZERO;
             for &(key, position) in &positions.in_order {
                 let lag = match ends[key].surpassed(position) {
@@ -109,10 +109,10 @@ impl LogEnd {
 
 fn log_ends(parsed: &ParsedHistory) -> Vec<LogEnd> {
     let mut ends = vec![LogEnd::default(); parsed.keys.len()];
-    for step in parsed.steps.iter().filter(|step| step.kind != Kind::Fail) {
-        for (key, records) in step.sends.iter().chain(&step.polls) {
+    for op in parsed.ops.iter().filter(|op| op.kind != Kind::Fail) {
+        for (key, records) in op.sends.iter().chain(&op.polls) {
             if let Some(offset) = max_offset(records) {
-                ends[*key].extend(offset, step.completion.time);
+                ends[*key].extend(offset, op.completion.time);
             }
         }
     }

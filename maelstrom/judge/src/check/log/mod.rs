@@ -176,7 +176,7 @@ pub(crate) enum Rules {
 
 /// Checks a history under the given rules.
 pub(crate) fn check_by(history: &History, rules: Rules) -> LogAnalysis {
-    judge(history, rules).unwrap_or_else(|Undecided { error, text }| LogAnalysis {
+    analyze(history, rules).unwrap_or_else(|Undecided { error, text }| LogAnalysis {
         verdict: Verdict::Unknown,
         errors: BTreeMap::new(),
         worst_lag: None,
@@ -207,7 +207,7 @@ fn unsent(phantom: &Phantom<'_>) -> LogAnalysis {
     }
 }
 
-fn judge(history: &History, rules: Rules) -> Result<LogAnalysis, Undecided> {
+fn analyze(history: &History, rules: Rules) -> Result<LogAnalysis, Undecided> {
     let parsed = &ParsedHistory::read(history, rules)?;
     if let Some(phantom) = delivery::phantom(parsed) {
         return match rules {

@@ -5,7 +5,7 @@
 //! timestamps.
 
 use super::Undecided;
-use super::anomaly::{ErrorType, Findings, What};
+use super::anomaly::{ErrorType, FaultKind, Findings};
 use super::iteration::rank;
 use super::parsed::{Message, ParsedHistory};
 
@@ -89,13 +89,13 @@ pub(super) fn version_orders(parsed: &ParsedHistory) -> Result<Vec<VersionOrder>
     // avoids most duplicate entries.
     let messages = parsed.keys.iter().map(|key| vec![None; key.messages.len()]);
     let mut latest: Vec<Vec<Option<i64>>> = messages.collect();
-    for (id, step) in parsed.steps.iter().enumerate() {
+    for (id, op) in parsed.ops.iter().enumerate() {
         let sends = if parsed.committed(id) {
-            &*step.sends
+            &*op.sends
         } else {
             &[]
         };
-        for (key, records) in sends.iter().chain(&step.polls) {
+        for (key, records) in sends.iter().chain(&op.polls) {
             for record in records {
                 let Some(offset) = record.offset else {
                     continue;
@@ -131,8 +131,11 @@ pub(super) fn find_conflicts(
         for (index, (messages, offset)) in order.seen.iter().zip(&order.offsets).enumerate() {
             if messages.len() > 1 {
                 let writers = messages.iter().map(writer).collect();
-                let (error, what) = (ErrorType::InconsistentOffsets, What::Conflict { index });
-                findings.add_fault(error, key, messages.clone(), writers, what);
+                let (error, kind) = (
+                    ErrorType::InconsistentOffsets,
+                    FaultKind::Conflict { index },
+                );
+                findings.add_fault(error, key, messages.clone(), writers, kind);
             }
             let messages = messages.iter().copied();
             let duplicated = messages.filter(|&m| order.first[m] != order.last[m]);
@@ -143,10 +146,10 @@ pub(super) fn find_conflicts(
         for places in places.chunk_by(|a, b| a.0 == b.0) {
             let message = places[0].0;
             let reader = parsed.keys[key].messages[message].read;
-            let steps = [writer(&message)].into_iter().chain(reader).collect();
+            let ops = [writer(&message)].into_iter().chain(reader).collect();
             let offsets = places.iter().map(|(_, offset)| *offset).collect();
-            let what = What::Duplicate { offsets };
-            findings.add_fault(ErrorType::Duplicate, key, vec![message], steps, what);
+            let kind = FaultKind::Duplicate { offsets };
+            findings.add_fault(ErrorType::Duplicate, key, vec![message], ops, kind);
         }
     }
 }

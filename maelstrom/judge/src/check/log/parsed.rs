@@ -13,14 +13,14 @@ use crate::history::{Kind, Operation};
 pub(super) type Key = usize;
 /// A message of one key, as an index into [`KeyFacts::messages`].
 pub(super) type Message = usize;
-/// An operation, as an index into [`ParsedHistory::steps`].
-pub(super) type StepId = usize;
+/// An operation, as an index into [`ParsedHistory::ops`].
+pub(super) type OpId = usize;
 
 /// A history's operations on logs, in the order of their completions.
 #[derive(Default)]
 pub(super) struct ParsedHistory<'h> {
     pub(super) rules: Rules,
-    pub(super) steps: Vec<Step<'h>>,
+    pub(super) ops: Vec<LogOp<'h>>,
     /// The interned keys.
     pub(super) numbers: Numbers<'h>,
     pub(super) keys: Vec<KeyFacts<'h>>,
@@ -31,7 +31,7 @@ pub(super) struct ParsedHistory<'h> {
 }
 
 /// One client operation that concerns logs, from invocation to completion.
-pub(super) struct Step<'h> {
+pub(super) struct LogOp<'h> {
     /// The invocation, or the completion if the history contains no invocation for it.
     pub(super) invocation: &'h Operation,
     /// The completion, or the invocation if the operation never completed.
@@ -64,20 +64,20 @@ pub(super) struct KeyFacts<'h> {
     pub(super) numbers: Numbers<'h>,
     pub(super) messages: Vec<MessageFacts>,
     /// The first ok poll that lists the key, with or without messages.
-    pub(super) polled: Option<StepId>,
+    pub(super) polled: Option<OpId>,
 }
 
 /// Facts about a message, collected from the whole history.
 #[derive(Clone, Default)]
 pub(super) struct MessageFacts {
     /// The last operation that sent the message.
-    pub(super) writer: Option<StepId>,
+    pub(super) writer: Option<OpId>,
     /// Whether any send of the message failed.
     pub(super) failed: bool,
     /// The first acknowledged send of the message.
-    pub(super) acknowledged: Option<StepId>,
+    pub(super) acknowledged: Option<OpId>,
     /// The first ok poll that returned the message.
-    pub(super) read: Option<StepId>,
+    pub(super) read: Option<OpId>,
 }
 
 impl<'h> ParsedHistory<'h> {
@@ -86,22 +86,22 @@ impl<'h> ParsedHistory<'h> {
         for key in &mut self.keys {
             key.messages = vec![MessageFacts::default(); key.numbers.values.len()];
         }
-        for (id, step) in self.steps.iter().enumerate() {
-            for (key, records) in &step.sends {
+        for (id, op) in self.ops.iter().enumerate() {
+            for (key, records) in &op.sends {
                 for record in records {
                     let facts = &mut self.keys[*key].messages[record.message];
                     if facts.writer.replace(id).is_some() {
                         self.repeated.get_or_insert((*key, record.message));
                     }
-                    facts.failed |= step.kind == Kind::Fail;
-                    if step.kind == Kind::Ok {
+                    facts.failed |= op.kind == Kind::Fail;
+                    if op.kind == Kind::Ok {
                         facts.acknowledged.get_or_insert(id);
                     }
                 }
             }
-            for (key, records) in &step.polls {
+            for (key, records) in &op.polls {
                 let key = &mut self.keys[*key];
-                if step.kind == Kind::Ok {
+                if op.kind == Kind::Ok {
                     key.polled.get_or_insert(id);
                     for record in records {
                         key.messages[record.message].read.get_or_insert(id);
@@ -122,18 +122,18 @@ impl<'h> ParsedHistory<'h> {
     }
 
     /// Returns the last operation that sent a message.
-    pub(super) fn writer(&self, key: Key, message: Message) -> StepId {
+    pub(super) fn writer(&self, key: Key, message: Message) -> OpId {
         let writer = self.keys[key].messages[message].writer;
         writer.expect("histories with messages that nobody sent are not judged")
     }
 
     /// Returns whether an operation's sends took effect. They did if the operation was
     /// acknowledged, or if its outcome is unknown but one of its messages was read.
-    pub(super) fn committed(&self, step: StepId) -> bool {
-        let step = &self.steps[step];
-        match step.kind {
+    pub(super) fn committed(&self, op: OpId) -> bool {
+        let op = &self.ops[op];
+        match op.kind {
             Kind::Ok => true,
-            Kind::Info => step.sends.iter().any(|(key, records)| {
+            Kind::Info => op.sends.iter().any(|(key, records)| {
                 let messages = &self.keys[*key].messages;
                 records
                     .iter()
@@ -144,7 +144,7 @@ impl<'h> ParsedHistory<'h> {
     }
 }
 
-impl Step<'_> {
+impl LogOp<'_> {
     /// Returns whether the operation sends or polls, which makes it a node of the dependency graph.
     pub(super) fn is_transaction(&self) -> bool {
         self.assigned.is_none()
@@ -158,7 +158,7 @@ impl Step<'_> {
     }
 
     /// Returns whether the operation definitely took effect before `other` began.
-    pub(super) fn precedes(&self, other: &Step) -> bool {
+    pub(super) fn precedes(&self, other: &LogOp) -> bool {
         self.kind == Kind::Ok && self.completion.index < other.invocation.index
     }
 }

@@ -8,52 +8,52 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Rules;
-use super::anomaly::{ErrorType, Findings, What};
+use super::anomaly::{ErrorType, FaultKind, Findings};
 use super::order::VersionOrder;
-use super::parsed::{Key, Logs, Message, ParsedHistory, Record, Step, StepId};
+use super::parsed::{Key, LogOp, Logs, Message, OpId, ParsedHistory, Record};
 use crate::history::{Kind, Process};
 
 /// The rules for one kind of progress through a log: polling or sending.
-struct Walk {
+struct Progress {
     /// The messages of an operation, by key.
-    messages: for<'s> fn(&'s Step<'_>) -> &'s Logs,
+    messages: for<'s> fn(&'s LogOp<'_>) -> &'s Logs,
     /// Whether an operation with this outcome advances its process's position.
     moves: fn(Kind) -> bool,
     /// Whether an assignment can reset a process's position.
     follows_assignments: bool,
-    within: Names,
-    between: Names,
+    within: JumpErrors,
+    between: JumpErrors,
 }
 
 /// The error types for a step of more than one index and a step of less than one index.
-struct Names {
+struct JumpErrors {
     skip: Option<ErrorType>,
     nonmonotonic: ErrorType,
 }
 
-const POLLS: Walk = Walk {
-    messages: |step| &step.polls,
+const POLLS: Progress = Progress {
+    messages: |op| &op.polls,
     moves: |kind| kind == Kind::Ok,
     follows_assignments: true,
-    within: Names {
+    within: JumpErrors {
         skip: Some(ErrorType::IntPollSkip),
         nonmonotonic: ErrorType::IntNonmonotonicPoll,
     },
-    between: Names {
+    between: JumpErrors {
         skip: Some(ErrorType::PollSkip),
         nonmonotonic: ErrorType::NonmonotonicPoll,
     },
 };
 
-const SENDS: Walk = Walk {
-    messages: |step| &step.sends,
+const SENDS: Progress = Progress {
+    messages: |op| &op.sends,
     moves: |kind| kind != Kind::Fail,
     follows_assignments: false,
-    within: Names {
+    within: JumpErrors {
         skip: Some(ErrorType::IntSendSkip),
         nonmonotonic: ErrorType::IntNonmonotonicSend,
     },
-    between: Names {
+    between: JumpErrors {
         // Other processes may send between two sends of one process.
         skip: None,
         nonmonotonic: ErrorType::NonmonotonicSend,
@@ -62,27 +62,27 @@ const SENDS: Walk = Walk {
 
 /// A process's position in a log: its last operation on the log, and that operation's last message.
 /// An empty poll has no message.
-type Position = (StepId, Option<Message>);
+type Position = (OpId, Option<Message>);
 
 /// Finds skipped messages and backward steps, both within and between operations.
 pub(super) fn find_jumps(parsed: &ParsedHistory, orders: &[VersionOrder], findings: &mut Findings) {
     let is_jepsen = parsed.rules == Rules::Jepsen;
-    for walk in [POLLS, SENDS] {
+    for progress in [POLLS, SENDS] {
         let mut processes: BTreeMap<Process, BTreeMap<Key, Position>> = BTreeMap::new();
-        for (id, step) in parsed.steps.iter().enumerate() {
-            let positions = processes.entry(step.completion.process).or_default();
+        for (id, op) in parsed.ops.iter().enumerate() {
+            let positions = processes.entry(op.completion.process).or_default();
             // After an assignment that may have taken effect, a process keeps only the positions of
             // the assigned keys.
-            if let Some(keys) = &step.assigned
-                && step.kind != Kind::Fail
-                && (walk.follows_assignments || is_jepsen)
+            if let Some(keys) = &op.assigned
+                && op.kind != Kind::Fail
+                && (progress.follows_assignments || is_jepsen)
             {
-                let is_kept = is_jepsen || !step.seeks();
+                let is_kept = is_jepsen || !op.seeks();
                 let keys: BTreeSet<&Key> = keys.iter().filter(|_| is_kept).collect();
                 positions.retain(|key, _| keys.contains(key));
             }
-            for (key, records) in (walk.messages)(step) {
-                let mut compare = |from: Position, to: Position, names: &Names| {
+            for (key, records) in (progress.messages)(op) {
+                let mut compare = |from: Position, to: Position, names: &JumpErrors| {
                     let (Some(sent), Some(next)) = (from.1, to.1) else {
                         return;
                     };
@@ -93,26 +93,26 @@ pub(super) fn find_jumps(parsed: &ParsedHistory, orders: &[VersionOrder], findin
                         Some(_) => Some(names.nonmonotonic),
                     };
                     if let (Some(error), Some(delta)) = (error, delta) {
-                        let (messages, steps) = (vec![sent, next], vec![from.0, to.0]);
-                        findings.add_fault(error, *key, messages, steps, What::Jump { delta });
+                        let (messages, ops) = (vec![sent, next], vec![from.0, to.0]);
+                        findings.add_fault(error, *key, messages, ops, FaultKind::Jump { delta });
                     }
                 };
                 let place = |record: &Record| (id, Some(record.message));
                 for pair in records.windows(2) {
-                    compare(place(&pair[0]), place(&pair[1]), &walk.within);
+                    compare(place(&pair[0]), place(&pair[1]), &progress.within);
                 }
                 let first = records.first().map_or((id, None), place);
                 let last = records.last().map_or((id, None), place);
-                if !(walk.moves)(step.kind) {
+                if !(progress.moves)(op.kind) {
                     continue;
                 }
                 if let Some(before) = positions.get(key) {
-                    compare(*before, first, &walk.between);
+                    compare(*before, first, &progress.between);
                 }
                 // In Jepsen, an empty poll or an indeterminate send also replaces the position.
                 // Jepsen therefore misses a jump across such an operation, and reports a send that
                 // took effect late as an error.
-                if is_jepsen || (step.kind == Kind::Ok && !records.is_empty()) {
+                if is_jepsen || (op.kind == Kind::Ok && !records.is_empty()) {
                     positions.insert(*key, last);
                 }
             }

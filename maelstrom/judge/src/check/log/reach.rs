@@ -6,9 +6,9 @@
 
 use std::collections::BTreeMap;
 
-use super::anomaly::{ErrorType, Findings, What};
+use super::anomaly::{ErrorType, FaultKind, Findings};
 use super::order::VersionOrder;
-use super::parsed::{Key, Message, ParsedHistory, StepId};
+use super::parsed::{Key, Message, OpId, ParsedHistory};
 use crate::history::{Kind, Process};
 
 /// The number of consecutive empty polls after which a reader is assumed to have read all of its
@@ -18,12 +18,12 @@ const EMPTY_POLLS: usize = 3;
 /// A process that reads from the beginning.
 struct Reader {
     /// The assignment that moved the reader to the beginning.
-    begun: StepId,
+    begun: OpId,
     /// The last index that the reader has read for each key, if any.
     positions: BTreeMap<Key, Option<usize>>,
     /// The number of empty polls since the last message.
     empty_polls: usize,
-    last_poll: StepId,
+    last_poll: OpId,
 }
 
 /// Finds the messages that a final reader did not receive, although they were acknowledged before
@@ -34,11 +34,11 @@ pub(super) fn find_unreached(
     findings: &mut Findings,
 ) {
     let mut readers: BTreeMap<Process, Reader> = BTreeMap::new();
-    for (id, step) in parsed.steps.iter().enumerate() {
-        let process = step.completion.process;
-        if let Some(keys) = &step.assigned {
+    for (id, op) in parsed.ops.iter().enumerate() {
+        let process = op.completion.process;
+        if let Some(keys) = &op.assigned {
             readers.remove(&process);
-            if step.kind == Kind::Ok && step.seeks() {
+            if op.kind == Kind::Ok && op.seeks() {
                 let reader = Reader {
                     begun: id,
                     positions: keys.iter().map(|key| (*key, None)).collect(),
@@ -47,13 +47,13 @@ pub(super) fn find_unreached(
                 };
                 readers.insert(process, reader);
             }
-        } else if step.kind == Kind::Ok
-            && step.completion.f == "poll"
+        } else if op.kind == Kind::Ok
+            && op.completion.f == "poll"
             && let Some(reader) = readers.get_mut(&process)
         {
             reader.last_poll = id;
             reader.empty_polls += 1;
-            for (key, records) in &step.polls {
+            for (key, records) in &op.polls {
                 if let Some(last) = records.last() {
                     reader.empty_polls = 0;
                     let index = orders[*key].last[last.message];
@@ -76,19 +76,25 @@ impl Reader {
         orders: &[VersionOrder],
         findings: &mut Findings,
     ) {
-        let begun = &parsed.steps[self.begun];
+        let begun = &parsed.ops[self.begun];
         for (&key, &position) in &self.positions {
             let (facts, order) = (&parsed.keys[key].messages, &orders[key]);
             let writer = |message: Message| parsed.writer(key, message);
             let is_missing = |&message: &Message| {
-                let was_there = parsed.steps[writer(message)].precedes(begun);
+                let was_there = parsed.ops[writer(message)].precedes(begun);
                 facts[message].read.is_some() && was_there && order.first[message] > position
             };
             let mut messages: Vec<Message> = (0..facts.len()).filter(is_missing).collect();
             messages.sort_by_key(|&message| order.first[message]);
             if let Some(&first) = messages.first() {
-                let steps = vec![writer(first), self.last_poll];
-                findings.add_fault(ErrorType::Unreached, key, messages, steps, What::Unreached);
+                let ops = vec![writer(first), self.last_poll];
+                findings.add_fault(
+                    ErrorType::Unreached,
+                    key,
+                    messages,
+                    ops,
+                    FaultKind::Unreached,
+                );
             }
         }
     }

@@ -1,6 +1,6 @@
 //! Parses the values of a history's operations into numbered keys and messages.
 
-use super::parsed::{Key, KeyFacts, Logs, ParsedHistory, Record, Step};
+use super::parsed::{Key, KeyFacts, LogOp, Logs, ParsedHistory, Record};
 use super::{Rules, Undecided};
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
@@ -69,7 +69,7 @@ impl<'h> ParsedHistory<'h> {
             );
             Undecided::new("malformed-operation", [("index", op.into())], text)
         })?;
-        self.steps.push(Step {
+        self.ops.push(LogOp {
             invocation,
             completion,
             kind,
@@ -83,11 +83,11 @@ impl<'h> ParsedHistory<'h> {
     /// Parses a transaction into its sends and its polls.
     fn transaction(&mut self, value: &'h Value) -> Option<(Logs, Logs)> {
         let (mut sends, mut polls) = (Logs::new(), Logs::new());
-        for step in items(value)? {
-            match step.as_seq()? {
-                [f, key, what] if f.as_keyword() == Some("send") => {
+        for mop in items(value)? {
+            match mop.as_seq()? {
+                [f, key, argument] if f.as_keyword() == Some("send") => {
                     let key = self.number(key);
-                    let record = match what {
+                    let record = match argument {
                         Value::Vector(pair) => self.record(key, pair)?,
                         message => Record {
                             offset: None,

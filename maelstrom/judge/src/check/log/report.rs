@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 
 use super::Counterexample;
-use super::anomaly::{Anomaly, ErrorType, Fault, Findings, What};
+use super::anomaly::{Anomaly, ErrorType, Fault, FaultKind, Findings};
 use super::cycle::Edge;
 use super::order::VersionOrder;
-use super::parsed::{Key, Message, ParsedHistory, StepId};
+use super::parsed::{Key, Message, OpId, ParsedHistory};
 use crate::check::{Contradiction, Finding};
 use crate::edn::Value;
 use crate::history::Kind;
@@ -101,7 +101,7 @@ impl Report<'_, '_> {
                 first => {
                     let errs = match first {
                         Anomaly::NoDependencies => edn(first),
-                        _ => Value::list(most_telling(anomalies).into_iter().map(edn)),
+                        _ => Value::list(best_examples(anomalies).into_iter().map(edn)),
                     };
                     Value::map([("count", anomalies.len().into()), ("errs", errs)])
                 }
@@ -123,10 +123,10 @@ impl Report<'_, '_> {
             let first = anomalies
                 .iter()
                 .min_by_key(|anomaly| self.proof(anomaly).0.into_iter().max())?;
-            let (steps, log) = self.proof(first);
+            let (ops, log) = self.proof(first);
             let mut operations = Vec::new();
-            for step in steps {
-                let index = self.parsed.steps[step].completion.index;
+            for op in ops {
+                let index = self.parsed.ops[op].completion.index;
                 if !operations.contains(&index) {
                     operations.push(index);
                 }
@@ -155,9 +155,9 @@ impl Report<'_, '_> {
 
     /// Returns the operations that prove an anomaly, and the affected messages if it concerns a
     /// single log.
-    fn proof<'f>(&self, anomaly: &'f Anomaly) -> (Vec<StepId>, Option<(Key, &'f [Message])>) {
+    fn proof<'f>(&self, anomaly: &'f Anomaly) -> (Vec<OpId>, Option<(Key, &'f [Message])>) {
         match anomaly {
-            Anomaly::Fault(fault) => (fault.steps.clone(), Some((fault.key, &fault.messages))),
+            Anomaly::Fault(fault) => (fault.ops.clone(), Some((fault.key, &fault.messages))),
             Anomaly::Unseen(messages) => {
                 let (key, messages) = &messages[0];
                 let writers = messages.iter().take(LISTED_MAX);
@@ -165,7 +165,7 @@ impl Report<'_, '_> {
                 (writers.collect(), Some((*key, messages)))
             }
             Anomaly::Cycle(edges) => (edges.iter().map(|edge| edge.from).collect(), None),
-            Anomaly::Component(steps) => (steps.clone(), None),
+            Anomaly::Component(ops) => (ops.clone(), None),
             Anomaly::NoDependencies => (Vec::new(), None),
         }
     }
@@ -176,7 +176,7 @@ impl Report<'_, '_> {
             Anomaly::Fault(fault) => self.fault(error, fault),
             Anomaly::Unseen(messages) => self.unseen(messages),
             Anomaly::Cycle(edges) => self.cycle(error, edges),
-            Anomaly::Component(steps) => self.component(error, steps),
+            Anomaly::Component(ops) => self.component(error, ops),
             Anomaly::NoDependencies => (
                 true.into(),
                 "no operation began after another was acknowledged, and nothing was polled, so \
@@ -187,57 +187,57 @@ impl Report<'_, '_> {
     }
 
     fn fault(&self, error: ErrorType, fault: &Fault) -> (Value, String) {
-        let (key, messages, steps) = (fault.key, &fault.messages, &fault.steps);
+        let (key, messages, ops) = (fault.key, &fault.messages, &fault.ops);
         let order = &self.orders[key];
         let name = self.key(key);
         let value = self.message(key, messages[0]);
         let values = || messages.iter().map(|&message| self.message(key, message));
         let sent = self.messages_and_sends(key, messages);
-        let last = steps[steps.len() - 1];
-        let reader = self.step(last);
-        let operation = |step: StepId, near: &[Message]| self.operation(step, key, near);
+        let last = ops[ops.len() - 1];
+        let reader = self.op(last);
+        let operation = |op: OpId, near: &[Message]| self.operation(op, key, near);
         let mut entries = vec![("key", name.clone())];
         let mut entry = |name, value: Value| entries.push((name, value));
-        let text = match &fault.what {
-            What::Conflict { index } => {
+        let text = match &fault.kind {
+            FaultKind::Conflict { index } => {
                 let offset = order.offsets[*index];
                 entry("offset", offset.into());
                 entry("index", (*index).into());
                 entry("values", Value::set(values()));
                 format!("key {name} has several messages at offset {offset}: {sent}")
             }
-            What::Duplicate { offsets } => {
+            FaultKind::Duplicate { offsets } => {
                 entry("value", value);
                 entry("count", offsets.len().into());
                 entry("offsets", Value::vector(offsets.iter().copied()));
                 let offsets = list(offsets.iter());
                 format!("key {name} has message {sent} at several offsets: {offsets}")
             }
-            What::Dirty if error == ErrorType::PrecommittedRead => {
+            FaultKind::Dirty if error == ErrorType::PrecommittedRead => {
                 entry("value", value.clone());
                 entry("op", operation(last, messages));
                 format!("{reader} polled message {value} of key {name}, which it sent itself")
             }
-            What::Dirty => {
+            FaultKind::Dirty => {
                 entry("value", value);
-                entry("writer", operation(steps[0], messages));
+                entry("writer", operation(ops[0], messages));
                 entry("reader", operation(last, messages));
                 format!("{reader} polled message {sent} of key {name}, whose send failed")
             }
-            What::Lost { index, max_read } => {
+            FaultKind::Lost { index, max_read } => {
                 entry("value", value);
                 entry("index", (*index).into());
                 entry("max-read-index", (*max_read).into());
-                entry("writer", operation(steps[0], messages));
+                entry("writer", operation(ops[0], messages));
                 entry("max-read", operation(last, &order.seen[*max_read]));
                 let offset = order.offsets[*max_read];
                 format!(
                     "no successful poll returned message {sent} of key {name}, although {reader} reached offset {offset}"
                 )
             }
-            What::Jump { delta } => self.jump(error, fault, *delta, &mut entries),
-            What::Unreached => {
-                let poll = self.parsed.steps[last].completion;
+            FaultKind::Jump { delta } => self.jump(error, fault, *delta, &mut entries),
+            FaultKind::Unreached => {
+                let poll = self.parsed.ops[last].completion;
                 entry("poll", poll.index.into());
                 entry("messages", Value::list(values().take(SHOWN_SMALL)));
                 format!(
@@ -257,9 +257,9 @@ impl Report<'_, '_> {
         delta: i64,
         entries: &mut Vec<(&str, Value)>,
     ) -> String {
-        let (key, messages, steps) = (fault.key, &fault.messages, &fault.steps);
+        let (key, messages, ops) = (fault.key, &fault.messages, &fault.ops);
         let order = &self.orders[key];
-        let [first, second] = [0, 1].map(|i| self.parsed.steps[steps[i]].completion);
+        let [first, second] = [0, 1].map(|i| self.parsed.ops[ops[i]].completion);
         let place = |message: Message| {
             let offset = order
                 .offset_of(message)
@@ -306,10 +306,8 @@ impl Report<'_, '_> {
         } else {
             text += ", which is not a later offset";
         }
-        let mut operations = steps
-            .iter()
-            .map(|&step| self.operation(step, key, messages));
-        entries.push(match steps[0] == steps[1] {
+        let mut operations = ops.iter().map(|&op| self.operation(op, key, messages));
+        entries.push(match ops[0] == ops[1] {
             true => ("op", operations.next().into()),
             false => ("ops", Value::vector(operations)),
         });
@@ -328,9 +326,9 @@ impl Report<'_, '_> {
             let shown = messages.iter().take(SHOWN_SMALL);
             Value::list(shown.map(|&message| self.message(key, message)))
         });
-        let mut ended = self.parsed.steps.iter();
-        let last = ended.rfind(|step| step.kind == Kind::Ok && step.is_transaction());
-        let time = last.map(|step| step.completion.time.as_nanos() as i128);
+        let mut ended = self.parsed.ops.iter();
+        let last = ended.rfind(|op| op.kind == Kind::Ok && op.is_transaction());
+        let time = last.map(|op| op.completion.time.as_nanos() as i128);
         let edn = Value::map([
             ("time", time.into()),
             ("unseen", by_key(&|_, messages| messages.len().into())),
@@ -353,12 +351,12 @@ impl Report<'_, '_> {
     }
 
     fn cycle(&self, error: ErrorType, edges: &[Edge]) -> (Value, String) {
-        let whole = |step: StepId| self.parsed.steps[step].completion.to_edn();
+        let whole = |op: OpId| self.parsed.ops[op].completion.to_edn();
         let nodes = edges.iter().chain(&edges[..1]).map(|edge| edge.from);
-        let steps = edges.iter().map(|edge| {
-            let (from, to) = (self.step(edge.from), self.step(edge.to));
+        let links = edges.iter().map(|edge| {
+            let (from, to) = (self.op(edge.from), self.op(edge.to));
             let Some((key, message)) = edge.message else {
-                let invocation = self.parsed.steps[edge.to].invocation;
+                let invocation = self.parsed.ops[edge.to].invocation;
                 let edn = [
                     ("type", Value::keyword("realtime")),
                     ("a'", whole(edge.from)),
@@ -377,36 +375,33 @@ impl Report<'_, '_> {
             ];
             (Value::map(edn), text)
         });
-        let (steps, texts): (Vec<Value>, Vec<String>) = steps.unzip();
+        let (links, texts): (Vec<Value>, Vec<String>) = links.unzip();
         let edn = Value::map([
             ("cycle", Value::vector(nodes.map(whole))),
-            ("steps", Value::list(steps)),
+            ("steps", Value::list(links)),
             ("type", Value::keyword(error.name())),
         ]);
         (edn, texts.join("; "))
     }
 
-    fn component(&self, error: ErrorType, steps: &[StepId]) -> (Value, String) {
+    fn component(&self, error: ErrorType, ops: &[OpId]) -> (Value, String) {
         let (not, edges): (_, &[&str]) = match error {
             ErrorType::Pl2CycleExists => ("read-committed", &["union", "ww", "wr"]),
             _ => ("strong-read-committed", &["union", "ww", "wr", "realtime"]),
         };
-        let index = |step: &StepId| self.parsed.steps[*step].completion.index;
+        let index = |op: &OpId| self.parsed.ops[*op].completion.index;
         let edges = edges.iter().map(|edge| Value::keyword(*edge));
         let edn = Value::map([
             ("type", Value::keyword(error.name())),
             ("not", Value::keyword(not)),
             ("subgraph", Value::vector(edges)),
-            ("scc-size", steps.len().into()),
-            (
-                "scc",
-                Value::set(steps.iter().map(|step| index(step).into())),
-            ),
+            ("scc-size", ops.len().into()),
+            ("scc", Value::set(ops.iter().map(|op| index(op).into()))),
         ]);
         let text = format!(
             "{} operations form a cycle, including operation {}",
-            steps.len(),
-            index(&steps[0])
+            ops.len(),
+            index(&ops[0])
         );
         (edn, text)
     }
@@ -422,7 +417,7 @@ impl Report<'_, '_> {
     /// Formats messages like `7 (acknowledged in operation 12), 8 (refused in operation 14)`.
     fn messages_and_sends(&self, key: Key, messages: &[Message]) -> String {
         list(messages.iter().map(|&message| {
-            let writer = &self.parsed.steps[self.parsed.writer(key, message)];
+            let writer = &self.parsed.ops[self.parsed.writer(key, message)];
             let sent = match writer.kind {
                 Kind::Ok => "acknowledged",
                 Kind::Fail => "refused",
@@ -437,8 +432,8 @@ impl Report<'_, '_> {
     }
 
     /// Formats an operation like `operation 12 (process 3)`.
-    fn step(&self, step: StepId) -> String {
-        let completion = self.parsed.steps[step].completion;
+    fn op(&self, op: OpId) -> String {
+        let completion = self.parsed.ops[op].completion;
         format!(
             "operation {} (process {})",
             completion.index, completion.process
@@ -447,13 +442,13 @@ impl Report<'_, '_> {
 
     /// Returns an operation as EDN. A very large poll is trimmed to the messages of `key` around
     /// the messages in `near`.
-    fn operation(&self, step: StepId, key: Key, near: &[Message]) -> Value {
-        let step = &self.parsed.steps[step];
-        let polled: usize = step.polls.iter().map(|(_, records)| records.len()).sum();
+    fn operation(&self, op: OpId, key: Key, near: &[Message]) -> Value {
+        let op = &self.parsed.ops[op];
+        let polled: usize = op.polls.iter().map(|(_, records)| records.len()).sum();
         if polled <= POLLED_MAX {
-            return step.completion.to_edn();
+            return op.completion.to_edn();
         }
-        let records = step.polls.iter().filter(|(polled, _)| *polled == key);
+        let records = op.polls.iter().filter(|(polled, _)| *polled == key);
         let records: Vec<_> = records.flat_map(|(_, records)| records).collect();
         let windows = records.iter().enumerate().filter(|(at, _)| {
             let window = at.saturating_sub(NEAR)..records.len().min(at + NEAR + 1);
@@ -465,7 +460,7 @@ impl Report<'_, '_> {
             Value::vector([record.offset.into(), self.message(key, record.message)])
         });
         let logs = Value::Map([(self.key(key), Value::vector(pairs))].into());
-        let mut shown = step.completion.clone();
+        let mut shown = op.completion.clone();
         shown.value = Value::vector([Value::vector([Value::keyword("poll"), logs])]);
         shown.to_edn()
     }
@@ -473,22 +468,24 @@ impl Report<'_, '_> {
 
 /// Selects the examples to show: the largest skips, the largest backward steps, the shortest cycles
 /// and the simplest conflicts.
-fn most_telling(anomalies: &[Anomaly]) -> Vec<&Anomaly> {
+fn best_examples(anomalies: &[Anomaly]) -> Vec<&Anomaly> {
     let mut shown: Vec<&Anomaly> = anomalies.iter().collect();
     shown.sort_by_key(|anomaly| match anomaly {
-        Anomaly::Fault(fault) => match &fault.what {
-            What::Conflict { .. } => fault.messages.len() as i64,
-            What::Duplicate { offsets } => offsets.len() as i64,
-            What::Jump { delta } => *delta,
+        Anomaly::Fault(fault) => match &fault.kind {
+            FaultKind::Conflict { .. } => fault.messages.len() as i64,
+            FaultKind::Duplicate { offsets } => offsets.len() as i64,
+            FaultKind::Jump { delta } => *delta,
             _ => 0,
         },
         Anomaly::Cycle(edges) => edges.len() as i64,
         _ => 0,
     });
     match &anomalies[0] {
-        Anomaly::Fault(fault) => match fault.what {
-            What::Jump { delta: 2.. } => _ = shown.drain(..shown.len().saturating_sub(SHOWN_LARGE)),
-            What::Jump { .. } => shown.truncate(SHOWN_LARGE),
+        Anomaly::Fault(fault) => match fault.kind {
+            FaultKind::Jump { delta: 2.. } => {
+                _ = shown.drain(..shown.len().saturating_sub(SHOWN_LARGE))
+            }
+            FaultKind::Jump { .. } => shown.truncate(SHOWN_LARGE),
             _ => shown.truncate(SHOWN_SMALL),
         },
         _ => shown.truncate(SHOWN_LARGE),

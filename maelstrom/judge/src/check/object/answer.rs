@@ -6,10 +6,10 @@ use super::search::{Found, search};
 use super::{Call, Model};
 
 /// The maximum number of calls in a contradiction that is minimized.
-const MINIMISED: usize = 300;
+const MAX_MINIMIZED: usize = 300;
 
 /// The total number of configurations that the minimization of a contradiction may visit.
-const MINIMISING_BUDGET: usize = 200_000;
+const MINIMIZATION_BUDGET: usize = 200_000;
 
 /// Whether calls can be ordered so that each has its recorded result and takes effect between its
 /// invocation and its return.
@@ -93,7 +93,7 @@ fn smallest<M: Model>(
         .collect();
     let is_answered = |call: &usize| calls[*call].returned.is_some_and(|at| Some(at) <= end);
     let mut needed: Vec<usize> = before.iter().copied().filter(is_answered).collect();
-    let mut looked_at = 0;
+    let mut visited = 0;
     // Checks whether `kept` is still not linearizable if all other calls may take effect at any
     // time, or never. Also returns whether any budget remains.
     let mut is_enough = |kept: &[usize]| {
@@ -109,19 +109,19 @@ fn smallest<M: Model>(
         let mut share = 0;
         let found = search(model, &relaxed, equal, &mut |now| {
             share = now;
-            now < MINIMISING_BUDGET / 40
+            now < MINIMIZATION_BUDGET / 40
         });
-        looked_at += share;
+        visited += share;
         (
             matches!(found, Found::Stuck { .. }),
-            looked_at < MINIMISING_BUDGET,
+            visited < MINIMIZATION_BUDGET,
         )
     };
     // Most contradictions involve only the calls shortly before the stuck call.
     needed.sort_by_key(|&call| calls[call].returned);
     let windows = (0..)
         .map(|power| 1 << power)
-        .take_while(|&length| length <= MINIMISED);
+        .take_while(|&length| length <= MAX_MINIMIZED);
     for length in windows {
         let window = &needed[needed.len().saturating_sub(length)..];
         let (is_enough, may_go_on) = is_enough(window);
@@ -133,7 +133,7 @@ fn smallest<M: Model>(
         }
     }
     needed.sort_by_key(|&call| calls[call].invoked);
-    if needed.len() > MINIMISED {
+    if needed.len() > MAX_MINIMIZED {
         return needed;
     }
     let mut is_over = false;

@@ -11,27 +11,27 @@
 //! use eddy_judge::check::object::{Model, Recorder};
 //!
 //! #[derive(Clone, Debug, PartialEq)]
-//! enum Ask { Push(u32), Pop }
+//! enum Request { Push(u32), Pop }
 //!
 //! /// A queue. An operation is a request with its response, if there is one.
 //! struct Queue;
 //!
 //! impl Model for Queue {
 //!     type State = VecDeque<u32>;
-//!     type Op = (Ask, Option<Option<u32>>);
+//!     type Op = (Request, Option<Option<u32>>);
 //!
 //!     fn initial(&self) -> VecDeque<u32> {
 //!         VecDeque::new()
 //!     }
 //!
-//!     fn step(&self, state: &VecDeque<u32>, (ask, answer): &Self::Op) -> Vec<VecDeque<u32>> {
+//!     fn step(&self, state: &VecDeque<u32>, (request, response): &Self::Op) -> Vec<VecDeque<u32>> {
 //!         let mut next = state.clone();
-//!         let popped = match ask {
-//!             Ask::Push(item) => { next.push_back(*item); None }
-//!             Ask::Pop => next.pop_front(),
+//!         let popped = match request {
+//!             Request::Push(item) => { next.push_back(*item); None }
+//!             Request::Pop => next.pop_front(),
 //!         };
 //!         // An unanswered call may have had any result.
-//!         if answer.is_none_or(|answer| answer == popped) { vec![next] } else { vec![] }
+//!         if response.is_none_or(|response| response == popped) { vec![next] } else { vec![] }
 //!     }
 //! }
 //!
@@ -41,10 +41,10 @@
 //!     for process in 0..4 {
 //!         let (queue, history) = (&queue, &history);
 //!         threads.spawn(move || for item in 0..50 {
-//!             history.invoke(process, Ask::Push(item));
+//!             history.invoke(process, Request::Push(item));
 //!             queue.lock().unwrap().push_back(item);
 //!             history.complete(process, None);
-//!             history.invoke(process, Ask::Pop);
+//!             history.invoke(process, Request::Pop);
 //!             let popped = queue.lock().unwrap().pop_front();
 //!             history.complete(process, popped);
 //!         });
@@ -63,38 +63,38 @@
 //! use eddy_judge::check::object::{Model, Recorder};
 //!
 //! #[derive(Clone, Debug, PartialEq)]
-//! enum Ask { Get(&'static str), Put(&'static str, u32) }
+//! enum Request { Get(&'static str), Put(&'static str, u32) }
 //!
 //! /// One key of a store.
 //! struct Register;
 //!
 //! impl Model for Register {
 //!     type State = Option<u32>;
-//!     type Op = (Ask, Option<Option<u32>>);
+//!     type Op = (Request, Option<Option<u32>>);
 //!
 //!     fn initial(&self) -> Option<u32> {
 //!         None
 //!     }
 //!
-//!     fn step(&self, state: &Option<u32>, (ask, answer): &Self::Op) -> Vec<Option<u32>> {
-//!         match ask {
-//!             Ask::Put(_, value) => vec![Some(*value)],
-//!             Ask::Get(_) if answer.is_none_or(|seen| seen == *state) => vec![*state],
-//!             Ask::Get(_) => vec![],
+//!     fn step(&self, state: &Option<u32>, (request, response): &Self::Op) -> Vec<Option<u32>> {
+//!         match request {
+//!             Request::Put(_, value) => vec![Some(*value)],
+//!             Request::Get(_) if response.is_none_or(|seen| seen == *state) => vec![*state],
+//!             Request::Get(_) => vec![],
 //!         }
 //!     }
 //!
-//!     fn is_read(&self, (ask, _): &Self::Op) -> bool {
-//!         matches!(ask, Ask::Get(_))
+//!     fn is_read(&self, (request, _): &Self::Op) -> bool {
+//!         matches!(request, Request::Get(_))
 //!     }
 //! }
 //!
-//! # async fn request(_: &Ask) -> Result<Option<u32>, std::io::Error> { Ok(None) }
+//! # async fn send(_: &Request) -> Result<Option<u32>, std::io::Error> { Ok(None) }
 //! /// A client, running under `turmoil`, `madsim` or any other simulator.
-//! async fn client(process: u64, asks: Vec<Ask>, history: &Recorder<Ask, Option<u32>>) {
-//!     for ask in asks {
-//!         history.invoke(process, ask.clone());
-//!         if let Ok(reply) = request(&ask).await {
+//! async fn client(process: u64, requests: Vec<Request>, history: &Recorder<Request, Option<u32>>) {
+//!     for request in requests {
+//!         history.invoke(process, request.clone());
+//!         if let Ok(reply) = send(&request).await {
 //!             history.complete(process, reply);
 //!         }
 //!     }
@@ -102,14 +102,14 @@
 //!
 //! let history = Recorder::new();
 //! # let run = async {
-//! client(0, vec![Ask::Put("x", 1), Ask::Get("x")], &history).await;
+//! client(0, vec![Request::Put("x", 1), Request::Get("x")], &history).await;
 //! # };
 //! # let mut run = std::pin::pin!(run);
 //! # let _ = run.as_mut().poll(&mut std::task::Context::from_waker(std::task::Waker::noop()));
 //! # use std::future::Future;
 //! // Each key is a separate object.
-//! let judgement = history.check_by_key(&Register, |ask| match ask {
-//!     Ask::Get(key) | Ask::Put(key, _) => *key,
+//! let judgement = history.check_by_key(&Register, |request| match request {
+//!     Request::Get(key) | Request::Put(key, _) => *key,
 //! });
 //! // The mock store loses every write.
 //! assert_eq!(judgement.verdict(), Verdict::Invalid);
@@ -197,8 +197,8 @@ pub enum Outcome {
 /// which makes it faster when many calls are unanswered.
 pub fn linearize<M: Model>(model: &M, calls: &[Call<M::Op>], budget: usize) -> Outcome {
     let calls: Vec<Call<&M::Op>> = calls.iter().map(Call::as_ref).collect();
-    match search(model, &calls, &|_, _| false, &mut |looked_at| {
-        looked_at < budget
+    match search(model, &calls, &|_, _| false, &mut |visited| {
+        visited < budget
     }) {
         Found::Order(_) => Outcome::Linearizable,
         Found::Stuck { call, .. } => Outcome::Stuck(call),

@@ -194,7 +194,7 @@ where
                 .iter()
                 .filter_map(|&number| calls[number].call.clone())
                 .collect();
-            let answer = judge(model, &own, &mut |looked_at| looked_at < BUDGET);
+            let answer = judge(model, &own, &mut |visited| visited < BUDGET);
             let number = |position: &usize| numbers[*position];
             let name = match format!("{key:?}").as_str() {
                 "()" => "the history".to_owned(),

@@ -36,7 +36,7 @@ pub(super) enum Found<S> {
 }
 
 /// For each attempt, the maximum number of unanswered calls that may take effect in a row.
-const DETOURS: [usize; 4] = [0, 1, 3, usize::MAX];
+const DEPTH_LIMITS: [usize; 4] = [0, 1, 3, usize::MAX];
 
 /// The number of frames at the top of the stack that keep their moves in memory. The search rarely
 /// backtracks further.
@@ -51,13 +51,13 @@ pub(super) fn search<M: Model>(
     may_go_on: &mut dyn FnMut(usize) -> bool,
 ) -> Found<M::State> {
     let layout = Layout::new(model, calls, equal);
-    let (mut looked_at, mut furthest) = (0, 0);
-    for (attempt, longest) in DETOURS.into_iter().enumerate() {
+    let (mut visited, mut furthest) = (0, 0);
+    for (attempt, longest) in DEPTH_LIMITS.into_iter().enumerate() {
         // Limit the early attempts, so that most of the budget remains for the later ones.
-        let last = attempt + 1 == DETOURS.len();
+        let last = attempt + 1 == DEPTH_LIMITS.len();
         let share = match last {
             true => usize::MAX,
-            false => 4 * looked_at.max(50 * calls.len() + 20_000),
+            false => 4 * visited.max(50 * calls.len() + 20_000),
         };
         let mut search = Search {
             model,
@@ -70,12 +70,12 @@ pub(super) fn search<M: Model>(
             path: Vec::new(),
             dead: BTreeMap::new(),
             frontier: (0, BTreeSet::new()),
-            looked_at,
+            visited,
             steps: 0,
             effects: UsualEffects::new(layout.unanswered.len()),
         };
-        let found = search.run(&mut |looked_at| looked_at < share && may_go_on(looked_at));
-        looked_at = search.looked_at;
+        let found = search.run(&mut |visited| visited < share && may_go_on(visited));
+        visited = search.visited;
         furthest = furthest.max(search.frontier.0);
         match found {
             Some(order) => return Found::Order(order),
@@ -88,7 +88,7 @@ pub(super) fn search<M: Model>(
                 };
             }
         }
-        if !may_go_on(looked_at) {
+        if !may_go_on(visited) {
             break;
         }
     }
@@ -99,7 +99,7 @@ pub(super) fn search<M: Model>(
 
 /// A state of the search: the calls placed so far and their effect.
 #[derive(Clone)]
-struct Situation<S> {
+struct Configuration<S> {
     /// The index of the first answered call that has not been placed.
     layer: u32,
     state: Rc<S>,
@@ -113,9 +113,9 @@ struct Situation<S> {
 
 /// An entry of the search stack.
 struct Frame<S> {
-    at: Situation<S>,
+    at: Configuration<S>,
     /// The untried moves, most promising last.
-    moves: Vec<Situation<S>>,
+    moves: Vec<Configuration<S>>,
     /// The number of moves that were dropped to save memory. They are recomputed if the search
     /// backtracks to this frame.
     dropped: usize,
@@ -141,7 +141,7 @@ struct Search<'a, M: Model> {
     dead: Dead<M::State>,
     /// The highest layer reached, and the states there.
     frontier: (u32, BTreeSet<Rc<M::State>>),
-    looked_at: usize,
+    visited: usize,
     /// The number of steps through unanswered calls.
     steps: usize,
     effects: UsualEffects<M::State>,
@@ -150,7 +150,7 @@ struct Search<'a, M: Model> {
 impl<M: Model> Search<'_, M> {
     /// Returns the linearization, if one was found.
     fn run(&mut self, may_go_on: &mut dyn FnMut(usize) -> bool) -> Option<Vec<usize>> {
-        let root = Situation {
+        let root = Configuration {
             layer: 0,
             state: Rc::new(self.model.initial()),
             placed: Vec::new(),
@@ -159,12 +159,12 @@ impl<M: Model> Search<'_, M> {
         };
         let mut next = Some(self.settled(root));
         while let Some(to) = next {
-            self.looked_at += 1;
+            self.visited += 1;
             if to.layer == self.layout.layers() {
                 let path = self.path.iter().map(|frame| &frame.at).chain([&to]);
                 return Some(path.flat_map(|at| &at.steps).copied().collect());
             }
-            if !may_go_on(self.looked_at) {
+            if !may_go_on(self.visited) {
                 self.is_stopped = true;
                 return None;
             }
@@ -180,7 +180,7 @@ impl<M: Model> Search<'_, M> {
         self.calls[self.layout.answered[answered as usize]].op
     }
 
-    fn enter(&mut self, at: Situation<M::State>) {
+    fn enter(&mut self, at: Configuration<M::State>) {
         if at.layer > self.frontier.0 {
             self.frontier = (at.layer, BTreeSet::new());
         }
@@ -205,7 +205,7 @@ impl<M: Model> Search<'_, M> {
     fn next_move(
         &mut self,
         may_go_on: &mut dyn FnMut(usize) -> bool,
-    ) -> Option<Situation<M::State>> {
+    ) -> Option<Configuration<M::State>> {
         while let Some(mut frame) = self.path.pop() {
             if frame.dropped > 0 {
                 frame.moves = self.moves(&frame.at);
@@ -226,7 +226,7 @@ impl<M: Model> Search<'_, M> {
 
     /// Places the calls that involve no choice, layer by layer: pending reads that are legal in the
     /// current state.
-    fn settled(&self, mut at: Situation<M::State>) -> Situation<M::State> {
+    fn settled(&self, mut at: Configuration<M::State>) -> Configuration<M::State> {
         while at.layer < self.layout.layers() {
             for &call in self.layout.pending(at.layer) {
                 if let Err(place) = at.placed.binary_search(&call)
@@ -247,7 +247,7 @@ impl<M: Model> Search<'_, M> {
     }
 
     /// Returns the moves that place one answered call, in descending order of return time.
-    fn moves(&self, at: &Situation<M::State>) -> Vec<Situation<M::State>> {
+    fn moves(&self, at: &Configuration<M::State>) -> Vec<Configuration<M::State>> {
         let mut moves = Vec::new();
         let open: Vec<u32> = self.open(at).collect();
         for (i, &call) in open.iter().enumerate().rev() {
@@ -268,19 +268,19 @@ impl<M: Model> Search<'_, M> {
     }
 
     /// Returns the pending calls that have not been placed yet.
-    fn open(&self, at: &Situation<M::State>) -> impl Iterator<Item = u32> {
+    fn open(&self, at: &Configuration<M::State>) -> impl Iterator<Item = u32> {
         let pending = self.layout.pending(at.layer).iter().copied();
         pending.filter(|call| at.placed.binary_search(call).is_err())
     }
 
-    fn is_dead(&self, at: &Situation<M::State>) -> bool {
+    fn is_dead(&self, at: &Configuration<M::State>) -> bool {
         let known = self
             .dead
             .get(&(at.layer, at.placed.clone(), at.state.clone()));
         known.is_some_and(|known| known.iter().any(|used| at.used.includes(used)))
     }
 
-    fn learn(&mut self, at: Situation<M::State>) {
+    fn learn(&mut self, at: Configuration<M::State>) {
         let known = self
             .dead
             .entry((at.layer, at.placed, at.state))

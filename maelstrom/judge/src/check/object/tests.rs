@@ -79,7 +79,7 @@ fn unanswered_calls_do_not_multiply_the_search() {
         }
         assert_eq!(linearize(&Register, &calls, 100_000), Outcome::Linearizable);
         calls.push(call((false, 5000), 2000, Some(2001)));
-        let answer = judge(&Register, &calls, &mut |looked_at| looked_at < 300_000);
+        let answer = judge(&Register, &calls, &mut |visited| visited < 300_000);
         let Answer::Contradiction {
             calls: needed,
             stuck,
@@ -94,7 +94,7 @@ fn unanswered_calls_do_not_multiply_the_search() {
 }
 
 #[test]
-fn contradiction_leaves_out_what_adds_nothing() {
+fn contradiction_omits_irrelevant_calls() {
     let mut calls: Vec<_> = (0..20)
         .map(|i| call((true, i), 2 * i as usize, Some(2 * i as usize + 1)))
         .collect();

@@ -6,7 +6,7 @@ use super::*;
 use crate::check::tests::{deterministic, history};
 
 /// Returns the outcome and latency of `element` according to the definition.
-fn fate(history: &History, element: i64) -> Option<(Outcome, Duration)> {
+fn outcome_of(history: &History, element: i64) -> Option<(Outcome, Duration)> {
     let element = Value::from(element);
     let add = history
         .pairs()
@@ -19,8 +19,8 @@ fn fate(history: &History, element: i64) -> Option<(Outcome, Duration)> {
         .filter(|(op, end)| op.f == "read" && end.kind == Kind::Ok && end.index > add.index)
         .collect();
     let last = |present: bool| {
-        let such = reads.iter().filter(|(_, end)| holds(end) == present);
-        such.map(|(op, _)| *op).max_by_key(|op| op.index)
+        let matching = reads.iter().filter(|(_, end)| holds(end) == present);
+        matching.map(|(op, _)| *op).max_by_key(|op| op.index)
     };
     let (present, absent) = (last(true), last(false));
     let acknowledged = history
@@ -98,15 +98,15 @@ fn histories() -> impl Strategy<Value = History> {
 proptest! {
     #![proptest_config(deterministic())]
     #[test]
-    fn every_element_meets_its_fate_by_definition(history in histories()) {
+    fn outcomes_match_the_definition(history in histories()) {
         let analysis = check(&history, "add");
-        let fates: Vec<_> = (0..80).map_while(|n| Some((n, fate(&history, n)?))).collect();
+        let outcomes: Vec<_> = (0..80).map_while(|n| Some((n, outcome_of(&history, n)?))).collect();
         let with = |outcome| {
-            let such = fates.iter().filter(move |(_, (is, _))| *is == outcome);
-            such.map(|(n, (_, latency))| (Value::from(*n), *latency))
+            let matching = outcomes.iter().filter(move |(_, (is, _))| *is == outcome);
+            matching.map(|(n, (_, latency))| (Value::from(*n), *latency))
         };
         let values = |outcome| with(outcome).map(|(value, _)| value).collect::<Vec<_>>();
-        prop_assert_eq!(analysis.attempt_count, fates.len());
+        prop_assert_eq!(analysis.attempt_count, outcomes.len());
         prop_assert_eq!(analysis.stable_count, values(Outcome::Stable).len());
         prop_assert_eq!(&analysis.lost, &values(Outcome::Lost));
         prop_assert_eq!(&analysis.never_read, &values(Outcome::NeverRead));

@@ -8,7 +8,7 @@ use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
 
 /// The maximum number of values listed per group.
-const LISTED: usize = 10;
+const MAX_LISTED: usize = 10;
 
 /// The maximum number of groups described. With 25 nodes, nearly every value may have its own
 /// group.
@@ -104,10 +104,10 @@ fn first_names(names: &[&str]) -> String {
 fn listed(values: &[&Value]) -> String {
     let mut shown: Vec<String> = values
         .iter()
-        .take(LISTED)
+        .take(MAX_LISTED)
         .map(ToString::to_string)
         .collect();
-    if values.len() > LISTED {
+    if values.len() > MAX_LISTED {
         shown.push("…".to_owned());
     }
     shown.join(", ")

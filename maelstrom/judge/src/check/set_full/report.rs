@@ -12,13 +12,13 @@ use crate::edn::Value;
 use crate::history::{History, Kind, Operation, quantile};
 
 /// The maximum number of lost elements that an explanation describes.
-const EXPLAINED: usize = 3;
+const MAX_EXPLAINED: usize = 3;
 
 /// The maximum number of lost elements that are kept as contradictions.
-const KEPT: usize = 20;
+const MAX_CONTRADICTIONS: usize = 20;
 
 /// Summarizes the outcomes of `elements`, which must be in ascending order.
-pub(super) fn analyse(
+pub(super) fn analyze(
     history: &History,
     add: &str,
     elements: Vec<Element>,
@@ -41,13 +41,13 @@ pub(super) fn analyse(
 
     let contradictions: Vec<Contradiction> = lost
         .iter()
-        .take(KEPT)
+        .take(MAX_CONTRADICTIONS)
         .map(|element| contradiction(history, element))
         .collect();
     let explanation = if !lost.is_empty() {
         let mut lines = missing::describe(history, &elements, &lost, node_of);
         let examples = lost.iter().map(|lost| contradiction(history, lost).text);
-        let examples = indented(examples, EXPLAINED);
+        let examples = indented(examples, MAX_EXPLAINED);
         lines.push(format!("lost elements: {}{examples}", lost.len()));
         Some(lines.join("\n"))
     } else if stable.is_empty() {
@@ -175,11 +175,11 @@ fn explain_unknown(history: &History, add: &str, attempted: usize) -> String {
 }
 
 /// The number of lost elements whose path through the cluster is traced.
-const TRACED: usize = 2;
+const MAX_TRACED: usize = 2;
 
 impl Analysis for SetAnalysis {
     fn values_to_trace(&self) -> Vec<Value> {
-        self.lost.iter().take(TRACED).cloned().collect()
+        self.lost.iter().take(MAX_TRACED).cloned().collect()
     }
 
     fn findings(&self) -> Vec<Finding> {

@@ -2,13 +2,13 @@ use super::*;
 use crate::check::tests::{history, value};
 use crate::check::{Analysis, Verdict};
 
-fn analyse(text: &str) -> SetAnalysis {
+fn analyze(text: &str) -> SetAnalysis {
     check(&history(text), "add")
 }
 
 /// Returns the outcome of a history's only element, and its latency in milliseconds.
-fn fate(text: &str) -> (Outcome, Option<u128>) {
-    let analysis = analyse(text);
+fn outcome_of(text: &str) -> (Outcome, Option<u128>) {
+    let analysis = analyze(text);
     assert_eq!(analysis.attempt_count, 1);
     let latency = |latency: Option<Duration>| latency.map(|latency| latency.as_millis());
     if analysis.stable_count == 1 {
@@ -26,17 +26,23 @@ const ADDED: &str = "0 invoke add 5
 #[test]
 fn an_element_that_the_last_read_shows_is_stable() {
     let read = "1 invoke read nil\n1 ok read [5]";
-    assert_eq!(fate(&format!("{ADDED}{read}")), (Outcome::Stable, Some(0)));
+    assert_eq!(
+        outcome_of(&format!("{ADDED}{read}")),
+        (Outcome::Stable, Some(0))
+    );
 }
 
 #[test]
 fn an_element_that_the_last_read_misses_is_lost() {
     let read = "1 invoke read nil\n1 ok read []";
-    assert_eq!(fate(&format!("{ADDED}{read}")), (Outcome::Lost, Some(0)));
+    assert_eq!(
+        outcome_of(&format!("{ADDED}{read}")),
+        (Outcome::Lost, Some(0))
+    );
 }
 
 #[test]
-fn a_read_that_misses_an_element_delays_its_stability_and_no_more() {
+fn an_early_read_that_misses_an_element_only_delays_its_stability() {
     // The element is known at 10 ms, and the read that misses it begins at 20 ms.
     let text = format!(
         "{ADDED}1 invoke read nil
@@ -44,8 +50,8 @@ fn a_read_that_misses_an_element_delays_its_stability_and_no_more() {
          1 invoke read nil
          1 ok read [5]"
     );
-    assert_eq!(fate(&text), (Outcome::Stable, Some(10)));
-    let analysis = analyse(&text);
+    assert_eq!(outcome_of(&text), (Outcome::Stable, Some(10)));
+    let analysis = analyze(&text);
     assert_eq!(analysis.verdict(), Verdict::Valid);
     assert_eq!(analysis.explanation(), None);
     assert_eq!(
@@ -65,15 +71,15 @@ fn a_read_that_misses_an_element_delays_its_stability_and_no_more() {
 }
 
 #[test]
-fn an_element_shown_first_and_missed_last_is_lost_after_that_time() {
+fn an_element_that_disappears_is_lost() {
     let text = format!(
         "{ADDED}1 invoke read nil :time 30000000
          1 ok read [5]
          1 invoke read nil
          1 ok read []"
     );
-    assert_eq!(fate(&text), (Outcome::Lost, Some(20)));
-    let text = analyse(&text).explanation().unwrap();
+    assert_eq!(outcome_of(&text), (Outcome::Lost, Some(20)));
+    let text = analyze(&text).explanation().unwrap();
     assert_eq!(
         text,
         "process 1 did not read 1 value: 5\nlost elements: 1\n  value 5: acknowledged to process 0 at 0.010 s (operation 1), \
@@ -83,7 +89,7 @@ fn an_element_shown_first_and_missed_last_is_lost_after_that_time() {
 
 /// Checks a history with two final reads. The read that begins first misses the element.
 fn final_reads(add_end: &str, second: &str) -> SetAnalysis {
-    analyse(&format!(
+    analyze(&format!(
         "0 invoke add 5
          {add_end}
          1 invoke read nil :final? true
@@ -120,14 +126,14 @@ fn final_read_without_an_answer_proves_nothing() {
                 2 invoke read nil :final? true
                 1 info read nil :final? true
                 2 ok read [5] :final? true";
-    assert_eq!(fate(text), (Outcome::Stable, Some(0)));
+    assert_eq!(outcome_of(text), (Outcome::Stable, Some(0)));
 }
 
 #[test]
 fn last_means_invoked_last_and_not_completed_last() {
     // Process 1 begins before process 2 and ends after it.
     let overlapping = |first: &str, second: &str| {
-        fate(&format!(
+        outcome_of(&format!(
             "{ADDED}1 invoke read nil
              2 invoke read nil
              2 ok read {second}
@@ -144,28 +150,28 @@ fn a_read_that_began_before_the_element_was_known_may_miss_it() {
                 0 invoke add 5
                 0 ok add 5
                 1 ok read []";
-    assert_eq!(fate(text), (Outcome::NeverRead, None));
+    assert_eq!(outcome_of(text), (Outcome::NeverRead, None));
     // A read that begins after the acknowledgement must not miss the element.
     let text = "0 invoke add 5
                 0 ok add 5
                 1 invoke read nil
                 1 ok read []";
-    assert_eq!(fate(text).0, Outcome::Lost);
+    assert_eq!(outcome_of(text).0, Outcome::Lost);
 }
 
 #[test]
-fn a_read_that_ended_before_the_add_began_says_nothing() {
+fn a_read_that_ended_before_the_add_began_is_ignored() {
     let text = "1 invoke read nil
                 1 ok read []
                 0 invoke add 5
                 0 ok add 5
                 2 invoke read nil
                 2 ok read [5]";
-    assert_eq!(fate(text), (Outcome::Stable, Some(0)));
+    assert_eq!(outcome_of(text), (Outcome::Stable, Some(0)));
 }
 
 #[test]
-fn a_read_makes_an_element_known_whose_add_was_never_acknowledged() {
+fn a_read_makes_an_unacknowledged_element_known() {
     for end in ["info add 5", "fail add 5"] {
         let text = format!(
             "0 invoke add 5
@@ -175,9 +181,9 @@ fn a_read_makes_an_element_known_whose_add_was_never_acknowledged() {
              1 invoke read nil
              1 ok read []"
         );
-        assert_eq!(fate(&text).0, Outcome::Lost, "{end}");
+        assert_eq!(outcome_of(&text).0, Outcome::Lost, "{end}");
         assert!(
-            analyse(&text)
+            analyze(&text)
                 .explanation()
                 .unwrap()
                 .contains("first read by process 1")
@@ -187,11 +193,11 @@ fn a_read_makes_an_element_known_whose_add_was_never_acknowledged() {
                    0 info add 5
                    1 invoke read nil
                    1 ok read []";
-    assert_eq!(fate(unknown).0, Outcome::NeverRead);
+    assert_eq!(outcome_of(unknown).0, Outcome::NeverRead);
 }
 
 #[test]
-fn nothing_stable_is_undecided() {
+fn verdict_is_unknown_without_stable_elements() {
     for text in [
         "",
         ADDED,
@@ -199,7 +205,7 @@ fn nothing_stable_is_undecided() {
         "1 invoke read nil\n1 ok read [5]",
         "0 invoke add 5\n0 info add 5\n1 invoke read nil\n1 info read nil",
     ] {
-        let analysis = analyse(text);
+        let analysis = analyze(text);
         assert_eq!(analysis.verdict(), Verdict::Unknown, "{text}");
         assert!(
             analysis
@@ -212,13 +218,13 @@ fn nothing_stable_is_undecided() {
 }
 
 #[test]
-fn a_read_of_null_shows_nothing() {
+fn a_read_of_null_is_empty() {
     let text = format!("{ADDED}1 invoke read nil\n1 ok read nil");
-    assert_eq!(fate(&text).0, Outcome::Lost);
+    assert_eq!(outcome_of(&text).0, Outcome::Lost);
 }
 
 #[test]
-fn elements_may_be_of_any_type_and_of_several() {
+fn elements_may_have_mixed_types() {
     let text = r#"0 invoke add 1
                   0 invoke add 1.0
                   0 invoke add "1"
@@ -228,23 +234,23 @@ fn elements_may_be_of_any_type_and_of_several() {
                   0 invoke add nil
                   1 invoke read nil
                   1 ok read [[1 {"a" nil}] "1" -1 9000000000000000000000 nil 1.0 "other"]"#;
-    let analysis = analyse(text);
+    let analysis = analyze(text);
     assert_eq!((analysis.attempt_count, analysis.stable_count), (7, 6));
     assert_eq!(analysis.never_read, [1.into()]);
 }
 
 #[test]
-fn repeated_elements_are_told_and_change_no_verdict() {
+fn repeated_elements_are_reported_but_valid() {
     let text = format!(
         "{ADDED}1 invoke read nil
          1 ok read [5 7 5 7 5]
          2 invoke read nil
          2 ok read [5 5]"
     );
-    let analysis = analyse(&text);
+    let analysis = analyze(&text);
     assert_eq!(analysis.verdict(), Verdict::Valid);
     assert_eq!(analysis.repeated, [(5.into(), 3)]);
-    let once = analyse(&format!("{ADDED}1 invoke read nil\n1 ok read [5]"));
+    let once = analyze(&format!("{ADDED}1 invoke read nil\n1 ok read [5]"));
     assert!(once.repeated.is_empty());
 }
 
@@ -259,7 +265,7 @@ fn latencies_round_down_to_whole_milliseconds() {
              2 invoke read nil
              2 ok read [5]"
         );
-        assert_eq!(fate(&text), (Outcome::Stable, Some(latency)));
+        assert_eq!(outcome_of(&text), (Outcome::Stable, Some(latency)));
     }
 }
 

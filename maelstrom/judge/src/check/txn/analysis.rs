@@ -194,7 +194,7 @@ impl TxnAnalysis {
     }
 
     /// Adds a note for the user that applies regardless of the verdict.
-    pub(super) fn remarking(mut self, remark: Option<String>) -> TxnAnalysis {
+    pub(super) fn with_remark(mut self, remark: Option<String>) -> TxnAnalysis {
         self.remarks.extend(remark);
         self
     }

@@ -1,7 +1,7 @@
 //! Finds strongly connected components: the parts of a graph in which every node can reach every
 //! other node. Every cycle lies within one component.
 //!
-//! [`knots`] handles the graph of a whole history, which may be large. [`Components`] handles any
+//! [`cyclic_components`] handles the graph of a whole history, which may be large. [`Components`] handles any
 //! small graph.
 
 use super::graph::{Graph, Node};
@@ -10,7 +10,7 @@ use super::order::RealTime;
 /// Returns the strongly connected components of the graph combined with the real-time order, if
 /// they have more than one transaction. Each component is sorted, and the components are sorted by
 /// their first transaction.
-pub fn knots(graph: &Graph, time: &RealTime) -> Vec<Vec<Node>> {
+pub fn cyclic_components(graph: &Graph, time: &RealTime) -> Vec<Vec<Node>> {
     let nodes = graph.nodes();
     // The vertices are the transactions, followed by the moments of `time`.
     let before = |vertex: usize, link: usize| match vertex.checked_sub(nodes) {
@@ -26,17 +26,17 @@ pub fn knots(graph: &Graph, time: &RealTime) -> Vec<Vec<Node>> {
             first.or_else(|| Some(nodes + moment()?))
         }
     };
-    let mut knots = Vec::new();
+    let mut cyclic_components = Vec::new();
     each_component(nodes + time.moments(), before, |component| {
         if component.len() > 1 {
             let transactions = component.iter().copied();
-            let mut knot: Vec<Node> = transactions.filter(|&vertex| vertex < nodes).collect();
-            knot.sort_unstable();
-            knots.push(knot);
+            let mut members: Vec<Node> = transactions.filter(|&vertex| vertex < nodes).collect();
+            members.sort_unstable();
+            cyclic_components.push(members);
         }
     });
-    knots.sort_unstable();
-    knots
+    cyclic_components.sort_unstable();
+    cyclic_components
 }
 
 /// Yields the strongly connected components of a graph in topological order. `before(node, i)`
@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn real_time_closes_knots_as_if_every_pair_were_a_link() {
+    fn components_with_real_time_match_explicit_real_time_links() {
         let mut rng = rand_chacha::ChaCha8Rng::seed_from_u64(2);
         for _ in 0..1_000 {
             let nodes = rng.random_range(1..9);
@@ -185,7 +185,7 @@ mod tests {
                 links.for_each(|link| add(link.0, Relation::Wr));
             });
             let time = RealTime::new(spans.iter().copied());
-            assert_eq!(knots(&graph, &time), expected);
+            assert_eq!(cyclic_components(&graph, &time), expected);
         }
     }
 }

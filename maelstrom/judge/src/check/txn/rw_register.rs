@@ -62,7 +62,7 @@ fn check_with(history: &History, models: &[String], in_real_time: bool) -> TxnAn
         }
         Err(error) => Some(CheckerError::new(error)),
     };
-    TxnAnalysis::new(DataType::Register, &requested, found, failure).remarking(unwritten)
+    TxnAnalysis::new(DataType::Register, &requested, found, failure).with_remark(unwritten)
 }
 
 /// Infers dependencies from registers.

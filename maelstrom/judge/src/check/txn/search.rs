@@ -22,7 +22,7 @@
 mod paths;
 
 use super::anomaly::{Class, Order, Shape};
-use super::components::{Components, knots};
+use super::components::{Components, cyclic_components};
 use super::graph::{Graph, Node, Relation, Relations};
 use super::order::RealTime;
 pub use paths::Paths;
@@ -43,12 +43,12 @@ pub struct Cycle {
 /// one cycle per class, and none for a class that another of its cycles implies.
 pub fn cycles(graph: &Graph, time: &RealTime) -> Vec<Cycle> {
     let mut local = vec![0; graph.nodes()];
-    let knots = knots(graph, time).into_iter();
-    knots
+    let cyclic_components = cyclic_components(graph, time).into_iter();
+    cyclic_components
         .flat_map(|nodes| {
             let numbered = nodes.iter().enumerate();
             numbered.for_each(|(i, &node)| local[node] = i);
-            Knot::new(graph, time, &nodes, &local).cycles()
+            Component::new(graph, time, &nodes, &local).cycles()
         })
         .collect()
 }
@@ -89,13 +89,13 @@ fn class_of(relations: &[Relation]) -> Class {
 }
 
 /// A strongly connected component, with its transactions renumbered from 0.
-struct Knot<'a> {
+struct Component<'a> {
     nodes: &'a [Node],
     links: Vec<Vec<(usize, Relations)>>,
 }
 
-impl<'a> Knot<'a> {
-    fn new(graph: &Graph, time: &RealTime, nodes: &'a [Node], local: &[usize]) -> Knot<'a> {
+impl<'a> Component<'a> {
+    fn new(graph: &Graph, time: &RealTime, nodes: &'a [Node], local: &[usize]) -> Component<'a> {
         let mut links = vec![Vec::new(); nodes.len()];
         for (second, &node) in nodes.iter().enumerate() {
             for edge in graph.links_to(node) {
@@ -119,7 +119,7 @@ impl<'a> Knot<'a> {
                 is_same
             });
         }
-        Knot { nodes, links }
+        Component { nodes, links }
     }
 
     fn cycles(&self) -> Vec<Cycle> {

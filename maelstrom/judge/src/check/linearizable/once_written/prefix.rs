@@ -8,7 +8,7 @@ use crate::check::linearizable::register::NIL;
 
 /// The calls that use one value.
 #[derive(Clone, Copy, Debug, Default)]
-struct Known {
+struct ValueUses {
     /// Whether an answered call needs the value, directly or indirectly.
     is_needed: bool,
     /// The read that returned first.
@@ -23,7 +23,7 @@ struct Known {
 pub struct Prefix<'a> {
     once: &'a OnceWritten<'a>,
     end: usize,
-    values: Vec<Known>,
+    values: Vec<ValueUses>,
     /// The number of values that were definitely set.
     set: usize,
 }
@@ -34,7 +34,7 @@ impl<'a> Prefix<'a> {
         let mut prefix = Prefix {
             once,
             end,
-            values: vec![Known::default(); once.setters.len()],
+            values: vec![ValueUses::default(); once.setters.len()],
             set: 0,
         };
         for call in 0..once.calls.len() {
@@ -79,7 +79,7 @@ impl<'a> Prefix<'a> {
     }
 
     fn add_read(&mut self, value: Symbol, read: usize) {
-        let Known {
+        let ValueUses {
             first_read,
             last_read,
             ..
@@ -132,7 +132,7 @@ impl<'a> Prefix<'a> {
 
     /// Returns the blocks in arbitrary order.
     pub fn blocks(&self) -> Result<Vec<Block>, Conflict> {
-        let Known {
+        let ValueUses {
             first_read,
             replaced_by,
             ..
@@ -152,7 +152,7 @@ impl<'a> Prefix<'a> {
         }
         match placed == self.set {
             true => Ok(blocks),
-            false => Err(self.circle(&blocks)),
+            false => Err(self.cycle(&blocks)),
         }
     }
 
@@ -248,7 +248,7 @@ impl<'a> Prefix<'a> {
 
     /// Finds a cycle of calls in which each needs the value that the next one sets. `blocks`
     /// contains the calls that are not on a cycle.
-    fn circle(&self, blocks: &[Block]) -> Conflict {
+    fn cycle(&self, blocks: &[Block]) -> Conflict {
         let mut placed = vec![false; self.values.len()];
         for block in blocks {
             self.values_from(block.first)
@@ -257,22 +257,22 @@ impl<'a> Prefix<'a> {
         let mut all = 0..self.values.len() as Symbol;
         let start = all.find(|&value| !placed[value as usize] && self.setter(value).is_some());
         let mut value = start.expect("some value is in no block");
-        let mut circle = Vec::new();
+        let mut cycle = Vec::new();
         // Follow each value to the value that it replaced, until a value repeats.
         while !std::mem::replace(&mut placed[value as usize], true) {
-            circle.push(value);
+            cycle.push(value);
             let replaced = self
                 .setter(value)
                 .and_then(|setter| self.op(setter).needs());
             value = replaced.expect("a value that is written begins a block");
         }
-        let start = circle.iter().position(|&other| other == value);
-        let circle = &circle[start.expect("the way led back into itself")..];
-        let calls: Vec<usize> = circle
+        let start = cycle.iter().position(|&other| other == value);
+        let cycle = &cycle[start.expect("the way led back into itself")..];
+        let calls: Vec<usize> = cycle
             .iter()
             .filter_map(|&value| self.setter(value))
             .collect();
-        self.conflict(Reason::Circle, &calls)
+        self.conflict(Reason::Cycle, &calls)
     }
 
     /// Builds a conflict from `calls`, and adds the calls that prove that the unanswered calls took
@@ -318,21 +318,21 @@ impl<'a> Prefix<'a> {
     /// their latest invocation, which respects the real-time order between any two blocks.
     pub fn order(&self, mut blocks: Vec<Block>) -> Vec<usize> {
         blocks.sort_unstable_by_key(|block| block.returned.0 + block.invoked.0);
-        let mut places = vec![0_u32; self.values.len()];
+        let mut positions = vec![0_u32; self.values.len()];
         let values = blocks
             .iter()
             .flat_map(|block| self.values_from(block.first));
         values
             .zip(0..)
-            .for_each(|(value, place)| places[value as usize] = place);
+            .for_each(|(value, place)| positions[value as usize] = place);
         let placed = (0..self.once.calls.len()).filter_map(|call| {
             let op = self.op(call);
             match op.sets() {
                 Some(value) if self.setter(value).is_some() => {
-                    Some((places[value as usize], false, call))
+                    Some((positions[value as usize], false, call))
                 }
                 None if self.returned(call).is_some() => {
-                    Some((places[op.needs()? as usize], true, call))
+                    Some((positions[op.needs()? as usize], true, call))
                 }
                 _ => None,
             }

@@ -45,7 +45,7 @@ fn a_stale_read_is_caught() {
 }
 
 #[test]
-fn a_read_beside_the_write_may_miss_it() {
+fn a_read_may_miss_a_concurrent_write() {
     passes(
         "0 invoke write 1
          0 ok write 1
@@ -77,7 +77,7 @@ fn a_lost_cas_is_caught() {
 }
 
 #[test]
-fn one_of_two_rival_cas_may_win() {
+fn one_of_two_competing_cas_may_succeed() {
     passes(
         "0 invoke write 1
          0 ok write 1
@@ -89,7 +89,7 @@ fn one_of_two_rival_cas_may_win() {
 }
 
 #[test]
-fn a_denied_write_that_took_effect_is_caught() {
+fn a_failed_write_that_took_effect_is_caught() {
     caught(
         "0 invoke write 1
          0 ok write 1
@@ -109,7 +109,7 @@ fn a_denied_write_that_took_effect_is_caught() {
 }
 
 #[test]
-fn a_write_without_an_answer_may_have_taken_effect_or_not() {
+fn an_unanswered_write_may_or_may_not_take_effect() {
     let written = |read: &str| {
         format!(
             "0 invoke write 1
@@ -197,7 +197,7 @@ fn a_split_brain_is_caught() {
 }
 
 #[test]
-fn two_readers_that_change_their_minds_in_the_same_direction_pass() {
+fn two_readers_that_see_writes_in_the_same_order_pass() {
     passes(
         "2 invoke write 2
          0 invoke write 1
@@ -231,7 +231,7 @@ fn a_read_from_the_future_is_caught() {
 }
 
 #[test]
-fn a_read_may_see_a_write_that_is_under_way() {
+fn a_read_may_see_a_write_in_progress() {
     passes(
         "1 invoke write 1
          0 invoke read
@@ -273,7 +273,7 @@ fn a_read_of_nil_fits_every_state() {
 }
 
 #[test]
-fn a_cas_from_nil_fits_only_the_untouched_register() {
+fn a_cas_from_nil_requires_an_unwritten_register() {
     passes(
         "0 invoke cas [nil 1]
          0 ok cas [nil 1]",
@@ -286,7 +286,7 @@ fn a_cas_from_nil_fits_only_the_untouched_register() {
 }
 
 #[test]
-fn a_chain_of_unanswered_cas_explains_what_no_single_one_does() {
+fn a_chain_of_unanswered_cas_can_explain_a_read() {
     let chain = |read: &str| {
         format!(
             "0 invoke write 1
@@ -306,7 +306,7 @@ fn a_chain_of_unanswered_cas_explains_what_no_single_one_does() {
 }
 
 #[test]
-fn an_operation_that_is_still_under_way_at_the_end_is_as_one_without_an_answer() {
+fn an_operation_pending_at_the_end_counts_as_unanswered() {
     passes(
         "0 invoke write 1
          1 invoke read

@@ -52,7 +52,7 @@ fn history(entries: &str) -> History {
 }
 
 #[test]
-fn an_operation_of_another_kind_of_object_is_not_judged() {
+fn an_unsupported_operation_makes_the_verdict_unknown() {
     let analysis = check(&history(
         "0 invoke append 1
          0 ok append 1",
@@ -68,7 +68,7 @@ fn an_empty_history_is_linearizable() {
 }
 
 #[test]
-fn results_have_the_shape_of_upstream() {
+fn results_have_maelstroms_format() {
     let entries = "0 invoke write 1
          0 ok write 1
          0 invoke read
@@ -127,16 +127,16 @@ fn results_have_the_shape_of_upstream() {
 }
 
 #[test]
-fn keys_are_judged_each_on_its_own() {
+fn keys_are_checked_independently() {
     let clients = Clients {
         operations: 60,
         unanswered: 0.0,
         ..Clients::default()
     };
-    let wrong = simulated::misread(&simulated::history(clients, 1, 1), 1000, 1);
+    let invalid = simulated::misread(&simulated::history(clients, 1, 1), 1000, 1);
     let histories = [
         simulated::history(clients, 0, 0),
-        wrong.expect("it has reads"),
+        invalid.expect("it has reads"),
     ];
     let mut merged: Vec<Operation> = Vec::new();
     for (key, history) in (0..).zip(&histories) {
@@ -173,17 +173,17 @@ fn thousands_of_operations_on_one_key_are_decided() {
             unanswered,
             ..Clients::default()
         };
-        let right = simulated::history(clients, 0, 0);
-        assert_eq!(check(&right).verdict(), Verdict::Valid, "{clients:?}");
+        let valid = simulated::history(clients, 0, 0);
+        assert_eq!(check(&valid).verdict(), Verdict::Valid, "{clients:?}");
         // Reading a value that was never written is certain to be invalid.
-        let wrong = simulated::misread(&right, i64::MAX, 0).expect("it has reads");
-        assert_eq!(check(&wrong).verdict(), Verdict::Invalid, "{clients:?}");
+        let invalid = simulated::misread(&valid, i64::MAX, 0).expect("it has reads");
+        assert_eq!(check(&invalid).verdict(), Verdict::Invalid, "{clients:?}");
     }
 }
 
 /// Returns a history with concurrent unanswered writes of `writes`, followed by sequential reads of
 /// `reads`.
-fn written_and_never_answered(writes: &[u32], reads: &[u32]) -> History {
+fn unanswered_writes_then_reads(writes: &[u32], reads: &[u32]) -> History {
     let invoked = (0..).zip(writes);
     let invoked = invoked.map(|(process, value)| format!("{process} invoke write {value}"));
     let read = |value: &u32| format!("1000 invoke read\n1000 ok read {value}");
@@ -198,8 +198,9 @@ fn three_hundred_unanswered_writes_take_effect_late_and_once_each() {
     let values: Vec<u32> = (0..300).map(|i| i * 77 % 300).collect();
     let mut reads = values.clone();
     reads.reverse();
-    let verdict =
-        |writes: &[u32], reads: &[u32]| check(&written_and_never_answered(writes, reads)).verdict();
+    let verdict = |writes: &[u32], reads: &[u32]| {
+        check(&unanswered_writes_then_reads(writes, reads)).verdict()
+    };
     assert_eq!(verdict(&values, &reads), Verdict::Valid);
     let twice = [&reads[..], &reads[150..151]].concat();
     assert_eq!(verdict(&values, &twice), Verdict::Invalid);
@@ -229,7 +230,7 @@ fn value_set_once_too_often_is_found_among_hundreds_of_unanswered_cas() {
 #[test]
 fn undecided_key_names_the_bound_that_stopped_the_search() {
     let analysis = super::check_within(
-        &written_and_never_answered(&[1, 2, 2, 3], &[3, 1, 2]),
+        &unanswered_writes_then_reads(&[1, 2, 2, 3], &[3, 1, 2]),
         1,
         &Default::default(),
     );

@@ -9,7 +9,7 @@ use super::oracle::is_linearizable;
 use crate::check::linearizable;
 use crate::check::linearizable::explain;
 use crate::check::linearizable::model::{RegisterOp, Symbol};
-use crate::check::linearizable::once_written::{Misfit, OnceWritten};
+use crate::check::linearizable::once_written::{OnceWritten, Violation};
 use crate::check::linearizable::problem::Call;
 use crate::check::linearizable::register::{self, NIL};
 
@@ -88,12 +88,12 @@ fn assert_order(calls: &[Call], order: &[usize], seed: u64) {
 
 /// Asserts that the history is linearizable exactly until the violating call returns, and that the
 /// calls of the conflict are not linearizable by themselves.
-fn assert_misfit(calls: &[Call], misfit: &Misfit, seed: u64) {
-    let end = calls[misfit.call].returned.expect("it has returned");
+fn assert_violation(calls: &[Call], violation: &Violation, seed: u64) {
+    let end = calls[violation.call].returned.expect("it has returned");
     let until = before(calls, end);
     assert!(is_linearizable(&until), "seed {seed}");
     assert!(!is_linearizable(&before(calls, end + 1)), "seed {seed}");
-    for &state in &misfit.states {
+    for &state in &violation.states {
         let last = Call {
             op: RegisterOp::Read(state),
             invoked: end,
@@ -104,7 +104,7 @@ fn assert_misfit(calls: &[Call], misfit: &Misfit, seed: u64) {
             "seed {seed}: {state}"
         );
     }
-    let shown: Vec<_> = misfit
+    let shown: Vec<_> = violation
         .conflict
         .calls
         .iter()
@@ -123,13 +123,13 @@ fn assert_misfit(calls: &[Call], misfit: &Misfit, seed: u64) {
     assert!(
         !is_linearizable(&proof),
         "seed {seed}: {:?} {proof:?}",
-        misfit.conflict.reason
+        violation.conflict.reason
     );
 }
 
 #[test]
-fn reads_tell_the_order_that_the_definition_demands() {
-    let (mut right, mut wrong) = (0, 0);
+fn verdict_and_order_agree_with_the_definition() {
+    let (mut valid, mut invalid) = (0, 0);
     for seed in 0..6_000 {
         let (calls, values) = calls(seed);
         let once_written = OnceWritten::new(&calls, values).expect("every value is set once");
@@ -137,21 +137,21 @@ fn reads_tell_the_order_that_the_definition_demands() {
             Ok(order) => {
                 assert!(is_linearizable(&calls), "seed {seed}: {calls:?}");
                 assert_order(&calls, &order, seed);
-                right += 1;
+                valid += 1;
             }
-            Err(misfit) => {
+            Err(violation) => {
                 assert!(
                     !is_linearizable(&calls),
-                    "seed {seed}: {calls:?} {misfit:?}"
+                    "seed {seed}: {calls:?} {violation:?}"
                 );
-                assert_misfit(&calls, &misfit, seed);
-                wrong += 1;
+                assert_violation(&calls, &violation, seed);
+                invalid += 1;
             }
         }
     }
     assert!(
-        right > 1_000 && wrong > 1_000,
-        "{right} right, {wrong} wrong"
+        valid > 1_000 && invalid > 1_000,
+        "{valid} right, {invalid} wrong"
     );
 }
 
@@ -172,19 +172,19 @@ fn value_that_may_have_been_set_twice_is_left_to_the_search() {
 }
 
 #[track_caller]
-fn explained(entries: &str, expected: Expect) {
+fn assert_explanation(entries: &str, expected: Expect) {
     let history = history(entries);
     let options = linearizable::Options::default();
     let keys = register::by_key(&history, &options);
     let once_written = OnceWritten::new(&keys[0].calls, keys[0].symbols.values.len());
-    let misfit = once_written.expect("every value is set once").decide();
-    let misfit = misfit.expect_err("there is no order");
-    expected.assert_eq(&explain::misfit(&keys[0], misfit).text);
+    let violation = once_written.expect("every value is set once").decide();
+    let violation = violation.expect_err("there is no order");
+    expected.assert_eq(&explain::violation(&keys[0], violation).text);
 }
 
 #[test]
 fn contradicting_values_are_shown() {
-    explained(
+    assert_explanation(
         "0 invoke write 1
          0 ok write 1
          0 invoke cas [1 2]
@@ -204,7 +204,7 @@ fn contradicting_values_are_shown() {
                             ├─┤  read 2      process 1, 6.000–7.000 ms  <- impossible
         "#]],
     );
-    explained(
+    assert_explanation(
         "0 invoke write 1
          0 ok write 1
          0 invoke cas [1 2]
@@ -221,7 +221,7 @@ fn contradicting_values_are_shown() {
                         ├─┤  read 1      process 1, 4.000–5.000 ms  <- impossible
         "#]],
     );
-    explained(
+    assert_explanation(
         "0 invoke write 1
          0 fail write 1
          1 invoke read

@@ -29,7 +29,7 @@ fn calls(history: &History) -> Vec<Call> {
     let [key] = keys.as_mut_slice() else {
         panic!("a simulated history has one key");
     };
-    assert_eq!(key.misfit, None, "all operations are a register's");
+    assert_eq!(key.unsupported, None, "all operations are a register's");
     std::mem::take(&mut key.calls)
 }
 
@@ -71,7 +71,7 @@ fn can_finish(
 }
 
 /// Generates a variety of valid and invalid histories.
-fn shapes() -> impl Iterator<Item = (u64, Clients, History)> {
+fn histories() -> impl Iterator<Item = (u64, Clients, History)> {
     (0..seeds()).flat_map(|seed| {
         let clients = Clients {
             processes: 2 + seed % 4,
@@ -85,24 +85,24 @@ fn shapes() -> impl Iterator<Item = (u64, Clients, History)> {
             eager: [0.3, 0.6, 0.9][(seed / 7 % 3) as usize],
             again: 0.0,
         };
-        let right = simulated::history(clients, 0, seed);
-        let wrong = simulated::misread(&right, clients.values, seed);
+        let valid = simulated::history(clients, 0, seed);
+        let invalid = simulated::misread(&valid, clients.values, seed);
         let again = Clients {
             again: 0.7,
             ..clients
         };
         let twice = simulated::history(again, 0, seed);
-        [right, twice]
+        [valid, twice]
             .into_iter()
-            .chain(wrong)
+            .chain(invalid)
             .map(move |history| (seed, clients, history))
     })
 }
 
 #[test]
-fn the_verdict_is_that_of_an_independent_checker() {
-    let (mut right, mut wrong) = (0, 0);
-    for (seed, _, history) in shapes() {
+fn the_verdict_matches_an_independent_checker() {
+    let (mut valid, mut invalid) = (0, 0);
+    for (seed, _, history) in histories() {
         let calls = calls(&history);
         if calls.iter().filter(|call| call.returned.is_none()).count() > 6 {
             continue;
@@ -114,20 +114,20 @@ fn the_verdict_is_that_of_an_independent_checker() {
             "seed {seed}: {calls:?}"
         );
         *if expected == Verdict::Valid {
-            &mut right
+            &mut valid
         } else {
-            &mut wrong
+            &mut invalid
         } += 1;
     }
     assert!(
-        right > 500 && wrong > 500,
-        "a one-sided sample: {right} right, {wrong} wrong"
+        valid > 500 && invalid > 500,
+        "a one-sided sample: {valid} right, {invalid} wrong"
     );
 }
 
 #[test]
 fn a_history_of_an_atomic_register_is_linearizable() {
-    for (seed, clients, _) in shapes() {
+    for (seed, clients, _) in histories() {
         let history = simulated::history(clients, 7, seed);
         assert_eq!(check(&history).verdict(), Verdict::Valid, "seed {seed}");
     }
@@ -136,7 +136,7 @@ fn a_history_of_an_atomic_register_is_linearizable() {
 /// A linearization is a proof that can be verified without the search.
 #[test]
 fn an_order_respects_time_and_the_register() {
-    for (seed, _, history) in shapes() {
+    for (seed, _, history) in histories() {
         let calls = calls(&history);
         let problem = Problem::new(&calls);
         let Outcome::Ordered(Some(steps)) = search(&problem, [NIL], 1_000_000) else {
@@ -175,7 +175,7 @@ fn an_order_respects_time_and_the_register() {
 /// The two searches share their move generation, but not their memoization or traversal order.
 #[test]
 fn the_sweep_gets_as_far_as_the_search() {
-    for (seed, _, history) in shapes() {
+    for (seed, _, history) in histories() {
         let problem = Problem::new(&calls(&history));
         let searched = match search(&problem, [NIL], 1_000_000) {
             Outcome::Ordered(_) => Outcome::Ordered(None),
@@ -187,8 +187,8 @@ fn the_sweep_gets_as_far_as_the_search() {
 }
 
 #[test]
-fn what_has_no_order_with_larger_supplies_has_none() {
-    for (seed, _, history) in shapes() {
+fn failing_a_relaxed_sweep_implies_failing_the_exact_sweep() {
+    for (seed, _, history) in histories() {
         let problem = Problem::new(&calls(&history));
         let is_stuck = |supply| {
             let swept = sweep(&problem, supply, 1_000_000);
@@ -203,9 +203,9 @@ fn what_has_no_order_with_larger_supplies_has_none() {
 
 /// The window in an explanation must prove the violation by itself.
 #[test]
-fn the_stretch_shown_has_no_order_from_any_state() {
+fn the_window_is_not_linearizable_from_any_state() {
     let mut shown = 0;
-    for (seed, clients, history) in shapes() {
+    for (seed, clients, history) in histories() {
         let calls = calls(&history);
         let problem = Problem::new(&calls);
         let Outcome::Stuck(frontier) = search(&problem, [NIL], 1_000_000) else {
@@ -215,13 +215,13 @@ fn the_stretch_shown_has_no_order_from_any_state() {
         let Some(window) = window::shortest(&calls, stuck) else {
             continue;
         };
-        if window.perhaps.len() > 6 {
+        if window.indeterminate.len() > 6 {
             continue;
         }
         assert!(window.calls.contains(&stuck), "seed {seed}");
         // Prepend a write, which the loop below sets to each possible value and to one unused
         // value.
-        let mut stretch = vec![Call {
+        let mut window_calls = vec![Call {
             op: RegisterOp::Write(NIL),
             invoked: 0,
             returned: Some(1),
@@ -230,12 +230,12 @@ fn the_stretch_shown_has_no_order_from_any_state() {
             invoked: calls[call].invoked + 2,
             ..calls[call]
         };
-        stretch.extend(window.calls.iter().map(|&call| Call {
+        window_calls.extend(window.calls.iter().map(|&call| Call {
             returned: calls[call].returned.map(|at| at + 2),
             ..later(call)
         }));
-        let perhaps = window.perhaps.iter();
-        stretch.extend(perhaps.map(|&call| Call {
+        let indeterminate = window.indeterminate.iter();
+        window_calls.extend(indeterminate.map(|&call| Call {
             returned: None,
             ..later(call)
         }));
@@ -245,10 +245,10 @@ fn the_stretch_shown_has_no_order_from_any_state() {
             clients.values as Symbol + 1
         };
         for state in 0..=states {
-            stretch[0].op = RegisterOp::Write(state);
+            window_calls[0].op = RegisterOp::Write(state);
             assert!(
-                !is_linearizable(&stretch),
-                "seed {seed} from {state}: {stretch:?}"
+                !is_linearizable(&window_calls),
+                "seed {seed} from {state}: {window_calls:?}"
             );
         }
         shown += 1;
@@ -257,13 +257,16 @@ fn the_stretch_shown_has_no_order_from_any_state() {
 }
 
 #[test]
-fn too_small_a_budget_is_admitted_and_never_a_wrong_verdict() {
+fn a_small_budget_gives_unknown_but_never_a_wrong_verdict() {
     let mut undecided = 0;
-    for (seed, _, history) in shapes() {
+    for (seed, _, history) in histories() {
         let verdict = check(&history).verdict();
-        let hasty = check_within(&history, 3, &Default::default()).verdict();
-        assert!(hasty == verdict || hasty == Verdict::Unknown, "seed {seed}");
-        undecided += u32::from(hasty == Verdict::Unknown);
+        let limited = check_within(&history, 3, &Default::default()).verdict();
+        assert!(
+            limited == verdict || limited == Verdict::Unknown,
+            "seed {seed}"
+        );
+        undecided += u32::from(limited == Verdict::Unknown);
     }
     assert!(undecided > 0, "the budget was never too small");
 }

@@ -209,11 +209,11 @@ pub(super) fn misread(history: &History, values: i64, seed: u64) -> Option<Histo
         .map(|op| op.index)
         .collect();
     let chosen = *reads.get(rng.random_range(0..reads.len().max(1)))?;
-    let wrong = Value::from(rng.random_range(0..values));
+    let invalid = Value::from(rng.random_range(0..values));
     let mutated = history.iter().cloned().map(|mut op| {
         if op.index == chosen {
             let key = op.value.as_seq().and_then(|pair| pair.first().cloned());
-            op.value = Value::vector([key.unwrap_or_default(), wrong.clone()]);
+            op.value = Value::vector([key.unwrap_or_default(), invalid.clone()]);
         }
         op
     });

@@ -187,7 +187,7 @@ fn a_transaction_must_send_in_the_order_of_the_log() {
 }
 
 #[test]
-fn sends_of_others_between_those_of_a_transaction_are_reported_but_allowed() {
+fn sends_interleaved_with_a_transaction_are_reported_but_allowed() {
     let history = r#"0 ok txn [[:send "x" [0 7]] [:send "x" [2 9]]]
                      1 ok send [[:send "x" [1 8]]]
                      2 ok poll [[:poll {"x" [[0 7] [1 8] [2 9]]}]]"#;
@@ -274,7 +274,7 @@ fn transactions_may_send_to_two_keys_in_opposite_orders() {
 }
 
 #[test]
-fn a_run_in_which_nothing_depends_on_anything_tests_nothing() {
+fn a_run_without_dependencies_is_invalid() {
     caught(
         "empty-transaction-graph",
         r#"0 fail send [[:send "x" 7]]

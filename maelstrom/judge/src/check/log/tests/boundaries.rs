@@ -22,7 +22,7 @@ fn after_the_first_poll(rest: &str) -> String {
 }
 
 #[test]
-fn gaps_between_offsets_are_no_skips() {
+fn gaps_between_offsets_are_not_skips() {
     let history = after_the_first_poll(r#"1 ok poll [[:poll {"x" [[1 8]]}]]"#)
         .replace("[1 8]", "[1700000000001 8]")
         .replace("[2 9]", "[1800000000000 9]");
@@ -57,7 +57,7 @@ fn an_assignment_keeps_the_positions_of_sends_as_well() {
 }
 
 #[test]
-fn a_poll_that_fails_moves_no_process_and_one_that_comes_back_empty_forgets_its_place() {
+fn a_failed_poll_keeps_the_position_and_an_empty_list_resets_it() {
     let then = |poll: &str| {
         let rest = format!("1 {poll}\n 1 ok poll [[:poll {{\"x\" [[2 9]]}}]]");
         errors(&after_the_first_poll(&rest))
@@ -86,7 +86,7 @@ fn a_send_without_a_known_offset_proves_nothing_about_the_order() {
 }
 
 #[test]
-fn of_several_messages_at_an_offset_the_one_stands_for_it_that_upstream_takes() {
+fn a_conflicting_offset_is_represented_by_the_same_message_as_in_maelstrom() {
     // Clojure's set #{3 4} starts with 4. So 3 has no index, and polls of 3 are not compared.
     let history = |message| {
         format!(
@@ -117,7 +117,7 @@ fn a_duplicate_makes_nothing_else_look_lost() {
 }
 
 #[test]
-fn what_cannot_be_judged_is_unknown_and_says_why() {
+fn an_uncheckable_history_is_unknown_with_a_reason() {
     let send = r#"0 ok send [[:send "x" [0 7]]]"#;
     let cases = [
         (
@@ -187,7 +187,7 @@ fn reversed_pairs_are_named_only_if_they_match_the_sends() {
 }
 
 #[test]
-fn an_empty_list_of_a_key_that_is_read_some_time_does_no_harm() {
+fn an_empty_list_is_valid_if_the_key_is_read_later() {
     let history = r#"1 ok poll [[:poll {"x" []}]]
                      0 ok send [[:send "x" [0 7]]]
                      1 ok poll [[:poll {"x" [[0 7]]}]]"#;
@@ -195,14 +195,14 @@ fn an_empty_list_of_a_key_that_is_read_some_time_does_no_harm() {
 }
 
 #[test]
-fn a_history_that_breaks_off_leaves_its_open_sends_possible() {
+fn a_send_without_a_completion_may_take_effect() {
     let history = r#"0 invoke send [[:send "x" 7]]
                      1 ok poll [[:poll {"x" [[0 7]]}]]"#;
     assert_eq!(errors(history), "");
 }
 
 #[test]
-fn the_worst_lag_is_from_the_proof_of_a_later_message_to_the_poll_that_missed_it() {
+fn lag_is_the_time_from_an_acknowledgement_to_the_poll_that_missed_it() {
     // The second message is acknowledged at 3 s, and the poll that misses it begins at 8 s.
     let history = r#"0 ok send [[:send "x" [0 7]]]
                      0 ok send [[:send "x" [1000000000000 8]]]

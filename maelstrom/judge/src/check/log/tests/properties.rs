@@ -6,7 +6,7 @@ use super::errors;
 
 /// An action of a process: send to a key, or poll up to `limit` of a key's messages.
 #[derive(Clone, Debug)]
-enum Act {
+enum Action {
     Send {
         process: usize,
         key: usize,
@@ -18,28 +18,28 @@ enum Act {
     },
 }
 
-fn acts() -> impl Strategy<Value = Vec<Act>> {
-    let act = prop_oneof![
-        (0..3usize, 0..2usize).prop_map(|(process, key)| Act::Send { process, key }),
-        (0..3usize, 0..2usize, 1..4usize).prop_map(|(process, key, limit)| Act::Poll {
+fn actions() -> impl Strategy<Value = Vec<Action>> {
+    let action = prop_oneof![
+        (0..3usize, 0..2usize).prop_map(|(process, key)| Action::Send { process, key }),
+        (0..3usize, 0..2usize, 1..4usize).prop_map(|(process, key, limit)| Action::Poll {
             process,
             key,
             limit
         }),
     ];
-    prop::collection::vec(act, 1..40)
+    prop::collection::vec(action, 1..40)
 }
 
 /// Returns the history of running the actions sequentially on logs whose *n*th message is at offset
 /// `place(n)`. Finally, process 9 polls everything. The logs are correct if `place` is increasing.
-fn parsed(acts: &[Act], place: impl Fn(usize) -> usize) -> String {
+fn simulate(actions: &[Action], place: impl Fn(usize) -> usize) -> String {
     let mut lines = Vec::new();
     let mut logs = [0usize; 2];
     let mut positions = [[0usize; 2]; 3];
     let message = |at: usize| format!("[{} {}]", place(at), at + 1);
-    for act in acts {
-        match *act {
-            Act::Send { process, key } => {
+    for action in actions {
+        match *action {
+            Action::Send { process, key } => {
                 let at = logs[key];
                 logs[key] += 1;
                 lines.push(format!(
@@ -47,7 +47,7 @@ fn parsed(acts: &[Act], place: impl Fn(usize) -> usize) -> String {
                     message(at)
                 ));
             }
-            Act::Poll {
+            Action::Poll {
                 process,
                 key,
                 limit,
@@ -80,27 +80,27 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 64, ..crate::check::tests::deterministic() })]
 
     #[test]
-    fn a_correct_log_is_valid_wherever_its_offsets_are(acts in acts(), gap in 1usize..1 << 40) {
-        prop_assert_eq!(errors(&parsed(&acts, |n| n * gap + gap / 2)), "");
+    fn a_correct_log_is_valid_wherever_its_offsets_are(actions in actions(), gap in 1usize..1 << 40) {
+        prop_assert_eq!(errors(&simulate(&actions, |n| n * gap + gap / 2)), "");
     }
 
     #[test]
-    fn an_error_is_the_same_error_wherever_the_offsets_are(
-        acts in acts(),
+    fn errors_do_not_depend_on_gaps_between_offsets(
+        actions in actions(),
         gap in 1usize..1 << 40,
         swapped in 0usize..8,
     ) {
         // Swap two adjacent messages in each log.
         let swap = |n: usize| if n == swapped { n + 1 } else if n == swapped + 1 { n - 1 } else { n };
-        let dense = errors(&parsed(&acts, swap));
-        let sparse = errors(&parsed(&acts, |n| swap(n) * gap));
+        let dense = errors(&simulate(&actions, swap));
+        let sparse = errors(&simulate(&actions, |n| swap(n) * gap));
         prop_assert_eq!(dense, sparse);
     }
 
     #[test]
-    fn a_send_is_never_missing_unnoticed(acts in acts(), dropped in any::<prop::sample::Index>()) {
+    fn a_missing_send_is_always_detected(actions in actions(), dropped in any::<prop::sample::Index>()) {
         // Drop one send, so that the polls return a message that was never sent.
-        let text = parsed(&acts, |n| n);
+        let text = simulate(&actions, |n| n);
         let lines: Vec<&str> = text.lines().collect();
         let sends: Vec<usize> =
             (0..lines.len()).filter(|&at| lines[at].contains(":send")).collect();

@@ -3,25 +3,25 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use super::{Frame, Search, Situation, Used};
+use super::{Configuration, Frame, Search, Used};
 use crate::check::object::Model;
 
 /// The number of steps through unanswered calls that cost as much budget as one configuration. Most
 /// of these steps lead to known states.
-const STEPS_AT_ONCE: usize = 16;
+const STEPS_PER_CONFIGURATION: usize = 16;
 
 /// A breadth-first exploration of the sequences of unanswered calls from one configuration.
 pub(super) struct UnansweredPaths<S> {
     length: usize,
     /// The sequences of the current length.
-    latest: Vec<Situation<S>>,
+    latest: Vec<Configuration<S>>,
     /// The sets of unanswered calls with which each state was reached.
     known: BTreeMap<Rc<S>, Vec<Used>>,
 }
 
 impl<S: Clone + Ord> UnansweredPaths<S> {
     /// Starts an exploration with the empty sequence.
-    pub(super) fn from(at: &Situation<S>) -> UnansweredPaths<S> {
+    pub(super) fn from(at: &Configuration<S>) -> UnansweredPaths<S> {
         let mut here = at.clone();
         here.steps.clear();
         UnansweredPaths {
@@ -64,9 +64,9 @@ impl<M: Model> Search<'_, M> {
                 }
                 for state in self.model.step(&at.state, op) {
                     self.steps += 1;
-                    if self.steps.is_multiple_of(STEPS_AT_ONCE) {
-                        self.looked_at += 1;
-                        self.is_stopped = !may_go_on(self.looked_at);
+                    if self.steps.is_multiple_of(STEPS_PER_CONFIGURATION) {
+                        self.visited += 1;
+                        self.is_stopped = !may_go_on(self.visited);
                         if self.is_stopped {
                             return false;
                         }
@@ -79,7 +79,7 @@ impl<M: Model> Search<'_, M> {
                         self.is_limited = true;
                         return false;
                     }
-                    self.looked_at += 1;
+                    self.visited += 1;
                     let mut to = at.clone();
                     to.used = used.clone();
                     to.state = Rc::new(state);

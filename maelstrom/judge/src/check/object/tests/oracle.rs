@@ -97,12 +97,12 @@ fn is_linearizable<M: Model>(model: &M, state: &M::State, left: &[&Call<M::Op>])
 
 /// Generates random calls on an object. Each call takes effect between its invocation and its
 /// return. Some calls are never answered, and some histories have one corrupted result.
-fn draw<M: Model<Op: Clone>>(
+fn generate<M: Model<Op: Clone>>(
     model: &M,
     rng: &mut ChaCha8Rng,
-    ask: impl Fn(&mut ChaCha8Rng) -> M::Op,
-    answers: impl Fn(&M::State, &M::Op) -> M::Op,
-    wrong: impl Fn(&mut ChaCha8Rng, &M::Op) -> M::Op,
+    request: impl Fn(&mut ChaCha8Rng) -> M::Op,
+    respond: impl Fn(&M::State, &M::Op) -> M::Op,
+    corrupt: impl Fn(&mut ChaCha8Rng, &M::Op) -> M::Op,
 ) -> Vec<Call<M::Op>> {
     let count = rng.random_range(2..8);
     let mut moments: Vec<(u32, usize, u8)> = Vec::new();
@@ -115,7 +115,7 @@ fn draw<M: Model<Op: Clone>>(
     moments.sort_unstable();
     let mut calls: Vec<_> = (0..count)
         .map(|_| Call {
-            op: ask(rng),
+            op: request(rng),
             invoked: 0,
             returned: None,
         })
@@ -126,7 +126,7 @@ fn draw<M: Model<Op: Clone>>(
         match event {
             0 => calls[call].invoked = moment,
             1 if !is_lost || rng.random_bool(0.5) => {
-                let op = answers(&state, &calls[call].op);
+                let op = respond(&state, &calls[call].op);
                 let next = model.step(&state, &op);
                 state = next[rng.random_range(0..next.len())].clone();
                 if !is_lost {
@@ -140,7 +140,7 @@ fn draw<M: Model<Op: Clone>>(
     if rng.random_bool(0.6) {
         let call = rng.random_range(0..count);
         if calls[call].returned.is_some() {
-            calls[call].op = wrong(rng, &calls[call].op);
+            calls[call].op = corrupt(rng, &calls[call].op);
         }
     }
     calls
@@ -154,7 +154,7 @@ fn compare<M: Model<Op: PartialEq + Clone + Debug, State: Debug>>(
     let expected = is_linearizable(model, &model.initial(), &calls.iter().collect::<Vec<_>>());
     let outcome = linearize(model, calls, 1_000_000);
     assert_eq!(outcome == Outcome::Linearizable, expected, "{calls:#?}");
-    match judge(model, calls, &mut |looked_at| looked_at < 1_000_000) {
+    match judge(model, calls, &mut |visited| visited < 1_000_000) {
         Answer::Order(order) => {
             assert!(expected, "{calls:#?}");
             let all = (0..calls.len()).filter(|&call| calls[call].returned.is_some());
@@ -208,19 +208,19 @@ fn compare_queues<M: Model<Op = QueueOp, State: Debug>>(
     let mut valid = 0;
     for seed in 0..HISTORIES {
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
-        let ask = |rng: &mut ChaCha8Rng| match rng.random_bool(0.5) {
+        let request = |rng: &mut ChaCha8Rng| match rng.random_bool(0.5) {
             true => Ok(rng.random_range(0..4)),
             false => Err(None),
         };
-        let answers = |state: &M::State, op: &QueueOp| match op {
+        let respond = |state: &M::State, op: &QueueOp| match op {
             Ok(item) => Ok(*item),
             Err(_) => Err(Some(take(state))),
         };
-        let wrong = |rng: &mut ChaCha8Rng, op: &QueueOp| match op {
+        let corrupt = |rng: &mut ChaCha8Rng, op: &QueueOp| match op {
             Ok(item) => Ok(*item),
             Err(_) => Err(Some(rng.random_bool(0.7).then(|| rng.random_range(0..4)))),
         };
-        let calls = draw(model, &mut rng, ask, answers, wrong);
+        let calls = generate(model, &mut rng, request, respond, corrupt);
         valid += u64::from(compare(model, &calls));
     }
     assert!(
@@ -230,25 +230,25 @@ fn compare_queues<M: Model<Op = QueueOp, State: Debug>>(
 }
 
 #[test]
-fn verdicts_on_queues_are_those_of_trying_every_order() {
+fn verdicts_on_queues_match_brute_force() {
     compare_queues(&Queue, |state| state.front().copied());
 }
 
 #[test]
-fn verdicts_on_objects_with_several_next_states_are_those_of_trying_every_order() {
+fn verdicts_on_nondeterministic_objects_match_brute_force() {
     compare_queues(&Bag, |state| state.first().copied());
 }
 
 #[test]
-fn verdicts_on_registers_are_those_of_trying_every_order() {
+fn verdicts_on_registers_match_brute_force() {
     let mut valid = 0;
     for seed in 0..HISTORIES {
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
         let op = |rng: &mut ChaCha8Rng| (rng.random_bool(0.5), rng.random_range(0..4));
-        let answers = |state: &u32, &(writes, value): &(bool, u32)| {
+        let respond = |state: &u32, &(writes, value): &(bool, u32)| {
             (writes, if writes { value } else { *state })
         };
-        let calls = draw(&Register, &mut rng, op, answers, |rng, &(writes, _)| {
+        let calls = generate(&Register, &mut rng, op, respond, |rng, &(writes, _)| {
             (writes, rng.random_range(0..4))
         });
         valid += u64::from(compare(&Register, &calls));

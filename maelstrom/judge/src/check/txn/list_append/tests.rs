@@ -143,7 +143,7 @@ fn an_element_in_a_list_twice_is_a_duplicate() {
 }
 
 #[test]
-fn lists_that_are_no_prefixes_of_each_other_are_incompatible() {
+fn lists_that_are_not_prefixes_of_each_other_are_incompatible() {
     let appends = ["[[:append x 1]]", "[[:append x 2]]"];
     let [a, b] = appends;
     finds(
@@ -189,7 +189,7 @@ fn appends_that_nobody_read_come_after_the_longest_list() {
 }
 
 #[test]
-fn transactions_that_share_nothing_cannot_be_judged() {
+fn verdict_is_unknown_if_transactions_share_no_key() {
     let empty = under(
         "serializable",
         &concurrent(&["[[:append x 1]]", "[[:append y 1]]"]),
@@ -205,7 +205,7 @@ fn transactions_that_share_nothing_cannot_be_judged() {
 }
 
 #[test]
-fn an_element_from_nowhere_takes_the_whole_run_down_if_reads_agree_on_it() {
+fn a_phantom_element_aborts_the_analysis_if_reads_agree_on_it() {
     let phantom = under(
         "serializable",
         &concurrent(&["[[:append x 1]]", "[[:r x [1 7]]]"]),
@@ -222,7 +222,7 @@ fn an_element_from_nowhere_takes_the_whole_run_down_if_reads_agree_on_it() {
 }
 
 #[test]
-fn what_is_no_transaction_of_lists_gives_no_verdict() {
+fn a_malformed_transaction_makes_the_verdict_unknown() {
     for txn in ["[[:w x 1]]", "[[:r x]]", "[[:r x 5]]"] {
         let analysis = under("serializable", &concurrent(&[txn]));
         assert_eq!(analysis.verdict(), Verdict::Unknown, "{txn}");
@@ -230,7 +230,7 @@ fn what_is_no_transaction_of_lists_gives_no_verdict() {
 }
 
 #[test]
-fn the_cycle_of_a_lost_update_is_only_named() {
+fn the_cycle_of_a_lost_update_is_listed_but_not_explained() {
     let history = concurrent(&[
         "[[:r x nil] [:append x 1]]",
         "[[:r x nil] [:append x 2]]",

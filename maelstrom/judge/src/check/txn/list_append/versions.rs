@@ -205,7 +205,7 @@ impl<'h> Versions<'h> {
         for key in &mut keys {
             key.readers.sort_by_key(|reader| reader.0);
         }
-        disagree(txns, &mut keys);
+        find_disagreements(txns, &mut keys);
         Ok(Versions {
             keys,
             lengths,
@@ -258,7 +258,7 @@ impl<'h> Versions<'h> {
 
 /// Records a disagreement for each disputed key. With the key's reads sorted by length, it is the
 /// first read that is not a prefix of the next one.
-fn disagree<'h>(txns: &Transactions<'h>, keys: &mut [ListKey<'h>]) {
+fn find_disagreements<'h>(txns: &Transactions<'h>, keys: &mut [ListKey<'h>]) {
     let mut reads: BTreeMap<Key, Vec<(&'h [Value], Node)>> = BTreeMap::new();
     if keys.iter().any(|key| key.is_disputed) {
         for (node, txn) in txns.ok() {

@@ -32,7 +32,7 @@ pub fn find(txns: &Transactions<'_>, found: &mut Found) -> Option<String> {
             reads += 1;
             match writes.get(&(mop.key, mop.value)) {
                 Some(write) if write.node() == node => {}
-                Some(write) => foreign(txns, txn, mop, *write, found),
+                Some(write) => aborted_or_intermediate(txns, txn, mop, *write, found),
                 None => unwritten.push((txn, mop)),
             }
         }
@@ -48,7 +48,7 @@ pub fn find(txns: &Transactions<'_>, found: &mut Found) -> Option<String> {
 }
 
 /// Checks whether a read of another transaction's write is an aborted or intermediate read.
-fn foreign(
+fn aborted_or_intermediate(
     txns: &Transactions<'_>,
     txn: &Transaction<'_>,
     mop: &Mop<'_>,

@@ -30,7 +30,7 @@ fn read_skew_is_a_g_single() {
 }
 
 #[test]
-fn versions_follow_each_other_where_they_were_read_before_a_write() {
+fn a_read_before_a_write_orders_the_two_versions() {
     let (first, second) = ("[[:w x 1]]", "[[:r x 1] [:w x 2] [:w y 1]]");
     finds(&[first, second, "[[:r x 1] [:r y 1]]"], &["G-single-item"]);
     // A blind write may be ordered before or after the first write.
@@ -93,9 +93,9 @@ fn a_transaction_must_agree_with_itself() {
 }
 
 #[test]
-fn versions_in_a_circle_are_an_anomaly_and_tell_no_order() {
-    let circle = ["[[:r x 2] [:w x 1]]", "[[:r x 1] [:w x 2]]"];
-    finds(&circle, &["G1c", "cyclic-versions"]);
+fn cyclic_versions_are_an_anomaly_and_imply_no_order() {
+    let cycle = ["[[:r x 2] [:w x 1]]", "[[:r x 1] [:w x 2]]"];
+    finds(&cycle, &["G1c", "cyclic-versions"]);
     finds(&["[[:r x nil] [:w x 1]]", "[[:r x 1] [:w x 2]]"], &[]);
 
     // A version cycle also discards the inferred order of all other keys, except that their initial
@@ -103,7 +103,7 @@ fn versions_in_a_circle_are_an_anomaly_and_tell_no_order() {
     let lost = ["[[:w y 1]]", "[[:r y 1] [:w y 2]]", "[[:r y 1] [:w y 3]]"];
     finds(&lost, &["G2-item", "lost-update"]);
     finds(
-        &[&lost[..], &circle].concat(),
+        &[&lost[..], &cycle].concat(),
         &["G1c", "cyclic-versions", "lost-update"],
     );
 }
@@ -121,7 +121,7 @@ fn a_stale_read_contradicts_real_time_only() {
 }
 
 #[test]
-fn transactions_that_share_nothing_are_undecided_unless_dependencies_are_demanded() {
+fn an_empty_graph_is_unknown_unless_dependencies_are_required() {
     let empty = under("serializable", &concurrent(&["[[:w x 1]]", "[[:w y 1]]"]));
     assert_eq!(empty.verdict(), Verdict::Unknown);
     assert_finds(
@@ -142,7 +142,7 @@ fn writes_that_contradict_each_other_through_reads_are_a_g0() {
 }
 
 #[test]
-fn a_valid_history_says_that_there_are_no_anomalies() {
+fn results_of_a_valid_history_list_no_anomalies() {
     let valid = under("serializable", &concurrent(&["[[:w x 1]]", "[[:r x 1]]"]));
     expect![[r#"{:anomalies nil, :anomaly-types (), :valid? true}"#]]
         .assert_eq(&valid.to_edn().to_string());
@@ -164,7 +164,7 @@ fn a_value_that_two_transactions_wrote_gives_no_verdict_once_it_is_read() {
 }
 
 #[test]
-fn a_value_from_nowhere_is_no_anomaly_of_its_own_but_worth_a_remark() {
+fn a_value_that_nobody_wrote_causes_a_remark_but_no_anomaly() {
     let read = |value| concurrent(&["[[:w x 1]]", "[[:r x 1]]", value]);
     let odd = under("serializable", &read("[[:r x 99]]"));
     assert_finds(&odd, &[]);

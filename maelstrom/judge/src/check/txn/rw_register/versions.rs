@@ -31,7 +31,7 @@ pub fn external_writes<'a, 'h>(
 type Accesses<'h> = Vec<(&'h Value, Access)>;
 
 /// Returns the accesses to a version.
-fn to<'a, 'h>(accesses: &'a Accesses<'h>, version: &Value) -> &'a [(&'h Value, Access)] {
+fn accesses_to<'a, 'h>(accesses: &'a Accesses<'h>, version: &Value) -> &'a [(&'h Value, Access)] {
     let start = accesses.partition_point(|access| access.0 < version);
     let end = accesses.partition_point(|access| access.0 <= version);
     &accesses[start..end]
@@ -87,10 +87,10 @@ impl<'h> Versions<'h> {
             // The sort is stable, so the accesses to one version keep their order.
             key.writers.sort_by_key(|access| access.0);
             key.readers.sort_by_key(|access| access.0);
-            for circle in circles(key) {
+            for cycle in cycles(key) {
                 cyclic = true;
                 let name = txns.keys[number];
-                found.add(Anomaly::CyclicVersions, || finding(name, key, &circle));
+                found.add(Anomaly::CyclicVersions, || finding(name, key, &cycle));
             }
         }
         if cyclic {
@@ -101,13 +101,13 @@ impl<'h> Versions<'h> {
 
     /// Returns the writes of a version.
     pub fn writers(&self, key: Key, version: &Value) -> impl Iterator<Item = Access> {
-        let writers = to(&self.0[key as usize].writers, version).iter();
+        let writers = accesses_to(&self.0[key as usize].writers, version).iter();
         writers.map(|writer| writer.1)
     }
 
     /// Returns the reads of a version.
     pub fn readers(&self, key: Key, version: &Value) -> impl Iterator<Item = Access> {
-        let readers = to(&self.0[key as usize].readers, version).iter();
+        let readers = accesses_to(&self.0[key as usize].readers, version).iter();
         readers.map(|reader| reader.1)
     }
 
@@ -121,7 +121,7 @@ impl<'h> Versions<'h> {
     /// Describes a version that was read and that several transactions wrote, if there is one.
     pub fn ambiguous(&self, txns: &Transactions<'h>) -> Option<String> {
         self.0.iter().zip(&txns.keys).find_map(|(register, key)| {
-            let read = |value: &Value| !to(&register.readers, value).is_empty();
+            let read = |value: &Value| !accesses_to(&register.readers, value).is_empty();
             let mut written = register.writers.chunk_by(|a, b| a.0 == b.0);
             let writers = written.find(|by| by.len() > 1 && read(by[0].0))?;
             let value = writers[0].0;
@@ -139,7 +139,7 @@ impl<'h> Versions<'h> {
 }
 
 /// Returns the strongly connected components of a key's version order that contain a cycle.
-fn circles<'h>(key: &Register<'h>) -> Vec<Vec<&'h Value>> {
+fn cycles<'h>(key: &Register<'h>) -> Vec<Vec<&'h Value>> {
     let mut versions = Numbers::default();
     let mut links = Vec::new();
     for (next, before) in &key.before {
@@ -147,22 +147,22 @@ fn circles<'h>(key: &Register<'h>) -> Vec<Vec<&'h Value>> {
         links.extend(before.map(|version| (versions.of(version), versions.of(next))));
     }
     let components = Components::of(versions.values.len(), links.into_iter());
-    let circles = components.members.into_iter();
-    let circles = circles.filter(|circle| circle.len() > 1).map(|circle| {
-        let circle = circle.into_iter().map(|version| versions.values[version]);
-        let mut circle: Vec<&Value> = circle.collect();
-        circle.sort_unstable();
-        circle
+    let cycles = components.members.into_iter();
+    let cycles = cycles.filter(|cycle| cycle.len() > 1).map(|cycle| {
+        let cycle = cycle.into_iter().map(|version| versions.values[version]);
+        let mut cycle: Vec<&Value> = cycle.collect();
+        cycle.sort_unstable();
+        cycle
     });
-    circles.collect()
+    cycles.collect()
 }
 
-fn finding(key: &Value, register: &Register<'_>, circle: &[&Value]) -> Finding {
+fn finding(key: &Value, register: &Register<'_>, cycle: &[&Value]) -> Finding {
     // Follow predecessors until a version repeats.
-    let (mut steps, mut new) = (Vec::new(), circle[0]);
+    let (mut steps, mut new) = (Vec::new(), cycle[0]);
     while steps.iter().all(|(_, passed, _)| *passed != new) {
         let mut before = register.before[new].iter();
-        let step = before.rfind(|(old, _)| circle.contains(old));
+        let step = before.rfind(|(old, _)| cycle.contains(old));
         let (old, operations) = step.expect("each version of a circle follows another one");
         steps.push((*old, std::mem::replace(&mut new, old), *operations));
     }
@@ -185,10 +185,10 @@ fn finding(key: &Value, register: &Register<'_>, circle: &[&Value]) -> Finding {
         ("key", key.clone()),
         (
             "scc",
-            Value::set(circle.iter().map(|&version| version.clone())),
+            Value::set(cycle.iter().map(|&version| version.clone())),
         ),
         ("sources", Value::vector(sources)),
     ]);
-    let versions = circle.iter().map(|&version| version.clone());
+    let versions = cycle.iter().map(|&version| version.clone());
     Finding::new(edn, words, operations).about(key, versions.collect())
 }

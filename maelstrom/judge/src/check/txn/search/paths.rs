@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use crate::check::txn::components::Components;
 
 /// The number of links per class that the search may follow while it looks for a shorter example.
-const EFFORT: usize = 1_000_000;
+const MAX_EFFORT: usize = 1_000_000;
 
 /// Returns the `pivots` that lie on a cycle: their target reaches their source through `links`.
 ///
@@ -22,13 +22,13 @@ pub fn closed_by_a_path(
     links: &[(usize, usize)],
 ) -> Vec<(usize, usize)> {
     let places = Components::of(size, links.iter().copied()).of;
-    let mut onwards: Vec<(usize, usize)> = links
+    let mut forward: Vec<(usize, usize)> = links
         .iter()
         .map(|&(first, second)| (places[first], places[second]))
         .filter(|(first, second)| first != second)
         .collect();
-    onwards.sort();
-    onwards.dedup();
+    forward.sort();
+    forward.dedup();
 
     let mut open: Vec<usize> = (0..pivots.len())
         .filter(|&pivot| places[pivots[pivot].1] <= places[pivots[pivot].0])
@@ -43,7 +43,7 @@ pub fn closed_by_a_path(
         for (bit, &pivot) in batch.iter().enumerate() {
             reached[places[pivots[pivot].1]] |= 1 << bit;
         }
-        let links = &onwards[onwards.partition_point(|link| link.0 < start)..];
+        let links = &forward[forward.partition_point(|link| link.0 < start)..];
         for &(first, second) in links.iter().take_while(|link| link.0 < end) {
             if second <= end {
                 reached[second] |= reached[first];
@@ -90,7 +90,7 @@ impl Paths {
         let mut best: Option<Vec<usize>> = None;
         for (first, second) in pivots {
             let longest = best.as_ref().map_or(usize::MAX, |best| best.len() - 1);
-            if longest < 2 || self.effort > EFFORT {
+            if longest < 2 || self.effort > MAX_EFFORT {
                 break;
             }
             best = self
@@ -140,7 +140,7 @@ mod tests {
     use crate::check::tests::deterministic;
 
     #[test]
-    fn anti_dependencies_are_closed_in_batches_as_one_by_one() {
+    fn pivots_are_checked_correctly_across_batches() {
         // Use more pivots than fit into one batch. Every third target links back to the source.
         let n = 600;
         let pivots: Vec<_> = (1..n).map(|i| (0, i)).collect();

@@ -19,7 +19,7 @@ fn found(nodes: usize, links: &[(Node, Node, Relation)]) -> Vec<(Shape, Order, u
 }
 
 #[test]
-fn cycles_are_classed_by_their_anti_dependencies() {
+fn cycles_are_classified_by_their_anti_dependencies() {
     let ring = |relations: &[Relation]| {
         let n = relations.len();
         let links: Vec<_> = (0..n).map(|i| (i, (i + 1) % n, relations[i])).collect();
@@ -54,7 +54,7 @@ fn the_shortest_cycle_of_a_class_is_shown() {
 }
 
 #[test]
-fn what_a_worse_cycle_implies_is_left_out() {
+fn classes_implied_by_a_more_severe_cycle_are_omitted() {
     // A G-single and a G2 through the same transactions.
     let links = [(0, 1, Rw), (1, 0, Ww), (1, 2, Rw), (2, 1, Rw)];
     assert_eq!(found(3, &links), [(Shape::GSingle, Order::Data, 2)]);
@@ -67,7 +67,7 @@ fn what_a_worse_cycle_implies_is_left_out() {
 }
 
 #[test]
-fn going_round_a_g0_does_not_part_two_anti_dependencies() {
+fn a_detour_through_a_g0_does_not_separate_two_anti_dependencies() {
     // 0 → 1 and 1 → 3 are adjacent, unless the walk takes the detour 1 → 2 → 1.
     let links = [(0, 1, Rw), (1, 2, Ww), (2, 1, Ww), (1, 3, Rw), (3, 0, Ww)];
     assert_eq!(
@@ -77,7 +77,7 @@ fn going_round_a_g0_does_not_part_two_anti_dependencies() {
 }
 
 #[test]
-fn each_component_is_searched_for_itself() {
+fn each_component_is_searched_separately() {
     let links = [(0, 1, Ww), (1, 0, Ww), (1, 2, Ww), (2, 3, Ww), (3, 2, Wr)];
     assert_eq!(
         found(4, &links),
@@ -86,7 +86,7 @@ fn each_component_is_searched_for_itself() {
 }
 
 #[test]
-fn transactions_that_are_related_in_several_ways_close_cycles_by_each() {
+fn each_relation_of_a_link_can_close_a_cycle() {
     // Each overwrote what the other had read, and the first had ended before the second began.
     let skew = [(0, 1, Rw), (0, 1, Realtime), (1, 0, Rw)];
     assert_eq!(
@@ -107,7 +107,7 @@ fn transactions_that_are_related_in_several_ways_close_cycles_by_each() {
 /// Returns the classes of all simple cycles of a small graph, found by brute force.
 fn all_classes(graph: &Graph) -> Vec<Class> {
     let nodes: Vec<Node> = (0..graph.nodes()).collect();
-    let whole = Knot::new(graph, &RealTime::default(), &nodes, &nodes);
+    let whole = Component::new(graph, &RealTime::default(), &nodes, &nodes);
     let mut classes = Vec::new();
     let mut paths: Vec<Vec<Node>> = nodes.iter().map(|&node| vec![node]).collect();
     while let Some(path) = paths.pop() {

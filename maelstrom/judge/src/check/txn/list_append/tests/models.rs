@@ -46,7 +46,7 @@ fn a_session_must_read_its_own_writes() {
 }
 
 #[test]
-fn what_may_never_have_happened_precedes_nothing_in_real_time() {
+fn an_indeterminate_transaction_precedes_nothing_in_real_time() {
     let unseen = sequential(&[
         (0, "info [[:append x 1]]"),
         (1, "[[:r x nil]]"),
@@ -93,7 +93,7 @@ fn an_unknown_model_gives_no_verdict() {
 /// inconsistency, a lost update, read skew, a long fork, write skew, a session that misses its own
 /// write, and a stale read of another session's write.
 #[test]
-fn each_model_draws_its_own_line() {
+fn each_model_forbids_the_expected_anomalies() {
     let writes = [
         "[[:append x 1] [:append y 1]]",
         "[[:append x 2] [:append y 2]]",
