@@ -108,7 +108,7 @@ fn union(a: &[(i128, i128)], b: Vec<(i128, i128)>) -> Vec<(i128, i128)> {
             (None, None) => return merged,
         };
         let next = if from_a { a.next() } else { b.next() };
-        let (lo, hi) = next.expect("the side that was peeked at has a next range");
+        let (lo, hi) = next.expect("peek returned a range");
         match merged.last_mut() {
             Some(last) if lo <= last.1 + 1 => last.1 = last.1.max(hi),
             _ => merged.push((lo, hi)),

@@ -90,7 +90,7 @@ fn date(days: i64) -> (i64, i64, i64) {
     let mut month = month.map(|month| (month, days_since_1970(year, month, 1)));
     let (month, first) = month
         .find(|(_, first)| *first <= days)
-        .expect("January begins with the year");
+        .expect("the date is not before January 1");
     (year, month, days - first + 1)
 }
 

@@ -336,7 +336,7 @@ impl<'t> Reader<'t> {
                 }
                 _ => {
                     self.place = start;
-                    return Err(self.malformed("a string that does not end"));
+                    return Err(self.malformed("unterminated string"));
                 }
             }
         }
@@ -362,7 +362,7 @@ impl<'t> Reader<'t> {
                 char::from_u32(code).unwrap_or(char::REPLACEMENT_CHARACTER)
             }
             Some(c) => c,
-            None => return Err(self.error("a string that does not end")),
+            None => return Err(self.error("unterminated string")),
         })
     }
 
@@ -378,7 +378,7 @@ impl<'t> Reader<'t> {
         self.place.at += 1;
         let start = self.rest();
         let Some(first) = self.bump() else {
-            return Err(self.error("a character that does not end"));
+            return Err(self.error("unterminated character"));
         };
         let name = &start[..first.len_utf8() + self.token().len()];
         let code = name.strip_prefix('u').filter(|digits| digits.len() == 4);

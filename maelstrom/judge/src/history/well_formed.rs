@@ -47,8 +47,8 @@ impl NotWellFormed {
         let reason = match (open, next.kind) {
             (None, Kind::Invoke) => return None,
             (Some(open), Kind::Invoke) => format!(
-                "process {process} began {} before {} had completed. A process does one operation at a time; clients \
-                 that work at the same time need processes of their own",
+                "process {process} began {} before {} had completed. A process runs one operation at a time, so \
+                 concurrent clients need separate processes",
                 named(next),
                 named(open),
             ),
@@ -59,7 +59,7 @@ impl NotWellFormed {
             ),
             (Some(open), _) if open.f == next.f => return None,
             (Some(open), _) => format!(
-                "process {process} began {} and completed {}. A completion has the function of its invocation",
+                "process {process} began {} and completed {}. A completion must have the same function as its invocation",
                 named(open),
                 named(next),
             ),

@@ -53,7 +53,7 @@ pub(super) fn violation(key: &KeyHistory<'_>, violation: Violation) -> Explanati
         drawing(key, &window, stuck)
     );
     if hidden > 0 {
-        text += &format!("  and {hidden} more that lead from one of these values to the other\n");
+        text += &format!("  and {hidden} more operations that link these values\n");
     }
     Explanation {
         text,
@@ -156,7 +156,7 @@ fn contradiction(key: &KeyHistory<'_>, reason: &Reason) -> String {
                     "Only a failed operation would have set the value: {}.",
                     key.name(&failed)
                 ),
-                None => "No operation that had begun sets the value.".to_owned(),
+                None => "No operation that sets the value had begun yet.".to_owned(),
             }
         }
         Reason::ReplacedTwice([a, b]) => format!(
@@ -169,7 +169,7 @@ fn contradiction(key: &KeyHistory<'_>, reason: &Reason) -> String {
             "Each of these operations needs the value that another one sets.".to_owned()
         }
         Reason::TooEarly(Precedes(a, b)) => format!(
-            "But {} had ended when {} began, and can only come after it.",
+            "But {} had ended when {} began, although the values require the opposite order.",
             name(a),
             name(b),
         ),
@@ -249,8 +249,8 @@ fn describe_possible_values(
         // it up.
         let held = alternatives(key, states);
         return format!(
-            ". The register held {held}, and every unanswered operation that could have changed it in time had to \
-             take effect before."
+            ". The register held {held}, and every unanswered operation that could have changed it in time was \
+             needed earlier."
         );
     }
     let held = alternatives(key, &possible);
@@ -315,7 +315,7 @@ fn origin(key: &KeyHistory<'_>, stuck: usize, window: Option<&Window>) -> Option
     if Some(first.invoked) > call.returned {
         let begun = key.history.get(first.invoked)?;
         return Some(format!(
-            "Only later, at {}, does process {} set it to {value}: {}.",
+            "It is set only later: at {}, process {} sets it to {value} with {}.",
             milliseconds(begun.time),
             begun.process,
             key.describe(first.op),

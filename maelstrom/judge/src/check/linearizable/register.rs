@@ -162,7 +162,7 @@ impl<'a> KeyHistory<'a> {
     /// Formats a call's process and time interval, such as `process 3, 12.100–12.900 ms`.
     pub fn when(&self, call: &Call) -> String {
         let operation = |index| self.history.get(index);
-        let invocation = operation(call.invoked).expect("a call's moments are indices");
+        let invocation = operation(call.invoked).expect("a call's times are history indices");
         let (process, begun) = (invocation.process, invocation.time);
         match call.returned.and_then(operation) {
             // A file may have no times, or small numbers that only give an order.

@@ -24,7 +24,7 @@ pub(super) fn draw(parsed: &ParsedHistory) -> Vec<Chart> {
     let lag = lags.iter().map(seconds).collect();
     vec![
         lines(
-            "Realtime lag: how old the oldest message is that a poll should have brought",
+            "Realtime lag: the age of the oldest message that a poll missed",
             "s",
             lag,
             false,
@@ -81,7 +81,7 @@ mod tests {
         );
         let parsed = ParsedHistory::read(&history, crate::check::log::Rules::Jepsen)
             .ok()
-            .expect("it is one of logs");
+            .expect("the history is well-formed");
         let counts: Vec<f64> = unseen(&parsed)
             .into_iter()
             .map(|(_, count)| count)

@@ -78,7 +78,7 @@ pub(super) fn find_cycles(parsed: &ParsedHistory, findings: &mut Findings) {
         let mut paths = Paths::new(scc.len(), links.into_iter());
         let shortest = paths.shortest_cycle(messages.into_iter(), |_| true);
         let shortest =
-            shortest.expect("time alone makes no cycle, so every one has a message in it");
+            shortest.expect("real time is acyclic, so every cycle has a write-read edge");
         let walk: Vec<OpId> = shortest.into_iter().map(|place| scc[place]).collect();
         findings.add(cycle, Anomaly::Cycle(edges(parsed, &walk)));
     }

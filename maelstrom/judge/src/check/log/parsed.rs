@@ -124,7 +124,7 @@ impl<'h> ParsedHistory<'h> {
     /// Returns the last operation that sent a message.
     pub(super) fn writer(&self, key: Key, message: Message) -> OpId {
         let writer = self.keys[key].messages[message].writer;
-        writer.expect("histories with messages that nobody sent are not judged")
+        writer.expect("histories with phantom messages are rejected earlier")
     }
 
     /// Returns whether an operation's sends took effect. They did if the operation was

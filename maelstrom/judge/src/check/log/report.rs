@@ -263,7 +263,7 @@ impl Report<'_, '_> {
         let place = |message: Message| {
             let offset = order
                 .offset_of(message)
-                .expect("only known places are compared");
+                .expect("only known offsets are compared");
             format!("offset {offset} (message {})", self.message(key, message))
         };
         let verb = match error {

@@ -121,7 +121,7 @@ impl<I, O> Entries<I, O> {
     #[track_caller]
     fn ending(&mut self, process: u64) -> &mut Option<Call<(I, Option<O>)>> {
         let Some(open) = self.open.remove(&process) else {
-            panic!("process {process} has no open call that could end: invoke it first");
+            panic!("process {process} has no open call: call `invoke` first");
         };
         &mut self.calls[open].call
     }

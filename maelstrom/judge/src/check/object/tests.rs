@@ -86,7 +86,7 @@ fn unanswered_calls_do_not_multiply_the_search() {
             states,
         } = answer
         else {
-            panic!("a stale read is no contradiction: {answer:?}");
+            panic!("expected a contradiction for a stale read: {answer:?}");
         };
         assert_eq!((stuck, states), (calls.len() - 1, vec![5099]));
         assert!(needed.contains(&stuck));

@@ -75,7 +75,7 @@ impl Requested {
     fn remark(&self) -> Option<String> {
         let forbids_nothing = self.forbidden.is_empty() && self.unknown.is_none();
         forbids_nothing.then(|| {
-            "the consistency models that were asked for forbid no anomaly of transactions, so every history is valid"
+            "the requested consistency models forbid no transactional anomaly, so every history is valid"
                 .to_owned()
         })
     }

@@ -69,7 +69,7 @@ impl<'h> Dependencies<'h> for Lists<'_, 'h> {
         for (step, append) in txn.writes() {
             let (second, key) = (Access::new(node, step), self.versions.key(append.key));
             let length = self.versions.length(second);
-            let length = length.expect("every append has a place");
+            let length = length.expect("every append has a position");
             let mut link = |relation, first| {
                 yield_link(Link {
                     relation,

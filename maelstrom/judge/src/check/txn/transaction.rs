@@ -104,8 +104,8 @@ impl<'h> Transactions<'h> {
                 && !repeats(steps, invocation.value.as_seq().unwrap_or_default())
             {
                 return Err(format!(
-                    "operation {} asked for {}, and the reply has other steps: {value}. A reply \
-                     repeats the steps of its request, each with the same function and key",
+                    "operation {} requested {}, but the reply has different steps: {value}. A reply must \
+                     repeat the steps of its request, each with the same function and key",
                     operation.index, invocation.value
                 ));
             }

@@ -267,7 +267,7 @@ impl<'a> Prefix<'a> {
             value = replaced.expect("a value that is written begins a block");
         }
         let start = cycle.iter().position(|&other| other == value);
-        let cycle = &cycle[start.expect("the way led back into itself")..];
+        let cycle = &cycle[start.expect("the chain of values contains a cycle")..];
         let calls: Vec<usize> = cycle
             .iter()
             .filter_map(|&value| self.setter(value))

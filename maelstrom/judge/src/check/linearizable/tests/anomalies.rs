@@ -139,7 +139,7 @@ fn a_write_without_an_answer_that_takes_effect_twice_is_caught() {
          0 invoke read
          0 ok read 3",
         expect![[r#"
-            key 0 is not linearizable: read 3 (process 0, 8.000–9.000 ms) fits no order of the operations. The register held 2, and every unanswered operation that could have changed it in time had to take effect before.
+            key 0 is not linearizable: read 3 (process 0, 8.000–9.000 ms) fits no order of the operations. The register held 2, and every unanswered operation that could have changed it in time was needed earlier.
             The 3 operations on this key that ended earlier can be ordered.
             These operations, the first on the key, cannot be ordered:
                 ├─┤              write 1  process 0, 0.000–1.000 ms
@@ -223,7 +223,7 @@ fn a_read_from_the_future_is_caught() {
          1 ok write 1",
         expect![[r#"
             key 0 is not linearizable: read 1 (process 0, 0.000–1.000 ms) fits no order of the operations: the register could only hold nil.
-            Only later, at 2.000 ms, does process 1 set it to 1: write 1.
+            It is set only later: at 2.000 ms, process 1 sets it to 1 with write 1.
             These operations, the first on the key, cannot be ordered:
                 ├─┤  read 1  process 0, 0.000–1.000 ms  <- impossible
         "#]],

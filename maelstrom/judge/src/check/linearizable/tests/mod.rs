@@ -33,7 +33,7 @@ fn history(entries: &str) -> History {
             "ok" => Kind::Ok,
             "fail" => Kind::Fail,
             "info" => Kind::Info,
-            other => panic!("{other} is no kind"),
+            other => panic!("unknown kind {other}"),
         };
         let f = Cow::Owned(word().to_owned());
         let argument = edn::parse(word()).expect("an argument");
@@ -136,7 +136,7 @@ fn keys_are_checked_independently() {
     let invalid = simulated::misread(&simulated::history(clients, 1, 1), 1000, 1);
     let histories = [
         simulated::history(clients, 0, 0),
-        invalid.expect("it has reads"),
+        invalid.expect("the history has reads"),
     ];
     let mut merged: Vec<Operation> = Vec::new();
     for (key, history) in (0..).zip(&histories) {
@@ -176,7 +176,7 @@ fn thousands_of_operations_on_one_key_are_decided() {
         let valid = simulated::history(clients, 0, 0);
         assert_eq!(check(&valid).verdict(), Verdict::Valid, "{clients:?}");
         // Reading a value that was never written is certain to be invalid.
-        let invalid = simulated::misread(&valid, i64::MAX, 0).expect("it has reads");
+        let invalid = simulated::misread(&valid, i64::MAX, 0).expect("the history has reads");
         assert_eq!(check(&invalid).verdict(), Verdict::Invalid, "{clients:?}");
     }
 }

@@ -89,7 +89,9 @@ fn assert_order(calls: &[Call], order: &[usize], seed: u64) {
 /// Asserts that the history is linearizable exactly until the violating call returns, and that the
 /// calls of the conflict are not linearizable by themselves.
 fn assert_violation(calls: &[Call], violation: &Violation, seed: u64) {
-    let end = calls[violation.call].returned.expect("it has returned");
+    let end = calls[violation.call]
+        .returned
+        .expect("the violating call has returned");
     let until = before(calls, end);
     assert!(is_linearizable(&until), "seed {seed}");
     assert!(!is_linearizable(&before(calls, end + 1)), "seed {seed}");
@@ -151,7 +153,7 @@ fn verdict_and_order_agree_with_the_definition() {
     }
     assert!(
         valid > 1_000 && invalid > 1_000,
-        "{valid} right, {invalid} wrong"
+        "{valid} valid, {invalid} invalid"
     );
 }
 
@@ -214,7 +216,7 @@ fn contradicting_values_are_shown() {
         expect![[r#"
             key 0 is not linearizable: read 1 (process 1, 4.000–5.000 ms) fits no order of the operations.
             The 2 operations on this key that ended earlier can be ordered.
-            But cas 1 to 2 had ended when read 1 began, and can only come after it.
+            But cas 1 to 2 had ended when read 1 began, although the values require the opposite order.
             No other operation sets these values, so these operations cannot be ordered:
                 ├─┤          write 1     process 0, 0.000–1.000 ms
                     ├─┤      cas 1 to 2  process 0, 2.000–3.000 ms

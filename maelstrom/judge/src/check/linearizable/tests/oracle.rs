@@ -29,14 +29,20 @@ fn calls(history: &History) -> Vec<Call> {
     let [key] = keys.as_mut_slice() else {
         panic!("a simulated history has one key");
     };
-    assert_eq!(key.unsupported, None, "all operations are a register's");
+    assert_eq!(
+        key.unsupported, None,
+        "every operation must be a register operation"
+    );
     std::mem::take(&mut key.calls)
 }
 
 /// Decides linearizability by brute force, independently of the checker. At each step it tries
 /// every call whose predecessors are done. Unanswered calls may be omitted.
 pub(super) fn is_linearizable(calls: &[Call]) -> bool {
-    assert!(calls.len() <= 64, "the set of finished calls is one word");
+    assert!(
+        calls.len() <= 64,
+        "the set of finished calls must fit in a u64"
+    );
     can_finish(calls, 0, NIL, &mut BTreeSet::new())
 }
 
@@ -121,7 +127,7 @@ fn the_verdict_matches_an_independent_checker() {
     }
     assert!(
         valid > 500 && invalid > 500,
-        "a one-sided sample: {valid} right, {invalid} wrong"
+        "a one-sided sample: {valid} valid, {invalid} invalid"
     );
 }
 
@@ -155,7 +161,7 @@ fn an_order_respects_time_and_the_register() {
             state = calls[call]
                 .op
                 .step(state)
-                .expect("the register refuses the order");
+                .expect("the order must be legal for a register");
             latest_invocation = latest_invocation.max(calls[call].invoked);
             let returned = calls[call].returned.unwrap_or(usize::MAX);
             assert!(
@@ -253,7 +259,7 @@ fn the_window_is_not_linearizable_from_any_state() {
         }
         shown += 1;
     }
-    assert!(shown > 500, "only {shown} stretches");
+    assert!(shown > 500, "only {shown} windows");
 }
 
 #[test]

@@ -165,7 +165,10 @@ fn compare<M: Model<Op: PartialEq + Clone + Debug, State: Debug>>(
                     .iter()
                     .flat_map(|state| model.step(state, &calls[call].op));
                 states = next.collect();
-                assert!(!states.is_empty(), "{order:?} is no order of {calls:#?}");
+                assert!(
+                    !states.is_empty(),
+                    "{order:?} is not a linearization of {calls:#?}"
+                );
                 let later = order[place..]
                     .iter()
                     .filter_map(|&later| calls[later].returned);

@@ -26,7 +26,7 @@ pub fn find(txns: &Transactions<'_>, versions: &Versions<'_>, found: &mut Found)
                 txn,
                 access: Access::new(node, step),
                 mop,
-                elements: list(mop.value).expect("versions are made only of reads of lists"),
+                elements: list(mop.value).expect("every read is a list"),
             })
         };
         // Report at most one future read per transaction.

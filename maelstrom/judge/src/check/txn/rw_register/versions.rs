@@ -163,7 +163,7 @@ fn finding(key: &Value, register: &Register<'_>, cycle: &[&Value]) -> Finding {
     while steps.iter().all(|(_, passed, _)| *passed != new) {
         let mut before = register.before[new].iter();
         let step = before.rfind(|(old, _)| cycle.contains(old));
-        let (old, operations) = step.expect("each version of a circle follows another one");
+        let (old, operations) = step.expect("each version of a cycle has a predecessor in it");
         steps.push((*old, std::mem::replace(&mut new, old), *operations));
     }
     let mut words = format!("the versions of key {key} form a cycle, so they have no order");
