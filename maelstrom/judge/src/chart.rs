@@ -43,7 +43,7 @@ pub struct Series {
     pub name: String,
     /// Points, ordered by time since the run's origin.
     pub points: Vec<(Duration, f64)>,
-    /// Whether a value holds until the next point (a staircase), as stock does.
+    /// Whether a value holds until the next point (a step chart), like an inventory level.
     pub stepped: bool,
 }
 

@@ -20,9 +20,9 @@
 //!
 //!     fn initial(&self) -> i64 { 0 }
 //!
-//!     fn step(&self, sum: &i64, (delta, answer): &Self::Op) -> Vec<i64> {
+//!     fn step(&self, sum: &i64, (delta, response): &Self::Op) -> Vec<i64> {
 //!         let next = sum + delta;
-//!         if answer.is_none_or(|answer| answer == next) { vec![next] } else { vec![] }
+//!         if response.is_none_or(|response| response == next) { vec![next] } else { vec![] }
 //!     }
 //! }
 //!

@@ -14,7 +14,7 @@ const EXAMPLES_MAX: usize = 4;
 pub struct Example {
     /// A description of what was expected and what was observed.
     pub text: String,
-    /// The indices of the operations that prove it.
+    /// The indices of the operations that prove the anomaly.
     pub operations: Vec<usize>,
 }
 

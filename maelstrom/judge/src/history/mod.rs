@@ -185,7 +185,7 @@ impl History {
         if position >= SHARING_THRESHOLD {
             self.recent.share(&mut operation.value);
         }
-        // The fault injector records a request and its result, both as `info`.
+        // The nemesis records a request and its result, both as `info`.
         let invocation = match operation.process {
             Process::Nemesis => None,
             process => {

@@ -63,7 +63,7 @@ pub(super) fn violation(key: &KeyHistory<'_>, violation: Violation) -> Explanati
     }
 }
 
-/// Explains that a call needs a value which had been overwritten when the call began.
+/// Explains that a call needs a value that had been overwritten when the call began.
 pub(super) fn overwritten(key: &KeyHistory<'_>, found: Overwritten) -> Explanation {
     let Overwritten {
         call: stuck,

@@ -165,7 +165,7 @@ impl<'a> KeyHistory<'a> {
         let invocation = operation(call.invoked).expect("a call's times are history indices");
         let (process, begun) = (invocation.process, invocation.time);
         match call.returned.and_then(operation) {
-            // A file may have no times, or small numbers that only give an order.
+            // Print an index if the history has no timestamps, or only small logical ones.
             Some(completion)
                 if self
                     .history

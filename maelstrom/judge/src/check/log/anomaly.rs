@@ -26,9 +26,9 @@ pub enum ErrorType {
     EmptyTransactionGraph,
     /// An offset holds several messages.
     InconsistentOffsets,
-    /// Within one operation, a poll goes backwards, or stays in place.
+    /// Within one operation, a poll goes backward or repeats a message.
     IntNonmonotonicPoll,
-    /// Within one operation, sends go backwards in the log.
+    /// Within one operation, sends go backward in the log.
     IntNonmonotonicSend,
     /// Within one operation, a poll skips messages.
     IntPollSkip,
@@ -38,7 +38,7 @@ pub enum ErrorType {
     LostWrite,
     /// A process's poll starts at or before the last message of its previous poll.
     NonmonotonicPoll,
-    /// A process's sends go backwards in the log.
+    /// A process's sends go backward in the log.
     NonmonotonicSend,
     /// A process's poll skips messages that follow its previous poll.
     PollSkip,

@@ -52,7 +52,7 @@ pub(super) type Logs = Vec<(Key, Vec<Record>)>;
 /// A message and its offset, as observed by one operation.
 #[derive(Clone, Copy)]
 pub(super) struct Record {
-    /// Unknown for sends that were not acknowledged.
+    /// The offset, which is unknown for sends that were not acknowledged.
     pub(super) offset: Option<i64>,
     pub(super) message: Message,
 }

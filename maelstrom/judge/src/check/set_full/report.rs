@@ -144,7 +144,7 @@ fn stale_element(
 
 /// Describes a lost element with the operations that prove the loss.
 fn contradiction(history: &History, element: &Element) -> Contradiction {
-    // Explanations and pages refer to an operation by its completion.
+    // Explanations and reports refer to an operation by its completion.
     let cited = |index: Option<usize>| {
         let entry = history.get(index?)?;
         Some(cite(history.completion(entry).unwrap_or(entry)))

@@ -38,7 +38,7 @@ pub struct Finding {
     pub words: String,
     /// A one-sentence summary, if there is one.
     pub short: Option<String>,
-    /// The indices of the operations that prove it.
+    /// The indices of the operations that prove the anomaly.
     pub operations: Vec<usize>,
     /// The affected key and its affected versions, if the example concerns a single key.
     pub subject: Option<(Value, Vec<Value>)>,

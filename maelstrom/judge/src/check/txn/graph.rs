@@ -21,13 +21,13 @@ pub type Node = usize;
 pub enum Relation {
     /// Write dependency: the second transaction overwrote a version that the first wrote.
     Ww,
-    /// Read dependency: the second read what the first wrote.
+    /// Read dependency: the second transaction read a version that the first wrote.
     Wr,
     /// Anti-dependency: the second transaction overwrote a version that the first read.
     Rw,
     /// The same process executed the first transaction before the second.
     Process,
-    /// The first had ended before the second began.
+    /// The first transaction ended before the second began.
     Realtime,
 }
 
