@@ -1,11 +1,11 @@
-//! A node that misbehaves in the way that its first argument names, to show how Eddy reacts.
+//! A node that misbehaves in the way selected by its first argument, to show how Eddy reacts.
 //!
 //! ```sh
 //! cargo build -p eddy --examples
 //! cargo run -p eddy -- test -w echo --bin target/debug/examples/misbehave -- garbage
 //! ```
 //!
-//! It speaks the protocol by hand, as a node in any language would.
+//! It implements the protocol without the runtime, as a node in another language would.
 #![allow(clippy::print_stdout, reason = "a node speaks on its standard output")]
 
 use std::io::{BufRead, Write};

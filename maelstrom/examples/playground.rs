@@ -1,4 +1,4 @@
-//! A cluster of Rust nodes to play with, in simulation: time can slow down, stand still and go back.
+//! A simulated cluster of Rust nodes to experiment with. Time can be slowed down, paused and rewound.
 //!
 //! ```sh
 //! cargo run -p eddy --example playground
@@ -35,7 +35,7 @@ enum Gossip {
     Gossip { message: u64 },
 }
 
-/// Tells every other node a new value once. A message that is lost is missing for good.
+/// Sends each new value to every other node once. A lost message is never retried.
 #[derive(Default)]
 struct Hopeful {
     values: RefCell<Vec<u64>>,

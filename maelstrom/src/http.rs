@@ -1,7 +1,7 @@
 //! HTTP for the pages that Eddy serves.
 //!
-//! hyper speaks the protocol. Each connection has a thread of its own, which waits for its [`Socket`], so an
-//! answer may take as long as it needs, and no request delays another one.
+//! hyper implements the protocol. Each connection has its own thread, which blocks on its [`Socket`], so a slow
+//! response does not delay other connections.
 
 mod hosts;
 mod socket;
@@ -41,27 +41,27 @@ pub(crate) const TEXT: &str = "text/plain; charset=utf-8";
 /// The media type of pages.
 pub(crate) const HTML: &str = "text/html; charset=utf-8";
 
-/// The longest body of a request, in bytes.
+/// The maximum size of a request body, in bytes.
 const BODY_BYTES_MAX: usize = 1 << 20;
 
-/// The maximum number of connections. Further ones wait until one ends.
+/// The maximum number of open connections. Further connections wait until one closes.
 const CONNECTIONS_MAX: u64 = 256;
 
-/// The interval at which a server that cannot take a connection tries again.
+/// The retry interval when the server cannot accept a connection.
 const RETRY_INTERVAL: Duration = Duration::from_millis(20);
 
-/// What a server answers.
+/// The request handler of a server.
 pub(crate) trait Site: Send + Sync + 'static {
-    /// Returns the path that a request asks for, as this server names it.
+    /// Checks a request's head, and returns the path to pass to `answer`.
     ///
     /// # Errors
     ///
-    /// The request is refused whatever its body says, which is not read.
+    /// Returns an error response if the request is rejected. The body is not read in that case.
     fn admit<'a>(&self, request: &'a Request<()>) -> Result<&'a str, Response> {
         Ok(request.uri().path())
     }
 
-    /// Answers a request. This may take a while.
+    /// Returns the response to a request. This may block.
     fn answer(&self, path: &str, request: &Request<()>, body: &[u8]) -> Response;
 }
 
@@ -69,16 +69,16 @@ pub(crate) trait Site: Send + Sync + 'static {
 pub(crate) struct Response(hyper::Response<Body>);
 
 impl Response {
-    /// Returns what was asked for.
+    /// Returns a successful response with this content type and body.
     pub fn of(content_type: &str, body: impl Into<Bytes>) -> Response {
         Response(hyper::Response::new(Body::Whole(body.into())))
             .with(CONTENT_TYPE, content_type)
             .with(CACHE_CONTROL, "no-cache")
-            // Browsers do not guess the type of the content.
+            // Keep browsers from guessing the content type.
             .with(X_CONTENT_TYPE_OPTIONS, "nosniff")
     }
 
-    /// Returns server-sent events, for as long as there are any.
+    /// Returns a stream of server-sent events.
     pub fn events(events: impl Events + 'static) -> Response {
         let mut response = Response::of("text/event-stream", "")
             .with(CACHE_CONTROL, "no-store")
@@ -95,12 +95,12 @@ impl Response {
         Response::of(HTML, page)
     }
 
-    /// Returns a text with an error status and its reason.
+    /// Returns a plain-text error response with this status and reason.
     pub fn refusal(status: u16, why: &str) -> Response {
         Response::of(TEXT, why.to_owned()).with_status(status)
     }
 
-    /// Leads to the same address with a slash, so that relative links work.
+    /// Redirects to the same address with a trailing slash, so that relative links work.
     pub fn with_slash(address: &str) -> Response {
         let refusal = Response::refusal(301, "The address ends with a slash.");
         refusal.with(LOCATION, &format!("{address}/"))
@@ -116,7 +116,7 @@ impl Response {
         Response::of("application/json", format!("{body}\n")).with_status(status)
     }
 
-    /// Returns the reason of an error, for programs.
+    /// Returns a JSON error response for API clients.
     pub fn problem(status: u16, why: &str) -> Response {
         Response::json(status, &json!({ "error": why }))
     }
@@ -131,7 +131,7 @@ impl Response {
     }
 
     fn with(mut self, name: HeaderName, value: &str) -> Response {
-        // An address that a client made up may hold what no header can.
+        // A path from a client may contain bytes that are invalid in a header.
         if let Ok(value) = HeaderValue::from_bytes(value.as_bytes()) {
             self.0.headers_mut().insert(name, value);
         }
@@ -141,8 +141,8 @@ impl Response {
 
 /// A source of server-sent events.
 pub(crate) trait Events {
-    /// Returns the text of the next event, or `None` after the last one. If there is none yet, `waker` is
-    /// woken with the next one.
+    /// Returns the text of the next event, or `None` after the last event. If no event is ready, returns `Pending` and
+    /// wakes `waker` when one is.
     fn next(&mut self, waker: &Waker) -> Poll<Option<Bytes>>;
 }
 
@@ -150,23 +150,23 @@ pub(crate) trait Events {
 pub(crate) struct Server(TcpListener);
 
 impl Server {
-    /// Listens on a port; on any that is free if it is 0.
+    /// Listens on `port`, or on any free port if `port` is 0.
     ///
     /// # Errors
     ///
-    /// The address does not exist, or the port is taken.
+    /// Returns an error if the address does not exist or the port is in use.
     pub fn listen(host: &str, port: u16) -> anyhow::Result<Server> {
         let listener = TcpListener::bind((host, port));
         let listener = listener.with_context(|| format!("cannot listen on {host}:{port}"))?;
         Ok(Server(listener))
     }
 
-    /// Returns the address that it listens on.
+    /// Returns the address that the server listens on.
     pub fn address(&self) -> SocketAddr {
         self.0.local_addr().expect("the socket listens")
     }
 
-    /// Answers requests for as long as the program runs.
+    /// Serves requests until the program exits.
     pub fn run(&self, site: impl Site) {
         let site = Arc::new(site);
         for connection in self.0.incoming() {
@@ -179,13 +179,13 @@ impl Server {
                 thread::sleep(RETRY_INTERVAL);
             }
             let site = Arc::clone(&site);
-            // A connection without a thread is closed. A client that is gone needs no answer.
+            // If spawning fails, the connection is closed. Errors from clients that disconnect are ignored.
             let _ = thread::Builder::new().spawn(move || serve(connection, &*site));
         }
     }
 }
 
-/// Returns how many connections may be open. Half of the files stay free for what the answers need.
+/// Returns how many connections may be open. Half of the file descriptors are reserved for request handlers.
 fn connections_max() -> u64 {
     let files = getrlimit(Resource::Nofile).current;
     files.map_or(CONNECTIONS_MAX, |files| {
@@ -193,16 +193,16 @@ fn connections_max() -> u64 {
     })
 }
 
-/// Answers the requests of one connection, one after the other.
+/// Serves the requests of one connection in order.
 fn serve(connection: TcpStream, site: &impl Site) -> io::Result<()> {
     let socket = Socket::new(connection)?;
     let service = service_fn(|request| respond(request, site));
     let connection = http1::Builder::new()
-        // A client that has sent everything may close its end, and still reads.
+        // A client may close its write half after the request, and still read the response.
         .half_close(true)
         .title_case_headers(true)
         .serve_connection(&socket, service);
-    // Whatever ended the connection, the client may still read the last answer.
+    // Even after an error, the client may still need to read the last response.
     let _ = socket.drive(pin!(connection));
     socket.close()
 }
@@ -224,7 +224,7 @@ async fn respond(
 ///
 /// # Errors
 ///
-/// It is too long or breaks off; the response says so.
+/// Returns an error response if the body is too long or truncated.
 async fn read(mut body: Incoming) -> Result<Vec<u8>, Response> {
     let too_long = || Response::problem(413, "The body is longer than a megabyte.");
     if body.size_hint().lower() > BODY_BYTES_MAX as u64 {
@@ -235,7 +235,7 @@ async fn read(mut body: Incoming) -> Result<Vec<u8>, Response> {
         let frame = frame.map_err(|error| {
             Response::problem(400, &format!("The body cannot be read: {error}"))
         })?;
-        // Trailers say nothing.
+        // Trailers are ignored.
         bytes.extend_from_slice(&frame.into_data().unwrap_or_default());
         if bytes.len() > BODY_BYTES_MAX {
             return Err(too_long());

@@ -24,7 +24,7 @@ const LOADS: [f64; 3] = [0.3, 0.7, 0.9];
 /// Measures the policies side by side.
 #[derive(Parser)]
 struct Arguments {
-    /// Every figure is the worst of the runs from this many seeds.
+    /// The number of seeds. Each metric is the worst over all seeds.
     #[arg(long, default_value_t = 20)]
     seeds: u64,
 
@@ -37,14 +37,14 @@ struct Arguments {
     policies: Vec<Kind>,
 }
 
-/// The worst of several runs.
+/// The worst value of each metric over several runs.
 #[derive(Default)]
 struct Worst {
-    /// The 99th percentile of the slowdown. Of the answered jobs only, where nodes are down or cut off:
-    /// there the jobs whose entry was are most of the slowest under every policy.
+    /// The 99th percentile of the slowdown. With kills or partitions, only answered jobs count. Otherwise, jobs sent to
+    /// an unavailable node would dominate the tail under every policy.
     p99: f64,
-    /// As multiples of the ideal scheduler's, and of the best central one's that interrupts no job. Both
-    /// know no faults.
+    /// The p99 relative to the ideal scheduler, and relative to the best non-preemptive central scheduler. Both
+    /// reference schedulers run without faults.
     ratio: f64,
     ratio_to_central: f64,
     unanswered: f64,

@@ -1,11 +1,11 @@
 //! Load balancing: every node takes jobs from clients, and any node can run them.
 //!
-//! A node is a worker with some slots and a balancer, which gives each job to a
-//! worker that a [`policy`] chooses. There is no central balancer and no message without a job:
-//! each message that flows anyway carries its sender's load.
+//! Each node is both a worker with a number of slots and a balancer, which sends each job to a worker that a [`policy`]
+//! chooses. There is no central balancer, and an idle cluster sends nothing, because load reports are piggybacked on
+//! other messages.
 //!
-//! Whatever the policy, a job runs once: a node that gets no answer in time asks after the job, and
-//! gives it to another worker only if it certainly did not begin, or the worker cannot be asked.
+//! Under every policy, a job runs once. If a reply is overdue, the node queries the worker about the job. It reassigns
+//! the job only if the job definitely did not start, or if the worker is unreachable.
 
 mod hardened;
 pub mod steps;
@@ -37,11 +37,11 @@ pub enum Request {
     },
     /// Lists the jobs that this node has run.
     Executed,
-    /// Another node wants a job to be run.
+    /// Runs a job for another node.
     Run(Run),
-    /// Another node asks after a job.
+    /// Queries the status of a job for another node.
     Ask(Ask),
-    /// Another node asks whether this one is alive.
+    /// Checks whether this node is alive.
     Probe(Report),
     /// Another node reports its load.
     Report(Report),
@@ -77,13 +77,13 @@ pub enum Reply {
     Answer(Answer),
 }
 
-/// A node that runs jobs and passes them on.
+/// A node that runs jobs and distributes them to other nodes.
 pub struct Jobs {
     balancer: Rc<Balancer>,
 }
 
 impl Jobs {
-    /// Creates a node that chooses workers by this policy.
+    /// Creates a node that chooses workers with this policy.
     pub fn new(cx: &Context, policy: Kind) -> Self {
         Self {
             balancer: Rc::new(Balancer::new(cx, policy.policy())),

@@ -1,4 +1,4 @@
-//! `jobs`, the binary.
+//! The `jobs` binary.
 
 use std::process::ExitCode;
 

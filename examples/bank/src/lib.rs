@@ -1,7 +1,7 @@
 //! The classic bank: transfers between accounts, whose total never changes.
 //!
-//! [`Bank`] is a workload for Eddy: what clients do, and what must hold. [`Teller`] is a node that keeps
-//! the accounts, and [`CarelessTeller`] performs a transfer in two steps, which clients can see.
+//! [`Bank`] is a workload for Eddy, which defines the clients' operations and the invariant. [`Teller`] is a node that
+//! stores the accounts. [`CarelessTeller`] performs a transfer in two steps, so clients can observe half of it.
 
 mod node;
 mod workload;

@@ -1,4 +1,4 @@
-//! Nodes: the first node of the cluster keeps all accounts, the others forward to it.
+//! The bank's nodes. The first node of the cluster stores all accounts, and the others forward requests to it.
 
 use std::cell::RefCell;
 use std::time::Duration;
@@ -55,8 +55,7 @@ impl Node for Teller {
     }
 }
 
-/// A node that takes the money from one account, waits, and then pays it into the other. While it
-/// waits, the money is in neither.
+/// A node that debits one account, waits, and then credits the other. While it waits, the money is in neither account.
 pub struct CarelessTeller(Teller);
 
 impl CarelessTeller {

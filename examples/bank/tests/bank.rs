@@ -1,5 +1,5 @@
-//! The correct node passes on every seed and as a program. The checker finds the careless one, and
-//! the failing run is shrunk to a few events.
+//! Tests that the correct node passes, both in simulation and as a process. The checker must catch the careless node,
+//! and the failing run must shrink to a few events.
 
 use bank::{Bank, CarelessTeller, Teller};
 use eddy::Test;

@@ -1,7 +1,7 @@
 //! The check of the `Host` header, for all of Eddy's servers.
 //!
-//! Any page that the user has open can point its own domain name at this machine (DNS rebinding), and then read what
-//! a local server answers. Such a request still names the foreign domain in its `Host` header.
+//! Any page that the user has open can point its own domain name at this machine (DNS rebinding), and then read a local
+//! server's responses. Such a request still has the foreign domain in its `Host` header.
 
 use std::net::{IpAddr, SocketAddr};
 
@@ -13,7 +13,7 @@ use super::{Request, Response};
 /// The port that browsers leave out.
 const HTTP_PORT: u16 = 80;
 
-/// The values of `Host` that a server answers.
+/// The values of `Host` that a server accepts.
 pub(crate) enum Hosts {
     /// Only `127.0.0.1` and `localhost`, with this port.
     Exactly(u16),
@@ -24,7 +24,7 @@ pub(crate) enum Hosts {
 }
 
 impl Hosts {
-    /// Returns the hosts of a server that was told to listen on `name`, and listens on `address`.
+    /// Returns the accepted hosts for a server that was configured with the host `name` and is bound to `address`.
     pub fn of_server(name: &str, address: SocketAddr) -> Hosts {
         if address.ip().is_loopback() {
             Hosts::Local(name.to_owned())
@@ -33,7 +33,7 @@ impl Hosts {
         }
     }
 
-    /// Returns whether a host with an optional port is one of these.
+    /// Returns whether a host, with an optional port, is accepted.
     pub fn contain(&self, host: &str) -> bool {
         let Some(authority) = host
             .parse::<Authority>()
@@ -56,11 +56,11 @@ impl Hosts {
         }
     }
 
-    /// Checks that a request has exactly one `Host` header, and that it is one of these.
+    /// Checks that a request has exactly one `Host` header, and that its value is accepted.
     ///
     /// # Errors
     ///
-    /// The request may not be answered; the response says why.
+    /// Returns a 403 response if the check fails.
     pub fn admit(&self, request: &Request<()>) -> Result<(), Response> {
         let mut hosts = request.headers().get_all(HOST).into_iter();
         match (hosts.next().map(|host| host.to_str()), hosts.next()) {

@@ -1,4 +1,4 @@
-//! A socket that hyper reads and writes, and the wait of its thread.
+//! An adapter that lets hyper use a blocking socket on the connection's own thread.
 
 use std::cell::Cell;
 use std::io::{self, Read, Write};
@@ -12,11 +12,11 @@ use std::time::{Duration, Instant};
 
 use hyper::rt::ReadBufCursor;
 
-/// The longest time from one answer to the next request, and the longest that a client may take to read. So
-/// connections that are left open do not keep others out.
+/// The timeout for the next request after a response, and for a client to read a response. It keeps idle connections
+/// from using up the connection limit.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The longest wait for a client to read the last answer after the connection ended.
+/// How long a closing connection waits for the client to read the last response.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The number of bytes that are read at a time.
@@ -25,11 +25,11 @@ const CHUNK_BYTES: usize = 8192;
 /// The socket of a connection that one thread serves.
 pub(super) struct Socket {
     stream: TcpStream,
-    /// The time at which the client last took a part of an answer.
+    /// The time of the last write to the client.
     used_at: Cell<Instant>,
-    /// Whether hyper cannot go on before the client sends more.
+    /// Whether hyper is waiting for more data from the client.
     is_awaited: Cell<bool>,
-    /// Whether the client has sent something, or will send nothing more.
+    /// Whether a read would return data or end-of-file without blocking.
     is_readable: Cell<bool>,
 }
 
@@ -49,7 +49,7 @@ impl Socket {
     ///
     /// # Errors
     ///
-    /// The client is gone, or idle for too long.
+    /// Returns an error if the client has disconnected or has been idle for too long.
     pub fn drive(&self, mut connection: Pin<&mut impl Future>) -> io::Result<()> {
         let alarm = Arc::new(Alarm {
             thread: thread::current(),
@@ -76,12 +76,12 @@ impl Socket {
         }
     }
 
-    /// Closes the connection. What the client still sends is read for a while: it would lose the answer
-    /// otherwise.
+    /// Closes the connection. Remaining input is drained for a while, because the client could otherwise lose the
+    /// response.
     ///
     /// # Errors
     ///
-    /// The client is gone, or still sends after that time.
+    /// Returns an error if the client has disconnected, or is still sending when the timeout expires.
     pub fn close(&self) -> io::Result<()> {
         let until = now() + CLOSE_TIMEOUT;
         self.stream.shutdown(Shutdown::Write)?;
@@ -93,7 +93,7 @@ impl Socket {
         }
     }
 
-    /// Sets the time until which the socket may wait for the client. Fails if it is over.
+    /// Sets the deadline for reads. Fails if the deadline has passed.
     fn limit_reading(&self, until: Instant) -> io::Result<()> {
         let left = until.saturating_duration_since(now());
         self.stream.set_read_timeout(Some(left))
@@ -114,7 +114,7 @@ impl Wake for Alarm {
 }
 
 impl hyper::rt::Read for &Socket {
-    /// Reads what is there. Before the thread waits for more, hyper writes what it has.
+    /// Reads the available data without blocking, so that hyper writes its pending output before the thread waits.
     fn poll_read(
         self: Pin<&mut Self>,
         _: &mut Context<'_>,

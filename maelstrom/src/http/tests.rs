@@ -1,4 +1,4 @@
-//! Requests that stopped servers, sent over a socket as their clients send them.
+//! Tests the server over a real socket, with requests that are known to break servers.
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
@@ -18,7 +18,7 @@ impl Response {
     }
 }
 
-/// Answers with the request's method, address and body.
+/// Responds with the request's method, URI and body.
 struct Mirror;
 
 impl Site for Mirror {
@@ -44,7 +44,7 @@ struct Countdown(u8);
 impl Events for Countdown {
     fn next(&mut self, waker: &Waker) -> Poll<Option<Bytes>> {
         let waker = waker.clone();
-        // Every event comes from another thread, and after the one before it was written.
+        // Each wake-up comes from another thread, after the previous event was written.
         thread::spawn(move || waker.wake());
         self.0 -= 1;
         match self.0 {
@@ -63,7 +63,7 @@ fn start() -> SocketAddr {
     address
 }
 
-/// Sends a text, and returns everything that comes back until the connection ends.
+/// Sends raw bytes, and returns everything that the server sends until the connection closes.
 fn send(address: SocketAddr, text: impl AsRef<[u8]>) -> String {
     let mut connection = TcpStream::connect(address).unwrap();
     let limit = Some(Duration::from_secs(60));
@@ -82,7 +82,7 @@ fn expect(answer: &str, status: &str, end: &str) {
 
 #[test]
 fn offer_to_upgrade_is_declined_and_its_request_answered() {
-    // What Java's HttpClient and `curl --http2` send first.
+    // Java's HttpClient and `curl --http2` send these headers with their first request.
     let upgrade =
         "Upgrade: h2c\r\nHTTP2-Settings: AAMAAABkAAQAAP__\r\nConnection: Upgrade, HTTP2-Settings";
     let next = "GET /next HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n";

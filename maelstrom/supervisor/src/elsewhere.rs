@@ -1,4 +1,4 @@
-//! The platforms without a supervisor. The types have no values, so only `new` can be called.
+//! The stub for unsupported platforms. The types are uninhabited, so only `new` can be called.
 
 use std::env::consts::{ARCH, OS};
 use std::path::Path;

@@ -13,7 +13,7 @@ pub enum Error {
     Spawn(io::Error),
     /// The guest does something that cannot be simulated.
     Unsupported {
-        /// What it uses, such as "the system call ptrace".
+        /// The unsupported feature, such as "the system call ptrace".
         what: String,
     },
     /// A thread computes without ever waiting, so virtual time cannot advance.

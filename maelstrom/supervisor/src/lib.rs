@@ -51,15 +51,15 @@ pub use error::{Error, Unavailable};
 /// epoch of their own.
 pub const WALL_CLOCK_ORIGIN: Duration = Duration::from_secs(1_780_000_000);
 
-/// The CPU time without a stop after which a thread spins. Compiling a node in a wrapper script
-/// stops far more often. CPU time does not grow faster on a loaded machine.
+/// The CPU time without a stop after which a thread is considered to be spinning. Compiling a node in a wrapper script
+/// stops far more often. The limit is on CPU time so that it also holds on a loaded machine.
 const MAX_COMPUTATION: Duration = Duration::from_secs(4);
 
 /// Checks that programs can be supervised on this machine.
 ///
 /// # Errors
 ///
-/// [`Error::Unavailable`] names what is missing or denied.
+/// Returns [`Error::Unavailable`] if a required facility is missing or denied.
 pub fn probe() -> Result<(), Error> {
     // The program is killed before its first instruction.
     let command = Command::new("/proc/self/exe");
@@ -80,7 +80,7 @@ impl Supervisor {
     ///
     /// # Errors
     ///
-    /// [`Error::Unavailable`] on any platform but Linux on x86-64 or aarch64.
+    /// Returns [`Error::Unavailable`] on any platform other than Linux on x86-64 or aarch64.
     pub fn new() -> Result<Supervisor, Error> {
         Supervisor::with_max_computation(MAX_COMPUTATION)
     }
@@ -90,38 +90,38 @@ impl Supervisor {
     ///
     /// # Errors
     ///
-    /// Those of [`new`](Supervisor::new).
+    /// Returns the same errors as [`new`](Supervisor::new).
     pub fn with_max_computation(cpu_time: Duration) -> Result<Supervisor, Error> {
         platform::Supervisor::new(cpu_time).map(Supervisor)
     }
 
-    /// Lets this supervisor's guests reach `directory` by the path `name`, such as `/data`, which has
-    /// one component and need not exist.
+    /// Makes `directory` available to this supervisor's guests at the path `name`, such as `/data`. That path has one
+    /// component and need not exist.
     ///
-    /// Nothing in the directory depends on where it is or on when the guests run. Its files have
-    /// virtual timestamps, and are listed in the same order on every file system.
+    /// What a guest sees in the directory does not depend on its real location or on real time. Its files have virtual
+    /// timestamps, and are listed in the same order on every file system.
     ///
     /// # Errors
     ///
-    /// [`Error::System`] if the directory cannot be read.
+    /// Returns [`Error::System`] if the directory cannot be read.
     pub fn mount(&self, directory: &Path, name: &Path) -> Result<(), Error> {
         self.0.mount(directory, name)
     }
 
-    /// Keeps the temporary files that guests create in `/tmp` in `directory`, which should be mounted.
-    /// Their names come from the seed, so a replay would collide with the files of the run before it.
+    /// Redirects the temporary files that guests create in `/tmp` to `directory`, which should be mounted. Their names
+    /// come from the seed, so a replay would otherwise collide with the files of the previous run.
     ///
-    /// This is for programs that ignore `TMPDIR`, as Java does. It applies to a new name that is
-    /// created as by `mkstemp` or `mkdtemp`. Other files in `/tmp` stay real.
+    /// This is for programs that ignore `TMPDIR`, as Java does. It applies to new files and directories that are
+    /// created in the way of `mkstemp` or `mkdtemp`. Other files in `/tmp` are not redirected.
     pub fn divert_temporary_files(&self, directory: &Path) {
         self.0.divert_temporary_files(directory);
     }
 
-    /// Sets whether the threads of guests that start from now on are preempted. That is off by default.
+    /// Enables or disables thread preemption for guests that start from now on. It is disabled by default.
     ///
-    /// Once such a guest has written to standard output, its seed pauses threads and goroutines at
-    /// locks and at writes, for up to 20 ms of virtual time. Other threads handle new input in the
-    /// meantime, which exposes races. The README describes the places and the limits.
+    /// Once such a guest has written to standard output, its threads and goroutines are paused at locks and at writes,
+    /// as chosen by the seed, for up to 20 ms of virtual time. Other threads handle new input in the meantime, which
+    /// exposes races. The README describes the preemption points and the limits.
     pub fn set_preemption(&self, preempts: bool) {
         self.0.set_preemption(preempts);
     }
@@ -133,8 +133,8 @@ impl Supervisor {
     ///
     /// # Errors
     ///
-    /// [`Error::Spawn`] if the program cannot be executed, and [`Error::Unavailable`] if the kernel
-    /// denies tracing.
+    /// Returns [`Error::Spawn`] if the program cannot be executed, and [`Error::Unavailable`] if the kernel denies
+    /// tracing.
     pub fn start(&self, command: Command, seed: u64, now: Duration) -> Result<Guest, Error> {
         self.0.start(command, seed, now).map(Guest)
     }
@@ -151,7 +151,7 @@ impl Guest {
         self.0.write_stdin(bytes);
     }
 
-    /// Returns how many bytes of input are buffered because the guest's pipe has not taken them yet.
+    /// Returns how many bytes of input are buffered because they have not been written to the guest's pipe yet.
     pub fn unread_stdin(&self) -> usize {
         self.0.unread_stdin()
     }
@@ -174,7 +174,7 @@ impl Guest {
     ///
     /// # Errors
     ///
-    /// The guest cannot be simulated. It has then been killed, and its output can still be taken.
+    /// Returns an error if the guest cannot be simulated. The guest is then killed, but its output remains available.
     pub fn run(&mut self, now: Duration) -> Result<(), Error> {
         self.0.run(now)
     }

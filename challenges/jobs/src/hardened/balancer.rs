@@ -1,5 +1,4 @@
-//! The balancer: what a node knows of its jobs and of other nodes, and the policy's choice of a worker for
-//! each waiting job.
+//! The balancer. It tracks a node's jobs and peers, and lets the policy choose a worker for each waiting job.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -16,10 +15,10 @@ use crate::hardened::peer::{Peer, Recent};
 use crate::hardened::worker::Worker;
 use crate::steps::{ARRIVE_EARLY, Candidate, Choice, Job, Policy, Situation};
 
-/// While jobs wait, they are offered to the policy in this period at least.
+/// The longest interval between two offers of the waiting jobs to the policy.
 const OFFER_INTERVAL: Duration = Duration::from_millis(10);
 
-/// A job that leaves the waiting ones.
+/// The assignment of a waiting job to a node.
 pub(crate) struct Assignment {
     pub job: Job,
     /// The node that gets it, which may be this one.
@@ -33,13 +32,13 @@ pub struct Balancer {
     pub(crate) me: usize,
     incarnation: u64,
     pub(crate) worker: Worker,
-    /// By position; that of this node itself holds only counts.
+    /// Indexed by node position. This node's own entry holds only counters.
     pub(crate) peers: RefCell<Vec<Peer>>,
     pub(crate) entry: RefCell<Entry>,
     policy: RefCell<Box<dyn Policy>>,
-    /// Jobs that clients sent to this node, recently.
+    /// The recent number of jobs that clients sent to this node.
     arrivals: RefCell<Recent>,
-    /// The highest number of a job by each sender, with the sender's incarnation.
+    /// For each sender, its incarnation and the highest request number received from it.
     seen: RefCell<BTreeMap<usize, (Option<u64>, u64)>>,
     offer_at: Cell<Option<Instant>>,
     changed: Notify,
@@ -66,7 +65,7 @@ impl Balancer {
         }
     }
 
-    /// Sets the capacity and makes it known.
+    /// Sets the capacity and reports it to the other nodes.
     pub fn set_capacity(self: &Rc<Self>, capacity: Capacity) {
         self.worker.set_capacity(capacity);
         for (position, node) in self.cx.nodes().iter().enumerate() {
@@ -78,7 +77,7 @@ impl Balancer {
         self.offer();
     }
 
-    /// Takes a job from a client. The receiver resolves with the worker that ran it.
+    /// Accepts a job from a client. The receiver resolves to the worker that ran the job.
     pub fn submit(self: &Rc<Self>, id: &JobId, units: u64) -> oneshot::Receiver<JobResult> {
         self.arrivals.borrow_mut().add(Instant::now());
         let receiver = self.entry.borrow_mut().take(id, units, None);
@@ -86,7 +85,7 @@ impl Balancer {
         receiver
     }
 
-    /// Takes a job from another node, to run it here or anywhere. The answer comes when it has run.
+    /// Accepts a job from another node, to run here or on any worker. Returns once the job has run or is refused.
     pub async fn run(self: &Rc<Self>, from: usize, run: Run) -> Outcome {
         let arrived_at = Instant::now();
         self.receive(from, &run.report, Some(run.number));
@@ -119,18 +118,18 @@ impl Balancer {
         })
     }
 
-    /// Every job that this node has run, and how often.
+    /// Returns every job that this node has run, with its number of executions.
     pub fn executed(&self) -> Vec<(JobId, u64)> {
         self.worker.executed()
     }
 
-    /// Answers another node.
+    /// Builds a reply to another node.
     pub fn answer(&self, to: usize, outcome: Outcome) -> Answer {
         let report = self.report_to(to);
         Answer { outcome, report }
     }
 
-    /// Learns the load of another node, and the number of a job from there.
+    /// Records another node's load report, and the request number if the message was a job.
     pub fn receive(self: &Rc<Self>, from: usize, report: &Report, number: Option<u64>) {
         let incarnation = Some(report.incarnation);
         let seen = &mut *self.seen.borrow_mut();
@@ -143,7 +142,7 @@ impl Balancer {
         self.offer();
     }
 
-    /// The load of this node, for another.
+    /// Returns this node's load report for the node at `position`.
     pub(crate) fn report_to(&self, position: usize) -> Report {
         let now = Instant::now();
         let free_at = self.worker.free_at(now).into_iter();
@@ -156,7 +155,7 @@ impl Balancer {
         }
     }
 
-    /// Begins queued jobs on free slots of this node.
+    /// Starts queued jobs on this node's free slots.
     pub(crate) fn begin_jobs(self: &Rc<Self>) {
         while let Some((job, end)) = self.worker.begin(Instant::now()) {
             let this = Rc::clone(self);
@@ -168,13 +167,13 @@ impl Balancer {
         }
     }
 
-    /// Offers the waiting jobs to the policy, after what this node does at present.
+    /// Schedules an offer of the waiting jobs to the policy, to run after the current task yields.
     pub(crate) fn offer(&self) {
         self.offer_at.set(Some(Instant::now()));
         self.changed.notify_one();
     }
 
-    /// Offers the waiting jobs to the policy. Returns those that leave.
+    /// Offers the waiting jobs to the policy. Returns the jobs that it assigned.
     pub(crate) fn assign(self: &Rc<Self>) -> Vec<Assignment> {
         self.begin_jobs();
         let now = Instant::now();
@@ -226,7 +225,8 @@ impl Balancer {
         assigned
     }
 
-    /// When a slot is free for a job that is sent then, or soon.
+    /// Returns the next time at which a job could be sent to arrive just as a slot becomes free, or the end of the
+    /// offer interval if that is earlier.
     fn next_offer(&self, now: Instant) -> Instant {
         let workers = self.candidates(now);
         let free = workers.iter().flat_map(|worker| {
@@ -238,7 +238,7 @@ impl Balancer {
         next.map_or(now + OFFER_INTERVAL, |at| at.min(now + OFFER_INTERVAL))
     }
 
-    /// The workers that may get a job.
+    /// Returns the workers that may get a job.
     pub(crate) fn candidates(&self, now: Instant) -> Vec<Candidate> {
         let peers = self.peers.borrow();
         let workers = peers.iter().enumerate();
@@ -264,7 +264,7 @@ impl Balancer {
         worker.position == self.me || peer.health.is_usable(worker.outstanding)
     }
 
-    /// The node that has lately chosen this one more often than clients have.
+    /// Returns the peer that has recently sent this node the most jobs, if it sent more than clients did.
     fn dispatcher(&self, now: Instant) -> Option<usize> {
         let peers = self.peers.borrow();
         let own = self.arrivals.borrow().count(now);
@@ -278,7 +278,7 @@ impl Balancer {
         busiest.map(|(position, _)| position)
     }
 
-    /// Waits until jobs have to be offered.
+    /// Waits until the next offer is due.
     pub(crate) async fn offer_is_due(&self) {
         loop {
             let offer_at = self.offer_at.get();

@@ -1,4 +1,4 @@
-//! Asks nodes: after a job whose answer is late, and whether they are alive.
+//! Queries other nodes about overdue jobs, and probes whether nodes are alive.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -11,30 +11,30 @@ use crate::hardened::health::MISSED_ANSWERS_MAX;
 use crate::hardened::message::{Answer, Ask, Attempt, JobId, Outcome};
 use crate::hardened::peer::Peer;
 
-/// An answer is late when it comes this long after the time at which it was expected.
+/// A reply is overdue this long after its expected time.
 pub(crate) const LATE_AFTER: Duration = Duration::from_millis(50);
 
-/// A timer that ends so much too late shows that this process was stopped. What it has missed
-/// meanwhile says nothing about others.
+/// A timer that fires this late shows that this process was paused. Replies that it missed during the pause are no
+/// evidence that other nodes have failed.
 const STALLED_AFTER: Duration = Duration::from_millis(50);
 
-/// The end of an attempt.
+/// The result of an attempt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Settled {
     /// The job has run on this worker.
     Ran(usize),
     /// No slot was free.
     Busy,
-    /// The node that had passed the job has ended the attempt.
+    /// The node that forwarded the job has canceled the attempt.
     Withdrawn,
-    /// The job was not there, and that attempt does not begin any more.
+    /// The node did not have the job, and will never start this attempt.
     Absent,
     /// The node does not answer.
     Gone,
 }
 
 impl Balancer {
-    /// The end of an attempt, if the outcome is one.
+    /// Converts an outcome to the result of the attempt. Returns `None` if the outcome is not final.
     pub(crate) fn settled(&self, outcome: &Outcome) -> Option<Settled> {
         match outcome {
             Outcome::Ran { worker, .. } => {
@@ -48,7 +48,7 @@ impl Balancer {
     }
 }
 
-/// Marks a node as overdue as long as it exists.
+/// A guard that marks a node as overdue until it is dropped.
 struct Overdue<'a>(&'a Balancer, usize);
 
 impl<'a> Overdue<'a> {
@@ -64,7 +64,7 @@ impl Drop for Overdue<'_> {
     }
 }
 
-/// Asks a node after a job, from `ask_at` on and as often as it says that it holds the job.
+/// Queries a node about a job at `ask_at`, and repeats the query for as long as the node holds the job.
 pub(crate) async fn chase(
     balancer: &Rc<Balancer>,
     job: &JobId,
@@ -96,7 +96,7 @@ pub(crate) async fn chase(
     }
 }
 
-/// Asks a node after a job, once. Returns nothing if there is no answer in time.
+/// Queries a node about a job once. Returns `None` on a timeout.
 async fn ask(
     balancer: &Rc<Balancer>,
     job: &JobId,
@@ -119,11 +119,11 @@ async fn ask(
     }
 }
 
-/// Why a question has no answer.
+/// The reason why a request got no reply.
 enum Missed {
-    /// This process was stopped meanwhile.
+    /// This process was paused while it waited.
     Stalled,
-    /// The other node is silent.
+    /// The other node did not reply in time.
     Silent,
 }
 
@@ -151,8 +151,8 @@ async fn question(
     }
 }
 
-/// Asks nodes that are out, or whose capacity is unknown, whether they are alive. Called when a job
-/// arrives, so a quiet cluster sends nothing.
+/// Probes nodes that are suspected or whose capacity is unknown. It is called when a job arrives, so an idle cluster
+/// sends nothing.
 pub fn probe(balancer: &Rc<Balancer>) {
     let now = Instant::now();
     let is_due =

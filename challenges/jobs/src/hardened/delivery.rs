@@ -1,5 +1,5 @@
-//! Sees a job through that was given to another node: until it has run, or certainly does not run
-//! there, or the node cannot be asked.
+//! Tracks a job that was sent to another node until the job has run, is certain not to run there, or the node is
+//! unreachable.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -14,10 +14,10 @@ use crate::hardened::message::{Answer, Ask, Attempt, Mode, Outcome, Run};
 use crate::hardened::worker::{Place, Refusal};
 use crate::steps::Job;
 
-/// A node that was asked to run a job anywhere is asked after it in this period.
+/// The interval between status queries for a job that was forwarded to a dispatcher.
 const PASSED_ASK_INTERVAL: Duration = Duration::from_millis(500);
 
-/// Calls end by [`chase`], which asks after the job, and not by their own time limit.
+/// Effectively infinite, because [`chase`] decides when to give up on a call.
 const CALL_TIMEOUT: Duration = Duration::from_secs(3600);
 
 impl Refusal {
@@ -28,7 +28,7 @@ impl Refusal {
     }
 }
 
-/// Gives jobs to the workers that the policy chooses, as long as the node runs.
+/// Sends jobs to the workers that the policy chooses. Never returns.
 pub async fn run(balancer: &Rc<Balancer>) {
     loop {
         balancer.offer_is_due().await;
@@ -38,7 +38,7 @@ pub async fn run(balancer: &Rc<Balancer>) {
     }
 }
 
-/// Gives a job to a node.
+/// Sends a job to its assigned node.
 fn dispatch(balancer: &Rc<Balancer>, assignment: Assignment) {
     let Assignment { job, to, mode } = assignment;
     let Some(attempt) = balancer.entry.borrow().attempt(&job.id) else {
@@ -83,7 +83,7 @@ fn dispatch(balancer: &Rc<Balancer>, assignment: Assignment) {
     });
 }
 
-/// An attempt that comes after all turns of the same round.
+/// Returns an attempt that is ordered after all turns of the same round.
 fn whole_round(attempt: Attempt) -> Attempt {
     Attempt {
         turn: u32::MAX,
@@ -91,7 +91,7 @@ fn whole_round(attempt: Attempt) -> Attempt {
     }
 }
 
-/// The time after which the answer of a worker is expected.
+/// Returns how long the worker is expected to take to reply.
 fn expected(balancer: &Balancer, job: &Job, to: usize, now: Instant) -> Duration {
     let workers = balancer.candidates(now);
     let worker = workers.iter().find(|worker| worker.position == to);
@@ -107,7 +107,8 @@ fn run_here(balancer: &Rc<Balancer>, job: Job, attempt: Attempt) {
         .worker
         .take(&job.id, job.units, attempt, Mode::Queue);
     let Ok(receiver) = taken else {
-        // Only the node that passed it can have ended the attempt, and it sees the job through.
+        // Only the node that forwarded the job can have canceled the attempt, and that node is now responsible for the
+        // job.
         balancer.entry.borrow_mut().forget(&job.id);
         return;
     };
@@ -131,7 +132,7 @@ fn run_here(balancer: &Rc<Balancer>, job: Job, attempt: Attempt) {
 }
 
 impl Balancer {
-    /// Takes the answer of a node to a job that it was sent.
+    /// Handles a node's reply to a `run` request.
     fn settle(
         self: &Rc<Self>,
         from: usize,
@@ -140,7 +141,7 @@ impl Balancer {
         mode: Mode,
     ) -> Settled {
         let Ok(Answer { outcome, report }) = answer else {
-            // Errors of this runtime: the node has not taken the job, or its answer was of another form.
+            // A runtime error: the node did not accept the job, or its reply was malformed.
             return Settled::Gone;
         };
         let now = Instant::now();
@@ -154,15 +155,15 @@ impl Balancer {
             }
         }
         if settled == Some(Settled::Busy) {
-            // The worker refuses at once, so this is the time of a round trip. If it was believed to be
-            // longer, the job was sent too early, and would be again.
+            // A worker refuses immediately, so this is one round trip. If the estimate was too high, the job was sent
+            // too early, and would be sent too early again.
             self.peers.borrow_mut()[from].measured(now - sent_at);
         }
         self.receive(from, &report, None);
         settled.unwrap_or(Settled::Absent)
     }
 
-    /// Draws the conclusion from the end of an attempt: answers, or lets the job wait again.
+    /// Acts on the result of an attempt: completes the job, or puts it back in the queue.
     async fn conclude(
         self: &Rc<Self>,
         job: Job,
@@ -184,7 +185,8 @@ impl Balancer {
         }
     }
 
-    /// Looks for a job that a lost node may have given to any other. Ends the attempt everywhere.
+    /// Looks for a job that the unreachable node `lost` may have assigned to any other node, and cancels the attempt on
+    /// each node that does not have the job.
     async fn find(self: &Rc<Self>, job: &Job, attempt: Attempt, lost: usize) -> Option<usize> {
         let attempt = whole_round(attempt);
         match self.worker.place(&job.id) {
@@ -210,7 +212,7 @@ impl Balancer {
         None
     }
 
-    /// Answers a question after a job.
+    /// Answers a status query about a job.
     pub fn asked(self: &Rc<Self>, from: usize, ask: &Ask) -> Outcome {
         self.receive(from, &ask.report, None);
         let now = Instant::now();

@@ -1,4 +1,4 @@
-//! The jobs that a node has taken from clients or from other nodes and must see through.
+//! The jobs that a node has accepted from clients or other nodes, and is responsible for completing.
 
 use std::collections::BTreeMap;
 
@@ -9,11 +9,11 @@ use crate::hardened::expiring::Expiring;
 use crate::hardened::message::{Attempt, JobId};
 use crate::steps::Job;
 
-/// A job that is not yet answered.
+/// A job that has not completed yet.
 struct Open {
     attempt: Attempt,
     is_passed: bool,
-    /// Resolved with the worker that ran the job; dropped if another node sees it through.
+    /// Each receives the worker that ran the job, or is dropped if another node takes the job over.
     waiters: Vec<oneshot::Sender<JobResult>>,
 }
 
@@ -24,14 +24,14 @@ pub type JobResult = usize;
 #[derive(Default)]
 pub struct Entry {
     open: BTreeMap<JobId, Open>,
-    /// Jobs that have run recently, and where.
+    /// Recently completed jobs and their workers.
     done: Expiring<JobResult>,
-    /// Jobs that no worker has been chosen for.
+    /// Jobs that are not assigned to a worker.
     waiting: Vec<Job>,
 }
 
 impl Entry {
-    /// Takes a job, or joins those who wait for it already.
+    /// Accepts a job. If the job is already open, only adds a waiter.
     pub fn take(
         &mut self,
         id: &JobId,
@@ -40,7 +40,7 @@ impl Entry {
     ) -> oneshot::Receiver<JobResult> {
         let (waiter, receiver) = oneshot::channel();
         if let Some(worker) = self.done.get(id) {
-            // The receiver is at hand, so sending cannot fail.
+            // The receiver is still in scope, so sending cannot fail.
             let _ = waiter.send(worker);
             return receiver;
         }
@@ -70,17 +70,17 @@ impl Entry {
         receiver
     }
 
-    /// The present attempt of a job; none if it is not open.
+    /// Returns the current attempt of a job, or `None` if the job is not open.
     pub fn attempt(&self, id: &JobId) -> Option<Attempt> {
         self.open.get(id).map(|open| open.attempt)
     }
 
-    /// Whether this node sees a job through for the node that passed it.
+    /// Returns whether the job is open and was forwarded by another node.
     pub fn has_passed(&self, id: &JobId) -> bool {
         self.open.get(id).is_some_and(|open| open.is_passed)
     }
 
-    /// Gives a job back to the node that passed it, if no worker has been chosen for it.
+    /// Gives a forwarded job back to its sender, unless it is already assigned to a worker.
     pub fn give_back(&mut self, id: &JobId) {
         let waiting = self.waiting.len();
         self.waiting.retain(|job| job.id != *id || !job.is_passed);
@@ -89,17 +89,17 @@ impl Entry {
         }
     }
 
-    /// The node that ran a job, if it is known.
+    /// Returns the node that ran a job, if known.
     pub fn worker_of(&self, id: &JobId) -> Option<JobResult> {
         self.done.get(id)
     }
 
-    /// The jobs that wait for a worker.
+    /// Returns the jobs that are waiting for a worker.
     pub fn waiting(&mut self) -> &mut Vec<Job> {
         &mut self.waiting
     }
 
-    /// Lets a job wait for another worker, in a new attempt.
+    /// Puts a job back in the queue as a new attempt.
     pub fn wait_again(&mut self, job: Job) {
         if let Some(open) = self.open.get_mut(&job.id) {
             match job.is_passed {
@@ -110,7 +110,7 @@ impl Entry {
         }
     }
 
-    /// Answers those who wait for a job.
+    /// Records that a job has run, and notifies its waiters.
     pub fn finish(&mut self, id: &JobId, worker: JobResult) {
         self.done.insert(id, worker, Instant::now());
         for waiter in self.forget(id) {
@@ -119,7 +119,7 @@ impl Entry {
         }
     }
 
-    /// Forgets a job that another node sees through. Returns those who waited for it.
+    /// Removes an open job and returns its waiters.
     pub fn forget(&mut self, id: &JobId) -> Vec<oneshot::Sender<JobResult>> {
         let open = self.open.remove(id);
         open.map(|open| open.waiters).unwrap_or_default()

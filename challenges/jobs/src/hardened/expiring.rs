@@ -1,4 +1,4 @@
-//! Facts about finished jobs, which a node needs only while messages about those jobs may arrive.
+//! A map with expiring entries. A node must remember a finished job only while messages about it can arrive.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -7,8 +7,8 @@ use tokio::time::Instant;
 
 use crate::hardened::message::JobId;
 
-/// How long a node remembers a finished job or an ended attempt. A `run` message that is delayed
-/// for longer can make its job run twice, and a longer time costs memory.
+/// How long a node remembers a finished job or a canceled attempt. A `run` message that is delayed for longer can make
+/// its job run twice. A longer retention costs memory.
 const RETENTION: Duration = Duration::from_secs(300);
 
 /// A value for each job, kept for at least [`RETENTION`] after it was inserted.

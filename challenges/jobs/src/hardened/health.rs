@@ -1,28 +1,28 @@
-//! The health of a worker, as the node sees it that sends it jobs.
+//! The health of a worker, as seen by a node that sends it jobs.
 
 use std::time::Duration;
 
 use tokio::time::Instant;
 
-/// A worker that misses so many answers in a row is taken out.
+/// A worker that misses this many replies in a row is suspected, and gets no more jobs.
 pub const MISSED_ANSWERS_MAX: u32 = 2;
 
-/// The period in which a worker that is out is asked whether it is back, as long as jobs arrive.
+/// The interval between probes of a suspected worker. Probes are sent only while jobs arrive.
 pub const PROBE_INTERVAL: Duration = Duration::from_millis(250);
 
-/// A worker that returns gets this many jobs at a time at first, and one more with every answer.
+/// The initial limit on outstanding jobs for a worker that has recovered. Each reply raises it by one.
 const FIRST_WINDOW: usize = 1;
 
-/// Beyond this many jobs at a time the window does not limit a worker.
+/// The highest limit on outstanding jobs, which is effectively unlimited.
 const WINDOW_MAX: usize = 1024;
 
 /// The health of one worker.
 #[derive(Debug)]
 pub struct Health {
     missed: u32,
-    /// Jobs whose answers are late and that are being asked after.
+    /// The number of overdue jobs with a status query in progress.
     overdue: u32,
-    /// Most jobs that may be unanswered at a time.
+    /// The maximum number of outstanding jobs.
     window: usize,
     probe_at: Option<Instant>,
 }
@@ -39,12 +39,12 @@ impl Default for Health {
 }
 
 impl Health {
-    /// Whether the worker may get another job.
+    /// Returns whether the worker may get another job.
     pub fn is_usable(&self, outstanding: usize) -> bool {
         !self.is_out() && self.overdue == 0 && outstanding < self.window
     }
 
-    /// Whether the worker is suspected of having crashed.
+    /// Returns whether the worker is suspected of having crashed.
     pub fn is_out(&self) -> bool {
         self.missed >= MISSED_ANSWERS_MAX
     }
@@ -62,12 +62,12 @@ impl Health {
         self.window = (self.window + 1).min(WINDOW_MAX);
     }
 
-    /// Records that a question was not answered in time.
+    /// Records that a request timed out.
     pub fn missed(&mut self) {
         self.missed += 1;
     }
 
-    /// Records that the node begins or ends to ask after a job.
+    /// Records the start or the end of a status query about an overdue job.
     pub fn set_overdue(&mut self, is_overdue: bool) {
         match is_overdue {
             true => self.overdue += 1,
@@ -75,7 +75,7 @@ impl Health {
         }
     }
 
-    /// Returns whether a probe is due, and expects it to be sent.
+    /// Returns whether a probe is due. If so, the caller must send it.
     pub fn take_probe(&mut self, now: Instant) -> bool {
         let is_due = self.probe_at.is_none_or(|at| at <= now);
         if is_due {

@@ -5,20 +5,20 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-/// The name of a job.
+/// The ID of a job.
 pub type JobId = Rc<str>;
 
 /// The speed and the size of a worker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Capacity {
-    /// Number of jobs that run at a time.
+    /// The number of jobs that can run concurrently.
     pub slots: usize,
     /// Milliseconds that a unit of work takes.
     pub ms_per_unit: u64,
 }
 
-/// The longest service time, about 32 years. A longer job never ends either, but its end could
-/// overflow an `Instant`.
+/// The longest service time, about 32 years. Longer times are capped because they could overflow an `Instant`, and such
+/// a job never ends in practice anyway.
 const MAX_SERVICE_TIME: Duration = Duration::from_secs(1_000_000_000);
 
 impl Capacity {
@@ -31,33 +31,33 @@ impl Capacity {
 /// The load of a worker at the moment of sending.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Report {
-    /// A number that a restart changes.
+    /// A number that changes when the node restarts.
     pub incarnation: u64,
-    /// The worker's capacity; none before Eddy has set it.
+    /// The worker's capacity, or `None` until Eddy has set it.
     pub capacity: Option<Capacity>,
-    /// Microseconds until each slot is free, in ascending order, with queued jobs placed.
+    /// Microseconds until each slot is free, in ascending order, including the time for queued jobs.
     pub free_in_us: Vec<u64>,
-    /// Number of jobs that run or are queued.
+    /// The number of running and queued jobs.
     pub jobs: usize,
-    /// The highest [`Run::number`] that the worker has received from the recipient. Later ones are
-    /// not in this report.
+    /// The highest [`Run::number`] that the worker has received from the recipient. The report does not reflect later
+    /// requests.
     pub seen: u64,
 }
 
-/// The attempt to run a job. Attempts of one job are ordered.
+/// An attempt to run a job. The attempts of one job are totally ordered.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Attempt {
-    /// Counted by the node that the client asked.
+    /// Incremented by the node that received the job from the client.
     pub round: u32,
-    /// Counted by the node that the job was passed to.
+    /// Incremented by the node that the job was forwarded to.
     pub turn: u32,
 }
 
-/// The freedom that the receiver of a job has.
+/// How the receiver of a job must handle it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Mode {
-    /// Runs the job, after those that are queued.
+    /// Runs the job after the jobs that are already queued.
     Queue,
     /// Runs the job if a slot is free now or in a moment, and refuses it otherwise.
     IfFree,
@@ -74,22 +74,22 @@ pub struct Run {
     pub units: u64,
     /// The attempt.
     pub attempt: Attempt,
-    /// The receiver's freedom.
+    /// How the receiver must handle the job.
     pub mode: Mode,
-    /// The number of this request among those from this sender to this receiver.
+    /// The sequence number of this request, counted per sender and receiver.
     pub number: u64,
     /// The sender's load.
     pub report: Report,
 }
 
-/// A question after a job whose answer is late.
+/// A status query about an overdue job.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Ask {
     /// The job.
     pub job: JobId,
-    /// The attempt. The receiver refuses this and all earlier ones from now on, unless it holds the job.
+    /// The attempt. Unless the receiver holds the job, it refuses this and all earlier attempts from now on.
     pub attempt: Attempt,
-    /// Whether a job that is queued and has not begun is given back.
+    /// Whether the receiver should give the job back if it is still queued.
     pub withdraw: bool,
     /// The sender's load.
     pub report: Report,
@@ -98,13 +98,13 @@ pub struct Ask {
 /// An answer to [`Run`], [`Ask`] or a probe.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Answer {
-    /// The answer itself.
+    /// The status of the job or the node.
     pub outcome: Outcome,
     /// The sender's load.
     pub report: Report,
 }
 
-/// What became of a job.
+/// The status of a job, or the reply to a probe.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Outcome {
@@ -115,14 +115,14 @@ pub enum Outcome {
         /// Microseconds between the arrival of the request and this answer.
         held_us: u64,
     },
-    /// The job is queued or runs.
+    /// The job is queued or running.
     Held {
-        /// Milliseconds until it probably ends.
+        /// The estimated milliseconds until the job ends.
         left_ms: u64,
     },
-    /// The attempt has not begun and never will.
+    /// The attempt has not started and never will.
     Refused {
-        /// Whether an [`Ask`] has ended the attempt; otherwise no slot is free.
+        /// `true` if an [`Ask`] has canceled the attempt, and `false` if no slot is free.
         withdrawn: bool,
     },
     /// The node is alive: the answer to a probe.

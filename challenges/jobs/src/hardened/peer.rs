@@ -1,4 +1,4 @@
-//! What a node knows of another: its load by its latest report, and its answers so far.
+//! A node's view of a peer: its latest load report and its response times.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -9,17 +9,17 @@ use crate::hardened::health::Health;
 use crate::hardened::message::{Capacity, Mode, Report};
 use crate::steps::Candidate;
 
-/// The half-life of counts and of peaks of response times.
+/// The half-life of recent counts and of response time peaks.
 const HALF_LIFE: Duration = Duration::from_secs(1);
 
-/// A question is unanswered after the mean round trip and four mean deviations (as TCP has it), and
-/// this long at least: a process on a busy machine may get no time for a while.
+/// The minimum reply timeout, because a process on a busy machine may not be scheduled for a while. Above it, the
+/// timeout is the mean round trip plus four mean deviations, as in TCP.
 const REPLY_TIMEOUT_MIN: Duration = Duration::from_millis(250);
 
-/// The round trip before the first measurement.
+/// The round-trip time that is assumed before the first measurement.
 const FIRST_ROUND_TRIP: Duration = Duration::from_millis(100);
 
-/// A count that forgets.
+/// A counter with exponential decay.
 #[derive(Debug, Default)]
 pub struct Recent {
     count: f64,
@@ -27,7 +27,7 @@ pub struct Recent {
 }
 
 impl Recent {
-    /// Returns the count; an event counts one half after a second.
+    /// Returns the count. The weight of an event halves every second.
     pub fn count(&self, now: Instant) -> f64 {
         let age = self.at.map_or(Duration::ZERO, |at| now - at);
         self.count * decay(age)
@@ -44,7 +44,7 @@ fn decay(age: Duration) -> f64 {
     0.5_f64.powf(age.as_secs_f64() / HALF_LIFE.as_secs_f64())
 }
 
-/// The time that a question and its answer take on the network.
+/// An estimate of the network round-trip time.
 #[derive(Debug, Default)]
 struct RoundTrip {
     mean: Option<Duration>,
@@ -57,7 +57,7 @@ impl RoundTrip {
         let mean = self.mean.unwrap_or(sample);
         self.deviation = (self.deviation * 3 + mean.abs_diff(sample)) / 4;
         self.mean = Some((mean * 7 + sample) / 8);
-        // The least one is forgotten slowly, by 1 % with every measurement.
+        // Raise the minimum by 1% per measurement, so that an old minimum slowly expires.
         let least = self.least.map_or(sample, |least| least.mul_f64(1.01));
         self.least = Some(least.min(sample));
     }
@@ -67,18 +67,18 @@ impl RoundTrip {
 #[derive(Debug, Default)]
 pub struct Peer {
     pub health: Health,
-    /// Jobs that were sent there and not answered.
+    /// The number of jobs sent to the peer that it has not answered.
     pub outstanding: usize,
-    /// Jobs that it has chosen this node for, recently.
+    /// The recent number of jobs that the peer assigned to this node.
     pub received: Recent,
     incarnation: Option<u64>,
     capacity: Option<Capacity>,
     free_at: Vec<Instant>,
     jobs: usize,
     seen: u64,
-    /// The number of the last job that was sent there.
+    /// The sequence number of the last job sent to the peer.
     sent: u64,
-    /// Jobs on the way there: their numbers, and when each is expected to end.
+    /// The sequence number and expected end of each job in flight to the peer.
     flights: VecDeque<(u64, Instant)>,
     trip: RoundTrip,
     response: Duration,
@@ -86,27 +86,27 @@ pub struct Peer {
 }
 
 impl Peer {
-    /// Whether the node has reported its capacity.
+    /// Returns whether the node has reported its capacity.
     pub fn is_known(&self) -> bool {
         self.capacity.is_some()
     }
 
-    /// Half of the shortest recent round trip.
+    /// Returns half of the shortest recent round trip.
     pub fn one_way(&self) -> Duration {
         self.trip.least.unwrap_or_default() / 2
     }
 
-    /// The time after which a question is unanswered.
+    /// Returns the timeout for a request to this peer.
     pub fn reply_timeout(&self) -> Duration {
         let mean = self.trip.mean.unwrap_or(FIRST_ROUND_TRIP);
         REPLY_TIMEOUT_MIN.max(mean + self.trip.deviation * 4)
     }
 
-    /// Takes a report, unless it is older than the latest one.
+    /// Applies a report, unless it is older than the latest one.
     pub fn learn(&mut self, report: &Report, now: Instant) {
         self.health.heard();
-        // Numbers restart with this node. One that it has not used yet belongs to its previous
-        // incarnation, and would make all later reports look older than this one.
+        // Sequence numbers start over when this node restarts. A number that this node has not used yet belongs to its
+        // previous incarnation, and would make all later reports look stale.
         let seen = if report.seen <= self.sent {
             report.seen
         } else {
@@ -115,7 +115,7 @@ impl Peer {
         if self.incarnation != Some(report.incarnation) {
             self.incarnation = Some(report.incarnation);
             self.seen = 0;
-            // The old incarnation held them; this one may be sent further jobs at once.
+            // Those jobs went to the old incarnation, so the new one can take more jobs at once.
             self.flights.clear();
         } else if seen < self.seen {
             return;
@@ -131,7 +131,7 @@ impl Peer {
         self.flights.retain(|&(number, _)| number > seen);
     }
 
-    /// The worker as policies see it; none if its capacity is unknown.
+    /// Returns the policies' view of the worker, or `None` if its capacity is unknown.
     pub fn candidate(&self, position: usize, now: Instant) -> Option<Candidate> {
         let mut candidate = Candidate {
             position,
@@ -148,8 +148,8 @@ impl Peer {
         Some(candidate)
     }
 
-    /// Records that a job is sent. Returns its number. One that may run anywhere occupies no slot
-    /// there.
+    /// Records that a job is sent, and returns its sequence number. A job that may run anywhere does not occupy a slot
+    /// of the peer.
     pub fn send(&mut self, units: u64, mode: Mode, now: Instant) -> u64 {
         self.sent += 1;
         self.outstanding += 1;
@@ -163,13 +163,14 @@ impl Peer {
         self.sent
     }
 
-    /// Records that a job is no longer awaited from there.
+    /// Records that a job is no longer outstanding.
     pub fn settled(&mut self, number: u64) {
         self.outstanding -= 1;
         self.flights.retain(|&(flight, _)| flight != number);
     }
 
-    /// Records the answer to a job: the time since it was sent, and the part that the worker had it.
+    /// Records the reply to a job. `elapsed` is the time since the job was sent, of which it spent `held` at the
+    /// worker.
     pub fn answered(&mut self, elapsed: Duration, held: Duration, now: Instant) {
         self.health.answered();
         self.trip.measured(elapsed.saturating_sub(held));
@@ -181,7 +182,7 @@ impl Peer {
         self.trip.measured(round_trip);
     }
 
-    /// Records a response time: a peak counts at once, and is forgotten with time.
+    /// Records a response time. A peak takes effect immediately and then decays.
     pub fn responded(&mut self, elapsed: Duration, now: Instant) {
         self.response = match elapsed > self.response {
             true => elapsed,
@@ -194,7 +195,7 @@ impl Peer {
         self.response_at = Some(now);
     }
 
-    /// The peak EWMA of response times at present; a worker that got no jobs is tried again.
+    /// Returns the current peak EWMA of the response times. It decays, so an unused worker is eventually tried again.
     pub fn response_now(&self, now: Instant) -> Duration {
         let age = self.response_at.map_or(Duration::ZERO, |at| now - at);
         self.response.mul_f64(decay(age))

@@ -10,31 +10,31 @@ use tokio::time::Instant;
 use crate::hardened::expiring::Expiring;
 use crate::hardened::message::{Attempt, Capacity, JobId, Mode};
 
-/// A job that must not be queued is accepted if a slot is free within this time: its sender knows when
-/// slots end only to the millisecond.
+/// A job that must not be queued is accepted if a slot becomes free within this time. The sender knows only to the
+/// millisecond when slots become free.
 const ARRIVAL_TOLERANCE: Duration = Duration::from_millis(2);
 
-/// A slot whose timer is later than this counts as free only from this long ago: the process may have
-/// been stopped.
+/// The furthest that the start of a job is backdated to compensate for a late timer. A longer delay may mean that the
+/// process was paused.
 const TIMER_DELAY_MAX: Duration = Duration::from_millis(2);
 
-/// The place of a job that was asked for.
+/// The status of a job on this worker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Place {
     /// It has run.
     Ran,
-    /// It runs, or is queued, and probably ends then.
+    /// It is running or queued, and is expected to end at this time.
     Held(Instant),
     /// It is not here.
     Absent,
 }
 
-/// The reason not to take a job.
+/// The reason for refusing a job.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Refusal {
     /// No slot is free.
     Busy,
-    /// The attempt was ended by the node that made it.
+    /// The node that made the attempt has canceled it.
     Withdrawn,
 }
 
@@ -50,13 +50,13 @@ struct State {
     /// When each job ends.
     running: BTreeMap<JobId, Instant>,
     queue: VecDeque<Queued>,
-    /// When each free slot became free; one that never ran a job is not listed.
+    /// When each free slot became free. Slots that never ran a job are not listed.
     freed: VecDeque<Instant>,
     /// Resolved when the job has run; dropped if it is withdrawn.
     waiters: BTreeMap<JobId, Vec<oneshot::Sender<()>>>,
     /// How often each job has run. The workload's `executed` request lists them all, so none expires.
     ran: BTreeMap<JobId, u64>,
-    /// Attempts that must not begin any more, and all before them.
+    /// The latest canceled attempt of each job. Neither it nor any earlier attempt may start.
     ended: Expiring<Attempt>,
 }
 
@@ -68,37 +68,37 @@ struct Queued {
 }
 
 impl Worker {
-    /// The capacity, once Eddy has set it.
+    /// Returns the capacity, once Eddy has set it.
     pub fn capacity(&self) -> Option<Capacity> {
         self.capacity.get()
     }
 
-    /// Sets the capacity. Jobs that run keep the speed at which they began.
+    /// Sets the capacity. Running jobs keep the speed at which they started.
     pub fn set_capacity(&self, capacity: Capacity) {
         self.capacity.set(Some(capacity));
     }
 
-    /// Every job that has run, and how often.
+    /// Returns every job that has run, with its number of executions.
     pub fn executed(&self) -> Vec<(JobId, u64)> {
         let state = self.state.borrow();
         let ran = state.ran.iter();
         ran.map(|(job, count)| (job.clone(), *count)).collect()
     }
 
-    /// Number of jobs that run or are queued.
+    /// Returns the number of running and queued jobs.
     pub fn jobs(&self) -> usize {
         let state = self.state.borrow();
         state.running.len() + state.queue.len()
     }
 
-    /// The jobs that run and those that are queued, for the player and the book.
+    /// Returns the running jobs and the queued jobs, for display in the player and the book.
     pub fn shown(&self) -> (Vec<JobId>, Vec<JobId>) {
         let state = self.state.borrow();
         let queued = state.queue.iter().map(|queued| queued.job.clone());
         (state.running.keys().cloned().collect(), queued.collect())
     }
 
-    /// When each slot is free, in ascending order, with queued jobs placed.
+    /// Returns when each slot will be free, in ascending order, including the time for queued jobs.
     pub fn free_at(&self, now: Instant) -> Vec<Instant> {
         let Some(capacity) = self.capacity.get() else {
             return Vec::new();
@@ -107,7 +107,7 @@ impl Worker {
         let mut free_at: Vec<Instant> = state.running.values().copied().collect();
         free_at.resize(free_at.len().max(capacity.slots), now);
         free_at.sort_unstable();
-        // With fewer slots than running jobs, the first to end free no slot.
+        // If more jobs are running than there are slots, the first jobs to end do not free a slot.
         free_at.drain(..free_at.len() - capacity.slots);
         for queued in &state.queue {
             free_at[0] = free_at[0].max(now) + capacity.service_time(queued.units);
@@ -116,12 +116,12 @@ impl Worker {
         free_at
     }
 
-    /// Takes a job. The receiver resolves when it has run, and fails if it is withdrawn. A job that is
-    /// here already, or has run, is not taken twice.
+    /// Accepts a job. The receiver resolves when the job has run, and fails if the job is withdrawn. A job that is
+    /// already queued, running or finished is not queued again.
     ///
     /// # Errors
     ///
-    /// The job does not run.
+    /// Returns an error if the attempt was canceled, or if `mode` requires a free slot and there is none.
     pub fn take(
         &self,
         job: &JobId,
@@ -133,7 +133,7 @@ impl Worker {
         let now = Instant::now();
         match self.place(job) {
             Place::Ran => {
-                // The receiver is at hand, so sending cannot fail.
+                // The receiver is still in scope, so sending cannot fail.
                 let _ = done.send(());
                 return Ok(receiver);
             }
@@ -158,14 +158,14 @@ impl Worker {
         Ok(receiver)
     }
 
-    /// Whether this attempt must not begin.
+    /// Returns whether this attempt has been canceled.
     pub fn has_ended(&self, job: &JobId, attempt: Attempt) -> bool {
         let state = self.state.borrow();
         state.ended.get(job).is_some_and(|ended| attempt <= ended)
     }
 
-    /// Begins the next queued job if a slot is free. Returns it with the time at which it ends; the
-    /// caller then calls [`end`](Self::end).
+    /// Starts the next queued job if a slot is free. Returns the job and its end time, at which the caller must call
+    /// [`end`](Self::end).
     pub fn begin(&self, now: Instant) -> Option<(JobId, Instant)> {
         let capacity = self.capacity.get()?;
         let state = &mut *self.state.borrow_mut();
@@ -173,7 +173,7 @@ impl Worker {
             return None;
         }
         let Queued { job, units, at } = state.queue.pop_front()?;
-        // Timers are late, by 1 ms in tokio: a slot is free from the time at which its job was to end.
+        // Tokio's timers fire 1 ms late, so count a slot as free from the scheduled end of its last job.
         let freed = state.freed.pop_front().unwrap_or(now);
         let earliest = now.checked_sub(TIMER_DELAY_MAX).unwrap_or(now);
         let begin = freed.max(at).max(earliest).min(now);
@@ -182,7 +182,7 @@ impl Worker {
         Some((job, end))
     }
 
-    /// Ends a job, records it, and answers those that wait for it.
+    /// Records that a job has run, and notifies its waiters.
     pub fn end(&self, job: &JobId) {
         let state = &mut *self.state.borrow_mut();
         state.freed.extend(state.running.remove(job));
@@ -193,7 +193,7 @@ impl Worker {
         }
     }
 
-    /// Where a job is.
+    /// Returns the status of a job.
     pub fn place(&self, job: &JobId) -> Place {
         let state = self.state.borrow();
         if state.ran.contains_key(job) {
@@ -206,12 +206,12 @@ impl Worker {
             return Place::Absent;
         }
         drop(state);
-        // At the latest when all slots are free.
+        // Estimate the end as the time at which all slots are free.
         let now = Instant::now();
         Place::Held(self.free_at(now).last().copied().unwrap_or(now))
     }
 
-    /// Removes a job from the queue, if it has not begun.
+    /// Removes a job from the queue if it has not started.
     pub fn withdraw(&self, job: &JobId) {
         let state = &mut *self.state.borrow_mut();
         let is_queued = state.queue.iter().any(|queued| queued.job == *job);
@@ -221,7 +221,7 @@ impl Worker {
         }
     }
 
-    /// Ends an attempt and all before it: none of them begins here from now on.
+    /// Cancels an attempt and all earlier attempts, so that none of them can start here.
     pub fn end_attempt(&self, job: &JobId, attempt: Attempt) {
         let ended = &mut self.state.borrow_mut().ended;
         let latest = attempt.max(ended.get(job).unwrap_or_default());

@@ -15,16 +15,16 @@ use tokio::time::Instant;
 use super::{ARRIVE_EARLY, Candidate, Choice, Job, Policy, Situation};
 use crate::hardened::message::Mode;
 
-/// A waiting job is due at this multiple of its work after its arrival. Measured at 70 and 90 % load:
-/// at 4, long jobs delay short ones as soon as the cluster is overloaded; without a limit it is
-/// shortest job first, and long jobs starve for as long as that lasts.
+/// A job's deadline is its arrival plus this multiple of its running time. Measured at 70 and 90% load: at 4, long jobs
+/// delay short ones as soon as the cluster is overloaded. Without a limit, the order is shortest job first, and long
+/// jobs starve during an overload.
 const SLOWDOWN_LIMIT: u32 = 32;
 
-/// Jobs of more units are long: about one in forty, with a quarter of the work.
+/// Jobs with more units are long. They are about one job in forty, and a quarter of the work.
 const LONG_UNITS: u64 = 10;
 
-/// The share of slots that long jobs may occupy. With more, short jobs find all slots busy; with less
-/// than the share of work that long jobs are, these never catch up.
+/// The share of slots that long jobs may occupy. If it is higher, short jobs find all slots busy. If it is below the
+/// long jobs' share of the work, their backlog grows without bound.
 const LONG_SHARE: f64 = 0.4;
 
 /// Orders jobs by their deadlines and sends each when a slot is free.

@@ -1,4 +1,4 @@
-//! `least-connections`: the worker with the fewest unanswered jobs of this node.
+//! `least-connections`: the worker with the fewest outstanding jobs from this node.
 //!
 //! The count includes queued jobs, so a worker that is slow or has long jobs gets fewer new ones. But it
 //! ignores job sizes, the jobs of other nodes, and the capacity of workers.
@@ -7,7 +7,7 @@ use glomers::Random;
 
 use super::{Choice, Job, Policy, Situation};
 
-/// Chooses the worker with the fewest jobs that this node sent and that were not answered.
+/// Chooses the worker with the fewest outstanding jobs from this node.
 pub struct LeastConnections;
 
 impl Policy for LeastConnections {

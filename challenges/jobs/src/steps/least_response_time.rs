@@ -1,14 +1,14 @@
 //! `least-response-time`: the worker that answered fastest recently.
 //!
-//! The cost of a worker is the peak EWMA of its response times, as in Finagle and Linkerd, times the
-//! jobs that it would then have to answer. A slow answer counts at once and is forgotten slowly. Where
-//! sizes differ by a factor of 100, one long job makes its worker look slow.
+//! The cost of a worker is the peak EWMA of its response times, as in Finagle and Linkerd, multiplied by its
+//! outstanding jobs plus one. A slow response takes effect immediately and decays slowly. When job sizes differ by a
+//! factor of 100, one long job makes its worker look slow.
 
 use glomers::Random;
 
 use super::{Choice, Job, Policy, Situation};
 
-/// Chooses the worker with the least product of response time and unanswered jobs.
+/// Chooses the worker with the lowest product of response time and outstanding jobs.
 pub struct LeastResponseTime;
 
 impl Policy for LeastResponseTime {

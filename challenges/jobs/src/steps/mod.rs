@@ -1,7 +1,7 @@
-//! The policies: which worker runs a job.
+//! The policies that choose a worker for each job.
 //!
-//! A policy sees what its node knows, decides on one job at a time, and sends nothing itself. To add
-//! one: implement [`Policy`] in a file of its own and add it to [`Kind`].
+//! A policy uses only its node's local view, decides on one job at a time, and sends no messages. To add a policy,
+//! implement [`Policy`] in a new file and add it to [`Kind`].
 
 mod best;
 mod least_connections;
@@ -25,49 +25,49 @@ pub use weighted_round_robin::WeightedRoundRobin;
 
 use crate::hardened::message::{Capacity, JobId, Mode};
 
-/// A job is sent so that it arrives this long before its slot is free: timers are exact to 1 ms, and a
-/// job that waits costs less than a slot that does.
+/// A job is sent so that it arrives this long before its slot is free. Timers are accurate to 1 ms, and a waiting job
+/// costs less than an idle slot.
 pub const ARRIVE_EARLY: Duration = Duration::from_millis(1);
 
-/// A job that waits for a decision.
+/// A job that is not yet assigned to a worker.
 #[derive(Clone, Debug)]
 pub struct Job {
-    /// The name.
+    /// The job's ID.
     pub id: JobId,
     /// Units of work.
     pub units: u64,
     /// When it arrived at this node.
     pub arrived_at: Instant,
-    /// Whether another node has passed it to this one. Such a job is not passed on again.
+    /// Whether another node forwarded the job. A job is forwarded only once.
     pub is_passed: bool,
 }
 
-/// A worker as this node knows it. Workers that are dead, suspected or unknown are not offered.
+/// This node's view of a worker. Suspected and unknown workers are not candidates.
 #[derive(Clone, Debug)]
 pub struct Candidate {
     /// Position in the list of nodes.
     pub position: usize,
     /// Slots and speed.
     pub capacity: Capacity,
-    /// When each slot is free, in ascending order; in the past for a slot that is free now.
+    /// When each slot will be free, in ascending order. The time is in the past for a slot that is free now.
     pub free_at: Vec<Instant>,
-    /// Jobs that this node sent there and that have not been answered.
+    /// The number of jobs from this node that the worker has not answered.
     pub outstanding: usize,
-    /// Jobs that run or are queued there, also those of other nodes, by its latest report.
+    /// The number of running and queued jobs from all nodes, according to the worker's latest report.
     pub jobs: usize,
     /// Peak EWMA of the time from sending a job to its answer; zero before the first answer.
     pub response: Duration,
-    /// Time that a message takes to get there; zero for this node itself.
+    /// The one-way latency to the worker, which is zero for this node.
     pub one_way: Duration,
 }
 
 impl Candidate {
-    /// The time that so many units take there.
+    /// Returns the time that the worker needs for a job of this size.
     pub fn service_time(&self, units: u64) -> Duration {
         self.capacity.service_time(units)
     }
 
-    /// When a job that is sent now could begin.
+    /// Returns when a job that is sent now could start.
     pub fn start(&self, now: Instant) -> Instant {
         let arrival = now + self.one_way;
         self.free_at
@@ -75,12 +75,12 @@ impl Candidate {
             .map_or(arrival, |&free| free.max(arrival))
     }
 
-    /// Occupies the slot that is free first with a job that is sent now.
+    /// Reserves the earliest free slot for a job that is sent now.
     pub fn book(&mut self, now: Instant, units: u64) {
         self.occupy(self.start(now) + self.service_time(units));
     }
 
-    /// Occupies the slot that is free first until this time.
+    /// Marks the earliest free slot as busy until `end`.
     pub fn occupy(&mut self, end: Instant) {
         if let Some(first) = self.free_at.first_mut() {
             *first = end;
@@ -96,9 +96,9 @@ impl Candidate {
     }
 }
 
-/// What a node knows at the moment of a decision.
+/// A node's view of the cluster at the moment of a decision.
 pub struct Situation<'a> {
-    /// The present time.
+    /// The current time.
     pub now: Instant,
     /// The position of this node.
     pub me: usize,
@@ -109,7 +109,7 @@ pub struct Situation<'a> {
 }
 
 impl Situation<'_> {
-    /// The worker at which the key is least. A random one of several.
+    /// Chooses the worker with the lowest key, breaking ties at random.
     pub fn least<K: Ord>(&self, rng: &mut Random<'_>, key: impl Fn(&Candidate) -> K) -> Choice {
         let least = self
             .workers
@@ -128,7 +128,7 @@ pub enum Choice {
     Later(usize),
     /// Keeps the job here until the situation changes.
     Wait,
-    /// Passes the job to a node that knows more.
+    /// Forwards the job to a node with fresher information.
     Pass(usize),
 }
 
@@ -137,12 +137,12 @@ pub trait Policy {
     /// Decides on a job. Jobs are offered in the order of their [due times](Self::due).
     fn place(&mut self, job: &Job, situation: &Situation<'_>, rng: &mut Random<'_>) -> Choice;
 
-    /// The time by which waiting jobs are ordered: that of their arrival by default.
+    /// Returns the time by which waiting jobs are ordered. The default is the arrival time.
     fn due(&self, job: &Job) -> Instant {
         job.arrived_at
     }
 
-    /// The freedom of a worker that is sent a job: to queue it by default.
+    /// Returns how a worker must handle the jobs that it receives. The default is to queue them.
     fn mode(&self) -> Mode {
         Mode::Queue
     }

@@ -1,8 +1,9 @@
-//! `weighted-round-robin`: one worker after the other, in proportion to their slots.
+//! `weighted-round-robin`: each worker in turn, in proportion to its slots.
 //!
-//! The smooth variant of nginx: every worker earns its weight in each step, the richest one is chosen
-//! and pays the sum. So the jobs of a large worker are spread out and do not come in a row. It knows
-//! what workers can do when all is well, and neither their queues nor that one has become slow.
+//! This is nginx's smooth variant. In each step, every worker's credit grows by its weight. The worker with the most
+//! credit is chosen, and the sum of all weights is subtracted from its credit. A large worker's jobs are therefore
+//! spread out rather than consecutive. The policy uses only nominal capacities, so it ignores queue lengths and does
+//! not notice a slow worker.
 
 use std::collections::BTreeMap;
 
@@ -10,10 +11,10 @@ use glomers::Random;
 
 use super::{Choice, Job, Policy, Situation};
 
-/// Chooses workers in turn, as often as they have slots.
+/// Chooses workers in turn, in proportion to their slots.
 #[derive(Default)]
 pub struct WeightedRoundRobin {
-    /// What each worker has earned and not yet paid.
+    /// The current credit of each worker.
     credit: BTreeMap<usize, i64>,
 }
 

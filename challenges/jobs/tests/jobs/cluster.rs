@@ -1,4 +1,4 @@
-//! Clusters of each policy, and what happens to them.
+//! Simulated clusters and fault scenarios for testing the policies.
 
 use std::time::Duration;
 
@@ -14,31 +14,31 @@ use jobs::policy::Kind;
 /// Number of nodes.
 pub const NODES: usize = 5;
 
-/// Time that a message takes between two nodes of a data centre.
+/// The one-way latency between two nodes in a data center.
 pub const LATENCY: Duration = Duration::from_micros(500);
 
-/// So many clients that no job waits for one: then it is the policy that orders the jobs.
+/// Enough clients that no job waits for a free client, so only the policy determines the order of jobs.
 const CLIENTS_PER_NODE: usize = 400;
 
-/// A cluster and what happens to it.
+/// The capacities and faults of a cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Scenario {
     /// Two slots on every node.
     Equal,
-    /// One slot and four slots in turn.
+    /// Nodes alternate between one slot and four slots.
     Unequal,
     /// Equal nodes, of which one at a time is five times slower.
     Slow,
     /// Equal nodes, of which one at a time is killed.
     Kill,
-    /// Equal nodes, which do not all reach each other.
+    /// Equal nodes with network partitions.
     Partition,
     /// Equal nodes, of which a minority is paused.
     Pause,
 }
 
 impl Scenario {
-    /// The slots of the nodes in turn.
+    /// Returns the value of `--capacities`: slot counts that are assigned to the nodes in turn.
     pub fn capacities(self) -> &'static str {
         match self {
             Scenario::Unequal => "1,4",
@@ -62,7 +62,7 @@ impl Scenario {
     }
 }
 
-/// A cluster of this policy in this scenario.
+/// Returns a cluster with this policy and scenario.
 pub fn cluster(seed: Seed, policy: Kind, scenario: Scenario) -> Simulation {
     let simulation = Simulation::new(seed)
         .nodes(NODES, move |cx: &Context| Jobs::new(cx, policy))
@@ -73,7 +73,7 @@ pub fn cluster(seed: Seed, policy: Kind, scenario: Scenario) -> Simulation {
     }
 }
 
-/// Jobs for this share of the cluster's capacity, for 20 s, of which the last 4 are without faults.
+/// Returns a 20 s load that uses this share of the cluster's capacity. The last 4 s have no faults.
 pub fn load(scenario: Scenario, load: f64) -> Load {
     Load::of(workload::Jobs)
         .option("load", load)
@@ -83,7 +83,7 @@ pub fn load(scenario: Scenario, load: f64) -> Load {
         .fault_free_tail(secs(4))
 }
 
-/// The verdict and the figures.
+/// Returns the verdict and the metrics of a run.
 pub fn analysis(run: &Run) -> &JobsAnalysis {
     let analysis = run.results().workload_as();
     analysis.expect("the workload is jobs")

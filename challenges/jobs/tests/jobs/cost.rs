@@ -1,4 +1,4 @@
-//! What balancing costs in messages.
+//! The message cost of load balancing.
 
 use eddy_bench::simulation::{Load, for_seeds, secs};
 use eddy_bench::workload;

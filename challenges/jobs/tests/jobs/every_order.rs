@@ -1,4 +1,4 @@
-//! Every order of a few events: all schedules of a small cluster.
+//! An exhaustive search of all schedules of a small cluster.
 
 use eddy_bench::simulation::Load;
 use eddy_bench::simulation::explore::{Scope, explore};
@@ -7,7 +7,7 @@ use glomers::Context;
 use jobs::Jobs;
 use jobs::policy::Kind;
 
-/// Two jobs at two nodes, which may pass them on to each other.
+/// Two nodes get two jobs, which they may forward to each other.
 #[test]
 fn each_job_is_executed_once_in_every_order() {
     let scope = Scope::new().shared_clock().timeouts(2);

@@ -1,4 +1,4 @@
-//! Load balancing in virtual time.
+//! Tests of load balancing in virtual time.
 
 mod adversary;
 #[path = "../../../../tests/support/attack.rs"]

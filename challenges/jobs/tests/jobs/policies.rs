@@ -1,11 +1,11 @@
-//! Every policy under each fault: each job runs once, and its worker is named.
+//! Tests every policy under each fault. Each job must run once, and its reply must name the worker.
 
 use eddy_bench::simulation::{Run, for_seeds, secs};
 use jobs::policy::Kind;
 
 use crate::cluster::{Scenario, analysis, cluster, load};
 
-/// Runs every policy: valid, and the fault has occurred.
+/// Runs every policy, and asserts that the run is valid and that the fault occurred.
 fn all_survive(scenario: Scenario, has_hit: fn(&Run) -> bool) {
     for_seeds(1, |seed| {
         for policy in Kind::ALL {
@@ -49,7 +49,7 @@ fn best_is_near_the_reference_schedulers_without_kills() {
     let columns: [Vec<(Scenario, f64)>; 3] = [
         of(Scenario::Equal, &[0.3, 0.7, 0.9]),
         of(Scenario::Unequal, &[0.3, 0.7, 0.9]),
-        // At 90 % a slow node makes more work arrive than can be done.
+        // At 90% load, a slow node pushes the cluster into overload.
         of(Scenario::Slow, &[0.3, 0.7]),
     ];
     for_seeds(1, |seed| {

@@ -1,4 +1,4 @@
-//! The steps of the lesson: what each achieves, and how it fails. All have tests under faults in `policies`.
+//! Tests what each step of the lesson achieves and how it fails. The tests under faults are in `policies`.
 
 use eddy_bench::simulation::secs;
 use eddy_bench::workload::JobsAnalysis;
@@ -6,7 +6,7 @@ use jobs::policy::Kind;
 
 use crate::cluster::{Scenario, analysis, cluster, load};
 
-/// Returns what came of the jobs when they would fill 70 % of all slots.
+/// Returns the analysis of a run at 70% load.
 fn judged(policy: Kind, scenario: Scenario) -> JobsAnalysis {
     let load = load(scenario, 0.7).time_limit(secs(12));
     let run = cluster(1.into(), policy, scenario).run(load);
@@ -16,13 +16,13 @@ fn judged(policy: Kind, scenario: Scenario) -> JobsAnalysis {
     analysis
 }
 
-/// Returns how many times as long as its work one job in a hundred takes at least.
+/// Returns the p99 slowdown, which is a job's response time divided by its service time.
 fn slowdown(policy: Kind, scenario: Scenario) -> f64 {
     let slowdown = judged(policy, scenario).slowdown(0.99);
     slowdown.expect("jobs ran")
 }
 
-/// Two choices bind a job to a queue. With `best`, the cluster is nearly as good as one queue for all slots.
+/// `two-choices` binds a job to a queue early. `best` is nearly as good as a single queue for all slots.
 #[test]
 fn each_step_answers_sooner_than_the_one_before_and_best_like_one_queue() {
     let steps = [Kind::Random, Kind::RoundRobin, Kind::TwoChoices, Kind::Best];

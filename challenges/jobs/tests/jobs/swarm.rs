@@ -1,4 +1,4 @@
-//! The policy `best` under faults that a seed draws.
+//! Swarm tests of the `best` policy under random faults.
 
 use eddy_bench::check::Verdict;
 use eddy_bench::simulation::{Configuration, Run, Swarm, ms, secs};
@@ -31,7 +31,7 @@ pub fn run(drawn: &Configuration, policy: Kind) -> Run {
 fn random_faults_lose_no_job_and_repeat_none_that_they_did_not_hit() {
     swarm().for_each(10, |drawn| {
         let run = run(drawn, Kind::Best);
-        // A killed worker forgets what it ran. If every client was waiting for it, no job came later.
+        // A killed worker forgets what it ran. If every client was waiting for that worker, no later job was submitted.
         let verdict = run.results().workload().verdict();
         if run.kills() == 0 || verdict != Verdict::Unknown {
             run.assert_safe();

@@ -1,17 +1,17 @@
-//! A clock that runs faster or slower than another one.
+//! A clock that runs faster or slower than a base clock.
 
 use std::time::Duration;
 
-/// The time by which a time is rounded up, so that nothing is asked for just before it is due.
+/// The margin added to converted times, so that rounding never causes a wake-up just before the deadline.
 const ROUNDING: Duration = Duration::from_micros(1);
 
-/// A clock whose speed can change while it runs. At first it shows the same as the clock that it follows.
+/// A clock whose speed can change while it runs. Initially it equals the base clock.
 pub(crate) struct Clock {
-    /// How much time passes here while a second passes on the other clock.
+    /// The seconds that pass on this clock per second of the base clock.
     speed: f64,
-    /// The time on the other clock when the speed was set.
+    /// The base time at which the speed was set.
     since: Duration,
-    /// The time here when the speed was set.
+    /// This clock's reading when the speed was set.
     shown: Duration,
 }
 
@@ -30,31 +30,32 @@ impl Clock {
         self.speed
     }
 
-    /// Sets the speed from this time of the other clock on.
+    /// Sets the speed, starting at the base time `time`.
     pub(crate) fn set_speed(&mut self, time: Duration, speed: f64) {
         self.shown = self.shown_at(time);
         (self.since, self.speed) = (time, speed);
     }
 
-    /// Returns what this clock shows at a time of the other one.
+    /// Returns this clock's reading at the base time `time`.
     pub(crate) fn shown_at(&self, time: Duration) -> Duration {
         let passed = time.saturating_sub(self.since);
         self.shown + scaled(passed, self.speed)
     }
 
-    /// Returns the time of the other clock at which this one shows `shown`; far in the future if it stands still.
+    /// Returns the base time at which this clock reads `shown`. The result is far in the future if the clock is
+    /// stopped.
     pub(crate) fn time_of(&self, shown: Duration) -> Duration {
         match shown.checked_sub(self.shown) {
             Some(ahead) if self.speed == 1.0 => self.since + ahead,
             Some(ahead) => self.since + scaled(ahead, 1.0 / self.speed) + ROUNDING,
-            // What was due before the speed changed is due now.
+            // A deadline from before the speed change is already due.
             None if self.speed == 1.0 => self.since.saturating_sub(self.shown - shown),
             None => self.since,
         }
     }
 }
 
-/// Multiplies a duration; exact for a factor of 1.
+/// Multiplies a duration. The result is exact for a factor of 1.
 fn scaled(duration: Duration, factor: f64) -> Duration {
     match factor {
         1.0 => duration,

@@ -1,19 +1,19 @@
-//! Which of a run's decisions are kept when it is repeated in part.
+//! Selects which of a run's decisions are kept in a partial replay.
 
 use std::collections::BTreeSet;
 
-/// Which of several things, numbered from 0 in their order, are kept.
+/// The decisions that a replay keeps. Decisions are numbered in order from 0.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum Kept {
-    /// All.
+    /// All decisions.
     #[default]
     All,
-    /// Those with these numbers.
+    /// Only the decisions with these numbers.
     Only(BTreeSet<u64>),
 }
 
 impl Kept {
-    /// Whether the thing with this number is kept.
+    /// Returns whether the decision with this number is kept.
     pub fn contains(&self, index: u64) -> bool {
         match self {
             Kept::All => true,
@@ -22,13 +22,13 @@ impl Kept {
     }
 }
 
-/// How many decisions a run made that can be left out when it is repeated.
+/// The number of decisions of each kind that a replay can omit.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct DecisionCounts {
     /// Operations of the main phase.
     pub operations: u64,
-    /// Starts of faults.
+    /// Injected faults.
     pub faults: u64,
-    /// Messages that a fault of the network affected, counted once for each fault.
+    /// Messages affected by a network fault, counted once per fault.
     pub messages: u64,
 }

@@ -1,4 +1,4 @@
-//! The limits on what Eddy accepts from nodes, options and files. A test keeps `docs/eddy.md` equal to them.
+//! The limits on what Eddy accepts from nodes, options and files. A test checks that `docs/eddy.md` matches them.
 //!
 //! Each limit is far above what the official challenges need, and low enough that Eddy reaches it within an address
 //! space of 2 GB.
@@ -18,12 +18,12 @@ pub const STDERR_LINE_BYTES: Limit = Limit::Bytes(MIB);
 /// The size of a node's log: enough for any log that people read, and too little to fill a disk.
 pub const NODE_LOG_BYTES: Limit = Limit::Bytes(32 * MIB);
 
-/// The data that may wait in each of three places: in the network, in front of the nodes' stdin, and in lines that
-/// nodes have not finished.
+/// The data that may be buffered in each of three places: the network, the nodes' stdin queues, and the nodes'
+/// unfinished output lines.
 pub const BACKLOG_BYTES: Limit = Limit::Bytes(256 * MIB);
 
-/// The number of messages in `messages.jsonl`. The busiest official test sends a tenth of that, and the pages
-/// of a run need about 300 bytes of memory per message.
+/// The number of messages in `messages.jsonl`. The busiest official test sends a tenth of that, and a run's report
+/// pages need about 300 bytes of memory per message.
 pub const RECORDED_MESSAGES: Limit = Limit::Count(2_000_000);
 
 /// The total size of the bodies in `messages.jsonl`.
@@ -57,7 +57,7 @@ pub const NODES: Limit = Limit::Count(2_000);
 /// The number of client threads on the command line, over all nodes.
 pub const CLIENTS: Limit = Limit::Count(100_000);
 
-/// Times in seconds, and numbers of repetitions. A larger time overflows when it is counted in microseconds.
+/// Times in seconds, and numbers of runs. A larger time overflows when it is counted in microseconds.
 pub const SECONDS_OR_RUNS: Limit = Limit::Count(1_000_000_000_000);
 
 /// Latencies and delays in milliseconds: more than eleven days.
@@ -81,12 +81,12 @@ pub const SLOTS: Limit = Limit::Count(10_000);
 /// The number of jobs that arrive per second. Jobs arrive whether or not a client is free, and wait in memory.
 pub const JOBS_PER_SECOND: Limit = Limit::Count(100_000);
 
-/// The largest value that is accepted. It prints as the manual states it: `32 MiB`, `2,000`.
+/// An upper limit. It is formatted as in the manual: `32 MiB`, `2,000`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Limit {
     /// A size, which is a whole number of mebibytes.
     Bytes(u64),
-    /// A number of things.
+    /// A number of items.
     Count(u64),
 }
 
@@ -114,8 +114,8 @@ impl fmt::Display for Limit {
     }
 }
 
-/// What is left of the limits of a record. Its writer and its readers count alike, so a reader can tell that a record
-/// was truncated.
+/// The remaining capacity of a record file. The writer and the readers count in the same way, so a reader can detect
+/// that the file was truncated.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Quota {
     entries: u64,
@@ -151,14 +151,14 @@ impl Quota {
     }
 }
 
-/// Replaces `line` with the next line of a record, including its line break. Returns `false` at the end of the
-/// record. A character that a full disk cut in two is replaced.
+/// Replaces `line` with the next line of a record file, including its line break. Returns `false` at the end of the
+/// file. Invalid UTF-8, such as a character truncated by a full disk, is replaced.
 ///
 /// # Errors
 ///
-/// The record cannot be read, or the line is longer than any that Eddy writes.
+/// Returns an error if the file cannot be read, or if the line is longer than any that Eddy writes.
 pub(crate) fn read_record_line(record: &mut impl BufRead, line: &mut String) -> io::Result<bool> {
-    // A line of a record adds a time and names to what a node wrote.
+    // A recorded line contains a timestamp and names in addition to the node's output.
     let longest = Limit::Bytes(2 * LINE_BYTES.get());
     let mut bytes = std::mem::take(line).into_bytes();
     bytes.clear();

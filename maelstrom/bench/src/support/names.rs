@@ -1,14 +1,14 @@
-//! Names that people type, and misspell.
+//! Suggestions for misspelled names.
 
 use std::cmp::Reverse;
 
-/// The least similarity of names that may have been meant, from 0 to 1.
+/// The minimum similarity of a suggested name, from 0 to 1.
 const SIMILAR: f64 = 0.85;
 
-/// The most names that are suggested.
+/// The maximum number of suggestions.
 const SUGGESTED: usize = 3;
 
-/// Returns the known names that are similar to `name`, the most similar first; three at most.
+/// Returns up to three known names that are similar to `name`, the most similar first.
 pub fn similar<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> Vec<&'a str> {
     let wanted = name.to_lowercase();
     let known = known.into_iter().map(|other| {
@@ -24,14 +24,14 @@ pub fn similar<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> Vec<
     names.into_iter().map(|(_, name)| name).collect()
 }
 
-/// Returns the name that is most similar to `name`, however little that is.
+/// Returns the name that is most similar to `name`, with no minimum similarity.
 pub fn nearest<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     let closeness = |known: &str| strsim::jaro_winkler(name, known);
     let known = known.into_iter();
     known.max_by(|a, b| closeness(a).total_cmp(&closeness(b)))
 }
 
-/// Says that there is nothing of this kind and name, what may have been meant, and what there is:
+/// Returns the error message for an unknown name, with suggestions and the list of known names:
 /// `there is no fault kil; did you mean kill? There are partition, kill`.
 pub fn unknown(kind: &str, name: &str, known: &[&str]) -> String {
     let all = known.join(", ");

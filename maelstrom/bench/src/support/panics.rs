@@ -1,4 +1,4 @@
-//! The panic hook of simulations: it silences expected panics, and notices those that a node catches.
+//! The panic hook for simulations. It silences expected panics, and records panics that a node catches.
 
 use std::any::Any;
 use std::cell::{Cell, RefCell};

@@ -7,19 +7,19 @@ use indicatif::{ProgressBar, ProgressStyle};
 /// The interval at which a line is redrawn.
 const TICK_INTERVAL: Duration = Duration::from_millis(120);
 
-/// Returns a bar that is full at `total` of a unit, such as `runs`. Dropping it erases it.
+/// Returns a progress bar that counts to `total` in a unit such as `runs`. The bar is erased when dropped.
 pub fn bar(total: u64, unit: &str, is_hidden: bool) -> ProgressBar {
     let measure = format!("{{bar:32}} {{pos}}/{{len}} {unit}");
     start(ProgressBar::new(total), &measure, is_hidden)
 }
 
-/// Returns a spinner that counts a unit. Dropping it erases it.
+/// Returns a spinner with a count in the given unit. The spinner is erased when dropped.
 pub fn counter(unit: &str, is_hidden: bool) -> ProgressBar {
     let measure = format!("{{spinner}} {{pos}} {unit}");
     start(ProgressBar::new_spinner(), &measure, is_hidden)
 }
 
-/// Returns a spinner without a count. Dropping it erases it.
+/// Returns a spinner without a count. The spinner is erased when dropped.
 pub fn spinner() -> ProgressBar {
     start(ProgressBar::new_spinner(), "{spinner}", false)
 }

@@ -12,7 +12,7 @@ const SKIPS_FILE: &str = "GLOMERS_SKIPS_FILE";
 ///
 /// # Panics
 ///
-/// The file that collects the reports cannot be written, so the skip would go unnoticed.
+/// Panics if the file that collects the reports cannot be written, because the skip would go unnoticed.
 pub fn skipped(why: &str) {
     let thread = std::thread::current();
     let report = format!("{}: {why}", thread.name().unwrap_or("a test"));

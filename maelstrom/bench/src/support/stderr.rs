@@ -1,5 +1,5 @@
-//! Standard error, which closes when its reader leaves, as `head` does. `eprintln` would panic then, and cost the
-//! verdict of a run.
+//! Printing to a stderr that may be closed, for example by `head`. `eprintln` would panic in that case, and the run's
+//! verdict would be lost.
 
 use std::fmt;
 use std::io::Write;

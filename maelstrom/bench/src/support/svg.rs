@@ -1,4 +1,4 @@
-//! A writer of the subset of SVG that pictures of runs need: elements, attributes, and escaped text.
+//! A writer for the subset of SVG that diagrams of runs need: elements, attributes, and escaped text.
 
 use std::fmt::{self, Display, Write};
 
@@ -30,7 +30,7 @@ impl Svg {
         svg
     }
 
-    /// Begins an element. It must be closed by giving its content.
+    /// Begins an element. The caller must close it with one of the methods that set its content.
     pub fn element(&mut self, name: &'static str) -> Element<'_> {
         self.out.push('<');
         self.out.push_str(name);
@@ -89,7 +89,7 @@ impl Svg {
             .empty();
     }
 
-    /// Adds a text at a point. Its class determines which part of the text is at the point.
+    /// Adds text at a point. The class determines how the text is anchored.
     pub fn text(&mut self, class: &str, at: (f64, f64), text: &str) {
         self.element("text")
             .with("class", class)
@@ -98,7 +98,7 @@ impl Svg {
             .holding_text(text);
     }
 
-    /// Adds the text that browsers show while the pointer rests on the surrounding element.
+    /// Adds a tooltip to the surrounding element.
     pub fn hover(&mut self, text: &str) {
         self.element("title").holding_text(text);
     }
@@ -135,7 +135,7 @@ impl Element<'_> {
         self.svg.out.push_str("/>\n");
     }
 
-    /// Closes the element with a text.
+    /// Closes the element with text as its content.
     pub fn holding_text(self, text: &str) {
         let name = self.name;
         self.svg.out.push('>');
@@ -143,7 +143,7 @@ impl Element<'_> {
         writeln!(self.svg.out, "</{name}>").expect(INFALLIBLE);
     }
 
-    /// Closes the element with other elements.
+    /// Closes the element with the child elements that `draw` adds.
     pub fn holding(self, draw: impl FnOnce(&mut Svg)) {
         let name = self.name;
         self.svg.out.push('>');
@@ -157,7 +157,7 @@ pub fn px(length: f64) -> f64 {
     (length * 10.0).round() / 10.0 + 0.0
 }
 
-/// A writer that escapes the characters of markup, and replaces those that XML does not allow.
+/// A writer that escapes markup characters, and replaces characters that XML does not allow.
 struct Escape<'a>(&'a mut String);
 
 impl Write for Escape<'_> {

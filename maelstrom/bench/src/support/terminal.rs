@@ -12,7 +12,7 @@ use std::sync::OnceLock;
 /// The first error of a write to standard output.
 static FAILURE: OnceLock<io::Error> = OnceLock::new();
 
-/// The colour of a line, as its ANSI code.
+/// The color of a line, as its ANSI code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Colour {
     /// For a failure.
@@ -47,12 +47,12 @@ fn is_active(c: char) -> bool {
     (c.is_control() && c != '\n' && c != '\t') || changes_direction
 }
 
-/// Prints a text and a line break to standard output.
+/// Prints text and a line break to standard output.
 pub fn print(text: &str) {
     print_lines([text]);
 }
 
-/// Prints lines to standard output with few system calls. It takes no more lines after a write has failed.
+/// Prints lines to standard output with few system calls. Stops at the first failed write.
 pub fn print_lines(lines: impl IntoIterator<Item = impl AsRef<str>>) {
     let mut out = BufWriter::new(io::stdout().lock());
     let written = lines
@@ -61,7 +61,7 @@ pub fn print_lines(lines: impl IntoIterator<Item = impl AsRef<str>>) {
     note_write(written.and_then(|()| out.flush()));
 }
 
-/// Prints a line in bold and in colour if standard output is a terminal and `NO_COLOR` is not set.
+/// Prints a line, in bold and in color if standard output is a terminal and `NO_COLOR` is not set.
 pub fn print_in(colour: Colour, text: &str) {
     if !io::stdout().is_terminal() || std::env::var_os("NO_COLOR").is_some() {
         return print(text);
@@ -72,7 +72,7 @@ pub fn print_in(colour: Colour, text: &str) {
 
 /// Records the result of a write to standard output. Call it for output that a library prints itself.
 pub fn note_write(written: io::Result<()>) {
-    // A reader that has seen enough closes the pipe, as `head` does.
+    // A broken pipe is not a failure: readers such as `head` close the pipe early.
     if let Err(error) = written
         && error.kind() != ErrorKind::BrokenPipe
     {

@@ -1,6 +1,6 @@
 //! Plurals, rounding, and shortening of long texts.
 
-/// Returns `1, 2 and 3`.
+/// Joins items into a list such as `1, 2 and 3`.
 pub fn list(items: impl IntoIterator<Item = String>) -> String {
     let mut items: Vec<String> = items.into_iter().collect();
     match (items.pop(), items.is_empty()) {
@@ -10,13 +10,13 @@ pub fn list(items: impl IntoIterator<Item = String>) -> String {
     }
 }
 
-/// Returns a number of things: `1 node`, `2 nodes`.
+/// Returns a count with its noun: `1 node`, `2 nodes`.
 pub fn counted(count: usize, noun: &str) -> String {
     let plural = if count == 1 { "" } else { "s" };
     format!("{count} {noun}{plural}")
 }
 
-/// Returns at most `chars_max` characters of a text; an ellipsis takes the place of the rest.
+/// Truncates text to at most `chars_max` characters. Truncated text ends in an ellipsis.
 pub fn shortened(text: &str, chars_max: usize) -> String {
     match text.char_indices().nth(chars_max) {
         None => text.to_owned(),
@@ -61,7 +61,7 @@ pub fn repeats_message(line: &str) -> bool {
     is_announced && (has_envelope || is_go_struct)
 }
 
-/// Returns the beginning of a line, and an ellipsis after a space if there is more.
+/// Truncates a line to `chars_max` characters, and appends a space and an ellipsis if it was longer.
 pub fn cut_off(line: &str, chars_max: usize) -> String {
     let start = first_chars(line, chars_max);
     if start.len() < line.len() {
@@ -71,7 +71,7 @@ pub fn cut_off(line: &str, chars_max: usize) -> String {
     }
 }
 
-/// Returns at most the first `chars_max` characters of a text.
+/// Returns the first `chars_max` characters of `text`, or all of it if it is shorter.
 pub(crate) fn first_chars(text: &str, chars_max: usize) -> &str {
     // Most lines are short, and counting characters is slow.
     if text.len() <= chars_max {
@@ -81,7 +81,7 @@ pub(crate) fn first_chars(text: &str, chars_max: usize) -> &str {
     end.map_or(text, |(end, _)| &text[..end])
 }
 
-/// Returns a number with at most this many decimals, without trailing zeros.
+/// Formats a number with at most this many decimals, without trailing zeros.
 pub fn rounded(number: f64, decimals: usize) -> String {
     let text = format!("{number:.decimals$}");
     match text.contains('.') {
@@ -90,7 +90,7 @@ pub fn rounded(number: f64, decimals: usize) -> String {
     }
 }
 
-/// Returns the greatest position up to `max` at which a text can be cut.
+/// Returns the last character boundary at or before the byte offset `max`.
 pub fn floor_char_boundary(text: &str, max: usize) -> usize {
     let fits = |&at: &usize| text.is_char_boundary(at);
     (0..=max.min(text.len())).rev().find(fits).unwrap_or(0)

@@ -1,6 +1,6 @@
 //! A limit on the time that a test waits for a process.
 //!
-//! A node that waits for input that never comes would otherwise hold up all tests for ever.
+//! Without it, a node that waits for input that never arrives would block the test suite forever.
 
 use std::io;
 use std::process::{Child, Command, Output, Stdio};
@@ -13,16 +13,15 @@ use crate::stderr::say;
 /// The time after which a process is killed: far more than any test needs on a busy machine.
 const LIMIT: Duration = Duration::from_secs(120);
 
-/// Kills a process that still runs after two minutes, which ends every wait for it. Dropping this value
-/// lifts the limit.
+/// A guard that kills a process if it is still running after two minutes. Dropping the guard cancels the limit.
 #[derive(Debug)]
 pub struct TimeLimit {
-    /// Lifts the limit when it is dropped.
+    /// Cancels the limit when it is dropped.
     _lift: Sender<()>,
 }
 
 impl TimeLimit {
-    /// Limits the time of a process that was just started.
+    /// Starts the time limit for a process that was just spawned.
     pub fn of(child: &Child) -> TimeLimit {
         let (lift, lifted) = channel();
         let pid = child.id().to_string();
@@ -31,7 +30,7 @@ impl TimeLimit {
                 say(format_args!(
                     "process {pid} has not ended after {LIMIT:?} and is killed"
                 ));
-                // It may have ended in this very moment.
+                // The process may have exited in the meantime.
                 let _ = Command::new("kill").args(["-KILL", &pid]).status();
             }
         });
@@ -39,11 +38,11 @@ impl TimeLimit {
     }
 }
 
-/// Does what [`Command::output`] does, with a limit.
+/// Runs a command like [`Command::output`], but with a time limit.
 ///
 /// # Errors
 ///
-/// The program cannot be started.
+/// Returns an error if the program cannot be started.
 pub fn output(command: &mut Command) -> io::Result<Output> {
     command.stdin(Stdio::null());
     let child = command.stdout(Stdio::piped()).stderr(Stdio::piped());

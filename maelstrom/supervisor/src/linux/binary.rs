@@ -1,4 +1,4 @@
-//! Reads the parts of an ELF file that say where its functions are.
+//! Locates the functions in an ELF file.
 
 use std::fs::File;
 use std::ops::Range;
@@ -27,7 +27,7 @@ impl Binary {
         Some((header.sh_addr, self.0.section_data(&header).ok()?.0))
     }
 
-    /// Returns the position in the file of what is loaded at `address`.
+    /// Returns the file offset that corresponds to `address`.
     pub fn file_offset(&self, address: u64) -> Option<u64> {
         let segment = self.0.segments().iter().find(|segment| {
             segment.p_type == PT_LOAD
@@ -43,7 +43,7 @@ impl Binary {
         addresses
     }
 
-    /// Returns the code of each function that has a frame description. Stripping keeps those.
+    /// Returns the address range of each function that has unwind information, which survives stripping.
     pub fn unwindable_functions(&mut self) -> Option<Vec<Range<u64>>> {
         // Version 1, with the encodings that linkers use: four bytes for each number and address.
         const INDEX_FORMAT: [u8; 4] = [1, 0x1b, 0x03, 0x3b];
@@ -53,7 +53,7 @@ impl Binary {
         let function = |entry: &[u8]| {
             let start = index_address.wrapping_add_signed(i32_at(entry, 0)?.into());
             let description = index_address.wrapping_add_signed(i32_at(entry, 4)?.into());
-            // A description begins with its length, its parent, and the function's start and size.
+            // A frame description begins with its length, its CIE pointer, and the function's start and size.
             let fields = frames.get(description.checked_sub(frames_address)? as usize..)?;
             let own_start = (description + 8).wrapping_add_signed(i32_at(fields, 8)?.into());
             let size = u64::try_from(i32_at(fields, 12)?).ok()?;
@@ -81,7 +81,7 @@ fn defined_in(
         .collect()
 }
 
-/// Reads a number at an offset, unless the bytes end before it does.
+/// Reads an `i32` at `offset`. Returns `None` if it is out of bounds.
 pub fn i32_at(bytes: &[u8], offset: usize) -> Option<i32> {
     Some(i32::from_ne_bytes(*bytes.get(offset..)?.first_chunk()?))
 }

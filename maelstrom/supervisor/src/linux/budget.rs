@@ -1,7 +1,7 @@
 //! Limits the CPU time that a guest may use in one virtual second.
 //!
-//! The watchdog ends a guest that stops virtual time. A loop that reads a clock now and then, as a
-//! garbage collector does, escapes it: time advances, but so slowly that a run would take hours.
+//! The watchdog aborts a guest that keeps virtual time from advancing. It does not catch a loop that occasionally reads
+//! a clock, as a garbage collector does. Time then advances, but so slowly that a run would take hours.
 
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -12,19 +12,19 @@ use crate::Error;
 
 // These are multiples of the CPU time that a thread may use without a stop, which is normally 4 s.
 
-/// The CPU time that a guest may use in one virtual second. A program that needs this much is far
-/// from keeping up in real time too. A higher limit would only delay the error.
+/// The CPU time that a guest may use in one virtual second. A program that needs this much could not keep up in real
+/// time either. A higher limit would only delay the error.
 const MAX_PER_SECOND: f64 = 2.0;
 
-/// The same while a guest starts, because a runtime may load or compile the program. The start ends
-/// with the first output, or after one virtual second.
+/// The limit during startup, when a runtime may load or compile the program. Startup ends with the first output, or
+/// after one virtual second.
 const MAX_AT_START: f64 = 15.0;
 
-/// The real time after which counting starts. Reading the CPU time is slow, and nearly all virtual
-/// seconds are over sooner.
+/// The real time after which counting starts. Reading the CPU time is slow, and nearly all virtual seconds take less
+/// real time than this.
 const UNCOUNTED: f64 = 0.125;
 
-/// The account of the current virtual second.
+/// The CPU budget for the current virtual second.
 pub struct Budget {
     /// The virtual time at which the second ends.
     end: Duration,
@@ -77,7 +77,7 @@ impl Guest {
         Ok(())
     }
 
-    /// Returns the CPU time of the processes that are alive. A compiler that has ended does not count.
+    /// Returns the CPU time of the live processes. A compiler that has exited does not count.
     fn cpu_time(&self) -> Duration {
         self.processes
             .values()

@@ -14,9 +14,9 @@ pub const READS_LEFT: usize = WALL + 16;
 /// The offset of space for arguments that the supervisor passes to a guest's system calls.
 pub const SCRATCH: usize = 8192;
 
-/// The nanoseconds that each read adds to a clock. Programs use timestamps as unique ids, often in
-/// microseconds, and .NET doubles a calibration loop until it takes more than one microsecond. A
-/// larger tick would put the clocks further ahead of virtual time.
+/// The nanoseconds that each read adds to a clock. Programs use timestamps as unique IDs, often in microseconds, and
+/// .NET doubles a calibration loop until it takes more than one microsecond. A larger tick would put the clocks further
+/// ahead of virtual time.
 pub const TICK: i64 = 1100;
 
 /// The number of reads at one instant after which a thread is assumed to spin on the clock, and has

@@ -1,4 +1,4 @@
-//! Copies of a guest's file descriptors, which tell whether a call would block.
+//! Copies of a guest's file descriptors, which the supervisor polls to see whether a call would block.
 
 use std::io;
 use std::os::fd::{AsFd, BorrowedFd, OwnedFd};

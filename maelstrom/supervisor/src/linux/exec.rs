@@ -28,7 +28,7 @@ pub fn path_for_guest(file: &File) -> String {
 }
 
 impl Guest {
-    /// Gives a program that is stopped before its first instruction virtual clocks and randomness.
+    /// Sets up virtual clocks and randomness in a program that is stopped before its first instruction.
     pub(super) fn prepare_program(&mut self, tracee: Tracee) -> Result<(), Abort> {
         let path = path_for_guest(self.clock.memory.file()) + "\0";
         let mut injector = Injector::new(tracee)?;
@@ -73,7 +73,7 @@ impl Guest {
         }
     }
 
-    /// Makes system calls and reads of the processor's counter stop the first process. Its
+    /// Installs the traps for system calls and for reads of the processor's counter in the first process. Its
     /// descendants inherit both.
     pub(super) fn install_traps(&mut self, tracee: Tracee, filter: Filter) -> Result<(), Abort> {
         let mut injector = Injector::new(tracee)?;

@@ -1,7 +1,7 @@
 //! The seccomp filter: the system calls that go to the kernel without a stop.
 //!
-//! These calls do not wait, and do not reveal time, randomness, real IDs or real paths. Every other
-//! call stops, so a call that nobody has thought about is not performed.
+//! These calls do not wait, and do not reveal time, randomness, real IDs or real paths. Every other call stops the
+//! guest, so an unanticipated call never reaches the kernel.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -40,7 +40,7 @@ const UNTRACED: &[Sysno] = &[
     setresgid, setgroups, sched_get_priority_min, sched_get_priority_max, clock_getres, exit_group,
 ];
 
-/// The filters of a guest. If a process has both, a call stops if either says so.
+/// The filters of a guest. If a process has both, a call stops if either filter traces it.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Filter {
     Standard,
@@ -91,8 +91,8 @@ fn compile(filter: Filter) -> Result<BpfProgram, BackendError> {
         argument(1, Ne, libc::F_SETFL)?,
     ];
     let mut conditional = vec![
-        // A short write to a standard stream is atomic, so the watchdog can interrupt it without a
-        // trace if the pipe is full. Tracing these writes would add several stops per message.
+        // A short write to a standard stream is atomic, so the watchdog can interrupt it without side effects if the
+        // pipe is full. Tracing these writes would add several stops per message.
         (
             write,
             vec![argument(0, Le, 2)?, argument(2, Le, libc::PIPE_BUF as i32)?],

@@ -24,15 +24,14 @@ use super::thread::{Abort, Id, Process, Thread};
 use super::{Shared, denied, failed};
 use crate::Error;
 
-/// The virtual ID of the first process's parent. It is not 1, which would tell the process that its
-/// parent has died.
+/// The virtual ID of the first process's parent. It is not 1, which would imply that the parent has died.
 pub const OUTSIDE: Id = FIRST_IDS.start - 1;
 
 /// The virtual ID of the process that adopts orphans.
 pub const INIT: Id = 1;
 
-/// The range of the first virtual id. Real ids end at 2²², so a virtual id that reaches the kernel
-/// never names another process.
+/// The range from which the first virtual ID is sampled. Real IDs end at 2²², so a virtual ID that reaches the kernel
+/// never refers to another process.
 pub const FIRST_IDS: std::ops::Range<Id> = 5_000_000..9_000_000;
 
 pub struct Guest {
@@ -62,7 +61,7 @@ pub struct Guest {
     pub(super) suspensions: u32,
     pub(super) has_listened: bool,
     pub(super) has_created_real_files: bool,
-    /// The ports to which the guest believes that its sockets are bound.
+    /// The ports that the guest requested for its sockets, which differ from the real ports.
     pub(super) ports: BTreeMap<Inode, u16>,
     pub(super) exit_status: Option<ExitStatus>,
     pub(super) refused: BTreeSet<&'static str>,
@@ -210,7 +209,7 @@ impl Guest {
             .filter_map(|(id, thread)| self.deadline_of(*id, thread))
             .chain(self.timers.deadlines())
             .map(|deadline| self.clock.expiry(deadline));
-        // A suspended guest may have timeouts that have expired. They wait with it.
+        // A suspended guest may have expired timeouts. They are deferred until the suspension ends.
         self.next_timeout = timeouts.min().filter(|_| self.suspensions == 0);
     }
 

@@ -14,7 +14,7 @@ use super::preempt::breakpoints::Breakpoints;
 use super::thread::{Abort, Event, Handled, Id, Outcome, Process, Resume, Thread, Wait};
 use super::unsupported;
 
-/// The real time between checks on an `execve` that has other threads to end.
+/// The real time between polls of an `execve` that has to terminate other threads.
 const EXEC_POLL: Duration = Duration::from_micros(100);
 
 impl Guest {
@@ -67,7 +67,7 @@ impl Guest {
             self.add_process(new_id, new, creator, self.processes[&creator].group)?;
             *self.breakpoints(new_id) = self.breakpoints(id).clone();
         }
-        // The kernel has stored the real id in these words.
+        // The kernel has stored the real ID at these addresses, so overwrite it.
         if has(libc::CLONE_PARENT_SETTID) {
             tracee.write_i32(parent_word, new_id)?;
         }
@@ -104,7 +104,7 @@ impl Guest {
         if stop != Stop::Exec {
             return Ok(Outcome::returning(tracee.registers()?.result()));
         }
-        // The thread is now the only one, and has the id of the process.
+        // The thread is now the only one, and has the ID of the process.
         self.threads.retain(|_, thread| thread.process != process);
         self.threads.insert(process, Thread::new(leader, process));
         self.timers.remove_posix_timers(process);
@@ -127,7 +127,7 @@ impl Guest {
             .collect();
         loop {
             for tracee in &tracees {
-                // An error means that the thread is gone, or has taken over the leader's id.
+                // An error means that the thread is gone, or has taken over the leader's ID.
                 let Ok(stop) = tracee.try_wait() else {
                     continue;
                 };
@@ -185,7 +185,7 @@ impl Guest {
             // This does not change the status of a process that is exiting.
             let _ = leader.tracee.signal_process(libc::SIGKILL);
         }
-        // The kernel reports the leader, which has the lowest id, only after the other threads.
+        // The kernel reports the leader, which has the lowest ID, only after the other threads.
         for id in self.threads_of(process).into_iter().rev() {
             let tracee = self.thread(id).tracee;
             if let Ok(status) = tracee.reap() {
@@ -216,7 +216,7 @@ impl Guest {
         });
     }
 
-    /// Forgets a thread whose real id is no longer valid.
+    /// Forgets a thread whose real ID is no longer valid.
     pub(super) fn forget_reaped(&mut self, tracee: Tracee, status: ExitStatus) {
         self.threads.retain(|_, thread| thread.tracee != tracee);
         for (id, process) in &mut self.processes {

@@ -37,7 +37,7 @@ use mounts::Mounts;
 use preempt::points::Points;
 use watchdog::Watchdog;
 
-/// What a supervisor shares with its guests. `Rc` keeps them on the thread that traces them.
+/// The state that a supervisor shares with its guests. `Rc` confines the guests to the thread that traces them.
 struct Shared {
     watchdog: Watchdog,
     max_computation: Duration,
@@ -84,7 +84,7 @@ impl Supervisor {
     }
 }
 
-/// Returns a function that turns an error of the kernel into [`Error::System`].
+/// Returns a function that turns a kernel error into [`Error::System`].
 fn failed<E: Into<io::Error>>(action: &'static str) -> impl Fn(E) -> Error {
     move |source| Error::System {
         action,
@@ -92,7 +92,7 @@ fn failed<E: Into<io::Error>>(action: &'static str) -> impl Fn(E) -> Error {
     }
 }
 
-/// Returns a function that turns an error of the kernel into [`Unavailable::Denied`].
+/// Returns a function that turns a kernel error into [`Unavailable::Denied`].
 fn denied<E: Into<io::Error>>(facility: &'static str) -> impl Fn(E) -> Error {
     move |source| {
         Error::Unavailable(Unavailable::Denied {

@@ -15,7 +15,7 @@ use crate::WALL_CLOCK_ORIGIN;
 
 const TMP: &str = "/tmp";
 
-/// Identifies a file, whatever its names are.
+/// Identifies a file independently of its path.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Inode {
     pub device: u64,
@@ -40,7 +40,7 @@ impl From<&Stat> for Inode {
     }
 }
 
-/// The timestamps of a file, as readings of a guest's wall clock. Reading a file changes none.
+/// The timestamps of a file, as readings of a guest's wall clock. Reading a file does not update them.
 #[derive(Clone, Copy)]
 pub struct Times {
     pub created: Duration,
@@ -85,7 +85,7 @@ impl Mounts {
         Ok(())
     }
 
-    /// Dates the files that exist already to virtual time zero.
+    /// Sets the timestamps of existing files to virtual time zero.
     fn adopt(&mut self, path: &Path) -> io::Result<()> {
         let file = path.symlink_metadata()?;
         self.files
@@ -119,7 +119,7 @@ impl Mounts {
             .find_map(|mount| replace_prefix(path, &mount.shown, &mount.real))
     }
 
-    /// Translates a path of the kernel, if it is in a mounted directory.
+    /// Translates a real path to the path that a guest sees, if it is in a mounted directory.
     pub fn shown_path(&self, path: &Path) -> Option<PathBuf> {
         self.mounts
             .iter()

@@ -28,9 +28,9 @@ const MAX_OUTPUT: usize = 1 << 20;
 /// delayed, and a guest that is never idle costs about as much CPU time as in real time.
 const MAX_SUSPENSION: Duration = Duration::from_millis(50);
 
-/// A thread that competes with others loses its turn at its next write to a standard stream with
-/// a probability of one in this number. That exposes races around logging and sending. Each time
-/// costs several stops, because those writes are not traced otherwise.
+/// A thread that competes with others loses its turn at its next write to a standard stream with probability 1/N, where
+/// N is this number. That exposes races around logging and sending. Each such preemption costs several stops, because
+/// those writes are not traced otherwise.
 const PREEMPTION_ODDS: u32 = 4;
 
 /// The number of times that a thread may poll or yield without waiting. Event loops do so a few
@@ -128,7 +128,7 @@ impl Guest {
         Ok(runnable)
     }
 
-    /// Collects output, and returns the threads that wait for a descriptor which is ready.
+    /// Collects output, and returns the waiting threads that have a ready descriptor.
     fn poll_files(&mut self) -> io::Result<Vec<Id>> {
         let outputs = &self.streams.outputs;
         let mut files = Vec::with_capacity(8);
@@ -265,7 +265,7 @@ impl Guest {
                     }
                 }
                 Stop::Call => {
-                    // The complement tells this place from the one before the write.
+                    // The bitwise complement distinguishes this location from the one before the write.
                     if let Some(stream) = turn.writing.take()
                         && let Some(pause) =
                             self.pause_at(id, !stream, &mut turn.chances, Resume::Proceed)
@@ -286,8 +286,8 @@ impl Guest {
         }
     }
 
-    /// Returns how a turn ends before a write to a standard stream, if it does. That does not depend
-    /// on the size of the pipes, because they are full long before [`MAX_OUTPUT`].
+    /// Returns an outcome if the turn ends before a write to a standard stream. The decision does not depend on the
+    /// size of the pipes, because they are full long before [`MAX_OUTPUT`].
     fn before_write(&mut self, id: Id, stream: u64, turn: &mut Turn) -> Option<Outcome> {
         // A write to a full pipe is restarted, which would give it a second chance of a pause.
         if turn.floods || turn.chances.remain() {
@@ -352,7 +352,7 @@ impl Guest {
         Ok(tracee.registers()?.result())
     }
 
-    /// Has the kernel perform a further call after [`perform`](Guest::perform).
+    /// Has the kernel perform an additional call after [`perform`](Guest::perform).
     pub(super) fn perform_another(
         &mut self,
         id: Id,
@@ -399,7 +399,7 @@ impl Guest {
         })
     }
 
-    /// Holds a thread back in a call that does not normally wait, so signals do not interrupt it.
+    /// Delays a thread in a call that does not normally wait. Signals do not interrupt the delay.
     pub(super) fn delay(&self, length: Duration, resume: Resume) -> Outcome {
         let wait = Wait::new(Event::Never, resume)
             .until(Some(self.clock.after(length)), resume)

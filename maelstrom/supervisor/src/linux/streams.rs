@@ -1,7 +1,7 @@
 //! The pipes of a guest's standard streams.
 //!
-//! Standard input has the size of all the guest's pipes. The two outputs are as large as the kernel
-//! makes them, which is faster. A guest cannot tell, because a full output is drained at once.
+//! Standard input has the same size as the pipes that the guest creates. The two outputs keep the kernel's default
+//! size, which is faster. A guest cannot observe that size, because a full output is drained immediately.
 
 use std::collections::VecDeque;
 use std::io::{self, ErrorKind, PipeReader, PipeWriter, Write};

@@ -17,11 +17,11 @@ use super::preempt::Pause;
 use super::preempt::breakpoints::Breakpoints;
 use crate::Error;
 
-/// A virtual thread or process id, as the guest sees it.
+/// A virtual thread or process ID, as the guest sees it.
 pub type Id = i32;
 
 pub struct Process {
-    /// The first thread, whose real id is that of the process.
+    /// The first thread, whose real ID is the process ID.
     pub leader: Tracee,
     pub pidfd: OwnedFd,
     pub parent: Id,
@@ -90,7 +90,7 @@ impl Thread {
     }
 }
 
-/// What is known about a thread's pending signals. Asking the kernel is slow.
+/// The cached state of a thread's pending signals. Querying the kernel is slow.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Pending {
     None,
@@ -117,15 +117,15 @@ pub enum Resume {
     Restart,
     /// A sleep fails with `EINTR`, and stores the time until its `end` at `address`.
     InterruptSleep { end: Duration, address: u64 },
-    /// The call is not performed. A signal makes it fail or restart, as the signal's handler asks.
+    /// The call is not performed. A signal makes it fail or restart, depending on the handler's flags.
     Interrupt,
-    /// The same for a call that the kernel has performed already, without success.
+    /// Like `Interrupt`, for a call that the kernel has already performed without success.
     InterruptPerformed,
     /// A `select` reports the descriptors that are ready now, and the time until its `end`.
     FinishSelect { end: Option<Duration> },
     /// The kernel interrupts a `select`, which then stores the time until its `end`.
     InterruptSelect { end: Duration },
-    /// The kernel completes a `clone`, whose result is replaced by this virtual id.
+    /// The kernel completes a `clone`, whose result is replaced by this virtual ID.
     FinishClone(Id),
     /// The thread executes the instruction that the breakpoint at this address replaces.
     PassBreakpoint(u64),
@@ -215,7 +215,7 @@ pub struct Futex {
     pub bitset: u32,
     /// Whether other processes may wake it.
     pub is_shared: bool,
-    /// The position in the queue. Like Linux, the supervisor wakes the longest waiter first.
+    /// The position in the queue. Like Linux, the supervisor wakes waiters in FIFO order.
     pub ticket: u64,
 }
 

@@ -1,4 +1,4 @@
-//! Interrupts a running thread that does not come back to the supervisor by itself.
+//! Interrupts a running thread that does not return control to the supervisor.
 //!
 //! The supervisor waits for a guest without a timeout. A second thread samples that wait, and sends
 //! the guest a `SIGSTOP`, which the supervisor intercepts.
@@ -13,13 +13,12 @@ use syscalls::Sysno;
 
 use super::kernel::tracee::{Stop, Tracee};
 
-/// The CPU time at one virtual instant after which a guest spins even though it stops, as a multiple
-/// of the limit without a stop. It includes the supervisor's time, which dominates in a loop of
-/// system calls.
+/// The limit on CPU time at one virtual instant, as a multiple of the limit without a stop. It catches a guest that
+/// spins even though it stops. It includes the supervisor's time, which dominates in a loop of system calls.
 const MAX_INSTANT: u32 = 2;
 
-/// The CPU time without a stop after which a thread is sampled, if the supervisor asks for that. The
-/// kernel counts it in steps of 10 ms, and handlers take far less.
+/// The CPU time without a stop after which a thread is sampled, if sampling is enabled. The kernel counts CPU time in
+/// steps of 10 ms, and handlers take far less.
 const SAMPLED_COMPUTATION: Duration = Duration::from_millis(20);
 
 /// The real time for which a thread may sleep in one system call.
@@ -117,7 +116,7 @@ fn watch(watched: &Mutex<Watched>, supervisor: &Path, max_computation: Duration)
     let mut interval = MAX_INTERVAL;
     loop {
         std::thread::park_timeout(interval);
-        // While the lock is held, the supervisor cannot go on to reap the thread and free its id.
+        // While the lock is held, the supervisor cannot reap the thread and free its ID.
         let mut watched = lock(watched);
         if watched.is_finished {
             return;
@@ -132,12 +131,12 @@ fn watch(watched: &Mutex<Watched>, supervisor: &Path, max_computation: Duration)
     }
 }
 
-/// What the samples have shown about the current step and the current instant.
+/// The accumulated samples for the current step and the current instant.
 #[derive(Default)]
 struct Sampler {
     step: u64,
     instant: u64,
-    /// The last sampled thread, with its CPU time then.
+    /// The last sampled thread, and its CPU time at that sample.
     last: Option<(Tracee, Duration)>,
     /// The supervisor's CPU time when the instant was first sampled.
     supervisor_start: Option<Duration>,

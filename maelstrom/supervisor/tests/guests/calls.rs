@@ -1,4 +1,4 @@
-//! System calls behave as on Linux, in virtual time.
+//! Tests that system calls behave as on Linux, but in virtual time.
 
 use std::collections::BTreeSet;
 

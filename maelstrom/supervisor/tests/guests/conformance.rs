@@ -1,4 +1,4 @@
-//! Small C programs print the same in simulation as on Linux itself.
+//! Tests that small C programs print the same output in simulation as on Linux itself.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;

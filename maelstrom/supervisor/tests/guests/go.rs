@@ -1,4 +1,4 @@
-//! Go programs take few stops, and cannot tell how.
+//! Tests that Go programs need few stops, and cannot observe the optimizations.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -11,7 +11,7 @@ use crate::{can_trace, compile, is_installed, shell, start};
 
 const STEP: Duration = Duration::from_millis(250);
 
-/// The time in which a line has to come back. It is far less than an extended sleep of the monitor.
+/// The deadline for echoing a line. It is far shorter than an extended sleep of the monitor.
 const PROMPTLY: Duration = Duration::from_millis(150);
 
 fn program() -> Option<&'static Path> {
@@ -27,7 +27,7 @@ fn output_until(guest: &mut Guest, end: Duration) -> String {
     String::from_utf8(guest.take_stdout()).unwrap()
 }
 
-/// Asserts that a command copies its input line by line, and returns the stops for each line.
+/// Asserts that a command copies its input line by line, and returns the number of stops per line.
 fn stops_per_line(command: Command) -> f64 {
     const LINES: u32 = 40;
     let name = format!("{command:?}");
@@ -105,7 +105,7 @@ fn busy_goroutine_does_not_delay_input() {
         guest.write_stdin(b"line\n");
         guest.run(now).unwrap();
         let output = output_until(&mut guest, now + Duration::from_millis(3));
-        // The first line finds its reader still in the poller.
+        // When the first line arrives, the reader is still waiting in the poller.
         assert!(number == 1 || output == "line\n", "{number}: {output:?}");
     }
 }

@@ -1,4 +1,4 @@
-//! A guest depends on nothing hidden, and does not disturb real files or other guests.
+//! Tests that a guest has no hidden inputs, and does not disturb real files or other guests.
 
 use std::fs;
 use std::path::Path;

@@ -64,13 +64,13 @@ fn source(name: &str) -> PathBuf {
 
 /// Compiles a program with a command that takes `-o`, and returns the executable.
 ///
-/// A machine without compilers finds it in the directory `EDDY_GUESTS`, named like `calls-c`.
+/// On a machine without compilers, `EDDY_GUESTS` names a directory of prebuilt programs, such as `calls-c`.
 fn compile(compiler: &[&str], name: &str) -> PathBuf {
     let file_name = name.replace('.', "-");
     if let Some(directory) = std::env::var_os("EDDY_GUESTS") {
         return Path::new(&directory).join(file_name);
     }
-    // Another run of these tests may be executing the program, so it is replaced in one step.
+    // Another run of these tests may be executing the program, so it is replaced atomically.
     let program = Path::new(env!("CARGO_TARGET_TMPDIR")).join(file_name);
     let unfinished = program.with_extension(std::process::id().to_string());
     let output = Command::new(compiler[0])
@@ -84,7 +84,7 @@ fn compile(compiler: &[&str], name: &str) -> PathBuf {
     program
 }
 
-/// An empty directory, which is removed when this is dropped.
+/// A temporary directory, which is removed on drop.
 struct Directory(PathBuf);
 
 impl Directory {

@@ -1,4 +1,4 @@
-//! Preemption exposes races between handlers, and does not disturb correct programs.
+//! Tests that preemption exposes races between handlers, and does not disturb correct programs.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -15,10 +15,10 @@ const GAP: Duration = Duration::from_millis(4);
 /// The time in which the last request has to be answered.
 const PROMPTLY: Duration = Duration::from_millis(40);
 
-/// The seeds within which a race has to appear. A few are usually enough, and the search ends there.
+/// The maximum number of seeds to try. A race usually appears within a few seeds, which ends the search.
 const SEEDS: u64 = 100;
 
-/// A case of one of the programs called `races`.
+/// One of the `races` programs, and the name of a test case in it.
 struct Case<'a>(&'a Path, &'a str);
 
 impl Case<'_> {
@@ -59,8 +59,8 @@ impl Case<'_> {
         );
     }
 
-    /// Asserts that the answers are correct in each seed, up to the first whose answers show that
-    /// handlers have overlapped. Returns that seed and its answers.
+    /// Tries seeds until the answers show that handlers overlapped, and asserts that the answers are correct for each.
+    /// Returns the last seed and its answers.
     fn assert_correct_until(&self, shows_overlap: fn(&str) -> bool) -> (u64, String) {
         (1..=SEEDS)
             .map(|seed| (seed, self.answers(seed, true)))

@@ -1,4 +1,4 @@
-//! Language runtimes replay exactly, and differ between seeds.
+//! Tests that language runtimes replay exactly, and behave differently with different seeds.
 
 use std::process::Command;
 

@@ -16,7 +16,7 @@ pub const SECCOMP_ARCH: TargetArch = TargetArch::aarch64;
 /// AddressSanitizer and Go's heap, and valid with 39-bit addresses and with pages of any size.
 pub const SHARED_ADDRESS: u64 = 0xf_0000_0000;
 
-/// Whether every kernel can make a read of the processor's counter raise `SIGSEGV`. Linux 6.12 can.
+/// Whether every kernel can make a read of the processor's counter raise `SIGSEGV`. Here it needs Linux 6.12.
 pub const CAN_ALWAYS_TRAP_COUNTER: bool = false;
 
 /// The bits of `AT_HWCAP2` that a guest must not see: `HWCAP2_RNG`, because `rndr` cannot be trapped.
@@ -36,7 +36,7 @@ pub const CALL_AND_TRAP: [u8; 8] = [0x01, 0, 0, 0xd4, 0, 0, 0x20, 0xd4];
 /// libstdc++ gets its random numbers from the kernel here, so nothing has to be replaced.
 pub const RANDOM_FUNCTION: Option<&[u8]> = None;
 
-/// The functions of the vDSO that the code below replaces, in its order.
+/// The vDSO functions that the code below replaces, in the same order.
 pub const VDSO_FUNCTIONS: [&str; 3] = [
     "__kernel_clock_gettime",
     "__kernel_gettimeofday",
@@ -128,12 +128,12 @@ pub fn old_call(_: Sysno) -> Option<OldCall> {
 pub struct Registers {
     /// The register set `NT_PRSTATUS`.
     pub general: libc::user_regs_struct,
-    /// Whether the kernel is to forget the system call whose number is in `x8`.
+    /// Whether the kernel should discard the system call whose number is in `x8`.
     is_outside_call: bool,
 }
 
 impl Registers {
-    /// Returns the type and the value of a further register set that has to be written.
+    /// Returns the type and the value of an additional register set that has to be written.
     pub fn further_set(&self) -> Option<(i32, i32)> {
         let number = if self.is_outside_call {
             -1
@@ -146,7 +146,7 @@ impl Registers {
     pub(super) fn portable_call(&self) -> Option<(Sysno, [u64; 6])> {
         let [a, b, c, d, e, f, _, _, number, ..] = self.general.regs;
         Some(match Sysno::new(number as u32 as usize)? {
-            // The thread pointer comes before the child's word here, and after it elsewhere.
+            // On aarch64, the thread pointer comes before the child's TID pointer. On x86-64, it comes after.
             Sysno::clone => (Sysno::clone, [a, b, c, e, d, f]),
             call => (call, [a, b, c, d, e, f]),
         })
@@ -173,7 +173,7 @@ impl Registers {
         self.general.pc
     }
 
-    /// Returns where a function returns to, if the thread is at its first instruction.
+    /// Returns the return address of a function. The thread must be at the function's first instruction.
     pub fn return_address(&self, _: Tracee) -> io::Result<u64> {
         Ok(self.general.regs[30])
     }
@@ -213,8 +213,8 @@ impl Registers {
         self
     }
 
-    /// Returns the registers after `code` if it reads the virtual counter or its frequency, which is
-    /// 1 GHz.
+    /// Emulates `code` if it reads the virtual counter or the counter's frequency (1 GHz), and returns the resulting
+    /// registers.
     pub fn after_counter_read(mut self, code: [u8; 4], counter: u64) -> Option<Registers> {
         const MRS_CNTFRQ: u32 = 0xd53b_e000;
         const MRS_CNTVCT: u32 = 0xd53b_e040;

@@ -31,10 +31,10 @@ pub fn around_atomics(function: &[u8]) -> Option<Vec<usize>> {
         } else if is(COMPARE_AND_SWAP) || is(LOAD_EXCLUSIVE) {
             offsets.push(offset);
         } else if is(STORE_EXCLUSIVE) {
-            // The next instruction repeats the sequence if the store has failed.
+            // The next instruction retries the sequence if the store has failed.
             offsets.push(offset + 8);
         } else if is(LOAD_LITERAL) {
-            // A constant before the instruction has a distance that is too large to matter here.
+            // A negative offset wraps to a large distance, which is harmless here.
             let distance = 4 * (instruction >> 5 & 0x7_ffff) as usize;
             end = end.min(offset + distance);
         }

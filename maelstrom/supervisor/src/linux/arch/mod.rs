@@ -1,8 +1,8 @@
 //! Everything that depends on the processor architecture. The list of re-exports is the interface
 //! that each architecture implements.
 //!
-//! The rest of the supervisor sees only the system calls that all architectures have, with their
-//! arguments in one order. [`Registers::call`] translates the others, apart from each [`OldCall`].
+//! The rest of the supervisor sees only the system calls that all architectures have, with one argument order.
+//! [`Registers::call`] translates the other calls, except for the [`OldCall`] variants.
 
 #[cfg_attr(target_arch = "aarch64", path = "aarch64.rs")]
 #[cfg_attr(target_arch = "x86_64", path = "x86_64.rs")]
@@ -19,7 +19,7 @@ pub use native::{
     shortcut,
 };
 
-/// A system call that only some architectures have, and whose successor takes other structures.
+/// A legacy system call that only some architectures have, and whose successor takes different structures.
 #[derive(Clone, Copy)]
 #[cfg_attr(target_arch = "aarch64", expect(dead_code))]
 pub enum OldCall {
@@ -38,7 +38,7 @@ pub const CALL_SITE_SIZE: usize = 16;
 const FUNCTION_SIZE: usize = 256;
 const CODE_SIZE: usize = FUNCTION_SIZE * native::FUNCTIONS;
 
-/// The clock IDs that show the wall clock, one bit each. No higher ID than 11 does.
+/// A bit mask of the clock IDs that read the wall clock. The highest such ID is 11.
 const WALL_CLOCKS: u32 = 1 << libc::CLOCK_REALTIME
     | 1 << libc::CLOCK_REALTIME_COARSE
     | 1 << libc::CLOCK_REALTIME_ALARM
@@ -49,8 +49,8 @@ unsafe extern "C" {
     safe static eddy_supervisor_code: [u8; CODE_SIZE];
 }
 
-/// Returns the replacements of the [`VDSO_FUNCTIONS`] and the shortcuts, which belong at
-/// [`SHARED_ADDRESS`].
+/// Returns the machine code that is mapped at [`SHARED_ADDRESS`]: the replacements for the [`VDSO_FUNCTIONS`], and the
+/// shortcuts.
 pub fn shared_code() -> &'static [u8] {
     &eddy_supervisor_code
 }

@@ -46,7 +46,7 @@ pub const RANDOM_FUNCTION: Option<&[u8]> = Some(&[
     0x89, 0xc0, 0xc3,
 ]);
 
-/// The functions of the vDSO that the code below replaces, in its order.
+/// The vDSO functions that the code below replaces, in the same order.
 pub const VDSO_FUNCTIONS: [&str; 5] = [
     "__vdso_clock_gettime",
     "__vdso_gettimeofday",
@@ -149,8 +149,8 @@ pub fn jump_to_shared(index: usize) -> Vec<u8> {
     vec![0xb8, a, b, c, d, 0xff, 0xe0]
 }
 
-/// Returns the address and the bytes of a patch that calls a shortcut, if the `code` that ends at
-/// the address `end` has one. Position-independent programs are too far away for the call.
+/// Returns the address and the bytes of a patch that calls a shortcut, if `code` is a known call site. `code` ends at
+/// the address `end`. Position-independent programs are out of range of the call.
 pub fn shortcut(code: &[u8], end: u64) -> Option<(u64, Vec<u8>)> {
     let index = GO_CALL_SITES.iter().position(|site| code.ends_with(site))?;
     let target = SHARED_ADDRESS as usize + (VDSO_FUNCTIONS.len() + index) * FUNCTION_SIZE;
@@ -172,7 +172,7 @@ pub fn old_call(call: Sysno) -> Option<OldCall> {
     })
 }
 
-/// Returns the call that does the same on every architecture.
+/// Translates a legacy call to the equivalent call that every architecture has.
 fn successor(call: Sysno, arguments: [u64; 6]) -> (Sysno, [u64; 6]) {
     use Sysno::*;
     const HERE: u64 = libc::AT_FDCWD as u64;
@@ -217,7 +217,7 @@ pub struct Registers {
 }
 
 impl Registers {
-    /// Returns the type and the value of a further register set that has to be written.
+    /// Returns the type and the value of an additional register set that has to be written.
     pub fn further_set(&self) -> Option<(i32, i32)> {
         None
     }
@@ -249,7 +249,7 @@ impl Registers {
         self.general.rip.wrapping_sub(TRAP.len() as u64)
     }
 
-    /// Returns where a function returns to, if the thread is at its first instruction.
+    /// Returns the return address of a function. The thread must be at the function's first instruction.
     pub fn return_address(&self, tracee: Tracee) -> io::Result<u64> {
         tracee.read_words(self.general.rsp).map(|[address]| address)
     }
@@ -287,7 +287,7 @@ impl Registers {
         self.returning(self.general.orig_rax as i64)
     }
 
-    /// Returns the registers after `code` if it starts with `rdtsc` or `rdtscp`. The counter runs at
+    /// Emulates `code` if it starts with `rdtsc` or `rdtscp`, and returns the resulting registers. The counter runs at
     /// 1 GHz.
     pub fn after_counter_read(mut self, code: [u8; 4], counter: u64) -> Option<Registers> {
         let r = &mut self.general;

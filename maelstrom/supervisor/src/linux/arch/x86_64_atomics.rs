@@ -36,7 +36,7 @@ enum Atomic {
     AddOrSwap,
 }
 
-/// What follows an opcode.
+/// The encoding of the operands that follow an opcode.
 enum Operands {
     /// An immediate value of this many bytes.
     Immediate(usize),
@@ -44,7 +44,7 @@ enum Operands {
     ModRm(usize),
 }
 
-/// Decodes the instruction at the start of `code`, unless compilers do not emit it.
+/// Decodes the instruction at the start of `code`. Returns `None` for instructions that compilers do not emit.
 fn decode(code: &[u8]) -> Option<Instruction> {
     let is_prefix = |byte: &&u8| {
         matches!(

@@ -25,8 +25,8 @@ const STATX_INODE: u64 = 32;
 const STATX_TIMES: u64 = 64;
 const STATX_DEVICE: u64 = 136;
 
-/// A timestamp this close to the guest's clock was read from that clock. A copied timestamp that
-/// happens to be this close is only replaced by the real time.
+/// A timestamp this close to the guest's clock is assumed to come from that clock. If a copied timestamp happens to be
+/// this close, the only effect is that it is replaced by the real time.
 const JUST_NOW: Duration = Duration::from_secs(60);
 
 impl Guest {
@@ -133,8 +133,8 @@ impl Guest {
         Ok(Outcome::returning(0))
     }
 
-    /// Handles `utimensat`. A real file never gets the virtual date, because tools that run later
-    /// would take the file for stale.
+    /// Handles `utimensat`. A real file never gets the virtual date, because tools that run later would consider the
+    /// file stale.
     pub(super) fn set_times(&mut self, id: Id) -> Handled {
         const NOW: [u64; 2] = [0, libc::UTIME_NOW as u64];
         let mut call = self.translate(id, Sysno::utimensat)?;
@@ -217,8 +217,8 @@ impl Guest {
 /// A name in a directory.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Entry {
-    /// The position in the directory after this entry. It is a hash of the name, as on ext4. So it
-    /// stays valid while other names come and go, and the order is not alphabetical.
+    /// The position in the directory after this entry. As on ext4, it is a hash of the name, so it stays valid when
+    /// other entries are added or removed. The order is therefore not alphabetical.
     end: u64,
     name: Vec<u8>,
     inode: u64,

@@ -10,7 +10,7 @@ use crate::platform::thread::{Abort, Event, Futex, Handled, Id, Outcome, Resume,
 
 const ANY: u32 = u32::MAX;
 
-/// The parts of a priority-inheritance lock's word.
+/// The bit fields of a priority-inheritance futex.
 const OWNER: i32 = 0x3fff_ffff;
 const HAS_WAITERS: i32 = i32::MIN;
 
@@ -139,7 +139,7 @@ impl Guest {
             .count()
     }
 
-    /// Returns the waiters on a word, the longest waiter first.
+    /// Returns the waiters on a futex in FIFO order.
     fn futex_waiters(&self, process: Id, address: u64, bitset: u32) -> Vec<Id> {
         let mut waiters: Vec<(u64, Id)> = self
             .threads
@@ -174,7 +174,7 @@ impl Guest {
         self.block(id, wait)
     }
 
-    /// Hands the lock to the longest waiter.
+    /// Hands the lock to the thread that has waited longest.
     fn unlock_pi(&mut self, id: Id, address: u64) -> Handled {
         let Thread {
             tracee, process, ..

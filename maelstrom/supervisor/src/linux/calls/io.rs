@@ -1,4 +1,4 @@
-//! Reads, writes and file locks. The kernel performs a call once it cannot block.
+//! Reads, writes and file locks. A call is passed to the kernel only when it can no longer block.
 
 use std::os::fd::AsFd;
 use std::time::Duration;
@@ -85,8 +85,8 @@ impl Guest {
         Ok(Outcome::PROCEED)
     }
 
-    /// Performs a blocking write for the guest. It may be larger than the pipe, so the reader has
-    /// to run between its pieces.
+    /// Performs a blocking write for the guest. The data may be larger than the pipe, so the reader has to run between
+    /// chunks.
     fn write_in_pieces(&mut self, id: Id, file: Descriptor, spans: &[Span]) -> Handled {
         let tracee = self.thread(id).tracee;
         let total: usize = spans.iter().map(|span| span.length).sum();
@@ -125,7 +125,7 @@ impl Guest {
         self.proceed_unless_busy(id, file, events)
     }
 
-    /// Handles a call that does not wait for a descriptor. In a busy loop, it waits a little.
+    /// Handles a non-blocking call on a descriptor. A thread in a busy loop is made to wait briefly.
     fn proceed_unless_busy(&mut self, id: Id, file: Descriptor, events: PollFlags) -> Handled {
         let Some(length) = self.busy_wait(id) else {
             return Ok(Outcome::PROCEED);
@@ -135,7 +135,7 @@ impl Guest {
         Ok(Outcome::Wait(wait))
     }
 
-    /// Handles `flock` and the waiting lock commands of `fcntl`, by trying without waiting.
+    /// Handles `flock` and the blocking lock commands of `fcntl` by retrying their non-blocking variants.
     pub(super) fn lock_file(&mut self, id: Id, call: Sysno) -> Handled {
         let (_, [number, command, lock, ..]) = self.call_of(id);
         let attempt = match (call, command as i32) {

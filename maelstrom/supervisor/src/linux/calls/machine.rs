@@ -10,9 +10,9 @@ use crate::platform::guest::Guest;
 use crate::platform::kernel::tracee::Tracee;
 use crate::platform::thread::{Abort, Handled, Id, Outcome};
 
-/// The number of cores that a guest sees, although only one of its threads runs at a time. Runtimes
-/// start a worker for each core. With fewer, a pool starves if a task or two block their workers.
-/// Each further worker costs stops.
+/// The number of cores that a guest sees, although only one of its threads runs at a time. Runtimes start a worker for
+/// each core. With fewer cores, a pool starves if a task or two block their workers. Each additional worker costs
+/// stops.
 const CORES: u64 = 4;
 
 /// The total and the free memory in bytes. Garbage collectors size their heaps by them.
@@ -33,7 +33,7 @@ impl Guest {
         Ok(Outcome::returning(count))
     }
 
-    /// Returns the number of bytes written.
+    /// Fills guest memory with seeded random bytes, and returns the number of bytes written.
     pub(super) fn fill_randomly(
         &mut self,
         tracee: Tracee,

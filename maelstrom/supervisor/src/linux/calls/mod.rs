@@ -20,7 +20,7 @@ use super::guest::Guest;
 use super::thread::{Abort, Handled, Id, Outcome, Resume};
 use super::unsupported;
 
-/// The first system call of Linux 5.1, from which on all architectures number their calls alike.
+/// The first system call that Linux 5.1 added. This and all later calls have the same number on every architecture.
 const FIRST_RECENT_CALL: Sysno = pidfd_send_signal;
 
 impl Guest {
@@ -133,7 +133,7 @@ impl Guest {
         }
     }
 
-    /// Fails a call as a kernel without it does. Most programs fall back, but some cannot.
+    /// Fails a call with `ENOSYS`, like a kernel that lacks it. Most programs have a fallback, but some do not.
     fn refuse(&mut self, name: &'static str) -> Handled {
         self.refused.insert(name);
         Err(Abort::Errno(libc::ENOSYS))

@@ -144,7 +144,7 @@ impl Guest {
         Ok(SHARED_ADDRESS + offset as u64)
     }
 
-    /// Has the kernel perform a call whose result the supervisor does not need.
+    /// Passes a call to the kernel when the supervisor does not need its result.
     pub(super) fn forward(&mut self, id: Id, call: Sysno, translated: &PathCall) -> Handled {
         if !translated.is_changed {
             return Ok(Outcome::PROCEED);
@@ -233,7 +233,7 @@ fn read_path(tracee: Tracee, address: u64) -> Option<PathBuf> {
     // Nearly all paths are short.
     [256, PATH_MAX].into_iter().find_map(|size| {
         let mut bytes = vec![0xff; size];
-        // A path at the end of a mapping is read in part, which is enough if it includes the terminator.
+        // A path at the end of a mapping causes a partial read, which is enough if it includes the terminator.
         let _ = tracee.read(address, &mut bytes);
         bytes.truncate(bytes.iter().position(|byte| *byte == 0)?);
         Some(OsString::from_vec(bytes).into())

@@ -1,4 +1,4 @@
-//! Creates pipes of one size, and opens named pipes.
+//! Creates pipes with a fixed size, and opens named pipes.
 
 use std::fs::File;
 use std::os::fd::AsFd;
@@ -24,7 +24,7 @@ impl Guest {
         Ok(Outcome::returning(result))
     }
 
-    /// Handles `F_GETPIPE_SZ` and `F_SETPIPE_SZ`. No pipe grows, as for a user who has many.
+    /// Handles `F_GETPIPE_SZ` and `F_SETPIPE_SZ`. Growing a pipe fails, as it does for a user over the pipe quota.
     pub(super) fn pipe_size(&mut self, id: Id) -> Handled {
         let (_, [number, command, size, ..]) = self.call_of(id);
         if command as i32 == libc::F_SETPIPE_SZ && size as u32 as usize > pipe::capacity() {
@@ -47,8 +47,8 @@ impl Guest {
         })
     }
 
-    /// Handles an `openat` of the named pipe at `path`. The first end waits for the second, which
-    /// .NET's debugger thread does forever.
+    /// Handles an `openat` of the named pipe at `path`. The thread waits until the other end is opened. .NET's debugger
+    /// thread waits like this forever.
     pub(super) fn open_fifo(
         &mut self,
         id: Id,

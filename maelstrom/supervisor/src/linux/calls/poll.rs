@@ -71,7 +71,7 @@ impl Guest {
             let mut has_invalid = false;
             for entry in &mut entries {
                 let [a, b, c, d, low, high, ..] = *entry;
-                // After a timeout, the kernel does not get to clear the results.
+                // After a timeout, the kernel never sees the call, so the results are cleared here.
                 entry[6..].fill(0);
                 let Ok(number) = u64::try_from(i32::from_ne_bytes([a, b, c, d])) else {
                     continue;
@@ -193,8 +193,8 @@ impl Guest {
         Ok(selected)
     }
 
-    /// Starts the wait that `describe` returns. A call with a zero timeout needs no description
-    /// unless the thread is in a busy loop.
+    /// Starts the wait that `describe` returns. With a zero timeout, `describe` is called only if the thread is in a
+    /// busy loop.
     fn await_files(
         &mut self,
         id: Id,
@@ -218,7 +218,7 @@ impl Guest {
     }
 }
 
-/// Returns the bytes in a set of `select` with `limit` descriptors.
+/// Returns the size in bytes of a `select` set with `limit` descriptors.
 fn set_size(limit: u64) -> usize {
     (limit as u32 as usize).min(MAX_FILES).div_ceil(64) * 8
 }

@@ -1,4 +1,4 @@
-//! Virtual process ids, and waiting for child processes.
+//! Virtual process IDs, and waiting for child processes.
 
 use syscalls::Sysno;
 
@@ -6,7 +6,7 @@ use crate::platform::guest::Guest;
 use crate::platform::thread::{Abort, Event, Handled, Id, Outcome, Resume, Wait};
 
 impl Guest {
-    /// Handles the calls that get or set ids. Process groups exist only in the supervisor.
+    /// Handles the calls that get or set IDs. Process groups exist only in the supervisor.
     pub(super) fn identity(&mut self, id: Id, call: Sysno) -> Handled {
         let (_, [first, second, ..]) = self.call_of(id);
         let own = self.thread(id).process;
@@ -56,7 +56,7 @@ impl Guest {
             .map(Outcome::returning)
     }
 
-    /// Returns the processes that `selector` names in a `kill` or `wait4` of the process `caller`.
+    /// Returns the processes that `selector` matches in a `kill` or `wait4` made by the process `caller`.
     pub(super) fn processes_matching(&self, caller: Id, selector: i32) -> Vec<Id> {
         self.processes
             .iter()

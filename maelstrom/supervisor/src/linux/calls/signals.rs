@@ -98,7 +98,7 @@ impl Guest {
     /// Handles the calls that send a signal. A guest can signal only its own processes.
     pub(super) fn send_signal(&mut self, id: Id, call: Sysno) -> Handled {
         let (tracee, arguments) = self.call_of(id);
-        // These two name the thread's process first.
+        // These two calls take the process ID before the thread ID.
         let skipped = usize::from(matches!(call, Sysno::tgkill | Sysno::rt_tgsigqueueinfo));
         let (target, signal) = (arguments[skipped] as Id, arguments[skipped + 1] as i32);
         let is_for_process = matches!(call, Sysno::kill | Sysno::rt_sigqueueinfo);
@@ -127,7 +127,7 @@ impl Guest {
             Vec::from_iter(self.threads.get(&target).map(|thread| thread.process))
         };
         if receivers.is_empty() {
-            // A real process with this id may exist. Programs delete the lock files of dead ones.
+            // A real process with this ID may exist, and programs delete the lock files of dead processes.
             let is_real = (1..FIRST_IDS.start).contains(&target);
             return Err(Abort::Errno(if is_real {
                 libc::EPERM
@@ -216,7 +216,7 @@ impl Guest {
         Ok(signal)
     }
 
-    /// Replaces real ids and times in a `siginfo_t` in the guest's memory.
+    /// Replaces real IDs and times in a `siginfo_t` in the guest's memory.
     pub(super) fn virtualize_stored_info(&self, id: Id, address: u64) -> io::Result<()> {
         let tracee = self.threads[&id].tracee;
         let info = self.virtualize(id, read_info(tracee, address)?);

@@ -16,7 +16,7 @@ use crate::platform::unsupported;
 /// The offset of the port or the path in an address, after its family.
 const AFTER_FAMILY: usize = size_of::<libc::sa_family_t>();
 
-/// The first port that Linux chooses for a socket that asks for any.
+/// The first port in Linux's ephemeral range.
 const FIRST_FREE_PORT: u16 = 32768;
 
 impl Guest {
@@ -33,8 +33,8 @@ impl Guest {
         }
     }
 
-    /// Handles `bind`. A port is only recorded, and the socket gets any free one. Guests that run
-    /// at the same time, and ask for the same port, then do not collide.
+    /// Handles `bind`. The requested port is only recorded, and the socket is bound to any free port. Concurrent guests
+    /// that request the same port therefore do not collide.
     pub(super) fn bind(&mut self, id: Id) -> Handled {
         let (_, [number, _, length, ..]) = self.call_of(id);
         let file = self.descriptor(id, number)?;
@@ -57,7 +57,7 @@ impl Guest {
         Ok(Outcome::returning(result))
     }
 
-    /// Handles `getsockname`, which shows the port that the guest asked for.
+    /// Handles `getsockname`, which reports the port that the guest requested.
     pub(super) fn socket_name(&mut self, id: Id) -> Handled {
         let (tracee, arguments @ [number, address, length, ..]) = self.call_of(id);
         let socket = Inode::from(&self.descriptor(id, number)?.stat);
@@ -86,7 +86,7 @@ impl Guest {
         self.perform(id, call, &arguments).map(Outcome::returning)
     }
 
-    /// Returns the address that a `bind` or `connect` names.
+    /// Returns the address argument of a `bind` or `connect`.
     fn read_address(&self, id: Id) -> Result<Vec<u8>, Abort> {
         let (tracee, [_, address, length, ..]) = self.call_of(id);
         let length = length as u32 as usize;

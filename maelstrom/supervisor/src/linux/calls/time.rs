@@ -9,7 +9,7 @@ use crate::platform::guest::Guest;
 use crate::platform::kernel::tracee::Tracee;
 use crate::platform::thread::{Abort, Event, Handled, Id, Outcome, Resume, Wait};
 
-/// Longer times are cut to this number of seconds, so that sums cannot overflow.
+/// Longer times are clamped to this number of seconds, so that sums cannot overflow.
 const MAX_SECONDS: u64 = 1 << 33;
 
 impl Guest {

@@ -19,7 +19,7 @@ use crate::platform::thread::{Abort, Handled, Id, Outcome};
 /// The index of `si_value` in a [`SignalInfo`].
 const SIGNAL_VALUE: usize = 6;
 
-/// Names a timer within its process.
+/// Identifies a timer within its process.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Name {
     /// The timer of `alarm` and `setitimer`.
@@ -36,7 +36,7 @@ enum Action {
         info: SignalInfo,
         thread: Option<Id>,
     },
-    /// Adds to the eventfd with this kernel id, unless the guest has closed it.
+    /// Increments the eventfd with this kernel ID, unless the guest has closed it.
     Count(u64),
 }
 
@@ -140,8 +140,8 @@ impl Guest {
         Ok(())
     }
 
-    /// Returns the eventfd with the kernel ID `expected`, which the process created as the descriptor
-    /// `number`. It may since have kept only a duplicate.
+    /// Returns the eventfd with the kernel ID `expected`, which the process created as the descriptor `number`. The
+    /// process may have duplicated and closed that descriptor since.
     fn find_eventfd(&self, process: Id, number: i32, expected: u64) -> Option<Descriptor> {
         let copy = |number: u64| {
             let file = self.descriptor(process, number).ok()?;
@@ -170,7 +170,7 @@ impl Guest {
         let value = Duration::from_secs((self.call_of(id).1[0] as u32).into());
         let key = self.alarm_timer(id);
         let [_, left] = self.set_timer(key, Some(Setting::relative(Duration::ZERO, value)))?;
-        // Linux rounds to the nearest second, but a timer that is set never shows zero.
+        // Linux rounds to the nearest second, but never reports zero for an armed timer.
         let seconds = left.as_secs_f64().round() as i64;
         Ok(Outcome::returning(seconds.max((!left.is_zero()).into())))
     }
@@ -248,7 +248,7 @@ impl Guest {
             if number >= 0 {
                 let file = self.descriptor(id, number as u64)?;
                 let action = Action::Count(eventfd_id(&file).ok_or(Abort::Errno(libc::ENOSYS))?);
-                // The kernel reuses ids, so an older timer with this one has been closed.
+                // The kernel reuses IDs, so an older timer with the same ID must have been closed.
                 self.timers.0.retain(|_, timer| {
                     !matches!((timer.action, action), (Action::Count(a), Action::Count(b)) if a == b)
                 });
@@ -315,7 +315,7 @@ impl Guest {
             } else {
                 clock.after(setting.value)
             };
-            // Timers fire at the start of a run, so one in the past expires at the next tick.
+            // Timers fire only at the start of `run`, so a deadline in the past is moved to the next tick.
             let deadline = if clock.has_expired(deadline) {
                 clock.after(Duration::ZERO)
             } else {
@@ -332,14 +332,14 @@ fn signal_action(signal: i32, timer: i32, value: u64, thread: Option<Id>) -> Act
     let mut info = SignalInfo::default();
     info[0] = signal;
     info[SIGNAL_CODE] = libc::SI_TIMER;
-    // `si_timerid` shares its place with `si_pid`.
+    // `si_timerid` has the same offset as `si_pid`.
     info[SIGNAL_SENDER] = timer;
     info[SIGNAL_VALUE] = value as i32;
     info[SIGNAL_VALUE + 1] = (value >> 32) as i32;
     Action::Signal { info, thread }
 }
 
-/// Returns the kernel's id of an eventfd. All eventfds have the same inode.
+/// Returns the kernel's ID of an eventfd. All eventfds have the same inode.
 fn eventfd_id(file: &Descriptor) -> Option<u64> {
     let path = format!("/proc/self/fdinfo/{}", file.as_fd().as_raw_fd());
     std::fs::read_to_string(path)

@@ -1,4 +1,4 @@
-//! Lists the functions of a Go program from the runtime's own table, which stripping keeps.
+//! Lists the functions of a Go program from the runtime's own table, which survives stripping.
 
 use std::ffi::CStr;
 use std::ops::Range;
@@ -11,7 +11,7 @@ const SECTIONS: [&str; 2] = [".gopclntab", ".data.rel.ro.gopclntab"];
 /// The first word of the table in Go 1.18 and 1.19, and since Go 1.20.
 const FORMATS: [i32; 2] = [-16, -15];
 
-/// The beginnings of the names of functions whose atomic instructions protect nothing of the user's.
+/// The name prefixes of functions whose atomic instructions do not protect user data.
 const INTERNAL: [&str; 9] = [
     "internal/",
     "os.",
@@ -27,8 +27,8 @@ const INTERNAL: [&str; 9] = [
 /// The package that implements `sync.Mutex` and `sync.Map` since Go 1.24.
 const INTERNAL_SYNC: &str = "internal/sync.";
 
-/// The functions through which goroutines synchronize, but whose atomic instructions are internal.
-/// The first holds a lock around each write to a file.
+/// The functions through which goroutines synchronize, although their atomic instructions are internal. `(*FD).Write`
+/// holds a lock around each write to a file.
 const SYNCHRONIZING: [&str; 5] = [
     "internal/poll.(*FD).Write",
     "runtime.chanrecv1",
@@ -43,19 +43,19 @@ pub struct Function {
 }
 
 impl Function {
-    /// Returns whether the function belongs to the runtime, or to a package that is as basic.
+    /// Returns whether the function belongs to the runtime or to a similarly low-level package.
     pub fn is_internal(&self) -> bool {
         INTERNAL.iter().any(|prefix| self.name.starts_with(prefix))
             && !self.name.starts_with(INTERNAL_SYNC)
     }
 
-    /// Returns whether a call of the function is a step at which goroutines can interleave.
+    /// Returns whether goroutines can interleave at a call to this function.
     pub fn synchronizes(&self) -> bool {
         SYNCHRONIZING.contains(&self.name.as_str())
     }
 }
 
-/// Returns the functions of a program, or `None` unless Go 1.18 or later has built it.
+/// Returns the functions of a program, or `None` if it was not built with Go 1.18 or later.
 pub fn list(binary: &mut Binary) -> Option<Vec<Function>> {
     let table = SECTIONS
         .iter()

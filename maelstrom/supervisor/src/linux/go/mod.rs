@@ -1,4 +1,4 @@
-//! Saves stops in Go programs. Nothing here is needed to run them correctly.
+//! Optimizations that reduce the number of stops in Go programs. They are not needed for correctness.
 //!
 //! Go's runtime treats a blocking read as a lost thread: its monitor thread notices the read, and
 //! wakes another thread to run the goroutines. That takes eight stops for each message.
@@ -6,7 +6,7 @@
 //! asleep, so that one stop remains. For the others, such as a program behind a wrapper script,
 //! `shortcuts` saves more than half of the stops on x86-64.
 //!
-//! `functions` serves another purpose: it tells preemption where goroutines synchronize.
+//! `functions` serves another purpose: it finds the synchronization points that preemption uses.
 
 pub mod functions;
 pub mod monitor;
@@ -24,8 +24,8 @@ pub fn use_four_cores(command: &mut Command) {
     command.env(THREADS, "4");
 }
 
-/// Makes Go run goroutines on one thread, unless the user has chosen a number. Otherwise each new
-/// goroutine wakes another thread, which takes three times the stops. Go programs work with any number.
+/// Makes Go run goroutines on one thread, unless the user has chosen a number. Otherwise each new goroutine wakes
+/// another thread, which triples the number of stops. Go programs work with any number of threads.
 pub fn use_one_core(command: &mut Command) {
     if std::env::var_os(THREADS).is_none() && command.get_envs().all(|(name, _)| name != THREADS) {
         command.env(THREADS, "1");

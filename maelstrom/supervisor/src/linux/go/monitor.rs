@@ -1,8 +1,8 @@
 //! Leaves the monitor thread of Go's runtime asleep while the program is idle.
 //!
-//! The monitor preempts goroutines, and takes over from threads that block in a system call. When
-//! it finds nothing to watch, it waits on a futex until the next system call of the program. To
-//! spare that round trip for each message, its sleep lasts until it has something to watch.
+//! The monitor preempts goroutines, and takes over from threads that block in a system call. When it finds nothing to
+//! watch, it waits on a futex until the program's next system call. To avoid that round trip for each message, the
+//! supervisor extends the monitor's sleep until another thread is active.
 
 use std::time::Duration;
 
@@ -13,8 +13,8 @@ use crate::platform::clock::Deadline;
 use crate::platform::guest::Guest;
 use crate::platform::thread::{Id, Thread};
 
-/// The most by which a sleep is extended. The monitor also starts a garbage collection every two
-/// minutes, which is late by at most this much. Each expiry costs three stops.
+/// The maximum extension of a sleep. The monitor also starts a garbage collection every two minutes, which is late by
+/// at most this much. Each expiry costs three stops.
 const MAX_EXTENSION: Duration = Duration::from_secs(1);
 
 /// The monitor thread, once it is known.
@@ -22,7 +22,7 @@ const MAX_EXTENSION: Duration = Duration::from_secs(1);
 pub struct Monitor(Option<Id>);
 
 impl Guest {
-    /// Notes a `nanosleep`. The monitor is the first thread that sleeps for its shortest time.
+    /// Records a `nanosleep`. The first thread that sleeps for the monitor's minimum interval is the monitor.
     pub(in crate::platform) fn note_sleep(&mut self, id: Id, length: Duration) {
         if let Some(poller) = &mut self.poller
             && length == Duration::from_nanos(SHORT_SLEEP.into())

@@ -3,8 +3,8 @@
 //! Package `os` uses the poller if the descriptor is non-blocking when the program starts. Reads
 //! then never block, so they need no stop, and one thread reads a message and handles it.
 //!
-//! `os.Stdin` hides the flag from the program. Child processes and other ways to use the descriptor
-//! do not, so the supervisor goes back to a blocking descriptor before any of them can see it.
+//! `os.Stdin` hides the non-blocking flag from the program. Child processes and direct uses of the descriptor would see
+//! the flag, so the supervisor switches back to a blocking descriptor before they can.
 
 use std::io;
 use std::time::Duration;
@@ -103,7 +103,7 @@ impl Guest {
             (Sysno::execve | Sysno::execveat, _) => true,
             _ => false,
         };
-        // A runtime that is never idle asks its poller only every 10 ms, which would delay input.
+        // A runtime that is never idle checks its poller only every 10 ms, which would delay input.
         let has_to_leave = could_see_flag || is_busy;
         if has_to_leave {
             self.thread(id).registers = registers;
@@ -129,7 +129,7 @@ impl Guest {
         }
     }
 
-    /// Makes standard input block again, and reads from it stop. `os.Stdin` works either way.
+    /// Makes standard input blocking again, and traces reads from it. `os.Stdin` works either way.
     fn leave_poller(&mut self, id: Id) -> Result<(), Abort> {
         let poller = self.poller.take();
         self.set_stdin_blocking(id, true)?;
@@ -153,7 +153,7 @@ impl Guest {
         Ok(())
     }
 
-    /// Changes the flag, unless the program has closed or replaced its standard input.
+    /// Sets the blocking mode of standard input, unless the program has closed or replaced it.
     fn set_stdin_blocking(&mut self, id: Id, is_blocking: bool) -> Result<(), Abort> {
         match self.descriptor(id, 0) {
             Ok(file) if self.streams.is_stdin(&file) => Ok(file.set_blocking(is_blocking)?),

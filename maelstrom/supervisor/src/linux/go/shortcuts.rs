@@ -20,7 +20,7 @@ pub const WAKES: usize = WAKE_COUNT + 8;
 
 pub const MAX_WAKES: usize = 8;
 
-/// The longest sleep that is skipped, in nanoseconds. It is the monitor thread's shortest.
+/// The longest sleep that is skipped, in nanoseconds. It is the monitor thread's minimum interval.
 pub const SHORT_SLEEP: u32 = 20_000;
 
 /// The sleeps that a thread may skip in one turn. The monitor thread needs two, and each one puts
@@ -28,7 +28,7 @@ pub const SHORT_SLEEP: u32 = 20_000;
 const FREE_SLEEPS: i64 = 2;
 
 impl Guest {
-    /// Redirects the thread's current system call instruction, if it is one of Go's two.
+    /// Redirects the thread's current system call instruction if it is in Go's `runtime.futex` or `runtime.usleep`.
     pub(in crate::platform) fn install_shortcut(&mut self, id: Id) -> io::Result<()> {
         let thread = &self.threads[&id];
         let end = thread.registers.instruction_pointer();
@@ -48,8 +48,8 @@ impl Guest {
         Ok(())
     }
 
-    /// Begins a thread's turn. It may skip sleeps only if no other thread could run during them,
-    /// and not with the poller, where the monitor has to stay in its sleep.
+    /// Resets the shortcuts at the start of a thread's turn. The thread may skip sleeps only if no other thread could
+    /// run during them. It may not skip them while the poller is in use, because the monitor must then stay asleep.
     pub(in crate::platform) fn allow_shortcuts(&self, is_alone: bool) {
         let may_skip = is_alone && self.poller.is_none();
         let sleeps = if may_skip { FREE_SLEEPS } else { 0 };

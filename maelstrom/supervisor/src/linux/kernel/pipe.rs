@@ -1,7 +1,7 @@
-//! Gives pipes the one size that every user can have.
+//! Gives all pipes the same size, which is available to every user.
 //!
 //! A new pipe holds 16 pages, but only two if a user other than root has about 1,000 pipes open
-//! (`fs.pipe-user-pages-soft`). Many seeds on many cores reach that number, and a replay does not.
+//! (`fs.pipe-user-pages-soft`). A parallel run of many seeds reaches that number, but a replay does not.
 
 use std::os::fd::{AsRawFd, BorrowedFd};
 

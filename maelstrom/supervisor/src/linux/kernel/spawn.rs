@@ -11,7 +11,7 @@ use super::check;
 use crate::Error;
 use crate::platform::denied;
 
-/// The child can report only an `errno`. It adds a multiple of this number to say which step failed.
+/// The child can report only an `errno`. It adds a multiple of this number to encode which step failed.
 const STEP: i32 = 10_000;
 
 /// Locked for writing while a new process holds copies of this process's descriptors.

@@ -29,11 +29,11 @@ pub enum Stop {
     Exec,
     /// The thread is about to end.
     Exiting,
-    /// The thread has ended, and its id is free for reuse.
+    /// The thread has ended, and its ID is free for reuse.
     Ended(ExitStatus),
 }
 
-/// A traced thread, by its real id.
+/// A traced thread, identified by its real ID.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Tracee(pub i32);
 
@@ -48,7 +48,7 @@ impl Tracee {
         check(unsafe { libc::ptrace(request as _, self.0, 0usize, data) }).map(drop)
     }
 
-    /// Also traces descendants, and has the kernel kill them all when the tracing thread ends.
+    /// Sets the ptrace options: descendants are traced too, and all tracees are killed when the tracing thread ends.
     pub fn set_options(self) -> io::Result<()> {
         let options = libc::PTRACE_O_EXITKILL
             | libc::PTRACE_O_TRACESYSGOOD
@@ -202,7 +202,7 @@ impl Tracee {
     /// Lets a thread that is exiting or was killed run to its end.
     pub fn reap(self) -> io::Result<ExitStatus> {
         loop {
-            // This fails if the thread is not stopped, and then it is already on its way.
+            // This fails if the thread is not stopped, in which case it is already exiting.
             let _ = self.resume(0);
             if let Stop::Ended(status) = self.wait()? {
                 return Ok(status);

@@ -1,8 +1,8 @@
 //! Stops threads at locks, which make no system call unless they are contended.
 //!
-//! A thread passes a breakpoint because the supervisor restores the original instruction. The trap
-//! returns when a thread reaches another breakpoint or begins a turn, and only if that thread may be
-//! paused. So no instruction is single-stepped, and code that cannot be paused runs at full speed.
+//! To let a thread pass a breakpoint, the supervisor restores the original instruction. The trap is rearmed when a
+//! thread reaches another breakpoint or begins a turn, and only if that thread may be paused. As a result, no
+//! instruction is single-stepped, and code that cannot be paused runs at full speed.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -115,8 +115,8 @@ impl Guest {
         tracee.set_registers(tracee.registers()?.jumping(address))
     }
 
-    /// Returns whether a thread's process has other threads. One that does not needs no breakpoints.
-    /// It must not add any either, because after `vfork` they would be in its parent's memory.
+    /// Returns whether a thread's process has other threads. A single-threaded process needs no breakpoints. It must
+    /// not get any either, because after `vfork` they would be in its parent's memory.
     fn has_siblings(&self, id: Id) -> bool {
         let process = self.threads[&id].process;
         (self.threads.iter()).any(|(other, thread)| *other != id && thread.process == process)

@@ -21,30 +21,29 @@ use rand::{RngExt, SeedableRng};
 use super::guest::Guest;
 use super::thread::{Id, Outcome, Resume};
 
-/// Each pause is at most one of these lengths. The short ones reorder threads at little cost. The
-/// long one spans the gap between requests at low rates, and the 5 ms after which Python takes its
-/// global lock from a thread. A longer one would come close to the timeouts that programs use.
+/// The upper bounds of a pause, one of which is sampled for each pause. The short bounds reorder threads at little
+/// cost. The long bound spans the gap between requests at low rates, and the 5 ms after which Python takes its global
+/// lock from a thread. Longer pauses would come close to the timeouts that programs use.
 const MAX_LENGTHS: [Duration; 3] = [
     Duration::from_micros(200),
     Duration::from_millis(2),
     Duration::from_millis(20),
 ];
 
-/// A thread is paused at a place with a probability of one in one of these numbers. The seed chooses
-/// one for each place and second. With equal odds, the first places of a handler would leave no time
-/// for the later ones.
+/// A thread is paused at a location with probability 1/N. For each location and virtual second, the seed chooses N from
+/// these values. With equal odds, pauses early in a handler would leave no time for later ones.
 const ODDS: [u32; 3] = [2, 8, 32];
 
-/// A pause is paid off after this multiple of its length. Even if every paused thread holds a lock,
-/// the guest is then free for three quarters of the time, and no backlog builds up.
+/// Each pause adds this multiple of its length to the guest's debt, which virtual time pays off. Even if every paused
+/// thread holds a lock, the guest is then unblocked three quarters of the time, and no backlog builds up.
 const COST: u32 = 4;
 
-/// The debt up to which a further pause may begin, so that several threads can be paused at once.
-/// With the constants above, consecutive pauses add up to less than 30 ms.
+/// The highest debt at which another pause may begin. It lets several threads be paused at once. With the constants
+/// above, consecutive pauses add up to less than 30 ms.
 const MAX_DEBT: Duration = Duration::from_millis(20);
 
-/// The most places in one turn at which a pause is considered. Each costs a stop, which would make
-/// a loop around a lock a thousand times slower. A handler passes about twenty.
+/// The maximum number of locations per turn at which a pause is considered. Each costs a stop, so without a limit, a
+/// loop around a lock would be a thousand times slower. A handler passes about twenty locations.
 const CHANCES_PER_TURN: u32 = 64;
 
 /// The state of a guest whose threads may be paused.
@@ -54,7 +53,7 @@ pub struct Preemption {
     has_begun: bool,
     /// The virtual time at which all pauses so far are paid off.
     paid_off: Duration,
-    /// The places at which a paused thread has made another one spin.
+    /// The locations at which a paused thread has made another thread spin.
     avoided: BTreeSet<u64>,
 }
 
@@ -84,7 +83,7 @@ impl Pause {
     }
 }
 
-/// The number of places at which the running thread may still be paused in its turn.
+/// The number of locations at which the running thread may still be paused in its turn.
 pub struct Chances(u32);
 
 impl Chances {
@@ -108,7 +107,7 @@ impl Guest {
         }
     }
 
-    /// Returns the chances of a turn that begins now. One that begins in a spin loop has none, because
+    /// Returns the chances of a pause in a turn that begins now. A turn that begins in a spin loop has none, because
     /// the breakpoints that it passes differ between runs.
     pub(super) fn chances(&self, resume: Resume) -> Chances {
         let may_pause = self.preemption.as_ref().is_some_and(|preemption| {
@@ -120,8 +119,8 @@ impl Guest {
         Chances(if may_pause { CHANCES_PER_TURN } else { 0 })
     }
 
-    /// Lets the seed decide whether a running thread is paused, and returns the pause. `place` is
-    /// any number that identifies where the thread is, such as an address.
+    /// Randomly decides whether to pause a running thread, and returns the pause if so. `place` is any number that
+    /// identifies the thread's location, such as an address.
     pub(super) fn pause_at(
         &mut self,
         id: Id,
@@ -145,10 +144,10 @@ impl Guest {
         Some(self.delay(length, resume))
     }
 
-    /// Removes the threads whose pause ends at this instant, unless no others can run.
+    /// Removes the threads whose pause ends at this instant from `runnable`, unless no other thread can run.
     ///
-    /// A thread that is paused with an interpreter's global lock gives that lock up only afterwards.
-    /// It would get the lock back before another thread has done much.
+    /// A thread that is paused while it holds an interpreter's global lock releases the lock only after the pause.
+    /// Without this rule, it would reacquire the lock before another thread has made much progress.
     pub(super) fn let_others_overtake(&self, runnable: &mut Vec<(Id, Resume)>) {
         let was_not_paused = |(id, _): &(Id, Resume)| {
             let pause = self.threads[id].pause;

@@ -1,7 +1,7 @@
-//! Finds the places in a process's code at which its threads synchronize.
+//! Finds the synchronization points in a process's code.
 //!
-//! Go and Rust inline their locks, so the places are the atomic instructions of the program. Other
-//! languages call the C library. Neither needs a symbol table.
+//! Go and Rust inline their locks, so the points are the program's atomic instructions. Other languages call the C
+//! library's lock functions. Neither method needs a symbol table.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -25,7 +25,7 @@ const UNLOCK_FUNCTIONS: [&str; 6] = [
     "fwrite",
 ];
 
-/// The beginnings of the file names of C libraries.
+/// The file name prefixes of C libraries.
 const C_LIBRARIES: [&str; 4] = ["libc.so", "libc-", "libpthread", "ld-musl"];
 
 #[derive(Clone, Copy)]
@@ -101,7 +101,7 @@ struct Mapping<'a> {
     path: &'a Path,
 }
 
-/// Parses a line of `/proc/PID/maps`, unless it describes something else than code from a file.
+/// Parses a line of `/proc/PID/maps`. Returns `None` unless the line describes code that is mapped from a file.
 fn code_mapping(line: &str) -> Option<Mapping<'_>> {
     let number = |digits| u64::from_str_radix(digits, 16).ok();
     let mut fields = line.split(' ');

@@ -1,8 +1,8 @@
 //! Lets a thread wait if it spins on a lock whose holder is paused.
 //!
-//! Such a loop makes no system call, so the watchdog interrupts it. That happens at no particular
-//! instruction, and must not change the run. It does not, because the thread waits only if its
-//! registers keep returning to the same state, in which case it is making no progress.
+//! Such a loop makes no system call, so the watchdog interrupts it. The interrupt arrives at an arbitrary instruction,
+//! and must not affect the run. The thread is therefore made to wait only if its registers keep returning to the same
+//! state, which means that it is making no progress.
 
 use super::Pause;
 use crate::platform::arch::Registers;
@@ -40,8 +40,8 @@ impl Guest {
         }
     }
 
-    /// Makes a spinning thread wait until the paused ones have run. Noticing a spin takes 0.1 s of
-    /// real time, so no thread is paused in their places again.
+    /// Makes a spinning thread wait until the paused threads have run. Detecting a spin takes 0.1 s of real time, so
+    /// the locations of those pauses are avoided from now on.
     pub(in crate::platform) fn outwait_pauses(&mut self) -> Outcome {
         let pauses: Vec<Pause> = self.pauses().collect();
         if let Some(preemption) = &mut self.preemption {

@@ -1,4 +1,4 @@
-//! Answers each line with a number from a counter, in a thread of its own. The argument chooses how.
+//! Answers each line with the next value of a counter, on a new thread. The argument selects the racy variant.
 
 use std::sync::Mutex;
 

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use crate::cluster::host::process::go_arch;
 
-/// Returns the steps from this machine to a simulation in a container.
+/// Returns the instructions for running a simulation in a container on this machine.
 pub(super) fn instructions() -> String {
     let clone = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2);
     let clone = clone.filter(|clone| clone.join("Containerfile").is_file());

@@ -1,5 +1,4 @@
-//! What a simulated node finds when it starts: its directories and its environment variables. None of it differs
-//! between two runs of a seed.
+//! The directories and environment variables of a simulated node. They are identical in every run with the same seed.
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -14,19 +13,20 @@ use super::CannotSimulate;
 use crate::host::process::node_command;
 use crate::host::{Command, scratch_directory};
 
-/// The paths by which nodes reach the run's data directories and its temporary directory. Programs hash paths.
+/// The paths at which nodes see the run's data directories and temporary directory. They are fixed because programs
+/// hash paths.
 const DATA: &str = "/eddy-data";
 const TEMPORARY: &str = "/eddy-tmp";
 
-/// The beginnings of the names of variables that describe a shell or a terminal, or how Eddy was started. They differ
-/// between a run and its replay, and they do not configure a node.
+/// The prefixes of variables that describe a shell, a terminal, or how Eddy was started. These variables differ between
+/// a run and its replay, and do not configure a node.
 #[rustfmt::skip]
 const SESSION_PREFIXES: &[&str] = &[
     "SSH_", "TERM_", "TMUX", "ITERM_", "KITTY_", "VSCODE_", "XDG_SESSION_", "MAKEFLAGS", "MAKELEVEL", "MFLAGS",
     "EDDY_RESULTS", "EDDY_SHRINK",
 ];
 
-/// The whole names of such variables.
+/// The full names of other such variables.
 const SESSION_NAMES: &[&str] = &["_", "OLDPWD", "SHLVL", "COLUMNS", "LINES", "WINDOWID"];
 
 /// The environment is padded to a multiple of this number of bytes. Most environments have 2 to 8 KiB.
@@ -59,15 +59,16 @@ impl Machine {
     }
 }
 
-/// Returns the command for the node whose data directory is called `file_name`. It may fill Python's cache.
+/// Returns the command for the node whose data directory is called `file_name`. The command may write to Python's
+/// bytecode cache.
 pub(super) fn caching_command(command: &Command, file_name: &str) -> std::process::Command {
-    // Reporting state takes no virtual time, so nodes are always asked to.
+    // Reporting state takes no virtual time, so it is always enabled.
     let mut node = node_command(&command.program, &Path::new(DATA).join(file_name), true);
     node.args(&command.arguments).env("TMPDIR", TEMPORARY);
     node
 }
 
-/// Returns the command for the node whose data directory is called `file_name`.
+/// Returns the command for the node whose data directory is called `file_name`, with a reproducible environment.
 pub(super) fn replayable_command(command: &Command, file_name: &str) -> std::process::Command {
     let mut node = caching_command(command, file_name);
     // A module that is first imported in the middle of a run would be compiled only in the first run.

@@ -1,7 +1,7 @@
 //! Nodes as real processes, in virtual time.
 //!
-//! `eddy-supervisor` runs one thread of one process at a time, and tells when each process has work next. This host
-//! runs the process that is due first, and moves the clock there. So the seed decides the whole run.
+//! `eddy-supervisor` runs one thread of one process at a time, and reports when each process is next due. This host
+//! advances the clock to the earliest such time and runs that process. The seed therefore determines the whole run.
 
 mod container;
 mod environment;
@@ -40,7 +40,7 @@ pub struct SupervisedHost {
     now: Duration,
     nodes: Vec<Node>,
     events: VecDeque<Event>,
-    /// The node whose input took the unread messages beyond [`BACKLOG_BYTES`]. The next wait ends the run.
+    /// The node whose input pushed the unread messages over [`BACKLOG_BYTES`]. The next wait aborts the run.
     overloaded: Option<usize>,
     /// The number of lines that all nodes have written to stdout, and the number at which the run aborts.
     messages: u64,
@@ -58,7 +58,7 @@ struct Node {
     process: Option<Process>,
     /// How often the node was started. Each start has its own seed.
     starts: u64,
-    /// How wrong the wall clock is. It stays wrong when the node restarts.
+    /// The skew of the wall clock. It persists across restarts.
     clock_offset_ms: i64,
     /// The virtual second in which the node last wrote to stdout.
     second: u64,
@@ -70,20 +70,21 @@ impl SupervisedHost {
     ///
     /// # Errors
     ///
-    /// It cannot. The error says why, and shows a container command.
+    /// Returns an error that explains the cause and shows a container command if simulation is unavailable.
     pub fn check_available() -> Result<(), CannotSimulate> {
         eddy_supervisor::probe().map_err(|error| CannotSimulate::here(&error))
     }
 
-    /// Creates a host for the nodes called `names`. Logs and data directories are where
-    /// [`ProcessHost::new`](super::ProcessHost::new) puts them; without `log_dir` there are no log files, and
-    /// the data directories are temporary.
+    /// Creates a host for the nodes called `names`. Logs and data directories are in the same places as with
+    /// [`ProcessHost::new`](super::ProcessHost::new). Without `log_dir` there are no log files, and the data
+    /// directories are temporary.
     ///
-    /// The first host for a command starts the program without a message, so that it fills its caches.
+    /// The first host for a command starts the program without sending it a message, to warm up its caches.
     ///
     /// # Errors
     ///
-    /// This machine cannot simulate programs, the files cannot be created, or the user has interrupted the run.
+    /// Returns an error if this machine cannot simulate programs, the files cannot be created, or the user has
+    /// interrupted the run.
     pub fn new(
         command: Command,
         names: &[String],
@@ -123,7 +124,7 @@ impl SupervisedHost {
         })
     }
 
-    /// Sets whether standard error of the nodes is copied to that of this process.
+    /// Sets whether the nodes' stderr is copied to this process's stderr.
     pub fn echo_stderr(mut self, echo_stderr: bool) -> SupervisedHost {
         self.outputs.echoes_stderr = echo_stderr;
         self
@@ -135,13 +136,14 @@ impl SupervisedHost {
         self
     }
 
-    /// Sets whether the seed pauses the nodes' threads and goroutines at locks and writes, so that handlers overlap.
+    /// Sets whether threads and goroutines are preempted at locks and writes, as chosen by the seed, so that handlers
+    /// overlap.
     pub fn preempt(self, preempt: bool) -> SupervisedHost {
         self.machine.supervisor.set_preemption(preempt);
         self
     }
 
-    /// Returns the time at which a node has work next, and that node.
+    /// Returns the earliest time at which a node is due, and that node.
     fn next_due(&self) -> Option<(Duration, usize)> {
         let due = |(number, node): (usize, &Node)| {
             Some((node.process.as_ref()?.next_wake()?.max(self.now), number))
@@ -149,7 +151,7 @@ impl SupervisedHost {
         self.nodes.iter().enumerate().filter_map(due).min()
     }
 
-    /// Runs a node until it waits, and turns what it wrote into events.
+    /// Runs a node until it blocks, and turns its output into events.
     fn run(&mut self, number: usize) -> Result<()> {
         let (now, node) = (self.now, &mut self.nodes[number]);
         let process = node.process.as_mut().expect("only a running node is due");
@@ -188,7 +190,7 @@ impl SupervisedHost {
     }
 }
 
-/// Returns what may explain why a node ended, apart from its own output.
+/// Returns a hint about why a node exited, to supplement its own output.
 fn exit_hint(command: &Command, guest: &Guest) -> Option<String> {
     let refused = guest.refused_calls();
     if refused.is_empty() {
@@ -210,7 +212,7 @@ impl Node {
         if self.lines_in_second <= LINES_PER_SECOND_MAX {
             return Ok(());
         }
-        // A flood of other lines is a bug on any harness.
+        // A flood of lines that are not messages is a bug on any harness.
         if let Some(line) = lines.first()
             && let Err(problem) = parse_line(line)
         {

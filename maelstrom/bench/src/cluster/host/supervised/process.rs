@@ -7,8 +7,8 @@ use glomers::stable_hash_with;
 
 use crate::seed::Seed;
 
-/// The longest time between the arrival of a message and the moment at which the node sees it, in microseconds. It
-/// stands for the pipe and the scheduler of a real run, and has about their size.
+/// The longest delay between the arrival of a message and its delivery to the node, in microseconds. It models the pipe
+/// and scheduler delays of a real run, and is about as large.
 ///
 /// Without it, an operation at latency 0 would end in the instant in which it began. No two operations would ever
 /// overlap, and two nodes that keep answering each other would stop the clock. A much larger delay would show in the
@@ -26,13 +26,13 @@ pub(super) fn start_time(seed: Seed, now: Duration) -> Duration {
     now + Duration::from_nanos(seed.derive("start").0 % START_DELAY_MAX_NS)
 }
 
-/// A running node. It is killed when this is dropped.
+/// A running node. Dropping it kills the process.
 pub(super) struct Process {
     pub(super) guest: Guest,
     pub(super) is_paused: bool,
     seed: Seed,
     start_time: Duration,
-    /// The lines that have arrived, and that the node sees together at `input_due`.
+    /// The lines that have arrived. They are delivered together at `input_due`.
     input: Vec<u8>,
     input_due: Option<Duration>,
 }
@@ -66,7 +66,7 @@ impl Process {
         self.input.len() + self.guest.unread_stdin()
     }
 
-    /// Returns when the process has work next. That time may be in the past.
+    /// Returns when the process is next due. That time may be in the past.
     pub(super) fn next_wake(&self) -> Option<Duration> {
         if self.is_paused {
             return None;
@@ -75,7 +75,7 @@ impl Process {
         wakes.min().map(|wake| wake.max(self.start_time))
     }
 
-    /// Runs the process until all its threads wait.
+    /// Runs the process until all its threads are blocked.
     pub(super) fn run(&mut self, now: Duration) -> Result<(), Error> {
         if self.input_due.take_if(|due| *due <= now).is_some() {
             self.guest.write_stdin(&self.input);

@@ -1,4 +1,4 @@
-//! Why a program cannot run in virtual time, and what the user can do instead.
+//! Errors that explain why a program cannot run in virtual time, and what the user can do instead.
 
 use std::fmt;
 use std::time::Duration;
@@ -8,7 +8,7 @@ use eddy_supervisor::Error;
 use super::container;
 use crate::support::limits::Limit;
 
-/// The error of a run that the simulator cannot perform. It says nothing about the correctness of the nodes.
+/// The error for a run that cannot be simulated. It implies nothing about the correctness of the nodes.
 #[derive(Debug)]
 pub struct CannotSimulate(String);
 
@@ -47,7 +47,7 @@ impl fmt::Display for CannotSimulate {
 
 impl std::error::Error for CannotSimulate {}
 
-/// The error of a run that was given up at its [limit on messages](super::SupervisedHost::limit_messages).
+/// The error for a run that was aborted at its [message limit](super::SupervisedHost::limit_messages).
 #[derive(Debug)]
 pub struct TooManyMessages {
     pub(super) limit: u64,

@@ -13,11 +13,11 @@ use anyhow::Result;
 use super::environment::{Machine, caching_command};
 use crate::host::{Command, Interrupted, Interrupts};
 
-/// The virtual time in which a program has to read its input. A node has as long to answer `init`.
+/// The virtual time that a program has to read its input. It equals the timeout for `init`.
 const MAX_START: Duration = Duration::from_secs(10);
 
-/// The most starts. A start that creates a file is followed by another, because `uv run` fills its cache in two steps.
-/// A program that creates a file each time gains nothing from more.
+/// The maximum number of warm-up starts. A start that creates a file is followed by another, because `uv run` fills its
+/// cache in two steps. More starts would not help a program that creates a file every time.
 const MAX_STARTS: usize = 3;
 
 /// The programs that this process has started, with their arguments.
