@@ -30,8 +30,8 @@ impl Node for TestNode {
         match request {
             Request::Echo { echo } => Ok(Reply::EchoOk { echo }),
             Request::Ask { dest } => {
-                let question = Reply::EchoOk { echo: Value::Null };
-                cx.call_within::<Value>(Duration::from_secs(1), &dest, &question)
+                let request = Reply::EchoOk { echo: Value::Null };
+                cx.call_within::<Value>(Duration::from_secs(1), &dest, &request)
                     .await?;
                 Ok(Reply::AskOk)
             }
@@ -64,8 +64,8 @@ fuzz_target!(|input: (Vec<u8>, Vec<u8>)| {
         }
         tokio::time::sleep(Duration::from_secs(2)).await;
         assert!(!node.is_finished(), "the node stopped");
-        let said: Vec<String> = std::iter::from_fn(|| from_node.try_recv().ok()).collect();
-        assert!(said.iter().any(|line| line.ends_with(ANSWER)), "{said:?}");
+        let output: Vec<String> = std::iter::from_fn(|| from_node.try_recv().ok()).collect();
+        assert!(output.iter().any(|line| line.ends_with(ANSWER)), "{output:?}");
         node.abort();
     });
 });

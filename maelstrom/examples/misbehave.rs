@@ -13,19 +13,19 @@ use std::io::{BufRead, Write};
 use serde_json::{Value, json};
 
 /// The ways in which the node can misbehave; `nothing` is correct.
-const MISBEHAVIOURS: &str = "\
+const MISBEHAVIORS: &str = "\
     nothing, exit (after five requests), garbage (a line that is no message before every fifth \
     answer), stranger (a message to an unknown node before every fifth answer), extra (a field too many in \
     every answer), deny (every request, with error 11), mute (never answers but init), forget \
     (every seventh value of a broadcast)";
 
 fn main() {
-    let misbehaviour = std::env::args()
+    let misbehavior = std::env::args()
         .nth(1)
         .unwrap_or_else(|| "nothing".to_owned());
     eprintln!("pid {}", std::process::id());
     let mut node = Node {
-        misbehaviour,
+        misbehavior,
         id: String::new(),
         requests: 0,
         values: Vec::new(),
@@ -40,7 +40,7 @@ fn main() {
 }
 
 struct Node {
-    misbehaviour: String,
+    misbehavior: String,
     id: String,
     requests: u64,
     values: Vec<Value>,
@@ -51,7 +51,7 @@ impl Node {
         let body = &message["body"];
         if body["type"] == "init" {
             self.id = body["node_id"].as_str().unwrap_or_default().to_owned();
-            self.say(
+            self.send(
                 &message["src"],
                 json!({ "type": "init_ok", "in_reply_to": body["msg_id"] }),
             );
@@ -59,32 +59,32 @@ impl Node {
         }
         self.requests += 1;
         let fifth = self.requests.is_multiple_of(5);
-        match self.misbehaviour.as_str() {
+        match self.misbehavior.as_str() {
             "nothing" | "forget" | "extra" | "deny" => {}
             "exit" if fifth => std::process::exit(0),
             "garbage" if fifth => println!("this is no message"),
-            "stranger" if fifth => self.say(&json!("n99"), json!({ "type": "hello" })),
+            "stranger" if fifth => self.send(&json!("n99"), json!({ "type": "hello" })),
             "mute" => return,
             "exit" | "garbage" | "stranger" => {}
-            other => panic!("unknown misbehaviour {other}; the choices are {MISBEHAVIOURS}"),
+            other => panic!("unknown misbehavior {other}; the choices are {MISBEHAVIORS}"),
         }
         let mut answer = self.answer(body);
         answer["in_reply_to"] = body["msg_id"].clone();
-        if self.misbehaviour == "extra" {
+        if self.misbehavior == "extra" {
             answer["surprise"] = json!(true);
         }
-        self.say(&message["src"], answer);
+        self.send(&message["src"], answer);
     }
 
     fn answer(&mut self, body: &Value) -> Value {
-        if self.misbehaviour == "deny" {
+        if self.misbehavior == "deny" {
             return json!({ "type": "error", "code": 11, "text": "not today" });
         }
         match body["type"].as_str() {
             Some("echo") => json!({ "type": "echo_ok", "echo": body["echo"] }),
             Some("topology") => json!({ "type": "topology_ok" }),
             Some("broadcast") => {
-                let forgotten = self.misbehaviour == "forget"
+                let forgotten = self.misbehavior == "forget"
                     && body["message"].as_u64().is_some_and(|value| value % 7 == 3);
                 if !forgotten {
                     self.values.push(body["message"].clone());
@@ -96,7 +96,7 @@ impl Node {
         }
     }
 
-    fn say(&self, dest: &Value, body: Value) {
+    fn send(&self, dest: &Value, body: Value) {
         println!("{}", json!({ "src": self.id, "dest": dest, "body": body }));
         let _ = std::io::stdout().flush();
     }

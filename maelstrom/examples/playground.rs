@@ -37,11 +37,11 @@ enum Gossip {
 
 /// Sends each new value to every other node once. A lost message is never retried.
 #[derive(Default)]
-struct Hopeful {
+struct FireAndForget {
     values: RefCell<Vec<u64>>,
 }
 
-impl Node for Hopeful {
+impl Node for FireAndForget {
     type Request = Request;
     type Reply = Option<Reply>;
 
@@ -73,6 +73,6 @@ fn main() -> anyhow::Result<()> {
             .node_count(5)
             .rate(2.0)
             .latency(Latency::constant(ms(200)))
-            .simulated(|_: &Context| Hopeful::default())
+            .simulated(|_: &Context| FireAndForget::default())
     })
 }

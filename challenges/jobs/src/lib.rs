@@ -128,7 +128,7 @@ impl Node for Jobs {
             }
             Request::Ask(ask) => {
                 let from = sender()?;
-                (from, balancer.asked(from, &ask))
+                (from, balancer.handle_ask(from, &ask))
             }
             Request::Probe(report) => {
                 let from = sender()?;

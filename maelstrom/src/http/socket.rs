@@ -26,9 +26,9 @@ const CHUNK_BYTES: usize = 8192;
 pub(super) struct Socket {
     stream: TcpStream,
     /// The time of the last write to the client.
-    used_at: Cell<Instant>,
+    last_write_at: Cell<Instant>,
     /// Whether hyper is waiting for more data from the client.
-    is_awaited: Cell<bool>,
+    wants_read: Cell<bool>,
     /// Whether a read would return data or end-of-file without blocking.
     is_readable: Cell<bool>,
 }
@@ -39,8 +39,8 @@ impl Socket {
         stream.set_write_timeout(Some(IDLE_TIMEOUT))?;
         Ok(Socket {
             stream,
-            used_at: Cell::new(now()),
-            is_awaited: Cell::new(false),
+            last_write_at: Cell::new(now()),
+            wants_read: Cell::new(false),
             is_readable: Cell::new(false),
         })
     }
@@ -51,22 +51,22 @@ impl Socket {
     ///
     /// Returns an error if the client has disconnected or has been idle for too long.
     pub fn drive(&self, mut connection: Pin<&mut impl Future>) -> io::Result<()> {
-        let alarm = Arc::new(Alarm {
+        let thread_waker = Arc::new(ThreadWaker {
             thread: thread::current(),
-            has_rung: AtomicBool::new(false),
+            was_woken: AtomicBool::new(false),
         });
-        let waker = Waker::from(Arc::clone(&alarm));
+        let waker = Waker::from(Arc::clone(&thread_waker));
         let mut context = Context::from_waker(&waker);
         loop {
-            self.is_awaited.set(false);
+            self.wants_read.set(false);
             if connection.as_mut().poll(&mut context).is_ready() {
                 return Ok(());
             }
-            if alarm.has_rung.swap(false, Ordering::SeqCst) {
+            if thread_waker.was_woken.swap(false, Ordering::SeqCst) {
                 continue;
             }
-            if self.is_awaited.get() {
-                self.limit_reading(self.used_at.get() + IDLE_TIMEOUT)?;
+            if self.wants_read.get() {
+                self.set_read_deadline(self.last_write_at.get() + IDLE_TIMEOUT)?;
                 self.stream.peek(&mut [0])?;
                 self.is_readable.set(true);
             } else {
@@ -86,7 +86,7 @@ impl Socket {
         let until = now() + CLOSE_TIMEOUT;
         self.stream.shutdown(Shutdown::Write)?;
         loop {
-            self.limit_reading(until)?;
+            self.set_read_deadline(until)?;
             if (&self.stream).read(&mut [0; CHUNK_BYTES])? == 0 {
                 return Ok(());
             }
@@ -94,21 +94,21 @@ impl Socket {
     }
 
     /// Sets the deadline for reads. Fails if the deadline has passed.
-    fn limit_reading(&self, until: Instant) -> io::Result<()> {
+    fn set_read_deadline(&self, until: Instant) -> io::Result<()> {
         let left = until.saturating_duration_since(now());
         self.stream.set_read_timeout(Some(left))
     }
 }
 
 /// Wakes the thread of a connection.
-struct Alarm {
+struct ThreadWaker {
     thread: Thread,
-    has_rung: AtomicBool,
+    was_woken: AtomicBool,
 }
 
-impl Wake for Alarm {
-    fn wake(self: Arc<Alarm>) {
-        self.has_rung.store(true, Ordering::SeqCst);
+impl Wake for ThreadWaker {
+    fn wake(self: Arc<ThreadWaker>) {
+        self.was_woken.store(true, Ordering::SeqCst);
         self.thread.unpark();
     }
 }
@@ -121,7 +121,7 @@ impl hyper::rt::Read for &Socket {
         mut buffer: ReadBufCursor<'_>,
     ) -> Poll<io::Result<()>> {
         if !self.is_readable.take() {
-            self.is_awaited.set(true);
+            self.wants_read.set(true);
             return Poll::Pending;
         }
         let mut bytes = [0; CHUNK_BYTES];
@@ -138,7 +138,7 @@ impl hyper::rt::Write for &Socket {
         bytes: &[u8],
     ) -> Poll<io::Result<usize>> {
         let written = (&self.stream).write(bytes);
-        self.used_at.set(now());
+        self.last_write_at.set(now());
         Poll::Ready(written)
     }
 

@@ -81,7 +81,7 @@ fn expect(answer: &str, status: &str, end: &str) {
 }
 
 #[test]
-fn offer_to_upgrade_is_declined_and_its_request_answered() {
+fn upgrade_header_is_ignored_and_the_request_is_served() {
     // Java's HttpClient and `curl --http2` send these headers with their first request.
     let upgrade =
         "Upgrade: h2c\r\nHTTP2-Settings: AAMAAABkAAQAAP__\r\nConnection: Upgrade, HTTP2-Settings";
@@ -95,7 +95,7 @@ fn offer_to_upgrade_is_declined_and_its_request_answered() {
 }
 
 #[test]
-fn body_that_is_too_long_is_refused_before_it_comes() {
+fn oversized_body_is_rejected_before_it_arrives() {
     let address = start();
     for (path, status) in [("/a", "413"), ("/foreign", "403")] {
         let head =
@@ -133,7 +133,7 @@ fn headers_may_hold_any_bytes() {
 }
 
 #[test]
-fn events_end_with_their_connection_and_head_has_none() {
+fn event_stream_closes_its_connection_and_head_gets_no_events() {
     let address = start();
     let answer = send(address, "GET /events HTTP/1.0\r\nHost: x\r\n\r\n");
     assert!(

@@ -34,7 +34,7 @@ mod error;
         target_os = "linux",
         any(target_arch = "x86_64", target_arch = "aarch64")
     )),
-    path = "elsewhere.rs"
+    path = "unsupported.rs"
 )]
 mod platform;
 

@@ -11,7 +11,7 @@ use tokio::time::{Instant, sleep_until};
 use crate::Outgoing;
 use crate::hardened::entry::{Entry, JobResult};
 use crate::hardened::message::{Answer, Attempt, Capacity, JobId, Mode, Outcome, Report, Run};
-use crate::hardened::peer::{Peer, Recent};
+use crate::hardened::peer::{DecayingCount, Peer};
 use crate::hardened::worker::Worker;
 use crate::steps::{ARRIVE_EARLY, Candidate, Choice, Job, Policy, Situation};
 
@@ -37,7 +37,7 @@ pub struct Balancer {
     pub(crate) entry: RefCell<Entry>,
     policy: RefCell<Box<dyn Policy>>,
     /// The recent number of jobs that clients sent to this node.
-    arrivals: RefCell<Recent>,
+    arrivals: RefCell<DecayingCount>,
     /// For each sender, its incarnation and the highest request number received from it.
     seen: RefCell<BTreeMap<usize, (Option<u64>, u64)>>,
     offer_at: Cell<Option<Instant>>,
@@ -91,7 +91,7 @@ impl Balancer {
         self.receive(from, &run.report, Some(run.number));
         let withdrawn = Outcome::Refused { withdrawn: true };
         let worker = if run.mode == Mode::Anywhere {
-            if self.worker.has_ended(&run.job, run.attempt) {
+            if self.worker.is_canceled(&run.job, run.attempt) {
                 return withdrawn;
             }
             let attempt = Attempt {
@@ -138,7 +138,7 @@ impl Balancer {
             *seen = (incarnation, 0);
         }
         seen.1 = seen.1.max(number.unwrap_or(0));
-        self.peers.borrow_mut()[from].learn(report, Instant::now());
+        self.peers.borrow_mut()[from].apply_report(report, Instant::now());
         self.offer();
     }
 
@@ -196,13 +196,13 @@ impl Balancer {
             };
             match policy.place(&job, &situation, &mut self.cx.rng()) {
                 Choice::Run(to) => {
-                    change(&mut workers, to, |worker| worker.assign(now, job.units));
+                    update_worker(&mut workers, to, |worker| worker.assign(now, job.units));
                     workers.retain(|worker| self.is_usable(worker));
                     let mode = policy.mode();
                     assigned.push(Assignment { job, to, mode });
                 }
                 Choice::Later(to) => {
-                    change(&mut workers, to, |worker| worker.book(now, job.units));
+                    update_worker(&mut workers, to, |worker| worker.book(now, job.units));
                     kept.push(job);
                 }
                 Choice::Wait => kept.push(job),
@@ -218,7 +218,7 @@ impl Balancer {
         });
         self.entry.borrow_mut().waiting().append(&mut kept);
         self.cx.show(|| {
-            let (running, queued) = self.worker.shown();
+            let (running, queued) = self.worker.running_and_queued();
             let waiting = self.entry.borrow_mut().waiting().len();
             json!({ "running": running, "queued": queued, "without_a_worker": waiting })
         });
@@ -295,7 +295,7 @@ impl Balancer {
     }
 }
 
-fn change(workers: &mut [Candidate], position: usize, change: impl FnOnce(&mut Candidate)) {
+fn update_worker(workers: &mut [Candidate], position: usize, change: impl FnOnce(&mut Candidate)) {
     let worker = workers
         .iter_mut()
         .find(|worker| worker.position == position);

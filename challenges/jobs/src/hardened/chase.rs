@@ -20,7 +20,7 @@ const STALLED_AFTER: Duration = Duration::from_millis(50);
 
 /// The result of an attempt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Settled {
+pub(crate) enum AttemptResult {
     /// The job has run on this worker.
     Ran(usize),
     /// No slot was free.
@@ -35,14 +35,16 @@ pub(crate) enum Settled {
 
 impl Balancer {
     /// Converts an outcome to the result of the attempt. Returns `None` if the outcome is not final.
-    pub(crate) fn settled(&self, outcome: &Outcome) -> Option<Settled> {
+    pub(crate) fn attempt_result(&self, outcome: &Outcome) -> Option<AttemptResult> {
         match outcome {
             Outcome::Ran { worker, .. } => {
                 let nodes = self.cx.nodes().iter();
-                Some(Settled::Ran(nodes.clone().position(|node| node == worker)?))
+                Some(AttemptResult::Ran(
+                    nodes.clone().position(|node| node == worker)?,
+                ))
             }
-            Outcome::Refused { withdrawn: true } => Some(Settled::Withdrawn),
-            Outcome::Refused { withdrawn: false } => Some(Settled::Busy),
+            Outcome::Refused { withdrawn: true } => Some(AttemptResult::Withdrawn),
+            Outcome::Refused { withdrawn: false } => Some(AttemptResult::Busy),
             Outcome::Held { .. } | Outcome::Alive => None,
         }
     }
@@ -71,7 +73,7 @@ pub(crate) async fn chase(
     attempt: Attempt,
     node: usize,
     mut ask_at: Instant,
-) -> Settled {
+) -> AttemptResult {
     loop {
         sleep_until(ask_at).await;
         if Instant::now() > ask_at + STALLED_AFTER {
@@ -84,12 +86,16 @@ pub(crate) async fn chase(
         let left = loop {
             match ask(balancer, job, attempt, node, missed > 0).await {
                 Some(Outcome::Held { left_ms }) => break Duration::from_millis(left_ms),
-                Some(Outcome::Refused { .. }) => return Settled::Absent,
-                Some(outcome) => return balancer.settled(&outcome).unwrap_or(Settled::Gone),
+                Some(Outcome::Refused { .. }) => return AttemptResult::Absent,
+                Some(outcome) => {
+                    return balancer
+                        .attempt_result(&outcome)
+                        .unwrap_or(AttemptResult::Gone);
+                }
                 None => missed += 1,
             }
             if missed >= MISSED_ANSWERS_MAX {
-                return Settled::Gone;
+                return AttemptResult::Gone;
             }
         };
         ask_at = Instant::now() + left + LATE_AFTER;
@@ -111,10 +117,10 @@ async fn ask(
             withdraw,
             report: balancer.report_to(node),
         };
-        match question(balancer, node, &Outgoing::Ask(ask)).await {
+        match call_peer(balancer, node, &Outgoing::Ask(ask)).await {
             Ok(answer) => return Some(answer.outcome),
             Err(Missed::Stalled) => {}
-            Err(Missed::Silent) => return None,
+            Err(Missed::TimedOut) => return None,
         }
     }
 }
@@ -124,10 +130,10 @@ enum Missed {
     /// This process was paused while it waited.
     Stalled,
     /// The other node did not reply in time.
-    Silent,
+    TimedOut,
 }
 
-async fn question(
+async fn call_peer(
     balancer: &Rc<Balancer>,
     node: usize,
     body: &Outgoing,
@@ -139,14 +145,14 @@ async fn question(
     let elapsed = sent_at.elapsed();
     match answer {
         Ok(answer) => {
-            balancer.peers.borrow_mut()[node].measured(elapsed);
+            balancer.peers.borrow_mut()[node].record_round_trip(elapsed);
             balancer.receive(node, &answer.report, None);
             Ok(answer)
         }
         Err(_) if elapsed > timeout + STALLED_AFTER => Err(Missed::Stalled),
         Err(_) => {
-            balancer.peers.borrow_mut()[node].health.missed();
-            Err(Missed::Silent)
+            balancer.peers.borrow_mut()[node].health.record_timeout();
+            Err(Missed::TimedOut)
         }
     }
 }
@@ -155,8 +161,9 @@ async fn question(
 /// sends nothing.
 pub fn probe(balancer: &Rc<Balancer>) {
     let now = Instant::now();
-    let is_due =
-        |peer: &mut Peer| (peer.health.is_out() || !peer.is_known()) && peer.health.take_probe(now);
+    let is_due = |peer: &mut Peer| {
+        (peer.health.is_suspected() || !peer.is_known()) && peer.health.take_probe(now)
+    };
     let due: Vec<usize> = {
         let peers = &mut *balancer.peers.borrow_mut();
         let peers = peers.iter_mut().enumerate();
@@ -169,7 +176,7 @@ pub fn probe(balancer: &Rc<Balancer>) {
         balancer.cx.spawn(async move {
             let probe = Outgoing::Probe(this.report_to(node));
             // A silent node is probed again with one of the next jobs.
-            let _ = question(&this, node, &probe).await;
+            let _ = call_peer(&this, node, &probe).await;
         });
     }
 }

@@ -9,13 +9,13 @@ use tokio::time::Instant;
 
 use crate::Outgoing;
 use crate::hardened::balancer::{Assignment, Balancer};
-use crate::hardened::chase::{LATE_AFTER, Settled, chase};
+use crate::hardened::chase::{AttemptResult, LATE_AFTER, chase};
 use crate::hardened::message::{Answer, Ask, Attempt, Mode, Outcome, Run};
-use crate::hardened::worker::{Place, Refusal};
+use crate::hardened::worker::{JobStatus, Refusal};
 use crate::steps::Job;
 
 /// The interval between status queries for a job that was forwarded to a dispatcher.
-const PASSED_ASK_INTERVAL: Duration = Duration::from_millis(500);
+const FORWARDED_ASK_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Effectively infinite, because [`chase`] decides when to give up on a call.
 const CALL_TIMEOUT: Duration = Duration::from_secs(3600);
@@ -50,8 +50,8 @@ fn dispatch(balancer: &Rc<Balancer>, assignment: Assignment) {
     }
     let now = Instant::now();
     let expected = match mode {
-        Mode::Anywhere => PASSED_ASK_INTERVAL,
-        _ => expected(balancer, &job, to, now),
+        Mode::Anywhere => FORWARDED_ASK_INTERVAL,
+        _ => expected_reply_time(balancer, &job, to, now),
     };
     let number = balancer.peers.borrow_mut()[to].send(job.units, mode, now);
     let run = Run {
@@ -69,22 +69,22 @@ fn dispatch(balancer: &Rc<Balancer>, assignment: Assignment) {
     let this = Rc::clone(balancer);
     balancer.cx.spawn(async move {
         let chased = match mode {
-            Mode::Anywhere => whole_round(attempt),
+            Mode::Anywhere => end_of_round(attempt),
             _ => attempt,
         };
         let settled = tokio::select! {
             biased;
-            answer = call => this.settle(to, answer, now, mode),
+            answer = call => this.handle_run_reply(to, answer, now, mode),
             settled = chase(&this, &job.id, chased, to, now + expected + LATE_AFTER) => settled,
         };
-        this.peers.borrow_mut()[to].settled(number);
+        this.peers.borrow_mut()[to].remove_outstanding(number);
         this.conclude(job, attempt, to, mode, settled).await;
         this.offer();
     });
 }
 
 /// Returns an attempt that is ordered after all turns of the same round.
-fn whole_round(attempt: Attempt) -> Attempt {
+fn end_of_round(attempt: Attempt) -> Attempt {
     Attempt {
         turn: u32::MAX,
         ..attempt
@@ -92,7 +92,7 @@ fn whole_round(attempt: Attempt) -> Attempt {
 }
 
 /// Returns how long the worker is expected to take to reply.
-fn expected(balancer: &Balancer, job: &Job, to: usize, now: Instant) -> Duration {
+fn expected_reply_time(balancer: &Balancer, job: &Job, to: usize, now: Instant) -> Duration {
     let workers = balancer.candidates(now);
     let worker = workers.iter().find(|worker| worker.position == to);
     worker.map_or(Duration::ZERO, |worker| {
@@ -121,7 +121,7 @@ fn run_here(balancer: &Rc<Balancer>, job: Job, attempt: Attempt) {
         {
             let own = &mut this.peers.borrow_mut()[me];
             own.outstanding -= 1;
-            own.responded(now - sent_at, now);
+            own.record_response_time(now - sent_at, now);
         }
         match result {
             Ok(()) => this.entry.borrow_mut().finish(&job.id, me),
@@ -133,34 +133,34 @@ fn run_here(balancer: &Rc<Balancer>, job: Job, attempt: Attempt) {
 
 impl Balancer {
     /// Handles a node's reply to a `run` request.
-    fn settle(
+    fn handle_run_reply(
         self: &Rc<Self>,
         from: usize,
         answer: Result<Answer>,
         sent_at: Instant,
         mode: Mode,
-    ) -> Settled {
+    ) -> AttemptResult {
         let Ok(Answer { outcome, report }) = answer else {
             // A runtime error: the node did not accept the job, or its reply was malformed.
-            return Settled::Gone;
+            return AttemptResult::Gone;
         };
         let now = Instant::now();
-        let settled = self.settled(&outcome);
+        let settled = self.attempt_result(&outcome);
         if let Outcome::Ran { held_us, .. } = outcome {
             let peer = &mut self.peers.borrow_mut()[from];
             let held = Duration::from_micros(held_us);
             match mode {
-                Mode::Anywhere => peer.health.answered(),
-                _ => peer.answered(now - sent_at, held, now),
+                Mode::Anywhere => peer.health.record_reply(),
+                _ => peer.record_reply(now - sent_at, held, now),
             }
         }
-        if settled == Some(Settled::Busy) {
+        if settled == Some(AttemptResult::Busy) {
             // A worker refuses immediately, so this is one round trip. If the estimate was too high, the job was sent
             // too early, and would be sent too early again.
-            self.peers.borrow_mut()[from].measured(now - sent_at);
+            self.peers.borrow_mut()[from].record_round_trip(now - sent_at);
         }
         self.receive(from, &report, None);
-        settled.unwrap_or(Settled::Absent)
+        settled.unwrap_or(AttemptResult::Absent)
     }
 
     /// Acts on the result of an attempt: completes the job, or puts it back in the queue.
@@ -170,28 +170,28 @@ impl Balancer {
         attempt: Attempt,
         from: usize,
         mode: Mode,
-        settled: Settled,
+        settled: AttemptResult,
     ) {
         match settled {
-            Settled::Ran(worker) => self.entry.borrow_mut().finish(&job.id, worker),
-            Settled::Withdrawn if job.is_passed => {
+            AttemptResult::Ran(worker) => self.entry.borrow_mut().finish(&job.id, worker),
+            AttemptResult::Withdrawn if job.is_passed => {
                 drop(self.entry.borrow_mut().forget(&job.id));
             }
             _ if mode == Mode::Anywhere => match self.find(&job, attempt, from).await {
                 Some(worker) => self.entry.borrow_mut().finish(&job.id, worker),
-                None => self.entry.borrow_mut().wait_again(job),
+                None => self.entry.borrow_mut().requeue(job),
             },
-            _ => self.entry.borrow_mut().wait_again(job),
+            _ => self.entry.borrow_mut().requeue(job),
         }
     }
 
     /// Looks for a job that the unreachable node `lost` may have assigned to any other node, and cancels the attempt on
     /// each node that does not have the job.
     async fn find(self: &Rc<Self>, job: &Job, attempt: Attempt, lost: usize) -> Option<usize> {
-        let attempt = whole_round(attempt);
-        match self.worker.place(&job.id) {
-            Place::Absent => self.worker.end_attempt(&job.id, attempt),
-            Place::Ran | Place::Held(_) => {
+        let attempt = end_of_round(attempt);
+        match self.worker.status(&job.id) {
+            JobStatus::Absent => self.worker.cancel_attempt(&job.id, attempt),
+            JobStatus::Ran | JobStatus::Held(_) => {
                 let taken = self.worker.take(&job.id, job.units, attempt, Mode::Queue);
                 if let Ok(receiver) = taken
                     && receiver.await.is_ok()
@@ -203,7 +203,7 @@ impl Balancer {
         for position in 0..self.cx.nodes().len() {
             if position != self.me
                 && position != lost
-                && let Settled::Ran(worker) =
+                && let AttemptResult::Ran(worker) =
                     chase(self, &job.id, attempt, position, Instant::now()).await
             {
                 return Some(worker);
@@ -213,7 +213,7 @@ impl Balancer {
     }
 
     /// Answers a status query about a job.
-    pub fn asked(self: &Rc<Self>, from: usize, ask: &Ask) -> Outcome {
+    pub fn handle_ask(self: &Rc<Self>, from: usize, ask: &Ask) -> Outcome {
         self.receive(from, &ask.report, None);
         let now = Instant::now();
         let entry = &mut *self.entry.borrow_mut();
@@ -225,17 +225,17 @@ impl Balancer {
             worker: self.cx.nodes()[worker].clone(),
             held_us: 0,
         };
-        match (self.worker.place(&ask.job), entry.worker_of(&ask.job)) {
-            (Place::Ran, _) => ran(self.me),
+        match (self.worker.status(&ask.job), entry.worker_of(&ask.job)) {
+            (JobStatus::Ran, _) => ran(self.me),
             (_, Some(worker)) => ran(worker),
-            (Place::Held(end), _) => Outcome::Held {
+            (JobStatus::Held(end), _) => Outcome::Held {
                 left_ms: end.saturating_duration_since(now).as_millis() as u64,
             },
-            (Place::Absent, None) if entry.has_passed(&ask.job) => Outcome::Held {
-                left_ms: PASSED_ASK_INTERVAL.as_millis() as u64,
+            (JobStatus::Absent, None) if entry.holds_forwarded(&ask.job) => Outcome::Held {
+                left_ms: FORWARDED_ASK_INTERVAL.as_millis() as u64,
             },
-            (Place::Absent, None) => {
-                self.worker.end_attempt(&ask.job, ask.attempt);
+            (JobStatus::Absent, None) => {
+                self.worker.cancel_attempt(&ask.job, ask.attempt);
                 Outcome::Refused { withdrawn: true }
             }
         }

@@ -76,7 +76,7 @@ impl Entry {
     }
 
     /// Returns whether the job is open and was forwarded by another node.
-    pub fn has_passed(&self, id: &JobId) -> bool {
+    pub fn holds_forwarded(&self, id: &JobId) -> bool {
         self.open.get(id).is_some_and(|open| open.is_passed)
     }
 
@@ -100,7 +100,7 @@ impl Entry {
     }
 
     /// Puts a job back in the queue as a new attempt.
-    pub fn wait_again(&mut self, job: Job) {
+    pub fn requeue(&mut self, job: Job) {
         if let Some(open) = self.open.get_mut(&job.id) {
             match job.is_passed {
                 true => open.attempt.turn += 1,

@@ -41,29 +41,29 @@ impl Default for Health {
 impl Health {
     /// Returns whether the worker may get another job.
     pub fn is_usable(&self, outstanding: usize) -> bool {
-        !self.is_out() && self.overdue == 0 && outstanding < self.window
+        !self.is_suspected() && self.overdue == 0 && outstanding < self.window
     }
 
     /// Returns whether the worker is suspected of having crashed.
-    pub fn is_out(&self) -> bool {
+    pub fn is_suspected(&self) -> bool {
         self.missed >= MISSED_ANSWERS_MAX
     }
 
     /// Records a message from the worker.
-    pub fn heard(&mut self) {
-        if self.is_out() {
+    pub fn record_message(&mut self) {
+        if self.is_suspected() {
             self.window = FIRST_WINDOW;
         }
         self.missed = 0;
     }
 
     /// Records that a job was answered.
-    pub fn answered(&mut self) {
+    pub fn record_reply(&mut self) {
         self.window = (self.window + 1).min(WINDOW_MAX);
     }
 
     /// Records that a request timed out.
-    pub fn missed(&mut self) {
+    pub fn record_timeout(&mut self) {
         self.missed += 1;
     }
 
@@ -90,16 +90,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn worker_is_out_after_two_missed_answers_and_returns_gradually() {
+    fn worker_is_suspected_after_two_timeouts_and_recovers_gradually() {
         let mut health = Health::default();
         assert!(health.is_usable(100));
-        health.missed();
-        assert!(!health.is_out());
-        health.missed();
-        assert!(health.is_out() && !health.is_usable(0));
-        health.heard();
+        health.record_timeout();
+        assert!(!health.is_suspected());
+        health.record_timeout();
+        assert!(health.is_suspected() && !health.is_usable(0));
+        health.record_message();
         assert!(health.is_usable(0) && !health.is_usable(1));
-        health.answered();
+        health.record_reply();
         assert!(health.is_usable(1) && !health.is_usable(2));
     }
 

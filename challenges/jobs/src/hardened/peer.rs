@@ -21,12 +21,12 @@ const FIRST_ROUND_TRIP: Duration = Duration::from_millis(100);
 
 /// A counter with exponential decay.
 #[derive(Debug, Default)]
-pub struct Recent {
+pub struct DecayingCount {
     count: f64,
     at: Option<Instant>,
 }
 
-impl Recent {
+impl DecayingCount {
     /// Returns the count. The weight of an event halves every second.
     pub fn count(&self, now: Instant) -> f64 {
         let age = self.at.map_or(Duration::ZERO, |at| now - at);
@@ -53,7 +53,7 @@ struct RoundTrip {
 }
 
 impl RoundTrip {
-    fn measured(&mut self, sample: Duration) {
+    fn record_round_trip(&mut self, sample: Duration) {
         let mean = self.mean.unwrap_or(sample);
         self.deviation = (self.deviation * 3 + mean.abs_diff(sample)) / 4;
         self.mean = Some((mean * 7 + sample) / 8);
@@ -70,7 +70,7 @@ pub struct Peer {
     /// The number of jobs sent to the peer that it has not answered.
     pub outstanding: usize,
     /// The recent number of jobs that the peer assigned to this node.
-    pub received: Recent,
+    pub received: DecayingCount,
     incarnation: Option<u64>,
     capacity: Option<Capacity>,
     free_at: Vec<Instant>,
@@ -79,7 +79,7 @@ pub struct Peer {
     /// The sequence number of the last job sent to the peer.
     sent: u64,
     /// The sequence number and expected end of each job in flight to the peer.
-    flights: VecDeque<(u64, Instant)>,
+    in_flight: VecDeque<(u64, Instant)>,
     trip: RoundTrip,
     response: Duration,
     response_at: Option<Instant>,
@@ -103,8 +103,8 @@ impl Peer {
     }
 
     /// Applies a report, unless it is older than the latest one.
-    pub fn learn(&mut self, report: &Report, now: Instant) {
-        self.health.heard();
+    pub fn apply_report(&mut self, report: &Report, now: Instant) {
+        self.health.record_message();
         // Sequence numbers start over when this node restarts. A number that this node has not used yet belongs to its
         // previous incarnation, and would make all later reports look stale.
         let seen = if report.seen <= self.sent {
@@ -116,7 +116,7 @@ impl Peer {
             self.incarnation = Some(report.incarnation);
             self.seen = 0;
             // Those jobs went to the old incarnation, so the new one can take more jobs at once.
-            self.flights.clear();
+            self.in_flight.clear();
         } else if seen < self.seen {
             return;
         }
@@ -128,7 +128,7 @@ impl Peer {
         self.free_at = free_in
             .map(|&us| sent_at + Duration::from_micros(us))
             .collect();
-        self.flights.retain(|&(number, _)| number > seen);
+        self.in_flight.retain(|&(number, _)| number > seen);
     }
 
     /// Returns the policies' view of the worker, or `None` if its capacity is unknown.
@@ -138,11 +138,11 @@ impl Peer {
             capacity: self.capacity?,
             free_at: self.free_at.clone(),
             outstanding: self.outstanding,
-            jobs: self.jobs + self.flights.len(),
+            jobs: self.jobs + self.in_flight.len(),
             response: self.response_now(now),
             one_way: self.one_way(),
         };
-        for &(_, end) in &self.flights {
+        for &(_, end) in &self.in_flight {
             candidate.occupy(end);
         }
         Some(candidate)
@@ -158,32 +158,32 @@ impl Peer {
             && let Some(worker) = self.candidate(0, now)
         {
             let end = worker.start(now) + worker.service_time(units);
-            self.flights.push_back((self.sent, end));
+            self.in_flight.push_back((self.sent, end));
         }
         self.sent
     }
 
     /// Records that a job is no longer outstanding.
-    pub fn settled(&mut self, number: u64) {
+    pub fn remove_outstanding(&mut self, number: u64) {
         self.outstanding -= 1;
-        self.flights.retain(|&(flight, _)| flight != number);
+        self.in_flight.retain(|&(flight, _)| flight != number);
     }
 
     /// Records the reply to a job. `elapsed` is the time since the job was sent, of which it spent `held` at the
     /// worker.
-    pub fn answered(&mut self, elapsed: Duration, held: Duration, now: Instant) {
-        self.health.answered();
-        self.trip.measured(elapsed.saturating_sub(held));
-        self.responded(elapsed, now);
+    pub fn record_reply(&mut self, elapsed: Duration, held: Duration, now: Instant) {
+        self.health.record_reply();
+        self.trip.record_round_trip(elapsed.saturating_sub(held));
+        self.record_response_time(elapsed, now);
     }
 
     /// Records a round trip.
-    pub fn measured(&mut self, round_trip: Duration) {
-        self.trip.measured(round_trip);
+    pub fn record_round_trip(&mut self, round_trip: Duration) {
+        self.trip.record_round_trip(round_trip);
     }
 
     /// Records a response time. A peak takes effect immediately and then decays.
-    pub fn responded(&mut self, elapsed: Duration, now: Instant) {
+    pub fn record_response_time(&mut self, elapsed: Duration, now: Instant) {
         self.response = match elapsed > self.response {
             true => elapsed,
             false => {
@@ -222,11 +222,11 @@ mod tests {
     #[test]
     fn late_report_for_an_earlier_incarnation_does_not_block_later_reports() {
         let (mut peer, now) = (Peer::default(), Instant::now());
-        peer.learn(&report(500, 9), now);
+        peer.apply_report(&report(500, 9), now);
         let number = peer.send(1, Mode::Queue, now);
-        peer.learn(&report(number, 1), now);
+        peer.apply_report(&report(number, 1), now);
         assert_eq!(peer.jobs, 1);
-        peer.learn(&report(500, 9), now);
+        peer.apply_report(&report(500, 9), now);
         assert_eq!(peer.jobs, 1);
     }
 }

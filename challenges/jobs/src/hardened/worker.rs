@@ -20,7 +20,7 @@ const TIMER_DELAY_MAX: Duration = Duration::from_millis(2);
 
 /// The status of a job on this worker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Place {
+pub enum JobStatus {
     /// It has run.
     Ran,
     /// It is running or queued, and is expected to end at this time.
@@ -57,7 +57,7 @@ struct State {
     /// How often each job has run. The workload's `executed` request lists them all, so none expires.
     ran: BTreeMap<JobId, u64>,
     /// The latest canceled attempt of each job. Neither it nor any earlier attempt may start.
-    ended: Expiring<Attempt>,
+    canceled: Expiring<Attempt>,
 }
 
 /// A job that waits for a slot.
@@ -92,7 +92,7 @@ impl Worker {
     }
 
     /// Returns the running jobs and the queued jobs, for display in the player and the book.
-    pub fn shown(&self) -> (Vec<JobId>, Vec<JobId>) {
+    pub fn running_and_queued(&self) -> (Vec<JobId>, Vec<JobId>) {
         let state = self.state.borrow();
         let queued = state.queue.iter().map(|queued| queued.job.clone());
         (state.running.keys().cloned().collect(), queued.collect())
@@ -131,15 +131,15 @@ impl Worker {
     ) -> Result<oneshot::Receiver<()>, Refusal> {
         let (done, receiver) = oneshot::channel();
         let now = Instant::now();
-        match self.place(job) {
-            Place::Ran => {
+        match self.status(job) {
+            JobStatus::Ran => {
                 // The receiver is still in scope, so sending cannot fail.
                 let _ = done.send(());
                 return Ok(receiver);
             }
-            Place::Held(_) => {}
-            Place::Absent if self.has_ended(job, attempt) => return Err(Refusal::Withdrawn),
-            Place::Absent => {
+            JobStatus::Held(_) => {}
+            JobStatus::Absent if self.is_canceled(job, attempt) => return Err(Refusal::Withdrawn),
+            JobStatus::Absent => {
                 let free_at = self.free_at(now).first().copied();
                 let is_free = free_at.is_some_and(|free| free <= now + ARRIVAL_TOLERANCE);
                 if mode == Mode::IfFree && !is_free {
@@ -159,9 +159,12 @@ impl Worker {
     }
 
     /// Returns whether this attempt has been canceled.
-    pub fn has_ended(&self, job: &JobId, attempt: Attempt) -> bool {
+    pub fn is_canceled(&self, job: &JobId, attempt: Attempt) -> bool {
         let state = self.state.borrow();
-        state.ended.get(job).is_some_and(|ended| attempt <= ended)
+        state
+            .canceled
+            .get(job)
+            .is_some_and(|canceled| attempt <= canceled)
     }
 
     /// Starts the next queued job if a slot is free. Returns the job and its end time, at which the caller must call
@@ -194,21 +197,21 @@ impl Worker {
     }
 
     /// Returns the status of a job.
-    pub fn place(&self, job: &JobId) -> Place {
+    pub fn status(&self, job: &JobId) -> JobStatus {
         let state = self.state.borrow();
         if state.ran.contains_key(job) {
-            return Place::Ran;
+            return JobStatus::Ran;
         }
         if let Some(&end) = state.running.get(job) {
-            return Place::Held(end);
+            return JobStatus::Held(end);
         }
         if !state.queue.iter().any(|queued| queued.job == *job) {
-            return Place::Absent;
+            return JobStatus::Absent;
         }
         drop(state);
         // Estimate the end as the time at which all slots are free.
         let now = Instant::now();
-        Place::Held(self.free_at(now).last().copied().unwrap_or(now))
+        JobStatus::Held(self.free_at(now).last().copied().unwrap_or(now))
     }
 
     /// Removes a job from the queue if it has not started.
@@ -222,9 +225,9 @@ impl Worker {
     }
 
     /// Cancels an attempt and all earlier attempts, so that none of them can start here.
-    pub fn end_attempt(&self, job: &JobId, attempt: Attempt) {
-        let ended = &mut self.state.borrow_mut().ended;
-        let latest = attempt.max(ended.get(job).unwrap_or_default());
-        ended.insert(job, latest, Instant::now());
+    pub fn cancel_attempt(&self, job: &JobId, attempt: Attempt) {
+        let canceled = &mut self.state.borrow_mut().canceled;
+        let latest = attempt.max(canceled.get(job).unwrap_or_default());
+        canceled.insert(job, latest, Instant::now());
     }
 }

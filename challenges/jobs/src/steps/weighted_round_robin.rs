@@ -21,17 +21,17 @@ pub struct WeightedRoundRobin {
 impl Policy for WeightedRoundRobin {
     fn place(&mut self, _: &Job, situation: &Situation<'_>, _: &mut Random<'_>) -> Choice {
         let mut sum = 0;
-        let mut richest = (i64::MIN, 0);
+        let mut highest = (i64::MIN, 0);
         for worker in situation.workers {
             let weight = worker.capacity.slots as i64;
             let credit = self.credit.entry(worker.position).or_default();
             *credit += weight;
             sum += weight;
-            if *credit > richest.0 {
-                richest = (*credit, worker.position);
+            if *credit > highest.0 {
+                highest = (*credit, worker.position);
             }
         }
-        *self.credit.entry(richest.1).or_default() -= sum;
-        Choice::Run(richest.1)
+        *self.credit.entry(highest.1).or_default() -= sum;
+        Choice::Run(highest.1)
     }
 }

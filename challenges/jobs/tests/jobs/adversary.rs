@@ -12,7 +12,7 @@ fn assert_policy_survives(policy: Kind) {
         .clients_per_node(2..=6)
         .time_limit(secs(4), secs(1))
         .without(&[FaultKind::Kill]);
-    assert_survives(swarm, Traffic::BetweenNodes, |drawn| run(drawn, policy));
+    assert_survives(swarm, Traffic::BetweenNodes, |config| run(config, policy));
 }
 
 #[test]

@@ -17,7 +17,7 @@ fn quiet_cluster_sends_only_its_capacities() {
 }
 
 #[test]
-fn job_costs_two_messages_or_a_little_more() {
+fn job_costs_about_two_messages() {
     for_seeds(1, |seed| {
         let run = cluster(seed, Kind::Best, Scenario::Equal).run(load(Scenario::Equal, 0.7));
         let messages = run.messages_per_op();

@@ -6,41 +6,44 @@ use jobs::policy::Kind;
 use crate::cluster::{Scenario, analysis, cluster, load};
 
 /// Runs every policy, and asserts that the run is valid and that the fault occurred.
-fn all_survive(scenario: Scenario, has_hit: fn(&Run) -> bool) {
+fn assert_all_policies_survive(scenario: Scenario, fault_occurred: fn(&Run) -> bool) {
     for_seeds(1, |seed| {
         for policy in Kind::ALL {
             let load = load(scenario, 0.5).time_limit(secs(9));
             let run = cluster(seed, policy, scenario).run(load);
             run.assert_valid();
-            assert!(has_hit(&run), "{policy:?}: the fault has not occurred");
+            assert!(
+                fault_occurred(&run),
+                "{policy:?}: the fault has not occurred"
+            );
         }
     });
 }
 
 #[test]
-fn quiet_cluster_runs_every_job_once_by_every_policy() {
-    all_survive(Scenario::Equal, |run| run.ok_fraction() == 1.0);
-    all_survive(Scenario::Unequal, |run| run.ok_fraction() == 1.0);
+fn fault_free_cluster_runs_every_job_once_under_every_policy() {
+    assert_all_policies_survive(Scenario::Equal, |run| run.ok_fraction() == 1.0);
+    assert_all_policies_survive(Scenario::Unequal, |run| run.ok_fraction() == 1.0);
 }
 
 #[test]
-fn slow_worker_delays_jobs_and_repeats_none() {
-    all_survive(Scenario::Slow, |run| run.ok_fraction() == 1.0);
+fn slow_worker_causes_no_lost_or_duplicate_jobs() {
+    assert_all_policies_survive(Scenario::Slow, |run| run.ok_fraction() == 1.0);
 }
 
 #[test]
 fn killed_worker_loses_no_acknowledged_job() {
-    all_survive(Scenario::Kill, |run| run.kills() > 0);
+    assert_all_policies_survive(Scenario::Kill, |run| run.kills() > 0);
 }
 
 #[test]
-fn partitioned_workers_run_jobs_at_most_once_beyond_the_fault() {
-    all_survive(Scenario::Partition, |run| run.net().dropped > 0);
+fn partition_duplicates_only_affected_jobs() {
+    assert_all_policies_survive(Scenario::Partition, |run| run.net().dropped > 0);
 }
 
 #[test]
-fn paused_worker_runs_jobs_at_most_once_beyond_the_fault() {
-    all_survive(Scenario::Pause, |run| run.pauses() > 0);
+fn pause_duplicates_only_affected_jobs() {
+    assert_all_policies_survive(Scenario::Pause, |run| run.pauses() > 0);
 }
 
 #[test]

@@ -7,7 +7,7 @@ use jobs::policy::Kind;
 use crate::cluster::{Scenario, analysis, cluster, load};
 
 /// Returns the analysis of a run at 70% load.
-fn judged(policy: Kind, scenario: Scenario) -> JobsAnalysis {
+fn analyze(policy: Kind, scenario: Scenario) -> JobsAnalysis {
     let load = load(scenario, 0.7).time_limit(secs(12));
     let run = cluster(1.into(), policy, scenario).run(load);
     run.assert_valid();
@@ -18,20 +18,20 @@ fn judged(policy: Kind, scenario: Scenario) -> JobsAnalysis {
 
 /// Returns the p99 slowdown, which is a job's response time divided by its service time.
 fn slowdown(policy: Kind, scenario: Scenario) -> f64 {
-    let slowdown = judged(policy, scenario).slowdown(0.99);
+    let slowdown = analyze(policy, scenario).slowdown(0.99);
     slowdown.expect("jobs ran")
 }
 
 /// `two-choices` binds a job to a queue early. `best` is nearly as good as a single queue for all slots.
 #[test]
-fn each_step_answers_sooner_than_the_one_before_and_best_like_one_queue() {
+fn each_step_lowers_p99_and_best_approaches_a_central_queue() {
     let steps = [Kind::Random, Kind::RoundRobin, Kind::TwoChoices, Kind::Best];
     let to_central = steps.map(|policy| {
-        let ratio = judged(policy, Scenario::Equal).ratio_to_central();
+        let ratio = analyze(policy, Scenario::Equal).ratio_to_central();
         ratio.expect("jobs ran")
     });
-    let is_sooner = to_central.windows(2).all(|pair| pair[1] < pair[0]);
-    assert!(is_sooner, "{to_central:?}");
+    let is_decreasing = to_central.windows(2).all(|pair| pair[1] < pair[0]);
+    assert!(is_decreasing, "{to_central:?}");
     let [.., two_choices, best] = to_central;
     assert!(two_choices > 2.0 && best < 1.2, "{to_central:?}");
 }

@@ -15,22 +15,22 @@ pub fn swarm() -> Swarm {
         .time_limit(secs(12), secs(4))
 }
 
-pub fn run(drawn: &Configuration, policy: Kind) -> Run {
-    let mut rng = drawn.rng();
+pub fn run(config: &Configuration, policy: Kind) -> Run {
+    let mut rng = config.rng();
     let share = rng.random_range(0.1..0.8);
     let skew = rng.random_range(0.0..=1.0);
-    let load = drawn.load().option("load", share).option("skew", skew);
-    drawn
+    let load = config.load().option("load", share).option("skew", skew);
+    config
         .simulation()
-        .nodes(drawn.nodes, move |cx: &Context| Jobs::new(cx, policy))
+        .nodes(config.nodes, move |cx: &Context| Jobs::new(cx, policy))
         .note(format_args!("load {share:.2}, skew {skew:.2}"))
         .run(load)
 }
 
 #[test]
-fn random_faults_lose_no_job_and_repeat_none_that_they_did_not_hit() {
-    swarm().for_each(10, |drawn| {
-        let run = run(drawn, Kind::Best);
+fn random_faults_lose_no_job_and_duplicate_only_affected_jobs() {
+    swarm().for_each(10, |config| {
+        let run = run(config, Kind::Best);
         // A killed worker forgets what it ran. If every client was waiting for that worker, no later job was submitted.
         let verdict = run.results().workload().verdict();
         if run.kills() == 0 || verdict != Verdict::Unknown {
@@ -41,5 +41,5 @@ fn random_faults_lose_no_job_and_repeat_none_that_they_did_not_hit() {
 
 #[test]
 fn equal_seeds_give_equal_runs() {
-    swarm().assert_repeatable(2, |drawn| run(drawn, Kind::Best));
+    swarm().assert_repeatable(2, |config| run(config, Kind::Best));
 }

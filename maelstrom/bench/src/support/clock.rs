@@ -69,7 +69,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn clock_runs_at_its_speed_and_reaches_the_time_that_was_asked_for() {
+    fn clock_converts_times_at_each_speed() {
         let secs = Duration::from_secs;
         let mut clock = Clock::default();
         clock.set_speed(secs(6), 0.1);

@@ -3,32 +3,32 @@
 use std::cmp::Reverse;
 
 /// The minimum similarity of a suggested name, from 0 to 1.
-const SIMILAR: f64 = 0.85;
+const MIN_SIMILARITY: f64 = 0.85;
 
 /// The maximum number of suggestions.
-const SUGGESTED: usize = 3;
+const MAX_SUGGESTIONS: usize = 3;
 
 /// Returns up to three known names that are similar to `name`, the most similar first.
 pub fn similar<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> Vec<&'a str> {
     let wanted = name.to_lowercase();
     let known = known.into_iter().map(|other| {
-        let closeness = strsim::jaro_winkler(&wanted, &other.to_lowercase());
-        (Reverse((closeness * 1000.0) as u32), other)
+        let similarity = strsim::jaro_winkler(&wanted, &other.to_lowercase());
+        (Reverse((similarity * 1000.0) as u32), other)
     });
     let mut names: Vec<_> = known
-        .filter(|(Reverse(closeness), _)| f64::from(*closeness) > SIMILAR * 1000.0)
+        .filter(|(Reverse(similarity), _)| f64::from(*similarity) > MIN_SIMILARITY * 1000.0)
         .collect();
     names.sort();
     names.dedup();
-    names.truncate(SUGGESTED);
+    names.truncate(MAX_SUGGESTIONS);
     names.into_iter().map(|(_, name)| name).collect()
 }
 
 /// Returns the name that is most similar to `name`, with no minimum similarity.
 pub fn nearest<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
-    let closeness = |known: &str| strsim::jaro_winkler(name, known);
+    let similarity = |known: &str| strsim::jaro_winkler(name, known);
     let known = known.into_iter();
-    known.max_by(|a, b| closeness(a).total_cmp(&closeness(b)))
+    known.max_by(|a, b| similarity(a).total_cmp(&similarity(b)))
 }
 
 /// Returns the error message for an unknown name, with suggestions and the list of known names:
@@ -49,7 +49,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn unknown_name_is_answered_with_similar_ones() {
+    fn unknown_name_error_suggests_similar_names() {
         let known = ["broadcast", "echo", "lin-kv"];
         assert_eq!(
             unknown("workload", "brodcast", &known),

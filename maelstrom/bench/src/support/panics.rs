@@ -14,7 +14,7 @@ thread_local! {
 fn install_hook() {
     static HOOK: Once = Once::new();
     HOOK.call_once(|| {
-        let usual = panic::take_hook();
+        let previous_hook = panic::take_hook();
         panic::set_hook(Box::new(move |info| {
             // The variable is gone if the thread panics while it exits.
             let _ = FIRST.try_with(|first| {
@@ -23,7 +23,7 @@ fn install_hook() {
                     .get_or_insert_with(|| info.to_string().replacen('\n', " ", 1));
             });
             if !IS_QUIET.get() {
-                usual(info);
+                previous_hook(info);
             }
         }));
     });
@@ -33,9 +33,9 @@ fn install_hook() {
 pub(crate) fn quietly(function: impl FnOnce()) -> Result<(), Box<dyn Any + Send>> {
     install_hook();
     let before = IS_QUIET.replace(true);
-    let ended = panic::catch_unwind(AssertUnwindSafe(function));
+    let result = panic::catch_unwind(AssertUnwindSafe(function));
     IS_QUIET.set(before);
-    ended
+    result
 }
 
 /// Calls a function, and also returns the first panic that was caught inside it: `panicked at src/a.rs:1:2: no`.

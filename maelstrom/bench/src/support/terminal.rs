@@ -27,12 +27,12 @@ pub enum Colour {
 ///
 /// JSON and EDN strings use the same escapes, so a JSON or EDN document keeps its meaning.
 pub fn escaped(text: &str) -> Cow<'_, str> {
-    if !text.contains(is_active) {
+    if !text.contains(needs_escape) {
         return Cow::Borrowed(text);
     }
     let mut result = String::with_capacity(text.len());
     for c in text.chars() {
-        if is_active(c) {
+        if needs_escape(c) {
             write!(result, "\\u{:04x}", u32::from(c)).expect("writing to a string cannot fail");
         } else {
             result.push(c);
@@ -42,7 +42,7 @@ pub fn escaped(text: &str) -> Cow<'_, str> {
 }
 
 /// Returns whether a character is a control character, or changes the direction of the text after it.
-fn is_active(c: char) -> bool {
+fn needs_escape(c: char) -> bool {
     let changes_direction = matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
     (c.is_control() && c != '\n' && c != '\t') || changes_direction
 }

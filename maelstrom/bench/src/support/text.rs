@@ -107,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn long_text_is_cut_at_a_character() {
+    fn long_text_is_cut_at_a_character_boundary() {
         assert_eq!(floor_char_boundary("aä", 2), 1);
         assert_eq!(floor_char_boundary("aä", 9), 3);
     }

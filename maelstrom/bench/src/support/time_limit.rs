@@ -17,16 +17,16 @@ const LIMIT: Duration = Duration::from_secs(120);
 #[derive(Debug)]
 pub struct TimeLimit {
     /// Cancels the limit when it is dropped.
-    _lift: Sender<()>,
+    _cancel: Sender<()>,
 }
 
 impl TimeLimit {
     /// Starts the time limit for a process that was just spawned.
     pub fn of(child: &Child) -> TimeLimit {
-        let (lift, lifted) = channel();
+        let (cancel, canceled) = channel();
         let pid = child.id().to_string();
         thread::spawn(move || {
-            if lifted.recv_timeout(LIMIT) == Err(RecvTimeoutError::Timeout) {
+            if canceled.recv_timeout(LIMIT) == Err(RecvTimeoutError::Timeout) {
                 say(format_args!(
                     "process {pid} has not ended after {LIMIT:?} and is killed"
                 ));
@@ -34,7 +34,7 @@ impl TimeLimit {
                 let _ = Command::new("kill").args(["-KILL", &pid]).status();
             }
         });
-        TimeLimit { _lift: lift }
+        TimeLimit { _cancel: cancel }
     }
 }
 

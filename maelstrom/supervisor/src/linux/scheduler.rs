@@ -153,7 +153,12 @@ impl Guest {
             }
         }
         // Draining makes room for a thread that waits to write.
-        if was_drained && self.threads.values().any(|thread| thread.awaits_room()) {
+        if was_drained
+            && self
+                .threads
+                .values()
+                .any(|thread| thread.is_waiting_to_write())
+        {
             return self.poll_files();
         }
         Ok(owners)
@@ -318,8 +323,8 @@ impl Guest {
         let registers = self.thread(id).tracee.registers()?;
         match self.shared.watchdog.take_alarm() {
             Some(Alarm::Spin(cpu_time)) => Err(Error::Spin { cpu_time }.into()),
-            Some(Alarm::Computing) if turn.samples.show_spin_with(registers) => {
-                Ok(self.outwait_pauses())
+            Some(Alarm::Computing) if turn.samples.add_and_detect_spin(registers) => {
+                Ok(self.wait_out_pauses())
             }
             Some(Alarm::Blocked) => {
                 let call = registers.call().map_or("unknown", |call| call.name());

@@ -77,7 +77,7 @@ impl Thread {
     }
 
     /// Returns whether the thread waits until it can write to a descriptor.
-    pub fn awaits_room(&self) -> bool {
+    pub fn is_waiting_to_write(&self) -> bool {
         matches!(self.wait().map(|wait| &wait.event), Some(Event::Files(files))
             if files.iter().any(|(_, events)| events.contains(PollFlags::OUT)))
     }

@@ -12,7 +12,7 @@ use crate::{can_trace, compile, is_installed, shell, start};
 const STEP: Duration = Duration::from_millis(250);
 
 /// The deadline for echoing a line. It is far shorter than an extended sleep of the monitor.
-const PROMPTLY: Duration = Duration::from_millis(150);
+const REPLY_DEADLINE: Duration = Duration::from_millis(150);
 
 fn program() -> Option<&'static Path> {
     static PROGRAM: LazyLock<PathBuf> = LazyLock::new(|| compile(&["go", "build"], "input.go"));
@@ -32,14 +32,18 @@ fn stops_per_line(command: Command) -> f64 {
     const LINES: u32 = 40;
     let name = format!("{command:?}");
     let mut guest = start(command, 1);
-    assert_eq!(output_until(&mut guest, PROMPTLY), "tick\n", "{name}");
+    assert_eq!(output_until(&mut guest, REPLY_DEADLINE), "tick\n", "{name}");
     let stops_at_start = guest.stops();
     for number in 1..=LINES {
         let (now, line) = (STEP * number, format!("line {number}\n"));
         assert_eq!(output_until(&mut guest, now), "", "{name}");
         guest.write_stdin(line.as_bytes());
         guest.run(now).unwrap();
-        assert_eq!(output_until(&mut guest, now + PROMPTLY), line, "{name}");
+        assert_eq!(
+            output_until(&mut guest, now + REPLY_DEADLINE),
+            line,
+            "{name}"
+        );
     }
     (guest.stops() - stops_at_start) as f64 / f64::from(LINES)
 }

@@ -13,7 +13,7 @@ const REQUESTS: u32 = 100;
 const GAP: Duration = Duration::from_millis(4);
 
 /// The time in which the last request has to be answered.
-const PROMPTLY: Duration = Duration::from_millis(40);
+const REPLY_DEADLINE: Duration = Duration::from_millis(40);
 
 /// The maximum number of seeds to try. A race usually appears within a few seeds, which ends the search.
 const SEEDS: u64 = 100;
@@ -29,8 +29,8 @@ impl Case<'_> {
         let supervisor = supervisor();
         supervisor.set_preemption(preempts);
         let mut guest = supervisor.start(command, seed, Duration::ZERO).unwrap();
-        let arrivals = (0..REQUESTS).map(|number| PROMPTLY + GAP * number);
-        let end = PROMPTLY + GAP * REQUESTS + PROMPTLY;
+        let arrivals = (0..REQUESTS).map(|number| REPLY_DEADLINE + GAP * number);
+        let end = REPLY_DEADLINE + GAP * REQUESTS + REPLY_DEADLINE;
         for time in arrivals.chain([end]) {
             while let Some(now) = guest.next_wake().filter(|now| *now < time) {
                 guest.run(now).unwrap();

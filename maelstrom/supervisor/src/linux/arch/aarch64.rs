@@ -134,7 +134,7 @@ pub struct Registers {
 
 impl Registers {
     /// Returns the type and the value of an additional register set that has to be written.
-    pub fn further_set(&self) -> Option<(i32, i32)> {
+    pub fn extra_register_set(&self) -> Option<(i32, i32)> {
         let number = if self.is_outside_call {
             -1
         } else {

@@ -218,7 +218,7 @@ pub struct Registers {
 
 impl Registers {
     /// Returns the type and the value of an additional register set that has to be written.
-    pub fn further_set(&self) -> Option<(i32, i32)> {
+    pub fn extra_register_set(&self) -> Option<(i32, i32)> {
         None
     }
 

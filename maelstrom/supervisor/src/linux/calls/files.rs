@@ -27,7 +27,7 @@ const STATX_DEVICE: u64 = 136;
 
 /// A timestamp this close to the guest's clock is assumed to come from that clock. If a copied timestamp happens to be
 /// this close, the only effect is that it is replaced by the real time.
-const JUST_NOW: Duration = Duration::from_secs(60);
+const CLOCK_TOLERANCE: Duration = Duration::from_secs(60);
 
 impl Guest {
     /// Handles `openat`, replacing files that would reveal the real machine.
@@ -39,7 +39,7 @@ impl Guest {
             return Err(Abort::Errno(libc::ENOENT));
         }
         if let Some(text) = self.virtual_file(name) {
-            let file = file_with(&text)?;
+            let file = memory_file(&text)?;
             call.arguments[1] = self.pass_path(0, path_for_guest(&file).as_ref())?;
             call.arguments[2] &= !(libc::O_NOFOLLOW as u64);
             return self
@@ -144,8 +144,8 @@ impl Guest {
         if address != 0 {
             let [a, b, c, d] = tracee.read_words(address)?;
             requested = [[a, b], [c, d]];
-            let real = requested.map(|time| match time_in(time) {
-                Some(exact) if exact.abs_diff(now) < JUST_NOW => NOW,
+            let real = requested.map(|time| match parse_timespec(time) {
+                Some(exact) if exact.abs_diff(now) < CLOCK_TOLERANCE => NOW,
                 _ => time,
             });
             let bytes = real.map(|time| time.map(u64::to_ne_bytes));
@@ -172,7 +172,7 @@ impl Guest {
                 .zip(requested)
             {
                 if new[1] != libc::UTIME_OMIT as u64 {
-                    *time = time_in(new).unwrap_or(now);
+                    *time = parse_timespec(new).unwrap_or(now);
                 }
             }
         }
@@ -267,11 +267,11 @@ fn entries(directory: &Path) -> io::Result<Vec<Entry>> {
 }
 
 /// Returns the time in a `struct timespec`, unless it is `UTIME_NOW`, `UTIME_OMIT` or invalid.
-fn time_in([seconds, nanoseconds]: [u64; 2]) -> Option<Duration> {
+fn parse_timespec([seconds, nanoseconds]: [u64; 2]) -> Option<Duration> {
     (nanoseconds < 1_000_000_000).then(|| Duration::new(seconds, nanoseconds as u32))
 }
 
-fn file_with(text: &str) -> io::Result<File> {
+fn memory_file(text: &str) -> io::Result<File> {
     let mut file = File::from(rustix::fs::memfd_create("virtual", MemfdFlags::CLOEXEC)?);
     file.write_all(text.as_bytes())?;
     Ok(file)

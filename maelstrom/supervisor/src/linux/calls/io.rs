@@ -77,7 +77,7 @@ impl Guest {
             _ => return Ok(self.note_write(&file)),
         }
         if is_plain && may_block(&file, call, arguments)? {
-            return self.write_in_pieces(id, file, &spans(tracee, call, arguments)?);
+            return self.write_in_chunks(id, file, &spans(tracee, call, arguments)?);
         }
         if file.poll(PollFlags::OUT)?.is_empty() {
             return self.await_file(id, call, file, PollFlags::OUT);
@@ -87,7 +87,7 @@ impl Guest {
 
     /// Performs a blocking write for the guest. The data may be larger than the pipe, so the reader has to run between
     /// chunks.
-    fn write_in_pieces(&mut self, id: Id, file: Descriptor, spans: &[Span]) -> Handled {
+    fn write_in_chunks(&mut self, id: Id, file: Descriptor, spans: &[Span]) -> Handled {
         let tracee = self.thread(id).tracee;
         let total: usize = spans.iter().map(|span| span.length).sum();
         let mut written = std::mem::take(&mut self.thread(id).written);

@@ -21,7 +21,7 @@ use super::thread::{Abort, Handled, Id, Outcome, Resume};
 use super::unsupported;
 
 /// The first system call that Linux 5.1 added. This and all later calls have the same number on every architecture.
-const FIRST_RECENT_CALL: Sysno = pidfd_send_signal;
+const FIRST_UNIFIED_CALL: Sysno = pidfd_send_signal;
 
 impl Guest {
     /// Handles the system call that a thread is entering.
@@ -120,7 +120,7 @@ impl Guest {
             io_setup | signalfd4 | perf_event_open | userfaultfd | bpf | seccomp | add_key
             | keyctl | kcmp | name_to_handle_at | fanotify_init | process_vm_readv
             | process_vm_writev | vmsplice | move_pages | migrate_pages => self.refuse(call.name()),
-            _ if call.id() >= FIRST_RECENT_CALL.id() => self.refuse(call.name()),
+            _ if call.id() >= FIRST_UNIFIED_CALL.id() => self.refuse(call.name()),
 
             ptrace => Err(unsupported("a debugger (the system call ptrace)").into()),
             _ => match arch::old_call(call) {

@@ -17,7 +17,7 @@ use crate::platform::unsupported;
 const AFTER_FAMILY: usize = size_of::<libc::sa_family_t>();
 
 /// The first port in Linux's ephemeral range.
-const FIRST_FREE_PORT: u16 = 32768;
+const FIRST_EPHEMERAL_PORT: u16 = 32768;
 
 impl Guest {
     /// Handles `connect`. A peer outside the guest would answer in real time.
@@ -46,7 +46,7 @@ impl Guest {
             return Err(Abort::Errno(libc::EINVAL));
         };
         let port = match u16::from_be_bytes(std::mem::take(port)) {
-            0 => FIRST_FREE_PORT.saturating_add(self.ports.len() as u16),
+            0 => FIRST_EPHEMERAL_PORT.saturating_add(self.ports.len() as u16),
             port => port,
         };
         let arguments = [number, self.pass_bytes(0, &address)?, length];

@@ -100,7 +100,7 @@ impl Tracee {
         let request = libc::PTRACE_SETREGSET as _;
         // SAFETY: the request only reads.
         unsafe { self.access_registers(request, libc::NT_PRSTATUS, &mut registers.general) }?;
-        if let Some((set, mut value)) = registers.further_set() {
+        if let Some((set, mut value)) = registers.extra_register_set() {
             // SAFETY: the request only reads.
             unsafe { self.access_registers(request, set, &mut value) }?;
         }

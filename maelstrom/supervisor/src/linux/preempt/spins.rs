@@ -21,7 +21,7 @@ pub struct Samples(Vec<Registers>);
 
 impl Samples {
     /// Adds a sample, and returns whether the thread spins.
-    pub fn show_spin_with(&mut self, registers: Registers) -> bool {
+    pub fn add_and_detect_spin(&mut self, registers: Registers) -> bool {
         self.0.push(registers);
         let recent = self.0.iter().rev().take(SAMPLES);
         recent.filter(|sample| **sample == registers).count() >= EQUAL_SAMPLES
@@ -42,7 +42,7 @@ impl Guest {
 
     /// Makes a spinning thread wait until the paused threads have run. Detecting a spin takes 0.1 s of real time, so
     /// the locations of those pauses are avoided from now on.
-    pub(in crate::platform) fn outwait_pauses(&mut self) -> Outcome {
+    pub(in crate::platform) fn wait_out_pauses(&mut self) -> Outcome {
         let pauses: Vec<Pause> = self.pauses().collect();
         if let Some(preemption) = &mut self.preemption {
             preemption.avoided.extend(pauses.iter().map(|it| it.place));
