@@ -6,7 +6,7 @@
 //! ```
 //!
 //! It implements the protocol without the runtime, as a node in another language would.
-#![allow(clippy::print_stdout, reason = "a node speaks on its standard output")]
+#![allow(clippy::print_stdout, reason = "nodes send messages on stdout")]
 
 use std::io::{BufRead, Write};
 
@@ -14,9 +14,9 @@ use serde_json::{Value, json};
 
 /// The ways in which the node can misbehave; `nothing` is correct.
 const MISBEHAVIORS: &str = "\
-    nothing, exit (after five requests), garbage (a line that is no message before every fifth \
-    answer), stranger (a message to an unknown node before every fifth answer), extra (a field too many in \
-    every answer), deny (every request, with error 11), mute (never answers but init), forget \
+    nothing, exit (after five requests), garbage (a line that is not a message before every fifth \
+    answer), stranger (a message to an unknown node before every fifth answer), extra (an extra field in \
+    every answer), deny (every request, with error 11), mute (answers only init), forget \
     (every seventh value of a broadcast)";
 
 fn main() {
@@ -34,7 +34,7 @@ fn main() {
         let Ok(line) = line else { break };
         match serde_json::from_str(&line) {
             Ok(message) => node.handle(&message),
-            Err(error) => eprintln!("{line} is no message: {error}"),
+            Err(error) => eprintln!("{line} is not a message: {error}"),
         }
     }
 }

@@ -102,7 +102,7 @@ impl Response {
 
     /// Redirects to the same address with a trailing slash, so that relative links work.
     pub fn with_slash(address: &str) -> Response {
-        let refusal = Response::refusal(301, "The address ends with a slash.");
+        let refusal = Response::refusal(301, "The address must end with a slash.");
         refusal.with(LOCATION, &format!("{address}/"))
     }
 

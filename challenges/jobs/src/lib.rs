@@ -99,7 +99,7 @@ impl Node for Jobs {
         let balancer = &self.balancer;
         let sender = || {
             let sender = cx.nodes().iter().position(|node| **node == *cx.sender());
-            sender.ok_or_else(|| Error::malformed_request("only nodes send this"))
+            sender.ok_or_else(|| Error::malformed_request("only nodes may send this request"))
         };
         let (from, outcome) = match request {
             Request::Capacity(capacity) => {
@@ -110,7 +110,8 @@ impl Node for Jobs {
                 let answer = balancer.submit(&job, units);
                 chase::probe(balancer);
                 let worker = answer.await;
-                let worker = worker.map_err(|_| Error::crash("the job was given away"))?;
+                let worker =
+                    worker.map_err(|_| Error::crash("the job was handed over to another node"))?;
                 let worker = cx.nodes()[worker].clone();
                 return Ok(Some(Reply::JobOk { worker }));
             }

@@ -13,7 +13,7 @@ impl Response {
     pub fn body(&self) -> &[u8] {
         match self.0.body() {
             Body::Whole(body) => body,
-            Body::Events(_) => panic!("events are no body"),
+            Body::Events(_) => panic!("an event stream has no fixed body"),
         }
     }
 }

@@ -115,7 +115,7 @@ impl Situation<'_> {
             .workers
             .iter()
             .min_by_key(|worker| (key(worker), rng.random::<u32>()));
-        Choice::Run(least.expect("a policy is asked with workers").position)
+        Choice::Run(least.expect("there is at least one worker").position)
     }
 }
 

@@ -12,10 +12,7 @@ fn assert_all_policies_survive(scenario: Scenario, fault_occurred: fn(&Run) -> b
             let load = load(scenario, 0.5).time_limit(secs(9));
             let run = cluster(seed, policy, scenario).run(load);
             run.assert_valid();
-            assert!(
-                fault_occurred(&run),
-                "{policy:?}: the fault has not occurred"
-            );
+            assert!(fault_occurred(&run), "{policy:?}: the fault did not occur");
         }
     });
 }

@@ -77,7 +77,10 @@ mod tests {
         assert!(reached >= secs(16) && clock.shown_at(reached) >= secs(7));
         clock.set_speed(secs(16), 0.0);
         assert_eq!(clock.shown_at(secs(3600)), secs(7));
-        assert!(clock.time_of(secs(8)) > secs(1_000_000), "it stands still");
+        assert!(
+            clock.time_of(secs(8)) > secs(1_000_000),
+            "the clock is stopped"
+        );
         clock.set_speed(secs(3600), 1.0);
         assert_eq!(clock.time_of(secs(8)), secs(3601));
     }

@@ -28,7 +28,7 @@ impl TimeLimit {
         thread::spawn(move || {
             if canceled.recv_timeout(LIMIT) == Err(RecvTimeoutError::Timeout) {
                 say(format_args!(
-                    "process {pid} has not ended after {LIMIT:?} and is killed"
+                    "process {pid} is still running after {LIMIT:?}; killing it"
                 ));
                 // The process may have exited in the meantime.
                 let _ = Command::new("kill").args(["-KILL", &pid]).status();

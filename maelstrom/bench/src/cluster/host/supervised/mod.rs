@@ -197,7 +197,7 @@ fn exit_hint(command: &Command, guest: &Guest) -> Option<String> {
         return command.lacks_shebang().then(|| SHELL_HINT.to_owned());
     }
     Some(format!(
-        "The simulator had refused these system calls: {}. If the node needs them, run the test in real time.",
+        "The simulator refused these system calls: {}. If the node needs them, run the test in real time.",
         refused.join(", ")
     ))
 }
@@ -245,7 +245,7 @@ impl Host for SupervisedHost {
             .derive(&format!("{node}, start {}", self.nodes[node].starts));
         self.outputs.begin(node);
         let node = &mut self.nodes[node];
-        assert!(node.process.is_none(), "{} runs already", node.name);
+        assert!(node.process.is_none(), "{} is already running", node.name);
         node.starts += 1;
         let command = replayable_command(&self.command, &node.file_name);
         let start_time = start_time(seed, self.now);
