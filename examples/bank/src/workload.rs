@@ -6,7 +6,9 @@ use eddy::edn::Value;
 use eddy::generator::{AnyThread, Invocation, Stagger};
 use eddy::history::{History, Kind};
 use eddy::seed::ChaCha8Rng;
-use eddy::workload::{Client, Fields, Malformed, OptionSpec, Phases, Rules, Settings, Step, Workload};
+use eddy::workload::{
+    Client, Fields, Malformed, OptionSpec, Phases, Rules, Settings, Step, Workload,
+};
 use rand::RngExt;
 use serde_json::{Value as Json, json};
 
@@ -38,7 +40,11 @@ impl Workload for Bank {
     }
 
     fn options(&self) -> Vec<OptionSpec> {
-        vec![OptionSpec::count("accounts", 5, "Number of accounts, each with 100 at the start")]
+        vec![OptionSpec::count(
+            "accounts",
+            5,
+            "Number of accounts, each with 100 at the start",
+        )]
     }
 
     fn phases(&self, settings: &Settings) -> Phases {
@@ -50,7 +56,10 @@ impl Workload for Bank {
                 let to = rng.random_range(0..accounts);
                 let amount = rng.random_range(1..=10_u64);
                 let transfer = [("from", from), ("to", to), ("amount", amount)];
-                Invocation::new("transfer", Value::map(transfer.map(|(name, n)| (name, n.into()))))
+                Invocation::new(
+                    "transfer",
+                    Value::map(transfer.map(|(name, n)| (name, n.into()))),
+                )
             }
         };
         Phases::main(Stagger::new(settings.rate, AnyThread(stream)))
@@ -70,7 +79,9 @@ impl Workload for Bank {
     fn check(&self, history: &History, settings: &Settings) -> Box<dyn Analysis> {
         let accounts: i64 = settings.options.get("accounts");
         let total = accounts * OPENING_BALANCE;
-        let reads = history.clients().filter(|op| op.f == "balances" && op.kind == Kind::Ok);
+        let reads = history
+            .clients()
+            .filter(|op| op.f == "balances" && op.kind == Kind::Ok);
         let mut wrong = Vec::new();
         let mut count = 0;
         for read in reads {
@@ -78,7 +89,11 @@ impl Workload for Bank {
             let balances = read.value.as_seq().unwrap_or_default().iter();
             let sum: i64 = balances.filter_map(Value::as_int).sum();
             if sum != total {
-                let text = format!("{} adds up to {sum}, not {total} ({})", read.value, place(read));
+                let text = format!(
+                    "{} adds up to {sum}, not {total} ({})",
+                    read.value,
+                    place(read)
+                );
                 wrong.push(Example::new(text, [read.index]));
             }
         }
@@ -88,7 +103,10 @@ impl Workload for Bank {
             "money appeared or disappeared. A read usually saw one half of a transfer.",
             wrong,
         );
-        Box::new(BankAnalysis { findings: findings.into_vec(), reads: count })
+        Box::new(BankAnalysis {
+            findings: findings.into_vec(),
+            reads: count,
+        })
     }
 }
 

@@ -29,7 +29,11 @@ fn total_is_kept_in_every_order() {
             .option("accounts", 2)
             .client(0, ["transfer {:from 0 :to 1 :amount 5}"])
             .client(1, ["transfer {:from 1 :to 0 :amount 5}", "balances"]);
-        order.simulation().nodes(2, |_: &Context| Teller::new(2)).run(load).assert_safe();
+        order
+            .simulation()
+            .nodes(2, |_: &Context| Teller::new(2))
+            .run(load)
+            .assert_safe();
     });
     explored.assert_exhausted();
 }
@@ -37,11 +41,15 @@ fn total_is_kept_in_every_order() {
 #[test]
 fn program_passes_on_real_processes() {
     let test = test().command(env!("CARGO_BIN_EXE_teller"), [""; 0]);
-    test.run().expect("the program can be started").assert_valid();
+    test.run()
+        .expect("the program can be started")
+        .assert_valid();
 }
 
 fn careless() -> Run {
-    let test = test().seed(1).simulated(|_: &Context| CarelessTeller::new(5));
+    let test = test()
+        .seed(1)
+        .simulated(|_: &Context| CarelessTeller::new(5));
     test.run().expect("the options fit together")
 }
 
@@ -49,8 +57,14 @@ fn careless() -> Run {
 fn two_step_transfer_is_found_and_explained() {
     let run = careless();
     assert_eq!(run.verdict(), Verdict::Invalid);
-    let why = run.results().explanation().expect("an invalid run has a reason");
-    assert!(why.contains("wrong-total: money appeared or disappeared"), "{why}");
+    let why = run
+        .results()
+        .explanation()
+        .expect("an invalid run has a reason");
+    assert!(
+        why.contains("wrong-total: money appeared or disappeared"),
+        "{why}"
+    );
 }
 
 #[test]
