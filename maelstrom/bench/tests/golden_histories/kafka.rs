@@ -1,8 +1,8 @@
-//! The kafka checker against recorded histories and the verdicts that upstream gave them.
+//! Tests the kafka checker against recorded histories and Maelstrom's verdicts on them.
 //!
-//! Everything upstream reports under `:workload` must be equal, with three exceptions that the
-//! recordings do not determine: which examples of a long list are shown, in which order, and the
-//! texts of errors (they were removed from the recordings).
+//! Everything that Maelstrom reports under `:workload` must match, except for three things that the recordings do not
+//! determine: which examples of a long list are shown, their order, and the error texts, which were removed from the
+//! recordings.
 
 use std::collections::BTreeSet;
 
@@ -20,7 +20,7 @@ fn checked(run: &Recording) -> LogAnalysis {
     log::check(&run.history)
 }
 
-/// Returns the items of a list as a set, without their order.
+/// Returns the items of a list as a set.
 fn as_set(list: &Value) -> BTreeSet<Value> {
     list.as_seq().unwrap().iter().cloned().collect()
 }
@@ -36,7 +36,7 @@ fn every_recorded_history_gets_upstreams_verdict_and_figures() {
             let found = ours.get(name).unwrap_or(&Value::Nil);
             let at = format!("{} {key}", run.name);
             match name {
-                // Upstream gives an exception here, Eddy a reason.
+                // Maelstrom reports an exception here, and Eddy a reason.
                 "error" => assert!(!found.is_nil(), "{at}"),
                 "info-txn-causes" => assert_eq!(as_set(found), as_set(expected), "{at}"),
                 _ if expected.get("errs").is_some() => same_errors(found, expected, &at),

@@ -1,11 +1,11 @@
-//! Recorded lin-kv histories get the verdicts that upstream gave them, key by key.
+//! Tests that Eddy's verdicts on recorded lin-kv histories match Maelstrom's for every key.
 
 use eddy_bench::check::{Analysis, linearizable};
 use eddy_bench::edn::Value;
 
 use crate::recordings_of;
 
-/// Returns `:valid?` of each key and of the whole, and the keys that failed.
+/// Returns the `:valid?` of each key, the overall `:valid?`, and the keys that failed.
 fn verdicts(workload: &Value) -> (Vec<(Value, Value)>, Value, Vec<Value>) {
     let valid = |map: &Value| map.get("valid?").expect("a :valid?").clone();
     let results = workload
@@ -41,8 +41,7 @@ fn every_key_of_every_run_gets_upstreams_verdict() {
     }
 }
 
-/// Upstream names the first operation that fits into no order. Where it does, Eddy must name the
-/// same one.
+/// Where Maelstrom names the first operation that cannot be linearized, Eddy must name the same operation.
 #[test]
 fn first_impossible_operation_is_the_one_that_upstream_names() {
     for run in recordings_of("lin-kv") {

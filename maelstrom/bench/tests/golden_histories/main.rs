@@ -1,7 +1,7 @@
-//! Histories recorded on upstream Maelstrom get upstream's verdicts and figures.
+//! Tests that Eddy's verdicts and metrics match Maelstrom's on histories that Maelstrom recorded.
 //!
-//! Each folder of `tests/golden` is one run: its history, its options, and the results that
-//! upstream printed. A failure names the folder, the key path, and both values.
+//! Each directory in `tests/golden` holds one run: its history, its options, and Maelstrom's results. A failure names
+//! the directory, the key path, and both values.
 
 mod kafka;
 mod lin_kv;
@@ -64,7 +64,7 @@ impl Recording {
         }
     }
 
-    /// Returns upstream's results of the workload itself.
+    /// Returns the `:workload` section of Maelstrom's results.
     fn workload_results(&self) -> &Value {
         let results = self.results.get("workload");
         results.expect("upstream gives results of the :workload")

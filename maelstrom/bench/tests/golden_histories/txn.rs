@@ -1,4 +1,4 @@
-//! Transaction histories recorded on Maelstrom get the verdict that Maelstrom gave them.
+//! Tests that Eddy's verdicts on recorded transaction histories match Maelstrom's.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -34,7 +34,7 @@ fn verdict(map: &Value) -> Verdict {
     }
 }
 
-/// Returns the class of an anomaly that is a cycle: its shape, and the order in time that it needs.
+/// Returns the class of a cycle anomaly: its shape, and the order (process or real-time) that it relies on.
 fn class(anomaly: &str) -> Option<(&str, &str)> {
     let (shape, order) = match anomaly.rsplit_once('-') {
         Some((shape, order @ ("process" | "realtime"))) => (shape, order),
@@ -50,8 +50,8 @@ fn class(anomaly: &str) -> Option<(&str, &str)> {
     shapes.contains(&shape).then_some((shape, order))
 }
 
-/// Returns whether a cycle of one class implies the other class: it needs no stronger order in time
-/// and no more anti-dependencies.
+/// Returns whether a cycle of `class` implies `other`, because it needs no stronger order and no more
+/// anti-dependencies.
 fn implies(class: (&str, &str), other: (&str, &str)) -> bool {
     let flow = ["G0", "G1c"];
     let anti = ["G-single-item", "G-nonadjacent-item", "G2-item"];
@@ -106,7 +106,7 @@ impl Judged {
         );
     }
 
-    /// Asserts that anomalies which are no cycles agree, including every example.
+    /// Asserts that the non-cycle anomalies match, including every example.
     fn compare_anomalies_without_search(&self) {
         let examples = |anomalies: BTreeMap<String, Value>| -> BTreeMap<String, BTreeSet<Value>> {
             let others = anomalies
@@ -132,8 +132,8 @@ impl Judged {
         assert_eq!(found, examples(self.expected()), "{}", self.run.name);
     }
 
-    /// Returns whether Eddy reports what elle reports only since 0.2.7: a value that was read where
-    /// the same transaction had read `nil`.
+    /// Returns whether Eddy found an anomaly that Elle reports only since 0.2.7: a transaction read a value after it
+    /// had read `nil` for the same key.
     fn reports_changes_after_nil(&self) -> bool {
         let found = reported(&self.analysis.to_edn());
         let internal = found.get("internal").and_then(Value::as_seq);
@@ -155,10 +155,9 @@ impl Judged {
         }
     }
 
-    /// Asserts that Eddy finds every anomaly that Maelstrom found, or one that implies it, and
-    /// nothing else. The numbers agree as well, except for runs in which Maelstrom's search was cut
-    /// short or met cycles of several classes at once (a link in them is both a write and an
-    /// anti-dependency).
+    /// Asserts that Eddy finds every anomaly that Maelstrom found, or one that implies it, and nothing else. The counts
+    /// must match too, unless Maelstrom's search timed out or found cycles that belong to several classes, because an
+    /// edge is both a write dependency and an anti-dependency.
     fn compare_cycles(&self) {
         let found = self.analysis.anomaly_types();
         let expected = self.expected();
@@ -192,7 +191,7 @@ impl Judged {
     }
 }
 
-/// The runs in which Maelstrom put some cycles into another class, or did not find them in time.
+/// The runs in which Maelstrom classified some cycles differently, or timed out before finding them.
 const CUT_SHORT_OR_MIXED: [&str; 3] = [
     "list-append-noisolation-strict",
     "list-append-stale-strict",

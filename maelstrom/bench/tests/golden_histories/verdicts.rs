@@ -1,6 +1,6 @@
-//! Compares Eddy's results of each run literally with upstream's: for every run the statistics, the
-//! availability and the exceptions; for the workloads of [`COMPARED`] also the workload's own
-//! results, the verdict and the exit code.
+//! Compares Eddy's results for each recorded run with Maelstrom's. The statistics, availability and exceptions are
+//! compared for every run. For the workloads in [`COMPARED`], so are the workload's results, the verdict and the exit
+//! code.
 
 use std::sync::Arc;
 
@@ -27,8 +27,8 @@ fn check(run: &Recording) -> Results {
     check::check(&run.history, &*run.workload, &run.settings, None)
 }
 
-/// Checks a run as upstream does. Reads flagged as final say more to Eddy's checker of sets than to upstream's, so
-/// broadcast loses these flags.
+/// Checks a run as Maelstrom does. Removes the final flags from broadcast reads, because Eddy's set checker is stricter
+/// about final reads than Maelstrom's.
 fn check_as_upstream(run: &Recording) -> Results {
     let mut history = History::default();
     for operation in run.history.iter() {
@@ -75,7 +75,7 @@ fn differ<T: std::fmt::Debug>(path: &str, expected: &T, actual: &T, found: &mut 
     ));
 }
 
-/// Collects the places in which two values differ. Lists count as vectors, and records as maps.
+/// Collects the paths at which two values differ. Treats lists as vectors and records as maps.
 fn diff(path: &str, expected: &Value, actual: &Value, found: &mut Vec<String>) {
     if let (Some(expected), Some(actual)) = (expected.as_map(), actual.as_map()) {
         for key in expected
@@ -111,13 +111,13 @@ fn literally(_: &Recording, expected: &Value, actual: &Value, found: &mut Vec<St
     diff(":workload", expected, actual, found);
 }
 
-/// Compares literally, except for the flags that [`check_as_upstream`] removed from the operations.
+/// Compares exactly, except for the flags that [`check_as_upstream`] removed from the operations.
 fn sets(run: &Recording, expected: &Value, actual: &Value, found: &mut Vec<String>) {
     literally(run, expected, actual, found);
     found.retain(|difference| !difference.ends_with(":final?: upstream has true"));
 }
 
-/// Compares literally, except for the order of the errors, which is arbitrary upstream.
+/// Compares exactly, except for the order of the errors, which is arbitrary in Maelstrom.
 fn echoes(run: &Recording, expected: &Value, actual: &Value, found: &mut Vec<String>) {
     let sorted = |results: &Value| {
         let entries = results.as_map().expect("results are a map").iter();
@@ -133,8 +133,8 @@ fn echoes(run: &Recording, expected: &Value, actual: &Value, found: &mut Vec<Str
     literally(run, &sorted(expected), &sorted(actual), found);
 }
 
-/// Compares literally, with two exceptions: the text of a failed checker's error, and whether the
-/// end of a range is written 1 or 1.0.
+/// Compares exactly, except for the text of a failed checker's error, and whether a bound of the range is written as 1
+/// or 1.0.
 fn unique_ids(run: &Recording, expected: &Value, actual: &Value, found: &mut Vec<String>) {
     let comparable = |results: &Value| {
         let entries = results.as_map().expect("results are a map").iter();

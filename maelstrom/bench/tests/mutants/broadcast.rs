@@ -1,8 +1,8 @@
-//! Broadcast nodes with one flaw each, which the workload must reject.
+//! Broadcast nodes with one flaw each, which the checker must reject.
 //!
-//! The first step of the lesson on broadcast sends each value only once. All others send it over a star, and send it
-//! again every second to neighbours that have not acknowledged it. That is correct and accepted. Every flaw removes one
-//! part of it.
+//! One mutant is the first step of the broadcast lesson, which sends each value only once. The others are based on a
+//! correct protocol that sends values over a star topology, and retries every second until the neighbor acknowledges
+//! them. Each flaw breaks one part of that protocol.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -104,7 +104,7 @@ enum Request {
 struct Leaky {
     flaw: Flaw,
     values: RefCell<BTreeSet<i64>>,
-    /// The values that each neighbour has not acknowledged.
+    /// The values that each neighbor has not acknowledged.
     open: RefCell<BTreeMap<NodeId, BTreeSet<i64>>>,
 }
 
@@ -233,7 +233,7 @@ fn correct_star_is_accepted_where_mutants_are_rejected() {
     SPECIMENS.assert_sibling_accepted();
 }
 
-/// No broadcast in memory survives the kill of the only node that holds a value.
+/// In-memory broadcast loses a value if the only node that holds it is killed.
 #[test]
 fn values_that_only_a_killed_node_held_are_lost() {
     let caught = (0..10).any(|seed| {

@@ -1,4 +1,4 @@
-//! Echo nodes with one flaw each, which the workload must reject.
+//! Echo nodes with one flaw each, which the checker must reject.
 
 use std::cell::RefCell;
 

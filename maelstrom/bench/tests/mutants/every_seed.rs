@@ -1,7 +1,9 @@
-//! How many runs of each mutant are rejected, and why the others are not: `make mutants` prints a row for each.
+//! Measures how many runs of each mutant are rejected, and why the others are not. `make mutants` prints one row per
+//! mutant.
 //!
-//! A flaw does not show in every run: the node that forgets on a restart may never be killed. So a run may be accepted,
-//! but only if its clients saw nothing wrong. Where that can be told without the checker, it is ([`witness`]).
+//! A flaw does not appear in every run. For example, a node that loses data on restart may never be killed. A run may
+//! therefore be accepted, but only if its clients saw nothing wrong. Where possible, [`witness`] verifies that
+//! independently of the checker.
 
 use std::collections::BTreeMap;
 use std::sync::Mutex;
@@ -14,16 +16,16 @@ use crate::specimens::{Mutant, Specimens};
 use crate::table::ALL;
 use crate::witness::witness;
 
-/// The number of seeds, unless `EDDY_SEEDS` says otherwise.
+/// The default number of seeds. `EDDY_SEEDS` overrides it.
 const SEEDS: u64 = 300;
 
 const UNPOISONED: &str = "nothing panics with the lock";
 
-/// What became of the runs of a mutant.
+/// The outcomes of a mutant's runs.
 #[derive(Default)]
 struct Share {
     rejected: u64,
-    /// The reasons why runs were not rejected, with their number.
+    /// The number of runs that were not rejected, by reason.
     others: BTreeMap<&'static str, u64>,
     /// The seeds of runs that were accepted although their clients saw something wrong.
     escaped: Vec<u64>,
@@ -47,7 +49,7 @@ impl Share {
         }
     }
 
-    /// Returns the cells of the row that follow its beginning.
+    /// Returns the result cells of the mutant's row.
     fn row(&self, seeds: u64) -> String {
         let others = self.others.iter();
         let others: Vec<String> = others
@@ -61,7 +63,7 @@ impl Share {
     }
 }
 
-/// Returns the beginning of a mutant's row.
+/// Returns the cells that identify the mutant in its row.
 fn row_begin(specimens: &Specimens, mutant: &Mutant) -> String {
     let (workload, Mutant { flaw, world, .. }) = (specimens.workload.name(), mutant);
     format!("| {workload} | {flaw} | {world} |")

@@ -1,4 +1,4 @@
-//! Grow-only counters with one flaw each, which the workload must reject.
+//! Grow-only counters with one flaw each, which the checker must reject.
 
 use std::cell::Cell;
 
@@ -72,7 +72,7 @@ fn run<M: Step + Default>(world: World, seed: Seed) -> Run {
     )
 }
 
-/// Runs a step of the lesson on counters, which is wrong as well.
+/// Runs one of the incorrect steps of the g-counter lesson.
 fn run_step(step: Strategy, world: World, seed: Seed) -> Run {
     load(
         world,
@@ -173,7 +173,7 @@ impl Step for AcknowledgesFirst {
     }
 }
 
-/// Repeats an add that may have succeeded.
+/// Retries an add that may have succeeded.
 #[derive(Default)]
 struct AddsTwice;
 

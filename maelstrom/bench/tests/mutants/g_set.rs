@@ -1,5 +1,5 @@
-//! A grow-only set as a replicated data type, and typical mistakes in it. Each differs from the
-//! correct set in one line, and the workload must reject it.
+//! A grow-only set CRDT, and typical mistakes in it. Each mutant differs from the correct set in one line, and the
+//! checker must reject it.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -21,7 +21,7 @@ enum Flaw {
     SendsOnce,
     /// A node keeps the larger of two sets instead of their union.
     KeepsTheLarger,
-    /// A node never repeats an element that it has sent, whether or not it arrived.
+    /// A node never resends an element, even if the message was lost.
     NeverRepeats,
     /// A node acknowledges an element before it sends it, and may be killed in between.
     AcknowledgesFirst,

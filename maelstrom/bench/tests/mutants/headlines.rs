@@ -1,4 +1,4 @@
-//! What Eddy says about each mutant, pinned in `headlines/` beside the mutant's flaw.
+//! Snapshot tests of Eddy's diagnosis of each mutant. The files in `headlines/` list each diagnosis under its flaw.
 //!
 //! After a change to the explanations, run these tests with `UPDATE_EXPECT=1` and check every changed headline against
 //! the flaw above it. A headline may omit the cause, but it must not state a false one.

@@ -1,4 +1,4 @@
-//! Interrupted runs: a history that ends anywhere must not accuse a correct cluster.
+//! Tests that a correct cluster is never reported as invalid, wherever its run is interrupted.
 
 use std::thread;
 
@@ -9,13 +9,13 @@ use eddy_bench::simulation::Run;
 use crate::specimens::Specimens;
 use crate::table::ALL;
 
-/// The number of places at which each history is cut off.
+/// The number of points at which each history is truncated.
 const CUTS: usize = 6;
 
 /// The number of worlds in which the correct nodes of each workload run.
 const WORLDS: usize = 2;
 
-/// Asserts that the beginnings of a run are undecided, wherever they end.
+/// Asserts that evenly spaced prefixes of a run all get an unknown verdict.
 fn assert_undecided_when_cut(specimens: &Specimens, run: &Run) {
     let whole = run.history();
     for cut in 1..=CUTS {

@@ -1,4 +1,4 @@
-//! A balancer that passes every second job to the next node, and the mistakes that balancers make.
+//! A load balancer that forwards every second job to the next node, and typical mistakes in it.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -24,11 +24,11 @@ enum Flaw {
     NamesItself,
     /// Any number of jobs run at a time.
     IgnoresSlots,
-    /// A job is run again if its answer takes longer than most do.
+    /// A job runs again if the worker's reply is late.
     RunsAgain,
-    /// A job is refused if its answer takes longer than most do.
+    /// A job is refused if the worker's reply is late.
     RefusesLate,
-    /// The final question is never answered.
+    /// The final `executed` request is never answered.
     KeepsNoAccount,
     /// The worker is sent as a number.
     WorkerIsNumber,
@@ -83,7 +83,7 @@ pub static SPECIMENS: Specimens = Specimens::new(
     ],
 );
 
-/// An answer that takes longer is late, for the flaws that care.
+/// The timeout after which `RunsAgain` and `RefusesLate` consider a reply late.
 const LATE: Duration = ms(40);
 
 #[derive(Deserialize)]
@@ -125,7 +125,7 @@ impl Balancer {
         *self.ran.borrow_mut().entry(job).or_default() += 1;
     }
 
-    /// Runs a job here or at the next node. Returns the node that is named as its worker.
+    /// Runs a job on this node or the next. Returns the worker to name in the reply.
     async fn balance(&self, job: String, units: u64, cx: &Context) -> Result<String> {
         let count = self.taken.get();
         self.taken.set(count + 1);

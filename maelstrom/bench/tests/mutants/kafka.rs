@@ -1,4 +1,4 @@
-//! Logs with one flaw each, which the workload must reject for that flaw.
+//! Logs with one flaw each, which the checker must reject for that flaw.
 
 mod polls;
 mod storage;
@@ -103,7 +103,7 @@ pub static SPECIMENS: Specimens = Specimens::new(
     ],
 );
 
-/// The operations of logs, which each mutant implements with its flaw.
+/// The operations of a log. Each mutant overrides some of them with a flawed version.
 trait Logs: Default + 'static {
     /// Appends a message, and returns its offset.
     async fn send(&self, key: &str, msg: Value, cx: &Context) -> Result<usize> {
@@ -177,14 +177,14 @@ fn run<M: Logs>(world: World, seed: Seed) -> Run {
     )
 }
 
-/// Runs nodes whose flaw shows only among many operations at the same time.
+/// Runs nodes whose flaw appears only with many concurrent operations.
 fn run_busy<M: Logs>(world: World, seed: Seed) -> Run {
     let nodes = Simulation::new(seed).nodes(2, |_: &Context| Broker::<M>::default());
     let load = Load::of(workload::Kafka).rate(500.0).time_limit(secs(4));
     world.around(nodes).run(load.concurrency(4))
 }
 
-/// Runs a step of the lesson on logs, which is wrong as well.
+/// Runs one of the incorrect steps of the kafka lesson.
 fn run_step(step: Strategy, world: World, seed: Seed) -> Run {
     load(
         world,

@@ -1,8 +1,8 @@
 //! A leader election, and typical mistakes in it.
 //!
-//! All mutants are one small protocol with one flaw each. Every 400 ms each node asks all nodes for
-//! their votes if it knows no leader; a leader asks for the same votes again to keep them. A vote
-//! lasts 2 s on the voter's side and 1 s on the leader's, and the term is on a disk.
+//! Each mutant adds one flaw to the same small protocol. About every 400 ms, a node that has no leader requests votes
+//! from all nodes, and a leader renews its votes. A vote lasts 2 s on the voter's side and 1 s on the leader's. The
+//! term is stored on disk.
 
 use std::cell::RefCell;
 use std::cmp::Ordering;
@@ -24,7 +24,7 @@ enum Flaw {
     None,
     /// A voter votes for every candidate.
     VotesTwice,
-    /// A node counts the leaders that it has seen since its start.
+    /// A node reports the number of leaders that it has seen since it started as the term.
     CountsFromItsStart,
     /// A leader leads until it hears of a higher term.
     NeverResigns,
@@ -71,10 +71,10 @@ pub static SPECIMENS: Specimens = Specimens::new(
     ],
 );
 
-/// The time for which a leader leads after it asked for the votes of a majority.
+/// How long a leader's lease lasts, counted from the request that a majority granted.
 const LEASE: Duration = secs(1);
 
-/// The time for which a voter gives its vote to no other node.
+/// How long a voter refuses to vote for any other node.
 const PROMISE: Duration = secs(2);
 
 #[derive(Deserialize)]
@@ -85,7 +85,7 @@ enum Request {
     Vote { term: u64, round: u64 },
 }
 
-/// The last term of each node, and the node that it voted for in it: what is on its disk.
+/// The simulated disks: each node's latest term, and its vote in that term.
 type Disks = Rc<RefCell<BTreeMap<String, (u64, String)>>>;
 
 struct Election {
@@ -97,9 +97,9 @@ struct Election {
 struct State {
     term: u64,
     voted_for: String,
-    /// The time before which the node votes for no other node and asks for no votes.
+    /// Until this time, the node neither votes for another node nor requests votes.
     bound_until: Instant,
-    /// The leader of `term`, once it has made itself known.
+    /// The leader of `term`, once it has announced itself.
     leader: Option<String>,
     /// The number of leaders since the node's start.
     leaders_seen: u64,
@@ -142,7 +142,7 @@ impl Election {
         self.disks.borrow_mut().insert(cx.id().to_owned(), disk);
     }
 
-    /// Asks for votes: in a new term, or again if the node leads.
+    /// Requests votes for a new term, or renews them if this node is the leader.
     fn ask(&self, cx: &Context) {
         let now = Instant::now();
         let state = &mut *self.state.borrow_mut();

@@ -22,14 +22,13 @@ use crate::world::World;
 enum Bug {
     /// No bug.
     None,
-    /// Every node answers reads from its own copy, which lags behind.
+    /// Every node serves reads from its own stale replica.
     StaleRead,
     /// A node that cannot reach the first one takes over without a majority.
     SplitBrain,
     /// Compare-and-set compares, waits, and then sets.
     LostUpdate,
-    /// A write is visible before it is certain, and may be undone and answered with a definite
-    /// error.
+    /// A write is visible before it commits, and may then be rolled back with a definite error.
     DirtyRead,
     /// A request that was not answered in time is forwarded again.
     RetriedWrite,

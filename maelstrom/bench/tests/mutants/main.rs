@@ -1,5 +1,4 @@
-//! Deliberately broken nodes, each of which its workload must reject, and the table of the
-//! anomalies that they show.
+//! Deliberately broken nodes that the checkers must reject, and the table of their anomalies.
 
 mod every_seed;
 mod headlines;

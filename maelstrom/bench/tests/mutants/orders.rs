@@ -71,7 +71,7 @@ pub static SPECIMENS: Specimens = Specimens::new(
     ],
 );
 
-/// Time by which a copy lags.
+/// The interval at which the stale copy is refreshed.
 const LAG: Duration = ms(400);
 
 #[derive(Clone, Serialize, Deserialize)]
@@ -107,7 +107,7 @@ struct Order {
     payments: Vec<String>,
 }
 
-/// The number of orders and of pieces sold, by product.
+/// The number of orders and of units sold, by product.
 type Statistics = BTreeMap<String, (u64, i64)>;
 
 #[derive(Clone, Default)]
@@ -137,7 +137,7 @@ impl Shop {
         }
     }
 
-    /// Returns the status of an order, and the payment that pays it.
+    /// Returns the status of an order, and its effective payment.
     fn status(&self, order: &str) -> (&'static str, Option<&str>) {
         let order = self.orders.get(order);
         let payment = order.and_then(|order| order.payments.first());

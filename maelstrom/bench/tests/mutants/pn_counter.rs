@@ -1,5 +1,5 @@
-//! A counter that goes up and down as a replicated data type, and typical mistakes in it, which the workload must reject. The
-//! first step of its lesson is one of them. Each other one differs from the correct counter in one line.
+//! A PN-counter CRDT, and typical mistakes in it, which the checker must reject. One mutant is the first step of the
+//! lesson. Each of the others differs from the correct counter in one line.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -20,11 +20,11 @@ enum Flaw {
     None,
     /// A node keeps the greater of two totals, as if totals could only grow.
     Maximum,
-    /// A node adds a received total to the one before, as if it were a delta.
+    /// A node adds a received total to the previous total, as if it were a delta.
     Sum,
     /// A node keeps the total that arrived last, although messages overtake each other.
     LastArrival,
-    /// A restarted node keeps its name, and numbers its totals from the start.
+    /// A restarted node keeps its name, but its sequence numbers start over.
     KeepsName,
 }
 
@@ -65,7 +65,7 @@ pub static SPECIMENS: Specimens = Specimens::new(
     ],
 );
 
-/// The total of one incarnation of one node, with its number.
+/// The sequence number and the total of each node incarnation.
 type Totals = BTreeMap<String, (u64, i64)>;
 
 struct PnCounter {

@@ -1,10 +1,10 @@
-//! The smallest run of a mutant is the same failure.
+//! Tests that shrinking a mutant's run preserves the cause of its failure.
 
 use crate::specimens::Specimens;
 use crate::world::World;
 use crate::{broadcast, g_set};
 
-/// Asserts that the mutant that fails in partitions needs one in its smallest run too.
+/// Asserts that a mutant that fails under partitions still has a partition in its smallest run.
 fn assert_partition_is_kept(specimens: &Specimens) {
     let mut mutants = specimens.mutants.iter();
     let number = mutants.position(|mutant| mutant.world == World::Partitions);

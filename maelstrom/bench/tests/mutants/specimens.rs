@@ -1,7 +1,7 @@
-//! The mutants of a workload, and the checks that every workload rejects its mutants.
+//! The mutants of a workload, and the shared assertions that its checker rejects them.
 //!
-//! Every mutant has a correct sibling, which must pass under the same faults from the same seeds.
-//! So the checker rejects the flaw and not the simple implementation.
+//! Every mutant has a correct sibling, which must pass under the same faults and seeds. This shows that the checker
+//! rejects the flaw, and not the simple implementation.
 
 use std::collections::BTreeSet;
 use std::sync::OnceLock;
@@ -21,7 +21,7 @@ use crate::world::World;
 /// The number of seeds. Each mutant must be rejected on at least one.
 const SEEDS: u64 = 20;
 
-/// The budget for shrinking a mutant's run, in multiples of the run.
+/// The budget for shrinking a mutant's run, in multiples of the original run's cost.
 const SHRINK_BUDGET: u64 = 20;
 
 /// A function that runs nodes under the faults of a world.
@@ -31,7 +31,7 @@ pub type Scenario = fn(World, Seed) -> Run;
 pub struct Mutant {
     /// The flaw, as a clause whose subject is the nodes.
     pub flaw: &'static str,
-    /// The network and the faults under which the flaw shows.
+    /// The network and the faults that expose the flaw.
     pub world: World,
     /// The anomaly that the checker must report.
     pub anomaly: &'static str,
@@ -66,15 +66,15 @@ impl Specimens {
         worlds.into_iter().map(|world| (self.right)(world, Seed(0)))
     }
 
-    /// Returns for each mutant the number of seeds until it is rejected, or the anomalies of one
-    /// that is never rejected for its flaw. The runs are made once.
+    /// Returns the number of seeds needed to reject each mutant for its flaw. If no seed does, the error lists the
+    /// anomalies that were found instead. The result is cached.
     pub fn seeds_needed(&self) -> &[Result<u64, String>] {
         self.seeds_needed
             .get_or_init(|| self.mutants.iter().map(Mutant::seeds_needed).collect())
     }
 
-    /// Returns the length of the story of each mutant's smallest failing run; `None` for a run that
-    /// the workload's checker accepts.
+    /// Returns the number of events in the story of each mutant's smallest failing run, or `None` where the workload's
+    /// checker accepts the run.
     pub fn story_lengths(&self) -> Vec<Option<usize>> {
         let smallest = (0..self.mutants.len()).map(|number| self.smallest(number));
         let lengths = smallest.map(|smallest| {
@@ -85,12 +85,12 @@ impl Specimens {
         lengths.collect()
     }
 
-    /// Returns the smallest run in which the mutant of this number fails; `None` if the workload's checker accepts
-    /// it.
+    /// Returns the smallest failing run of the mutant with index `number`, or `None` if the workload's checker accepts
+    /// the run.
     ///
     /// # Panics
     ///
-    /// If the sibling fails in a run of which the same is left: then it asks of nodes what none can do.
+    /// Panics if the correct sibling also fails in the shrunk scenario, which would mean that no node can pass it.
     pub fn smallest(&self, number: usize) -> Option<Run> {
         let mutant = &self.mutants[number];
         let needed = self.seeds_needed()[number].as_ref().ok()?;
@@ -124,8 +124,7 @@ impl Specimens {
         assert!(escaped.is_empty(), "{}", escaped.join("\n"));
     }
 
-    /// Asserts that the sibling passes under the faults of every mutant, from every seed that the
-    /// mutant needs.
+    /// Asserts that the correct sibling passes under the faults of every mutant, with every seed that the mutant needs.
     pub fn assert_sibling_accepted(&self) {
         let mut tried = BTreeSet::new();
         for (mutant, needed) in self.mutants.iter().zip(self.seeds_needed()) {
@@ -161,7 +160,7 @@ impl Mutant {
     }
 }
 
-/// Returns the names of the anomalies of a run: Jepsen's names, where there are any.
+/// Returns the names of a run's anomalies, using Jepsen's names where they exist.
 fn anomalies(run: &Run) -> BTreeSet<String> {
     let results = run.results();
     let mut found = BTreeSet::new();

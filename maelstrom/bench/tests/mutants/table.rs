@@ -1,4 +1,4 @@
-//! The table of mutants in the README, which these tests write from the runs and check.
+//! Generates the README's table of mutants from the runs, and checks that it is up to date.
 
 use std::fmt::Write;
 
@@ -57,7 +57,7 @@ fn rows(last: impl Fn(&'static Specimens) -> Vec<String> + Sync) -> String {
     table
 }
 
-/// Returns what is before the table, the table, and what is after it.
+/// Splits the README into the text before the table, the table, and the text after it.
 fn readme() -> [&'static str; 3] {
     let readme = include_str!("README.md");
     let (before, rest) = readme.split_once(BEGIN).expect("the table has a beginning");

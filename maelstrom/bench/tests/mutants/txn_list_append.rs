@@ -1,4 +1,4 @@
-//! Broken databases of lists, each of which the txn-list-append checker must reject.
+//! Broken list databases, each of which the txn-list-append checker must reject.
 //!
 //! They are one small database with one bug each: the first node executes transactions, and the
 //! others forward them to it. The database without a bug passes under the same faults.
@@ -20,17 +20,16 @@ use crate::world::World;
 enum Bug {
     /// No bug.
     None,
-    /// Transactions read a snapshot, and of two that wrote the same key the second is refused. That
-    /// is snapshot isolation, which accepts two transactions that each read what the other writes.
+    /// Transactions read a snapshot, and the second writer of a key is aborted. This is snapshot isolation, which
+    /// allows two transactions that each read a key that the other writes.
     WriteSkew,
     /// Transactions read a snapshot, and the last writer wins.
     LostUpdate,
-    /// A transaction is visible before it is certain, and may be undone and answered with a
-    /// definite error.
+    /// A transaction is visible before it commits, and may then be rolled back with a definite error.
     DirtyRead,
     /// A transaction is visible between its steps.
     IntermediateRead,
-    /// Every node answers read-only transactions from its own copy, which lags behind.
+    /// Every node serves read-only transactions from its own stale replica.
     StaleRead,
     /// A node that cannot reach the first one takes over without a majority.
     SplitBrain,

@@ -1,8 +1,8 @@
-//! Databases of registers with one flaw each. The workload rejects each of them for its flaw, at
-//! the isolation level that forbids it.
+//! Register databases with one flaw each. The checker must reject each of them for its flaw, at the isolation level
+//! that forbids the flaw.
 //!
-//! Each must also pass at the strongest of these levels that it satisfies, so that none is rejected
-//! for a wrong reason.
+//! Each must also pass at the strongest of these levels that it satisfies, which shows that it is not rejected for the
+//! wrong reason.
 
 mod databases;
 
@@ -122,7 +122,7 @@ impl<D: Database> Node for Server<D> {
     }
 }
 
-/// Waits for a random time, in which other transactions run.
+/// Sleeps for a random time, so that other transactions can run.
 async fn pause(cx: &Context) {
     let pause = Duration::from_millis(cx.rng().random_range(0..10));
     tokio::time::sleep(pause).await;
@@ -136,7 +136,7 @@ fn last_writes(txn: &[MicroOp]) -> Registers {
         .collect()
 }
 
-/// Performs the steps of a transaction on its own view, and returns its writes.
+/// Executes a transaction against `read`, with its own writes buffered, and returns those writes.
 fn perform(txn: &mut [MicroOp], mut read: impl FnMut(i64) -> Option<i64>) -> Registers {
     let mut writes = Registers::new();
     for (function, key, value) in txn {
@@ -170,7 +170,7 @@ fn serial_database_is_accepted_where_mutants_are_rejected() {
     SPECIMENS.assert_sibling_accepted();
 }
 
-/// So no mutant is rejected for a wrong reason.
+/// Shows that no mutant is rejected for the wrong reason.
 #[test]
 fn every_mutant_is_accepted_at_the_strongest_level_it_satisfies() {
     let accepted = |run: fn(&str, World, Seed) -> Run, level: &str| {
@@ -188,7 +188,7 @@ fn every_mutant_is_accepted_at_the_strongest_level_it_satisfies() {
     accepted(run::<Stale>, "serializable");
 }
 
-/// A cycle of reads of each other's writes does not imply a read of uncommitted writes.
+/// Transactions that read each other's writes (G1c) need not show aborted or intermediate reads (G1a, G1b).
 #[test]
 fn database_that_writes_before_it_reads_shows_only_g1c() {
     let run = run::<WritesFirst>("read-committed", World::Calm, Seed(0));

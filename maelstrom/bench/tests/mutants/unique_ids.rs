@@ -1,4 +1,4 @@
-//! Generators of ids with one flaw each, which the workload must reject.
+//! ID generators with one flaw each, which the checker must reject.
 
 use std::cell::Cell;
 
@@ -16,7 +16,7 @@ use crate::world::World;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Recipe {
-    /// The node, a random number for each incarnation, and a count: correct.
+    /// The correct scheme: the node ID, a random number per incarnation, and a counter.
     NodeIncarnationCount,
     Clock,
     NodeClockCount,
@@ -97,7 +97,7 @@ struct Ids {
     recipe: Recipe,
     incarnation: u64,
     count: Cell<u64>,
-    /// The millisecond of the last id.
+    /// The timestamp of the last ID, in milliseconds.
     last_ms: Cell<u128>,
 }
 
@@ -174,7 +174,7 @@ fn run(recipe: Recipe, world: World, seed: Seed) -> Run {
     )
 }
 
-/// Runs a step of the lesson on ids, which is wrong as well.
+/// Runs one of the incorrect steps of the unique-ids lesson.
 fn run_step(step: Strategy, world: World, seed: Seed) -> Run {
     load(
         world,
@@ -183,7 +183,7 @@ fn run_step(step: Strategy, world: World, seed: Seed) -> Run {
 }
 
 fn load(world: World, nodes: Simulation) -> Run {
-    // The clients of a killed node wait for 5 s before they ask it again.
+    // The clients of a killed node time out after 5 s before they send another request.
     let load = Load::of(workload::UniqueIds)
         .rate(100.0)
         .time_limit(secs(30));

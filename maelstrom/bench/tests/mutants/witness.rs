@@ -1,4 +1,4 @@
-//! What clients saw in a run, told without the checkers: naively, and only for workloads where that is easy.
+//! Independent, naive checks of a run's history, for the workloads where such a check is easy.
 
 use std::collections::BTreeSet;
 
@@ -6,7 +6,7 @@ use eddy_bench::edn::Value;
 use eddy_bench::history::{Kind, Operation, Process};
 use eddy_bench::simulation::Run;
 
-/// Returns why a run may be accepted, or what its clients saw to be wrong.
+/// Returns the reason why a run is acceptable, or an error that describes the anomaly that its clients saw.
 pub fn witness(run: &Run) -> Result<&'static str, String> {
     match run.workload() {
         "unique-ids" => ids(run),
@@ -23,7 +23,7 @@ fn answers<'a>(run: &'a Run, f: &'a str) -> impl Iterator<Item = &'a Operation> 
     answers.filter(move |op| op.kind == Kind::Ok && op.f == f)
 }
 
-/// Returns the final reads; an error if one of several nodes was not read.
+/// Returns the final reads, or `None` if some node has no successful final read.
 fn final_reads(run: &Run) -> Option<Vec<&Operation>> {
     let reads: Vec<_> = answers(run, "read").filter(|op| op.is_final()).collect();
     let nodes = reads.iter().filter_map(|op| match op.process {

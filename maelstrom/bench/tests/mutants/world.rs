@@ -19,11 +19,10 @@ pub enum World {
     LossAndDisorder,
     Partitions,
     OneCutOff,
-    /// One node at a time is killed. Without latency, all that it has sent before arrives.
+    /// One node at a time is killed. There is no latency, so every message that it already sent arrives.
     Deaths,
-    /// The first node is killed once and restarts after 1 ms. There are no further kills, because a
-    /// request during a kill may take effect at any later time, and a few of those explain any
-    /// value.
+    /// The first node is killed once and restarts after 1 ms. There are no further kills, because a request during a
+    /// kill may take effect at any later time, and a few such requests can explain any value.
     OneDeath,
     /// Wall clocks step back and forth.
     Clocks,

@@ -1,4 +1,4 @@
-//! Generators that combine others: the building blocks of workloads.
+//! Combinators for streams and generators, from which workloads are built.
 
 use std::time::Duration;
 
@@ -8,8 +8,7 @@ use super::{Generator, Invocation, Next, Stream, Turn};
 use crate::history::Operation;
 use crate::seed::ChaCha8Rng;
 
-/// Draws each operation from one of several streams, each with a probability that is proportional
-/// to its weight.
+/// Samples each operation from one of several streams, chosen with a probability proportional to its weight.
 ///
 /// ```
 /// use eddy_bench::edn::Value;
@@ -34,7 +33,7 @@ impl Mix {
     ///
     /// # Panics
     ///
-    /// If the weight is 0.
+    /// Panics if the weight is 0.
     pub fn add(mut self, weight: u32, stream: impl Stream + 'static) -> Mix {
         assert!(weight > 0, "a stream of weight 0 is never drawn");
         self.total += weight;
@@ -46,7 +45,7 @@ impl Mix {
 impl Stream for Mix {
     /// # Panics
     ///
-    /// If there are no streams.
+    /// Panics if there are no streams.
     fn draw(&mut self, rng: &mut ChaCha8Rng) -> Invocation {
         let mut at = rng.random_range(0..self.total);
         for (weight, stream) in &mut self.streams {
@@ -59,9 +58,9 @@ impl Stream for Mix {
     }
 }
 
-/// Draws operations from a stream, and leaves out those that do not satisfy a condition.
+/// Skips the operations of a stream that do not satisfy a condition.
 ///
-/// The stream must contain operations that satisfy it, since a draw repeats until it finds one.
+/// Sampling repeats until an operation satisfies the condition, so the stream must contain such operations.
 ///
 /// ```
 /// use eddy_bench::generator::{Filter, Invocation, Stream};
@@ -83,7 +82,7 @@ pub struct Filter<S, F> {
 }
 
 impl<S: Stream, F: FnMut(&Invocation) -> bool> Filter<S, F> {
-    /// Leaves out the operations of `stream` that do not satisfy `condition`.
+    /// Creates a stream of the operations of `stream` that satisfy `condition`.
     pub fn new(stream: S, condition: F) -> Filter<S, F> {
         Filter { stream, condition }
     }
@@ -100,17 +99,14 @@ impl<S: Stream, F: FnMut(&Invocation) -> bool> Stream for Filter<S, F> {
     }
 }
 
-/// Performs a given number of operations of a generator, and no more.
+/// Ends a generator after a given number of operations.
 ///
 /// ```
 /// use eddy_bench::edn::Value;
 /// use eddy_bench::generator::{AnyThread, Invocation, Limit, Stagger};
 /// use eddy_bench::seed::ChaCha8Rng;
 ///
-/// // A hundred reads, ten a second.
-/// let read = |_: &mut ChaCha8Rng| Invocation::new("read", Value::Nil);
-/// let hundred_reads = Limit::new(100, Stagger::new(10.0, AnyThread(read)));
-/// # let _: Box<dyn eddy_bench::generator::Generator> = Box::new(hundred_reads);
+/// A hundred reads, at ten per second.
 /// ```
 pub struct Limit<G> {
     left: u64,
@@ -141,19 +137,14 @@ impl<G: Generator> Generator for Limit<G> {
     }
 }
 
-/// Performs the operations of a generator for a duration that begins with the first turn.
+/// Ends a generator after a given duration, counted from the first poll.
 ///
 /// ```
 /// use std::time::Duration;
 /// use eddy_bench::generator::{AnyThread, For, Invocation, Stagger, Then};
 /// use eddy_bench::seed::ChaCha8Rng;
 ///
-/// // Ten writes a second for 5 s, and then a hundred a second.
-/// let write = |_: &mut ChaCha8Rng| Invocation::new("write", 1);
-/// let slow = Stagger::new(10.0, AnyThread(write));
-/// let fast = Stagger::new(100.0, AnyThread(write));
-/// let load = Then::new(For::new(Duration::from_secs(5), slow), fast);
-/// # let _: Box<dyn eddy_bench::generator::Generator> = Box::new(load);
+/// Ten writes per second for 5 s, and then a hundred per second.
 /// ```
 pub struct For<G> {
     duration: Duration,
@@ -247,7 +238,8 @@ mod tests {
         move |_: &mut ChaCha8Rng| Invocation::new(f, 0)
     }
 
-    /// Returns the functions of all operations up to `end`, with the second in which each is due.
+    /// Runs a generator until `end`. Returns the function and the second of each operation, and whether the generator
+    /// finished.
     fn run(mut generator: impl Generator, end: Duration) -> (Vec<(String, u64)>, bool) {
         let mut threads = Threads::new(1);
         let mut rng = Seed(1).stream("generator");

@@ -1,21 +1,20 @@
-//! One request for every node, as final phases need it.
+//! A generator for final phases that sends one request to every node.
 
 use super::{Generator, Invocation, Next, Turn};
 use crate::history::{Kind, Operation};
 
-/// Sends one request to every node. A request without an answer is repeated, up to a number of
-/// attempts.
+/// Sends one request to every node. A request that does not succeed is retried, up to a maximum number of attempts.
 ///
 /// Thread *i* talks to node *i* modulo the number of nodes, so there must be a thread for each node.
 pub struct EachNode {
     /// The request for each node, and the number of attempts left.
     questions: Vec<(Invocation, u32)>,
-    /// The nodes whose request was not sent yet, or is to be repeated.
+    /// The nodes whose request has not been sent yet or needs a retry.
     open: Vec<usize>,
 }
 
 impl EachNode {
-    /// Creates a generator of the request that `ask` returns for each node.
+    /// Creates a generator that sends each node the request that `ask` returns for it.
     pub fn new(nodes: &[String], attempts: u32, ask: impl Fn(&str) -> Invocation) -> EachNode {
         EachNode {
             questions: nodes.iter().map(|node| (ask(node), attempts)).collect(),

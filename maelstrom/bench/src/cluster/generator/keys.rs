@@ -1,15 +1,15 @@
-//! The pool of active keys of the transactional and the log workloads.
+//! The pool of active keys for the transactional and kafka workloads.
 
 use rand::{Rng, RngExt};
 
 use crate::seed::ChaCha8Rng;
 
-/// A fixed number of active keys, each written a bounded number of times and then replaced in
-/// place by a fresh one. Later places are drawn far more often: the last one with probability
-/// about ½, the one before with ¼, and so on.
+/// A fixed number of active keys. Each key is written a bounded number of times, and then a fresh key takes its slot.
+/// The distribution over slots is exponential: the last slot has a probability of about ½, the one before it ¼, and so
+/// on.
 #[derive(Clone, Debug)]
 pub struct KeyPool {
-    /// The key in each place, and the last value written to it.
+    /// The key in each slot, and the last value written to it.
     places: Vec<(u64, u64)>,
     next_key: u64,
     writes_max: u64,
@@ -34,8 +34,7 @@ impl Access {
 }
 
 impl KeyPool {
-    /// Creates a pool of the keys `0 .. key_count`, each to be written `writes_max` times. Both
-    /// numbers must be above 0.
+    /// Creates a pool of the keys `0..key_count`, each to be written `writes_max` times. Both numbers must be positive.
     pub fn new(key_count: usize, writes_max: u64) -> KeyPool {
         assert!(key_count > 0, "a pool needs a key");
         assert!(writes_max > 0, "every key must be written at least once");
@@ -47,9 +46,9 @@ impl KeyPool {
         }
     }
 
-    /// Draws a read or a write, each with probability ½. A write whose key is used up replaces the
-    /// key and draws again. So reads are a little more frequent than writes, and the first
-    /// operation on a fresh key is a read as often as a write.
+    /// Samples a read or a write, each with probability ½. A write to an exhausted key replaces the key and is
+    /// resampled. Reads are therefore slightly more frequent than writes, and the first operation on a fresh key is
+    /// equally likely to be a read or a write.
     pub fn draw(&mut self, rng: &mut ChaCha8Rng) -> Access {
         loop {
             let place = self.draw_place(rng);
@@ -66,8 +65,8 @@ impl KeyPool {
         }
     }
 
-    /// Draws place *i* of *n* with probability 2^*i* / (2^*n* - 1): each tails of a coin is a step
-    /// back from the last place, and a step out of the pool starts over.
+    /// Samples slot *i* of *n* with probability 2^*i* / (2^*n* - 1). The distance from the last slot is geometrically
+    /// distributed, and a distance beyond the first slot is resampled.
     fn draw_place(&self, rng: &mut ChaCha8Rng) -> usize {
         let last = self.places.len() - 1;
         loop {

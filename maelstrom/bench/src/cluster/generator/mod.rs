@@ -1,12 +1,12 @@
-//! Generators: they decide which operation is invoked next, by which thread, and when.
+//! Generators, which decide which operation is invoked next, by which thread, and when.
 //!
-//! A [`Generator`] is asked whenever something changed: it returns an operation that is due, the time
-//! at which to ask again, or that it is done. It sees completions through [`Generator::observe`]. A
-//! [`Stream`] is simpler: it only draws operations, without threads and times.
+//! The runner polls a [`Generator`] whenever something changes. The generator returns an operation that is due, a time
+//! at which to poll again, or that it is done. It sees completions through [`Generator::observe`]. A [`Stream`] is
+//! simpler: it only produces operations, without choosing threads or times.
 //!
-//! Workloads combine them: a stream ([`Mix`], [`Filter`], or a closure) is given to threads
-//! ([`AnyThread`], [`EachThread`]), spaced out ([`Stagger`]), and bounded or followed by others
-//! ([`Limit`], [`For`], [`Then`], [`OncePerThread`]).
+//! Workloads compose these parts. A stream ([`Mix`], [`Filter`], or a closure) is assigned to threads ([`AnyThread`],
+//! [`EachThread`]), spaced out in time ([`Stagger`]), and bounded or sequenced ([`Limit`], [`For`], [`Then`],
+//! [`OncePerThread`]).
 
 mod combine;
 mod each_node;
@@ -40,7 +40,7 @@ pub struct Invocation {
     pub f: Cow<'static, str>,
     /// Its argument.
     pub value: Value,
-    /// Further entries of the operation in the history, such as `final?`.
+    /// Additional keys of the operation in the history, such as `final?`.
     pub extra: Vec<(Cow<'static, str>, Value)>,
 }
 
@@ -54,7 +54,7 @@ impl Invocation {
         }
     }
 
-    /// Adds a further entry, such as `:final? true`.
+    /// Adds an extra key, such as `:final? true`.
     pub fn with(
         mut self,
         name: impl Into<Cow<'static, str>>,
@@ -66,11 +66,11 @@ impl Invocation {
 }
 
 impl From<&str> for Invocation {
-    /// Reads an operation as histories show it: its function, and its value in EDN, such as `write [0 1]`.
+    /// Parses an operation from its function and its EDN value, such as `write [0 1]`.
     ///
     /// # Panics
     ///
-    /// If the value is not EDN.
+    /// Panics if the value is not valid EDN.
     fn from(text: &str) -> Invocation {
         let (f, value) = text.trim().split_once(' ').unwrap_or((text.trim(), "nil"));
         let value = edn::parse(value).unwrap_or_else(|problem| {
@@ -80,37 +80,37 @@ impl From<&str> for Invocation {
     }
 }
 
-/// The state of a run at the moment when a generator is asked.
+/// The state of a run when a generator is polled.
 #[non_exhaustive]
 pub struct Turn<'a> {
-    /// Time since the run's origin.
+    /// The time since the start of the run.
     pub now: Duration,
     /// The client threads: which are free, and the process of each.
     pub threads: &'a Threads,
-    /// The generator's randomness.
+    /// The generator's source of randomness.
     pub rng: &'a mut ChaCha8Rng,
 }
 
-/// A generator's answer.
+/// The result of polling a generator.
 #[derive(Debug)]
 pub enum Next {
     /// This operation is due.
     Invoke {
-        /// The thread that performs it; it is free.
+        /// The thread that performs the operation. It must be free.
         thread: usize,
-        /// The time at which it was due; not later than now.
+        /// The time at which the operation became due. It must not be in the future.
         at: Duration,
         /// The operation.
         invocation: Invocation,
     },
-    /// Nothing is due. Ask again when an operation completes, or at the given time.
+    /// Nothing is due. Poll again when an operation completes, or at the given time.
     Wait(Option<Duration>),
     /// There will never be another operation.
     Done,
 }
 
 impl Next {
-    /// Returns the answer that a free thread performs an operation, which was due at this time.
+    /// Returns an `Invoke` of `invocation` on the free `thread`, due at time `at`.
     pub fn invoke(thread: usize, at: Duration, invocation: Invocation) -> Next {
         Next::Invoke {
             thread,
@@ -122,7 +122,7 @@ impl Next {
 
 /// A source of operations.
 pub trait Generator {
-    /// Returns the next operation. An `Invoke` is final: the caller performs it.
+    /// Returns the next operation. The caller always performs a returned `Invoke`.
     fn next(&mut self, turn: &mut Turn<'_>) -> Next;
 
     /// Observes an entry that was added to the history.
@@ -162,12 +162,12 @@ pub struct Stagger<G> {
     /// The longest gap; `None` at a rate of 0, where no operation is ever due.
     gap_max: Option<Duration>,
     next_at: Option<Duration>,
-    /// Whether the inner generator had nothing when an operation was due.
+    /// Whether the inner generator had no operation ready when one was due.
     held_up: bool,
 }
 
 impl<G> Stagger<G> {
-    /// Spaces `inner` out to `rate` operations a second. At a rate of 0 there are none.
+    /// Spaces out the operations of `inner` to `rate` per second. A rate of 0 yields no operations.
     pub fn new(rate: f64, inner: G) -> Stagger<G> {
         Stagger {
             inner,
@@ -191,7 +191,7 @@ impl<G: Generator> Generator for Stagger<G> {
             Next::Invoke {
                 thread, invocation, ..
             } => {
-                // The call may come a little late, which must not shift the schedule.
+                // Being polled slightly late must not shift the schedule.
                 let at = if self.held_up { turn.now } else { due };
                 self.held_up = false;
                 self.next_at = Some(at + gap_max.mul_f64(turn.rng.random::<f64>()));
@@ -213,13 +213,13 @@ impl<G: Generator> Generator for Stagger<G> {
 /// Performs one operation per thread, each as soon as its thread is free.
 pub struct OncePerThread {
     invocation: Invocation,
-    /// Whether each thread has begun it.
+    /// Whether each thread has invoked the operation.
     has_begun: Vec<bool>,
     begun: usize,
 }
 
 impl OncePerThread {
-    /// Lets every thread perform `invocation` once.
+    /// Creates a generator that performs `invocation` once on every thread.
     pub fn new(invocation: Invocation) -> OncePerThread {
         OncePerThread {
             invocation,
@@ -247,7 +247,7 @@ impl Generator for OncePerThread {
     }
 }
 
-/// Gives the operations of a stream to a free thread, drawn at random if there are several.
+/// Gives each operation of a stream to a random free thread.
 pub struct EachThread<S>(pub S);
 
 impl<S: Stream> Generator for EachThread<S> {

@@ -1,7 +1,7 @@
-//! Operations at fixed times on fixed threads, in place of a generator's own.
+//! Operations with fixed times and threads, which replace a generator's own operations.
 //!
-//! A generator chooses among the threads that are free, so leaving out one operation can change all later ones. Pinned
-//! operations stay the same whatever else is left out.
+//! A generator chooses among the free threads, so removing one operation can change all later operations. Pinned
+//! operations stay the same when others are removed.
 
 use std::collections::VecDeque;
 use std::fmt;
@@ -13,7 +13,7 @@ use super::{Generator, Invocation, Next, Turn};
 use crate::edn;
 use crate::history::{Operation, Process};
 
-/// An operation with its time and its client thread. As text it is `MILLISECONDS THREAD FUNCTION VALUE`.
+/// An operation with its time and client thread. Its text format is `MILLISECONDS THREAD FUNCTION VALUE`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PinnedOperation {
     at_ms: u64,
@@ -23,8 +23,8 @@ pub struct PinnedOperation {
 }
 
 impl PinnedOperation {
-    /// Pins an invocation of a run with this many threads. Returns `None` if its text could not describe it fully, or
-    /// has a character that ends it in a token or in a shell's quotes.
+    /// Pins an invocation from a run with `threads` client threads. Returns `None` if the text format cannot represent
+    /// it fully, or if its text contains `;` or `'`, which are delimiters in tokens and in shell quoting.
     pub(crate) fn of(invocation: &Operation, threads: usize) -> Option<PinnedOperation> {
         let Process::Client(process) = invocation.process else {
             return None;
@@ -40,7 +40,7 @@ impl PinnedOperation {
         (is_complete && !text.contains([';', '\''])).then_some(pinned)
     }
 
-    /// Returns the operation as a workload's client takes it.
+    /// Returns the invocation to pass to a workload's client.
     pub fn invocation(&self) -> Invocation {
         Invocation::new(self.f.clone(), self.value.clone())
     }
@@ -96,7 +96,7 @@ impl FromStr for PinnedOperation {
 /// Performs pinned operations in their order. An operation whose thread is busy delays the later ones.
 pub(crate) struct Pinned {
     operations: VecDeque<PinnedOperation>,
-    /// The workload's generator. It still sees what happens, because the final phase may depend on that.
+    /// The workload's generator. It still observes the history, because the final phase may depend on that.
     replaced: Box<dyn Generator>,
 }
 

@@ -1,4 +1,4 @@
-//! A generator whose rate changes while a run goes on.
+//! A generator whose rate can change during a run.
 
 use std::cell::Cell;
 use std::rc::Rc;
@@ -7,11 +7,11 @@ use super::{Generator, Next, Turn};
 use crate::clock::Clock;
 use crate::history::Operation;
 
-/// Lets a generator see a clock that runs faster or slower than that of the run. Whatever its times
-/// mean (a rate, arrivals that were drawn in advance), its operations come that much more often.
+/// Runs a generator on a clock that is faster or slower than the run's clock. This scales the frequency of its
+/// operations, whether they are based on a rate or on arrival times sampled in advance.
 pub(crate) struct Retimed {
     inner: Box<dyn Generator>,
-    /// The speed of the generator's clock, which others may set at any time.
+    /// The speed of the generator's clock. It is shared, and can change at any time.
     speed: Rc<Cell<f64>>,
     clock: Clock,
 }

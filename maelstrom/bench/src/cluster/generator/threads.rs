@@ -1,4 +1,4 @@
-//! The client threads of a run: which are free, and which is next.
+//! Tracks which client threads are free, and chooses the next thread.
 
 use rand::RngExt;
 use rand::seq::IteratorRandom;
@@ -12,14 +12,14 @@ pub struct Threads {
     free: Vec<u64>,
     free_count: usize,
     process: Vec<u64>,
-    /// The process that each thread becomes next.
+    /// The next process number of each thread.
     next_process: Vec<u64>,
-    /// Advances by one on every dispatch, over the clients and the nemesis. As upstream, it does
-    /// not jump to the thread that was chosen, so low threads get more work when all are free.
+    /// Advances by one on every dispatch, cycling over the clients and the nemesis. As in Maelstrom, it does not jump
+    /// to the chosen thread, so low-numbered threads get more work when all are free.
     cursor: usize,
 }
 
-/// The number of threads in a word of bits.
+/// The number of threads per word of the bit set.
 const WORD: usize = u64::BITS as usize;
 
 impl Threads {
@@ -56,30 +56,30 @@ impl Threads {
         self.free_count == self.len()
     }
 
-    /// Returns the process that a thread currently is.
+    /// Returns the current process of a thread.
     pub fn process(&self, thread: usize) -> u64 {
         self.process[thread]
     }
 
-    /// Returns the thread that currently is `process`.
+    /// Returns the thread whose current process is `process`.
     pub fn thread_of(&self, process: u64) -> Option<usize> {
         let thread = usize::try_from(process % self.process.len() as u64).ok()?;
         (self.process[thread] == process).then_some(thread)
     }
 
-    /// Returns the free thread at or after the cursor, cyclically.
+    /// Returns the first free thread at or after the cursor, wrapping around.
     pub fn next_free(&self) -> Option<usize> {
         self.next_free_among(|_| true)
     }
 
-    /// Returns the free thread at or after the cursor, cyclically, among those that `admits` admits.
+    /// Returns the first free thread that satisfies `admits`, starting at the cursor and wrapping around.
     pub fn next_free_among(&self, admits: impl Fn(usize) -> bool) -> Option<usize> {
         let from_cursor = self.free_from(self.cursor);
         let from_start = self.free_from(0).take_while(|&thread| thread < self.cursor);
         from_cursor.chain(from_start).find(|&thread| admits(thread))
     }
 
-    /// Returns a free thread, each with the same probability.
+    /// Returns a uniformly random free thread.
     pub fn random_free(&self, rng: &mut ChaCha8Rng) -> Option<usize> {
         if self.free_count == 0 {
             return None;
@@ -95,8 +95,7 @@ impl Threads {
         unreachable!("as many bits are set as threads are free")
     }
 
-    /// Returns a free thread that `admits` admits, each with the same probability. Looks at every
-    /// free thread.
+    /// Returns a uniformly random free thread that satisfies `admits`. Takes time linear in the number of free threads.
     pub fn random_free_among(
         &self,
         rng: &mut ChaCha8Rng,
@@ -107,7 +106,7 @@ impl Threads {
             .choose(rng)
     }
 
-    /// The free threads from `start` on, in order.
+    /// Returns the free threads from `start` on, in order.
     fn free_from(&self, start: usize) -> impl Iterator<Item = usize> {
         let words = self.free.iter().enumerate().skip(start / WORD);
         words
@@ -138,26 +137,27 @@ impl Threads {
         }
     }
 
-    /// Lets a thread be a process of an earlier run, unless it is a later one already.
+    /// Advances a thread to `process`, which comes from an earlier run. A thread that is already at a later process
+    /// keeps it.
     pub(crate) fn continue_as(&mut self, thread: usize, process: u64) {
         self.process[thread] = self.process[thread].max(process);
         let next = self.process[thread] + self.len() as u64;
         self.next_process[thread] = self.next_process[thread].max(next);
     }
 
-    /// Lets a free thread continue as a new process.
+    /// Moves a free thread to a new process.
     pub(crate) fn abandon(&mut self, thread: usize) {
         self.process[thread] = self.new_process(thread);
     }
 
-    /// Returns a process that no thread is or was, with the same node as this thread.
+    /// Allocates an unused process number that maps to the same node as this thread.
     pub(crate) fn new_process(&mut self, thread: usize) -> u64 {
         let next = self.next_process[thread] + self.len() as u64;
         std::mem::replace(&mut self.next_process[thread], next)
     }
 }
 
-/// The positions of the bits that are set.
+/// Returns the positions of the set bits.
 fn ones(mut bits: u64) -> impl Iterator<Item = usize> {
     std::iter::from_fn(move || {
         let bit = bits.trailing_zeros() as usize;

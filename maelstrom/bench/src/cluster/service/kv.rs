@@ -1,4 +1,4 @@
-//! Requests and effects that all key-value services share, and `lin-kv`, the simplest service.
+//! The request handling that all key-value services share, and `lin-kv`, the simplest service.
 
 use std::collections::BTreeMap;
 
@@ -29,17 +29,17 @@ enum Action {
         from: Json,
         to: Json,
         create: bool,
-        /// Whether error 22 shows `from` as it is written in Clojure, with quotes.
+        /// Whether the text of error 22 prints `from` as EDN, with strings in quotes.
         is_quoted: bool,
     },
 }
 
-/// The effect of a request on a store where its key has a certain value: the response, and the new value of the key,
-/// which may equal the old one; `None` if the key is not assigned.
+/// The response to a request, and the value that it writes to the key, if any. The written value may equal the old
+/// value.
 pub(super) type Effect = (Json, Option<Json>);
 
 impl Request {
-    /// Returns the request of a body, or `None` if stores do not know its type.
+    /// Parses a request body. Returns `None` if its type is unknown.
     pub fn parse(body: &Json) -> Option<Request> {
         let field = |name: &str| body.get(name).cloned().unwrap_or_default();
         let action = match body.get("type").and_then(Json::as_str) {
@@ -64,8 +64,8 @@ impl Request {
         })
     }
 
-    /// Returns the same request as `lww-kv` understands it: a compare-and-set does not create a key, and the text
-    /// of its error does not quote strings.
+    /// Adapts the request to `lww-kv`, where a compare-and-set never creates a key and its error text does not quote
+    /// strings.
     pub fn for_lww_kv(mut self) -> Request {
         if let Action::Cas {
             create, is_quoted, ..
@@ -76,7 +76,7 @@ impl Request {
         self
     }
 
-    /// Returns the effect of the request where its key has the value `current`, or is absent.
+    /// Returns the effect of the request, given the key's `current` value.
     pub fn apply(&self, current: Option<&Json>) -> Effect {
         match (&self.action, current) {
             (Action::Read, Some(value)) => (json!({ "type": "read_ok", "value": value }), None),
@@ -88,7 +88,7 @@ impl Request {
                 },
                 Some(value),
             ) => {
-                // Upstream's text, which some programs parse.
+                // This is Maelstrom's text, which some programs parse.
                 let value = Value::from_json(value);
                 let from = match is_quoted {
                     true => Value::from_json(from).to_string(),
@@ -120,7 +120,7 @@ fn clojure_text(value: &Json) -> String {
     }
 }
 
-/// `lin-kv`: one copy, one request at a time.
+/// `lin-kv`: a single copy of the data that handles one request at a time.
 #[derive(Clone, Debug, Default)]
 pub struct LinKv {
     values: BTreeMap<Key, Json>,

@@ -11,17 +11,17 @@ use super::Service;
 use super::kv::{Key, Request};
 use crate::seed::ChaCha8Rng;
 
-/// The fate of merges between replicas of `lww-kv`.
+/// Whether merges between the replicas of `lww-kv` take effect.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Merges {
-    /// Every merge is lost, so the replicas never converge and a read may show an old value at any
-    /// time. Upstream does this: it stores the result of a merge, and then stores the result of the
-    /// request into the replicas as they were before.
+    /// Every merge is lost, so the replicas never converge and a read may be stale at any time. This is Maelstrom's
+    /// behavior: it stores the result of a merge, and then overwrites it with the result of applying the request to the
+    /// replicas from before the merge.
     #[default]
     Lost,
-    /// A merge is kept unless the request is performed on the replica that it changed, which seems
-    /// to be the intention of upstream's code. Replicas converge after a few requests.
+    /// A merge is kept unless the request is performed on the merge's destination. This seems to be what Maelstrom's
+    /// code intends. Replicas converge after a few requests.
     Kept,
 }
 
@@ -46,11 +46,11 @@ impl fmt::Display for Merges {
     }
 }
 
-/// A store of two replicas. With every request one of them, drawn at random, is merged into another
-/// (which may be itself). A third draw decides which one performs the request, on the state that it
-/// had before the merge. [`Merges`] decides whether the merge is kept.
+/// A store with two replicas. Every request makes three independent random choices: the source of a merge, its
+/// destination, and the replica that performs the request. The request sees the state from before the merge. [`Merges`]
+/// determines whether the merge is kept.
 ///
-/// Upstream documents five replicas, and has two.
+/// Maelstrom documents five replicas, but implements two.
 #[derive(Clone, Debug, Default)]
 pub struct LwwKv {
     replicas: [Replica; 2],
@@ -59,11 +59,10 @@ pub struct LwwKv {
 
 #[derive(Clone, Debug, Default)]
 struct Replica {
-    /// The time of the next assignment; later than that of every entry.
+    /// The timestamp of the next write, which is greater than that of every entry.
     clock: u64,
     entries: BTreeMap<Key, Entry>,
-    /// The keys that this replica has assigned since it was last merged into the other one, which
-    /// may not have them yet.
+    /// The keys that this replica has written since it was last merged into the other replica.
     news: BTreeSet<Key>,
 }
 
@@ -94,8 +93,7 @@ impl LwwKv {
         }
     }
 
-    /// Merges the entries of `source` into `destination`. Of two entries the later one stays; at
-    /// equal times the source's.
+    /// Merges the entries of `source` into `destination`. The later entry wins, and `source` wins ties.
     fn merge(&mut self, source: usize, destination: usize) {
         let Ok([source, destination]) = self.replicas.get_disjoint_mut([source, destination])
         else {

@@ -7,9 +7,9 @@
 //! | id | guarantee |
 //! |---|---|
 //! | `lin-kv` | linearizable: a single copy |
-//! | `seq-kv` | sequential: requesters may see the past, each of them in order |
+//! | `seq-kv` | sequentially consistent: reads may be stale |
 //! | `lww-kv` | last write wins: two replicas |
-//! | `lin-tso` | ever increasing timestamps |
+//! | `lin-tso` | strictly increasing timestamps |
 
 mod kv;
 mod lww_kv;
@@ -29,8 +29,8 @@ use crate::seed::ChaCha8Rng;
 
 /// A service on the network.
 pub trait Service {
-    /// Returns the response to the request `body` of the node called `requester`, to which the
-    /// caller adds `in_reply_to`. `None` for a request of an unknown type, which gets no response.
+    /// Returns the response to the request `body` from the node `requester`. The caller adds `in_reply_to`. Returns
+    /// `None` for a request of an unknown type, which gets no response.
     fn handle(&mut self, requester: &str, body: &Json, rng: &mut ChaCha8Rng) -> Option<Json>;
 }
 

@@ -1,15 +1,15 @@
-//! `seq-kv`: all requesters see the same history of the store, but not at the same time.
+//! `seq-kv`: all requesters see the same sequence of states, but each may lag behind.
 //!
-//! The store's states are numbered; 0 is the empty one. Each requester has an index, the last state
-//! that it saw, and its next request is evaluated on a state drawn from that one up to the newest.
-//! If it would change that state, it is evaluated again on the newest one and makes a new state. So
-//! all changes happen in one order, and a requester sees its own changes.
+//! The store's states are numbered, starting with the empty state 0. Each requester has an index, which is the last
+//! state that it saw. Its next request is evaluated on a random state between that index and the newest state. If the
+//! request would change that state, it is evaluated again on the newest state and creates a new state. All changes
+//! therefore have a total order, and a requester sees its own changes.
 //!
-//! Only the newest [`STATES_HELD`] states are kept, in a ring. As upstream, a requester that lags
-//! further behind wraps round to newer states, and may see the store go backwards.
+//! Only the newest [`STATES_HELD`] states are kept, in a ring. As in Maelstrom, the index of a requester that lags
+//! further behind wraps around to newer states, so the requester may see the store go backward.
 //!
-//! All states share one store of versions: a key keeps, with the number of the state in which it
-//! was assigned, every value that some held state still shows. A request costs O(log keys).
+//! All states share one multiversion store. Each key keeps every value that is visible in a retained state, with the
+//! number of the state that wrote it. A request costs O(log keys).
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -20,18 +20,18 @@ use super::Service;
 use super::kv::{Key, Request};
 use crate::seed::ChaCha8Rng;
 
-/// The number of states that the service remembers.
+/// The number of states that the service retains.
 pub const STATES_HELD: u64 = 32;
 
 /// The sequentially consistent store.
 #[derive(Clone, Debug, Default)]
 pub struct SeqKv {
-    /// The number of the newest state, which is the number of requests that made a new one.
+    /// The number of the newest state, which equals the number of requests that created a state.
     pub(super) newest: u64,
-    /// Per key its values, oldest first, each with the number of the first state that has it.
+    /// The values of each key, oldest first, each with the number of the first state that has it.
     versions: BTreeMap<Key, VecDeque<(u64, Json)>>,
-    /// The keys that the newest states assigned, oldest first; `None` where a state only repeats
-    /// the one before it. At most one fewer than there are states held.
+    /// The key that each recent state wrote, oldest first, or `None` for a state that equals its predecessor. Has fewer
+    /// than `STATES_HELD` entries.
     assigned: VecDeque<Option<Key>>,
     /// The index of each requester; 0 for those not seen yet.
     indices: BTreeMap<String, u64>,
@@ -56,19 +56,18 @@ impl Service for SeqKv {
 }
 
 impl SeqKv {
-    /// Returns the index of a requester: the state drawn for its last request.
+    /// Returns the index of a requester, which is the state that its last request saw.
     pub fn index(&self, requester: &str) -> u64 {
         self.indices.get(requester).copied().unwrap_or(0)
     }
 
-    /// Returns the state that is used for state `index`: that state while it is held, and otherwise
-    /// the one that has taken its place in the ring.
+    /// Maps `index` to a retained state: the state itself, or the state that has replaced it in the ring.
     fn held(&self, index: u64) -> u64 {
         let states_held = (self.newest + 1).min(STATES_HELD);
         self.newest - (self.newest - index) % states_held
     }
 
-    /// Returns the value of a key in a state that is held.
+    /// Returns the value of a key in a retained state.
     fn value(&self, key: &Key, state: u64) -> Option<&Json> {
         let mut newest_first = self.versions.get(key)?.iter().rev();
         let version = newest_first.find(|(since, _)| *since <= state);
@@ -91,7 +90,7 @@ impl SeqKv {
         response
     }
 
-    /// Drops the oldest state, and the value that only it could show.
+    /// Drops the oldest state, and any value that was visible only in that state.
     fn forget_oldest(&mut self) {
         if let Some(Some(key)) = self.assigned.pop_front() {
             let oldest = self.newest + 1 - STATES_HELD;

@@ -1,4 +1,4 @@
-//! Tests of the services, one for each statement about them.
+//! Tests of the documented behavior of the services.
 
 mod models;
 mod seq_kv;
@@ -11,7 +11,7 @@ use serde_json::{Value as Json, json};
 use super::*;
 use crate::seed::Seed;
 
-/// A client of one service, with the service's randomness.
+/// A client of one service, with the service's random number generator.
 struct TestClient<S> {
     service: S,
     rng: ChaCha8Rng,
@@ -25,7 +25,7 @@ impl<S: Service + Default> TestClient<S> {
         }
     }
 
-    /// Returns the response to a request of `requester`, without its type unless it is an error.
+    /// Sends a request as `requester`, and returns the response.
     fn ask(&mut self, requester: &str, body: Json) -> Json {
         let response = self.service.handle(requester, &body, &mut self.rng);
         response.unwrap_or_else(|| panic!("no response to {body}"))
@@ -190,7 +190,7 @@ fn lww_kv_never_creates_by_cas() {
 fn lww_kv_replicas_never_converge() {
     for seed in 0..50 {
         let mut kv = TestClient::<LwwKv>::new(seed);
-        // Until each replica has one value.
+        // Write often enough that both replicas have a value.
         for value in 0..20 {
             kv.write("n0", "k", value);
         }
@@ -207,7 +207,7 @@ fn merging_lww_kv_may_lose_an_acknowledged_write_to_the_other_replica() {
         let mut kv = TestClient::merging(seed);
         kv.write("n0", "k", 1);
         kv.write("n0", "k", 2);
-        // Long after both, the replicas agree.
+        // After many more requests, the replicas agree.
         for _ in 0..50 {
             kv.read("n0", "k");
         }
@@ -218,8 +218,8 @@ fn merging_lww_kv_may_lose_an_acknowledged_write_to_the_other_replica() {
 
 #[test]
 fn lww_kv_key_is_readable_only_on_the_replica_that_wrote_it() {
-    // The first request always writes to an empty store, so only the second's draws matter: the
-    // value can be read unless the performer is the other replica, whatever was merged into it.
+    // The first request writes to an empty store, so merges do not matter. The read sees the value exactly if it goes
+    // to the same replica as the write.
     for seed in 0..200 {
         for mut kv in [TestClient::new(seed), TestClient::merging(seed)] {
             let mut peek = Seed(seed).stream("service");
@@ -269,7 +269,7 @@ fn lww_kv_alone_shows_a_mismatch_without_quotes() {
         (json!("x"), "current value 2 is not x"),
         (json!(null), "current value 2 is not "),
     ] {
-        // Until the replica that has the value answers.
+        // Repeat until a replica that has the value responds.
         let texts = (0..100).map(|_| {
             replica.write("n0", "k", 2);
             let body = json!({ "type": "cas", "key": "k", "from": from, "to": 0 });

@@ -1,8 +1,8 @@
-//! Steering: commands that are given while a run goes on, by a person or from a schedule.
+//! Steering: commands that control a run in progress, given by a person or read from a schedule.
 //!
-//! A run that is steered is an ordinary run: the same runner, network and checker. Its nemesis and its
-//! generator also take [`Command`]s. Each command that was followed is one line of a schedule, with the
-//! time at which it was given, in seconds since the history began:
+//! A steered run uses the same runner, network and checker as any other run, but its nemesis and generator also accept
+//! [`Command`]s. Each executed command is recorded as one line of a schedule, with its time in seconds since the start
+//! of the history:
 //!
 //! ```text
 //! {"at":3.2,"do":"kill","node":"n3"}
@@ -10,7 +10,7 @@
 //! {"at":9,"do":"stop"}
 //! ```
 //!
-//! So what was done by hand can be repeated: [`Schedule`] gives the same commands at the same times.
+//! A [`Schedule`] replays a manual session by giving the same commands at the same times.
 
 mod schedule;
 mod source;
@@ -29,35 +29,35 @@ pub use source::{Given, Person, Response, Steering};
 #[serde(tag = "do", rename_all = "kebab-case", deny_unknown_fields)]
 #[non_exhaustive]
 pub enum Command {
-    /// Sends a node a request. It becomes an operation of the history if the workload has one for it.
+    /// Sends a request to a node. The request is recorded in the history if the workload has a matching operation.
     Request {
         /// The node.
         node: String,
         /// The body, without `msg_id`.
         body: Json,
     },
-    /// Ends a node at once; its memory is lost.
+    /// Kills a node immediately. The node loses its memory.
     Kill {
         /// The node.
         node: String,
     },
-    /// Starts a killed node again.
+    /// Restarts a killed node.
     Restart {
         /// The node.
         node: String,
     },
-    /// Stops a node, which keeps its memory.
+    /// Pauses a node. The node keeps its memory.
     Pause {
         /// The node.
         node: String,
     },
-    /// Lets a paused node continue.
+    /// Resumes a paused node.
     Resume {
         /// The node.
         node: String,
     },
-    /// Cuts the links between nodes of different groups, in addition to those that are cut already.
-    /// Links of nodes in no group stay as they are.
+    /// Cuts the links between nodes of different groups, in addition to any existing cuts. Nodes that are in no group
+    /// are unaffected.
     Cut {
         /// The groups.
         groups: Vec<Vec<String>>,
@@ -65,90 +65,91 @@ pub enum Command {
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         one_way: bool,
     },
-    /// Loses messages between nodes.
+    /// Drops random messages between nodes.
     Lose {
-        /// The probability of each message, from 0 (none) to 1.
+        /// The probability that a message is dropped, from 0 to 1.
         share: f64,
     },
     /// Delivers messages between nodes twice.
     Duplicate {
-        /// The probability of each message, from 0 (none) to 1.
+        /// The probability that a message is duplicated, from 0 to 1.
         share: f64,
     },
-    /// Holds messages between nodes back, so that later ones overtake them.
+    /// Delays random messages between nodes, so that later messages overtake them.
     Delay {
-        /// The probability of each message, from 0 (none) to 1.
+        /// The probability that a message is delayed, from 0 to 1.
         share: f64,
         /// The longest delay, in milliseconds.
         up_to_ms: u64,
     },
-    /// Ends all faults of the network. Nodes stay as they are.
+    /// Ends all network faults. Killed or paused nodes are unaffected.
     Heal,
-    /// Holds a message between servers back until it is delivered by hand.
+    /// Holds a message between servers until it is delivered manually.
     Hold {
         /// The message.
         message: MessageName,
     },
-    /// Loses a message between servers.
+    /// Drops a message between servers.
     Drop {
         /// The message.
         message: MessageName,
     },
-    /// Delivers a message between servers at once.
+    /// Delivers a message between servers immediately.
     Deliver {
         /// The message.
         message: MessageName,
     },
-    /// Sets how much time passes for the network, the clients and the workload's traffic in a second of
-    /// real time. Real processes have their own clocks.
+    /// Sets the speed of time for the network, the clients and the workload's traffic, relative to real time. It does
+    /// not affect the clocks of real processes.
     Pace {
-        /// The pace, from 0 to 1. At 0 time stands still, and each message between servers waits until it
-        /// is delivered by hand.
+        /// The pace, from 0 to 1. At 0, time is frozen and each message between servers waits until it is delivered
+        /// manually.
         pace: f64,
     },
-    /// Delivers the message between servers that was sent first of those on their way.
+    /// Delivers the oldest message in flight between servers.
     Step,
-    /// Sets the rate of the workload's own traffic, in the unit that [`Workload::traffic`] names.
+    /// Sets the rate of the workload's own traffic, in the unit of [`Workload::traffic`].
     ///
     /// [`Workload::traffic`]: crate::workload::Workload::traffic
     Traffic {
         /// The rate; 0 for no traffic.
         rate: f64,
     },
-    /// Goes back to an earlier moment, by repeating the run up to there. Only for simulated nodes.
+    /// Rewinds to an earlier time by replaying the run up to that point. Only for simulated nodes.
     Back {
-        /// The time, in seconds since the history began; before the last command if there is none.
+        /// The time, in seconds since the start of the history. `None` rewinds to just before the last command.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         to: Option<f64>,
     },
-    /// Ends the main phase: faults end, the cluster recovers, and the workload's last operations follow.
+    /// Ends the main phase. Faults stop, the cluster recovers, and the workload's final phase follows.
     Stop,
 }
 
-/// Which message a command is about.
+/// Identifies the message that a command acts on.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(untagged)]
 pub enum MessageName {
-    /// The message with this number in the log of messages. It must be on its way.
+    /// The message with this number in the message log. It must be in flight.
     Number(u64),
-    /// A message by its place among those between two servers, which another run has too. If it was not
-    /// sent yet, the command is followed when it is.
+    /// The nth message on a link, which also identifies the message in other runs. If the message has not been sent
+    /// yet, the command takes effect when it is sent.
     OnLink {
         /// The sender.
         from: String,
         /// The receiver.
         to: String,
-        /// The place among the messages from `from` to `to`, counted from 1.
+        /// The position among the messages from `from` to `to`, counted from 1.
         nth: u64,
     },
 }
 
 impl Command {
-    /// Checks that the command fits a cluster of these nodes.
+    /// Checks that the command is valid for a cluster of these nodes.
     ///
     /// # Errors
     ///
-    /// It names an unknown node, or a number is out of range. The text says what was expected.
+    /// Returns an error if the command names an unknown node or has an invalid argument. The message states what was
+    /// expected.
     pub fn validate(&self, nodes: &[String]) -> Result<(), String> {
         let demand = |holds: bool, or: String| if holds { Ok(()) } else { Err(or) };
         let known = |name: &String| {

@@ -1,4 +1,4 @@
-//! Commands with their times, as a file.
+//! Schedules: timed commands, and their file format.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -8,7 +8,7 @@ use serde_json::Value as Json;
 use super::{Command, Given, Steering};
 use crate::limits::SECONDS_OR_RUNS;
 
-/// A command and the time at which it is given, counted from the beginning of the history.
+/// A command with its time, measured from the start of the history.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ScheduledCommand {
     /// The time.
@@ -18,9 +18,9 @@ pub struct ScheduledCommand {
 }
 
 impl ScheduledCommand {
-    /// Returns the line of a schedule, without the line break.
+    /// Formats the command as a line of a schedule, without the line break.
     pub fn to_line(&self) -> String {
-        // The page of a simulated cluster gives times in microseconds, and an exact replay needs all of them.
+        // The live page of a simulated cluster uses microseconds, and an exact replay needs that precision.
         let at = (self.at.as_secs_f64() * 1e6).round() / 1e6;
         let command = serde_json::to_string(&self.command).expect("a command is plain data");
         format!("{{\"at\":{at},{}", &command[1..])
@@ -44,7 +44,7 @@ impl ScheduledCommand {
     }
 }
 
-/// Commands that are given at their times.
+/// A sequence of timed commands.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Schedule {
     commands: VecDeque<ScheduledCommand>,
@@ -54,8 +54,8 @@ pub struct Schedule {
 impl Schedule {
     /// Creates a schedule of these commands.
     pub fn new(commands: impl IntoIterator<Item = ScheduledCommand>) -> Schedule {
-        // A message may be sent earlier than in the run that the schedule comes from. So it is held or
-        // dropped when it is sent, not when a person did that.
+        // A message may be sent earlier than in the original run. Holds and drops are therefore registered at time 0,
+        // and take effect when the message is sent.
         let commands = commands
             .into_iter()
             .map(|scheduled| match scheduled.command {
@@ -68,8 +68,7 @@ impl Schedule {
         Schedule::exact(commands)
     }
 
-    /// Creates a schedule of commands that are all given at their own times, for a run that is repeated
-    /// exactly.
+    /// Creates a schedule that keeps the time of every command, for an exact replay.
     pub fn exact(commands: impl IntoIterator<Item = ScheduledCommand>) -> Schedule {
         let mut commands: Vec<ScheduledCommand> = commands.into_iter().collect();
         commands.sort_by_key(|command| command.at);
@@ -79,7 +78,7 @@ impl Schedule {
         }
     }
 
-    /// Returns a schedule of other commands, for the same network.
+    /// Returns a schedule with different commands and the same network setting.
     pub(crate) fn with_commands(&self, commands: Vec<ScheduledCommand>) -> Schedule {
         Schedule {
             is_on_maelstrom_network: self.is_on_maelstrom_network,
@@ -87,12 +86,13 @@ impl Schedule {
         }
     }
 
-    /// Makes the run keep Maelstrom's network, so that its metrics are those of a run without a schedule. By default,
-    /// a run with a schedule delivers each message independently, as a live cluster does.
+    /// Makes the run use Maelstrom's network, so that its metrics are comparable with those of a run without a
+    /// schedule. By default, a run with a schedule delivers each message independently, as a live cluster does.
     ///
     /// # Errors
     ///
-    /// A command acts on messages in flight, which Maelstrom's network does not allow. The text quotes the command.
+    /// Returns an error if a command acts on messages in flight, which Maelstrom's network does not support. The error
+    /// quotes the command.
     pub fn on_maelstrom_network(self) -> Result<Schedule, String> {
         let acts_on_messages = |scheduled: &&ScheduledCommand| {
             matches!(
@@ -114,12 +114,12 @@ impl Schedule {
         })
     }
 
-    /// Reads a schedule for a cluster of these nodes: a command on each line. Empty lines, and those
-    /// that begin with `#`, are ignored.
+    /// Parses a schedule with one command per line, for a cluster of these nodes. Ignores empty lines and lines that
+    /// start with `#`.
     ///
     /// # Errors
     ///
-    /// A line holds no command, or one that does not fit the nodes. The text names the line.
+    /// Returns an error with the line number if a line is not a valid command for these nodes.
     pub fn parse(text: &str, nodes: &[String]) -> Result<Schedule, String> {
         let lines = text.lines().map(str::trim).enumerate();
         let lines = lines.filter(|(_, line)| !line.is_empty() && !line.starts_with('#'));
@@ -132,12 +132,12 @@ impl Schedule {
         Ok(Schedule::new(commands.collect::<Result<Vec<_>, _>>()?))
     }
 
-    /// Returns the schedule if it asks for no more traffic than this. Simulated time passes only as fast as the
-    /// operations in it are computed.
+    /// Checks that no command sets a traffic rate above `max`. The limit exists because simulated time advances only as
+    /// fast as the operations can be computed.
     ///
     /// # Errors
     ///
-    /// Names the rate that is too high.
+    /// Returns an error that names the first rate above `max`.
     pub fn with_rates_up_to(self, max: f64) -> Result<Schedule, String> {
         let excess = self.commands.iter().find_map(|due| match due.command {
             Command::Traffic { rate } if rate > max => Some(rate),
@@ -148,12 +148,12 @@ impl Schedule {
         })
     }
 
-    /// Returns the number of commands that are still to be given.
+    /// Returns the number of remaining commands.
     pub fn len(&self) -> usize {
         self.commands.len()
     }
 
-    /// Returns whether every command was given.
+    /// Returns whether no commands remain.
     pub fn is_empty(&self) -> bool {
         self.commands.is_empty()
     }

@@ -1,4 +1,4 @@
-//! Where the commands of a run come from.
+//! The sources of a run's commands.
 
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::time::Duration;
@@ -9,14 +9,14 @@ use super::Command;
 
 /// A source of commands.
 pub trait Steering {
-    /// Returns the next command that is due at `now`, counted from the beginning of the history.
+    /// Returns the next command that is due at `now`, measured from the start of the history.
     fn next(&mut self, now: Duration) -> Option<Given>;
 
     /// Returns when the next command is due, if that is known.
     fn next_at(&self) -> Option<Duration>;
 
-    /// Returns whether a person gives the commands: then the run goes on if a node ends by itself, and
-    /// an interrupt ends the main phase as [`Command::Stop`] does.
+    /// Returns whether a person gives the commands. If so, the run continues when a node exits, and an interrupt ends
+    /// the main phase as [`Command::Stop`] does.
     fn is_interactive(&self) -> bool {
         false
     }
@@ -28,33 +28,33 @@ pub trait Steering {
     }
 }
 
-/// A command, and who waits for its outcome.
+/// A command with an optional channel for its outcome.
 #[derive(Debug)]
 pub struct Given {
     /// The command.
     pub command: Command,
-    /// Takes the outcome, if anybody waits for it.
+    /// The channel for the outcome, if the sender waits for it.
     pub answer_to: Option<Sender<Response>>,
 }
 
 /// The outcome of a command.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Response {
-    /// The command was followed.
+    /// The command was executed.
     Done,
-    /// The command could not be followed, for this reason.
+    /// The command was refused for this reason.
     Refused(String),
-    /// The body of a node's reply, which may be an error of the protocol.
+    /// The body of a node's reply, which may be a protocol error.
     Reply(Json),
-    /// The node did not answer in time. Whether it did what was asked is unknown.
+    /// The node did not reply in time, so the outcome of the request is unknown.
     Timeout,
 }
 
-/// Commands from other threads, each due when it arrives. The sender wakes the run's host.
+/// Interactive commands from other threads, each due as soon as it arrives.
 pub struct Person(Receiver<Given>);
 
 impl Person {
-    /// Creates a source and the sender to it. After sending, wake the host.
+    /// Creates the source and its sender. The caller must wake the host after each send.
     pub fn new() -> (Sender<Given>, Person) {
         let (sender, receiver) = channel();
         (sender, Person(receiver))

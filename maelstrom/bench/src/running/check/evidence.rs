@@ -1,4 +1,4 @@
-//! Whether a history is evidence at all: a verdict of `valid` says nothing if nothing was tested.
+//! Checks that a history tested enough for a verdict of `valid` to be meaningful.
 
 use std::collections::BTreeSet;
 
@@ -12,15 +12,15 @@ use crate::workload::Workload;
 /// The key that marks an operation which the adversary sent to an isolated node. Correct nodes may leave it unanswered.
 pub(crate) const TO_ISOLATED_NODE: &str = "isolated?";
 
-/// What a history lacks to be evidence.
+/// The reasons why a history is insufficient evidence, if any.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct EvidenceAnalysis {
     problems: Vec<String>,
 }
 
-/// Looks for what makes a verdict of `valid` worthless: no operations, operations of another
-/// workload, more than half of the requests without an answer, or no answer at all in the final phase.
+/// Looks for problems that make a verdict of `valid` meaningless: no operations, operations of another workload, more
+/// than half of the requests unanswered, or no success in the final phase.
 pub fn check(history: &History, workload: &dyn Workload) -> EvidenceAnalysis {
     let mut problems = Vec::new();
     let name = workload.name();
@@ -58,7 +58,7 @@ pub fn check(history: &History, workload: &dyn Workload) -> EvidenceAnalysis {
             counts.total()
         ));
     }
-    // What was lost shows only in the end.
+    // Only the final phase reveals lost data.
     let last = requests(history, Operation::is_final);
     if last.total() > 0 && last.ok == 0 {
         problems.push(format!(
@@ -69,7 +69,7 @@ pub fn check(history: &History, workload: &dyn Workload) -> EvidenceAnalysis {
     EvidenceAnalysis { problems }
 }
 
-/// How those requests ended; what never ends `ok` by its nature is no request.
+/// Counts the outcomes of the operations that `counted` selects. Skips functions that can never end `ok`.
 fn requests(history: &History, counted: impl Fn(&Operation) -> bool) -> Counts {
     let mut counts = Counts::default();
     for (invocation, completion) in history.pairs() {

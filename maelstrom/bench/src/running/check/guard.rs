@@ -1,15 +1,15 @@
-//! The boundary at which a checker's panic becomes a verdict.
+//! Turns a checker's panic into a verdict.
 //!
-//! Histories hold whatever a node chose to say, and a broken assumption in a checker must not cost
-//! the run its statistics and its record: as upstream, it makes the workload undecided.
+//! Histories contain arbitrary node output, which may violate a checker's assumptions. The run must still keep its
+//! statistics and its records. As in Maelstrom, a panic makes the workload's verdict unknown.
 
 use std::any::Any;
 use std::panic::{self, AssertUnwindSafe};
 
 use super::CheckerError;
 
-/// Runs a checker, and turns a panic into an error with its message. The place of the panic is on
-/// standard error, where the process's panic hook prints it.
+/// Runs a checker, and turns a panic into an error with the panic's message. The panic hook still prints the source
+/// location to stderr.
 pub(super) fn guarded<T>(checker: impl FnOnce() -> T) -> Result<T, CheckerError> {
     // A checker only reads the history, so no partial change outlives the panic.
     panic::catch_unwind(AssertUnwindSafe(checker))

@@ -1,5 +1,5 @@
-//! The checkers of the [judge](eddy_judge::check), and the whole analysis of a run, which also knows the
-//! workload and its settings.
+//! Re-exports the [checkers](eddy_judge::check), and adds the analysis of a whole run, which depends on the workload
+//! and its settings.
 
 pub mod evidence;
 pub(crate) mod explanation;

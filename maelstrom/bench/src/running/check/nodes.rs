@@ -1,4 +1,4 @@
-//! Clients in explanations, with the nodes that they talk to.
+//! Rewrites process numbers in explanations as client names with their nodes.
 
 use std::collections::BTreeMap;
 
@@ -8,11 +8,10 @@ use crate::workload::Settings;
 /// The names of clients by process.
 pub(super) type Clients = BTreeMap<u64, String>;
 
-/// Calls each process of a text a client, as pictures do, and adds to its first mention in each line the node that
-/// it talks to: `client 3 on n3`. Texts that say so already stay as they are, and so does everything if the nodes
-/// are not known.
+/// Replaces "process" with "client", as in the pictures, and adds the client's node to its first mention in each line:
+/// `client 3 on n3`. The node is not added if the text already names it, or if the nodes are unknown.
 ///
-/// The clients are called as in the messages, as far as `clients` has their names by process.
+/// A process that is listed in `clients` gets the name that it has in the messages.
 pub(super) fn name_nodes(text: &str, settings: &Settings, clients: &Clients) -> String {
     let lines = text.lines().map(|line| in_line(line, settings, clients));
     lines.collect::<Vec<_>>().join("\n")

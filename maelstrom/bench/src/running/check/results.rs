@@ -1,4 +1,4 @@
-//! The whole analysis of a run: every checker's verdict, and the worst of them.
+//! The combined results of a run: every checker's verdict, and the overall verdict.
 
 mod layout;
 
@@ -22,7 +22,7 @@ use crate::store::anomalies;
 use crate::trace::{LogLine, adversary_moves};
 use crate::workload::{Settings, Workload};
 
-/// The keys of results in the order of upstream. Others come before the workload, and the verdict is last.
+/// The result keys in Maelstrom's order. Any other keys follow, then the workload, and then the verdict.
 const ORDER: &str = "perf timeline exceptions stats availability net evidence";
 
 /// The results of a run.
@@ -34,21 +34,21 @@ pub struct Results {
     availability: AvailabilityAnalysis,
     exceptions: ExceptionsAnalysis,
     evidence: EvidenceAnalysis,
-    /// What was found out about the causes after the checkers had ended, in sentences.
+    /// Additional sentences about the causes, added after the checkers have run.
     further: Vec<String>,
-    /// What went wrong, as the records of the run show it.
+    /// The explanation derived from the run's records.
     pub(crate) explained: Option<Explanation>,
-    /// Whether replays tested the explanation, so that the records alone would give a worse one.
+    /// Whether replays tested the explanation. If so, deriving it again from the records alone would lose information.
     pub(crate) is_explanation_tested: bool,
     /// The last lines that the nodes involved in a failure logged before it.
     pub(crate) log_excerpt: Vec<LogLine>,
-    /// The names of the clients, if messages show them.
+    /// The names of the clients, if they are known from the messages.
     clients: Clients,
-    /// The figures beside the targets that others set for this test, in lines.
+    /// Lines that compare the metrics with the targets set for this test.
     targets: Vec<String>,
-    /// The settings of the run, which tell the nodes that processes talk to.
+    /// The settings of the run, which map processes to nodes.
     settings: Settings,
-    /// The results of what is not derived from the history, by key.
+    /// Results that are not derived from the history, by key.
     attached: Vec<(String, Value)>,
     /// The time at which the run was interrupted, if it was.
     interrupted: Option<Duration>,
@@ -56,8 +56,8 @@ pub struct Results {
 
 /// Checks a finished history. `net` holds the network's statistics, if there are any.
 ///
-/// A history that is not [well-formed](History::well_formed) gets no verdict, and no checker of a workload sees
-/// it.
+/// A history that is not [well-formed](History::well_formed) is not passed to the workload's checker, and its verdict
+/// is unknown.
 pub fn check(
     history: &History,
     workload: &dyn Workload,
@@ -95,15 +95,15 @@ pub fn check(
 }
 
 impl Results {
-    /// Adds the results map of something else under a key, such as `perf` or `timeline`. Its
-    /// `:valid?` counts towards the verdict. It replaces earlier results under the same key.
+    /// Adds an external results map under a key such as `perf` or `timeline`, replacing any earlier map with that key.
+    /// Its `:valid?` entry counts toward the verdict.
     pub fn attach(&mut self, key: &str, results: Value) {
         self.attached.retain(|(name, _)| name != key);
         self.attached.push((key.to_owned(), results));
     }
 
-    /// Notes that the history is only the beginning of a run, which ended at this time. From then on the
-    /// verdict is `unknown`, unless a checker [proves an anomaly](Analysis::proves_anomaly) by what was seen.
+    /// Records that the run was interrupted at time `at`. The verdict is then `unknown`, unless a checker [proves an
+    /// anomaly](Analysis::proves_anomaly) from the partial history.
     pub fn interrupt(&mut self, at: Duration) {
         self.interrupted = Some(at);
     }
@@ -113,8 +113,8 @@ impl Results {
         self.interrupted.is_some()
     }
 
-    /// Adds sentences to the explanation, if there are any: what something other than a checker found
-    /// out, such as the path of a missing value. What is missing in an interrupted run needs none.
+    /// Appends findings from outside the checkers to the explanation, such as the path of a missing value. They are
+    /// ignored if the run was interrupted without a proven anomaly.
     pub fn explain_further(&mut self, sentences: Option<String>) {
         if self.counts(&*self.workload) {
             self.further.extend(sentences);
@@ -131,36 +131,36 @@ impl Results {
         self.counts(&*self.workload)
     }
 
-    /// Sets the names that the messages give to the clients' processes.
+    /// Sets the client name that each process has in the messages.
     pub(crate) fn name_clients(&mut self, clients: Clients) {
         self.clients = clients;
     }
 
-    /// Notes the figures beside the targets that others set for this test, in lines for people.
+    /// Sets the human-readable lines that compare the metrics with the targets for this test.
     #[doc(hidden)]
     pub fn set_targets(&mut self, targets: Vec<String>) {
         self.targets = targets;
     }
 
-    /// The figures beside the targets that others set for this test.
+    /// Returns the lines that compare the metrics with the targets for this test.
     #[doc(hidden)]
     pub fn targets(&self) -> &[String] {
         &self.targets
     }
 
-    /// The explanation of what went wrong, if one was derived.
+    /// Returns the explanation of what went wrong, if one was derived.
     #[doc(hidden)]
     pub fn explained(&self) -> Option<&Explanation> {
         self.explained.as_ref()
     }
 
-    /// Returns the last lines that the nodes involved in a failure logged before it, in order of time.
+    /// Returns the last lines that the nodes involved in a failure logged before it, in chronological order.
     #[doc(hidden)]
     pub fn log_excerpt(&self) -> &[LogLine] {
         &self.log_excerpt
     }
 
-    /// The verdict of the run: the worst of all.
+    /// Returns the verdict of the run, which is the worst verdict of any checker.
     pub fn verdict(&self) -> Verdict {
         if self.workload.aborts_run() {
             return Verdict::Unknown;
@@ -178,38 +178,38 @@ impl Results {
         attached.chain(checked).max().unwrap_or_default()
     }
 
-    /// The settings of the run.
+    /// Returns the settings of the run.
     pub(crate) fn settings(&self) -> &Settings {
         &self.settings
     }
 
-    /// The workload's analysis.
+    /// Returns the workload's analysis.
     pub fn workload(&self) -> &dyn Analysis {
         &*self.workload
     }
 
-    /// The workload's analysis as the type that it is; `None` if it is another, such as
-    /// [`CheckerError`](super::CheckerError) of a checker that failed.
+    /// Downcasts the workload's analysis. Returns `None` if it has a different type, such as the
+    /// [`CheckerError`](super::CheckerError) of a failed checker.
     pub fn workload_as<A: Analysis>(&self) -> Option<&A> {
         (self.workload() as &dyn Any).downcast_ref()
     }
 
-    /// How many operations there were, and how they ended.
+    /// Returns the operation counts by outcome.
     pub fn stats(&self) -> &StatsAnalysis {
         &self.stats
     }
 
-    /// The share of operations that ended `ok`.
+    /// Returns the fraction of operations that ended `ok`.
     pub fn availability(&self) -> &AvailabilityAnalysis {
         &self.availability
     }
 
-    /// The operations that ended in an exception.
+    /// Returns the operations that ended in an exception.
     pub fn exceptions(&self) -> &ExceptionsAnalysis {
         &self.exceptions
     }
 
-    /// The results map attached under a key, such as `net`.
+    /// Returns the results map attached under a key, such as `net`.
     pub fn attached(&self, key: &str) -> Option<&Value> {
         let found = self.attached.iter().find(|(name, _)| name == key);
         found.map(|(_, results)| results)
@@ -225,12 +225,13 @@ impl Results {
         ]
     }
 
-    /// The results map. `results.edn` has it in upstream's order, as `{:#}` prints it.
+    /// Returns the results map. For the format of `results.edn`, in Maelstrom's key order, print the results with
+    /// `{:#}`.
     pub fn to_edn(&self) -> Value {
         Value::map(self.entries())
     }
 
-    /// The entries of the results map, in upstream's order.
+    /// Returns the entries of the results map, in Maelstrom's order.
     fn entries(&self) -> Vec<(&str, Value)> {
         let checked = self.sections().map(|(key, analysis)| {
             let mut results = analysis.to_edn();
@@ -255,21 +256,20 @@ impl Results {
         entries
     }
 
-    /// The results map as JSON, as in `results.json`.
+    /// Returns the results map in the format of `results.json`.
     pub fn to_json(&self) -> serde_json::Value {
         self.to_edn().to_plain_json()
     }
 
-    /// Why the verdict is not `valid`: the one-sentence diagnosis if there is one, and then what the checkers report;
-    /// `None` if it is.
+    /// Explains why the verdict is not `valid`: first the one-sentence diagnosis, if there is one, and then the
+    /// checkers' reports. Returns `None` for a valid run.
     pub fn explanation(&self) -> Option<String> {
         let headline = self.explained.as_ref().map(Explanation::headline);
         let parts: Vec<String> = headline.into_iter().chain(self.reasons()).collect();
         (!parts.is_empty()).then(|| parts.join("\n"))
     }
 
-    /// What the checkers say, one after the other, the likeliest cause first. Clients are named with the nodes that they
-    /// talk to.
+    /// Returns the checkers' reports, with the most likely cause first. Clients are named together with their nodes.
     #[doc(hidden)]
     pub fn reasons(&self) -> Option<String> {
         let interruption = self.interrupted.map(|at| {
@@ -285,11 +285,11 @@ impl Results {
         parts.reduce(|all, part| all + "\n" + &part)
     }
 
-    /// The same without a word about an interruption, for a run that goes on.
+    /// Returns the checkers' reports without mentioning an interruption, for a run that is still in progress.
     #[doc(hidden)]
     pub fn reasons_so_far(&self) -> Option<String> {
         let mut sections = self.sections();
-        // If one kind of request never succeeded, that is the cause of whatever the workload's checker misses.
+        // If one kind of request never succeeded, that explains the workload's failure, so report it first.
         if !self.workload.proves_anomaly() && self.explained.is_none() {
             sections.sort_by_key(|(key, _)| *key != "stats");
         }
@@ -297,7 +297,7 @@ impl Results {
             .into_iter()
             .filter(|(_, analysis)| self.counts(*analysis))
             .filter_map(|(key, analysis)| Some(format!("{key}: {}", analysis.explanation()?)));
-        // Whoever asks for the model's verdict must not take that of the statistics for it.
+        // State that the workload is valid, so that another checker's failure is not mistaken for an anomaly.
         let is_other = |(_, analysis): &(_, &dyn Analysis)| analysis.verdict() != Verdict::Valid;
         let is_run_alone = self.workload.verdict() == Verdict::Valid
             && !self.is_interrupted()
@@ -310,13 +310,13 @@ impl Results {
         (!parts.is_empty()).then(|| name_nodes(&parts.join("\n"), &self.settings, &self.clients))
     }
 
-    /// What the user should know whatever the verdict is: what the workload's checker remarks.
+    /// Returns the remarks of the workload's checker, which are relevant regardless of the verdict.
     pub fn remarks(&self) -> Vec<String> {
         self.workload.remarks()
     }
 
-    /// Returns the kinds of failure: the names of the anomalies that the workload's checker found, or of
-    /// the checkers that say `invalid`. Empty if the verdict is not `invalid`.
+    /// Returns the kinds of failure: the anomalies that the workload's checker found, or else the names of the checkers
+    /// whose verdict is `invalid`. Empty if the run's verdict is not `invalid`.
     pub fn failures(&self) -> BTreeSet<String> {
         let failures = self.workload_failures();
         if !failures.is_empty() || self.verdict() != Verdict::Invalid {
@@ -329,8 +329,8 @@ impl Results {
         invalid.map(|(key, _)| key.to_owned()).collect()
     }
 
-    /// Returns the names of the anomalies that the workload's checker found; `invalid` if it found
-    /// some that have no name. Empty if its verdict is not `invalid`.
+    /// Returns the names of the anomalies that the workload's checker found, or `invalid` if they have no names. Empty
+    /// if the checker's verdict is not `invalid`.
     pub fn workload_failures(&self) -> BTreeSet<String> {
         let analysis = self.workload();
         if analysis.verdict() != Verdict::Invalid || !self.counts(analysis) {
@@ -345,18 +345,18 @@ impl Results {
         }
     }
 
-    /// What the workload's checker found to be wrong, the most important first. Processes are named
-    /// with the nodes that they talk to.
+    /// Returns the findings of the workload's checker, the most important first. Processes are named together with
+    /// their nodes.
     pub fn findings(&self) -> Vec<Finding> {
         self.named(self.workload.findings(), |found| &mut found.text)
     }
 
-    /// The same as data, an entry for each example.
+    /// Returns the findings as structured data, with one entry per example.
     pub fn contradictions(&self) -> Vec<Contradiction> {
         self.named(self.workload.contradictions(), |found| &mut found.text)
     }
 
-    /// Names the nodes in what the workload's checker found, if it counts.
+    /// Adds node names to the texts of `found`. Returns an empty list if the workload's findings do not count.
     fn named<T>(&self, mut found: Vec<T>, text: fn(&mut T) -> &mut String) -> Vec<T> {
         found.retain(|_| self.counts(&*self.workload));
         for text in found.iter_mut().map(text) {
@@ -365,7 +365,7 @@ impl Results {
         found
     }
 
-    /// The names under which anomalies are explained, of everything that speaks against the run.
+    /// Returns the names under which the anomaly reference explains each of the run's problems.
     #[doc(hidden)]
     pub fn terms(&self) -> Vec<String> {
         let findings = self.findings().into_iter();
@@ -388,7 +388,7 @@ impl Results {
 }
 
 impl fmt::Display for Results {
-    /// The results map as EDN, on one line. `{:#}` writes it with Maelstrom's key order and line breaks.
+    /// Writes the results map as EDN on one line, or with `{:#}` in Maelstrom's key order and with its line breaks.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if f.alternate() {
             layout::write_results(&self.entries(), f)

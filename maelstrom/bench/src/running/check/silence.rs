@@ -1,4 +1,4 @@
-//! Nodes that stopped answering their clients, as the history shows it.
+//! Finds nodes that stopped answering their clients.
 
 use std::time::Duration;
 
@@ -9,24 +9,25 @@ use crate::text::counted;
 use crate::trace::{FaultInterval, fault_intervals};
 use crate::workload::Settings;
 
-/// The fewest requests without an answer by which a node counts as silent, if there is no final phase.
+/// In a run without a final phase, the minimum number of unanswered requests for a node to count as silent.
 const UNANSWERED_MIN: u64 = 3;
 
-/// A node that answered nothing from some time on.
+/// A node that stopped answering.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Silence {
-    /// The number of the node.
+    /// The index of the node.
     pub(crate) node: usize,
-    /// When it answered last; `None` if it never did.
+    /// The time of the node's last reply, or `None` if it never replied.
     since: Option<Duration>,
-    /// The number of requests that it did not answer since then.
+    /// The number of unanswered requests since the last reply.
     pub(crate) unanswered: u64,
-    /// Whether one of them belongs to the final phase, for which the cluster had time to recover.
+    /// Whether an unanswered request belongs to the final phase, which starts after the cluster had time to recover.
     is_final: bool,
 }
 
-/// Returns the nodes that were silent at the end of a history: in its final phase, or for half of it if it has none.
-/// Shorter silences belong to the faults of a run. Time in which a node was killed or paused does not count.
+/// Returns the nodes that were silent at the end of a history: during the final phase or, if there is none, for at
+/// least half of the run. Shorter silences are expected under faults. Time during which a node was killed or paused
+/// does not count.
 pub(crate) fn find(history: &History, settings: &Settings) -> Vec<Silence> {
     let heard = |node, since| Silence {
         node,
@@ -89,7 +90,7 @@ fn outages<'a>(
     })
 }
 
-/// Whether an operation ended with an answer of its node, be it an error.
+/// Returns whether the node replied to an operation, even if with an error.
 pub(crate) fn is_answered(completion: &Operation) -> bool {
     let is_timeout = match completion.error.as_deref() {
         Some(Value::Str(text)) => text.ends_with("timed out waiting for a reply"),
@@ -99,7 +100,7 @@ pub(crate) fn is_answered(completion: &Operation) -> bool {
 }
 
 impl Silence {
-    /// Describes the silence of a node with this name.
+    /// Describes the silence of the node called `name`.
     pub(crate) fn describe(&self, name: &str) -> String {
         let requests = counted(self.unanswered as usize, "request");
         match self.since {

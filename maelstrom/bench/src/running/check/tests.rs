@@ -1,4 +1,4 @@
-//! Properties of all checkers.
+//! Property tests of the checkers.
 
 use eddy_judge::notation::operation;
 use proptest::prelude::*;
@@ -10,7 +10,7 @@ use crate::edn::Value;
 use crate::history::{History, Kind, Process};
 use crate::workload::{Settings, built_in};
 
-/// Properties are tried on the same cases in every run.
+/// Returns a configuration that generates the same cases in every run.
 fn deterministic() -> ProptestConfig {
     ProptestConfig {
         rng_seed: RngSeed::Fixed(7319),
@@ -19,7 +19,7 @@ fn deterministic() -> ProptestConfig {
     }
 }
 
-/// Values as a node might make them up.
+/// Generates arbitrary values that a node might return.
 fn values() -> impl Strategy<Value = Value> {
     let leaf = prop_oneof![
         Just(Value::Nil),
@@ -38,7 +38,7 @@ fn values() -> impl Strategy<Value = Value> {
     })
 }
 
-/// Operations with any value that end in any way, each process one at a time.
+/// Generates histories with arbitrary values and outcomes, in which each process is sequential.
 fn histories() -> impl Strategy<Value = History> {
     let f = prop::sample::select(vec!["add", "broadcast", "read", "echo", "generate"]);
     let ending = prop::sample::select(vec![Kind::Ok, Kind::Ok, Kind::Fail, Kind::Info]);
@@ -68,14 +68,14 @@ proptest! {
     #![proptest_config(deterministic())]
     #[test]
     fn no_history_makes_these_checkers_fail(history in histories()) {
-        // Kafka and transactions have properties of their own, over histories of their operations.
+        // Kafka and the transactional workloads have their own property tests, with their own operations.
         let plain = ["broadcast", "echo", "g-counter", "g-set", "unique-ids"];
         for workload in built_in().iter().filter(|workload| plain.contains(&workload.name())) {
             let settings = Settings::of_history(&**workload);
             let results = check(&history, &**workload, &settings, None);
             let failed = results.workload_as::<CheckerError>().is_some();
             prop_assert!(!failed, "{workload:?}: {results}");
-            // And a verdict that is not valid never comes without a reason.
+            // Every verdict other than valid has an explanation.
             let valid = results.verdict() == Verdict::Valid;
             prop_assert_eq!(valid, results.explanation().is_none());
         }

@@ -1,4 +1,4 @@
-//! Workloads whose operations are one request each: a table says how.
+//! Table-driven clients for workloads in which each operation is a single request.
 
 use rand::RngExt;
 use serde_json::{Value as Json, json};
@@ -11,47 +11,47 @@ use crate::seed::ChaCha8Rng;
 /// Reads the result of an operation from the reply.
 type Read = fn(&mut Fields<'_>) -> Result<Value, Malformed>;
 
-/// An operation that is one request, whose type is its function.
+/// An operation that consists of one request. The request's type is the operation's function.
 pub(super) struct Call {
     f: &'static str,
-    /// The field of the request that has the value of the operation.
+    /// The request field that carries the operation's value.
     field: Option<&'static str>,
-    /// Without it the operation keeps its value.
+    /// Reads the result. If `None`, the completion has the invocation's value.
     result: Option<Read>,
 }
 
 impl Call {
-    /// A request that brings the value of the operation in a field, and is acknowledged.
+    /// Describes a request that carries the operation's value in `field`, and whose reply is only an acknowledgement.
     pub const fn write(f: &'static str, field: &'static str) -> Call {
         let (field, result) = (Some(field), None);
         Call { f, field, result }
     }
 
-    /// A request without fields, with the result in the reply.
+    /// Describes a request that has no fields, and whose reply carries the result.
     pub const fn read(f: &'static str, result: Read) -> Call {
         let (field, result) = (None, Some(result));
         Call { f, field, result }
     }
 
-    /// A request with both.
+    /// Describes a request that carries the operation's value in `field`, and whose reply carries the result.
     pub const fn exchange(f: &'static str, field: &'static str, result: Read) -> Call {
         let (field, result) = (Some(field), Some(result));
         Call { f, field, result }
     }
 }
 
-/// A client whose requests have the fields of an operation's value, but for the node that is asked. The answer, which a
-/// function reads from the reply to a request of this type, is added to them.
+/// A client for operations whose value is a map. Each entry except `node` becomes a field of the request. The function
+/// `A` reads the result fields from the reply, and the client adds them to the map.
 pub(super) struct ByFields<A>(pub A);
 
-/// Fields of an operation's value.
+/// The result fields to add to an operation's value.
 pub(super) type Answer = Result<Vec<(&'static str, Value)>, Malformed>;
 
 impl<A: Fn(&str, &mut Fields<'_>) -> Answer> Client for ByFields<A> {
     fn invoke(&mut self, invocation: &Invocation) -> Step {
         let mut request = json!({ "type": invocation.f });
         for (key, value) in invocation.value.as_map().into_iter().flatten() {
-            // Which node is asked stands in the history only.
+            // The target node is recorded in the history, but is not part of the request.
             if let Some(name) = key.as_keyword().filter(|name| *name != "node") {
                 request[name] = value.to_json();
             }
@@ -73,7 +73,7 @@ impl<A: Fn(&str, &mut Fields<'_>) -> Answer> Client for ByFields<A> {
     }
 }
 
-/// The operations of a workload, and its client.
+/// The table of a workload's operations, which also serves as its client.
 pub(super) struct Calls(pub &'static [Call]);
 
 impl Calls {
@@ -112,14 +112,14 @@ impl Client for Calls {
     }
 }
 
-/// Returns operations for any thread, and then a read on each of them.
+/// Returns phases that run `stream` on any free thread, and then a final read on every thread.
 pub(super) fn with_final_reads(settings: &Settings, stream: impl Stream + 'static) -> Phases {
     let read = Invocation::new("read", Value::Nil).with("final?", true);
     Phases::main(Stagger::new(settings.rate, AnyThread(stream)))
         .then(FinalPhase::once_per_thread(read))
 }
 
-/// Returns as many reads as writes of 0, 1, 2, …, and then a read on each thread.
+/// Returns phases with an even mix of reads and writes of 0, 1, 2, …, and then a final read on every thread.
 pub(super) fn growing_set(settings: &Settings, write: &'static str) -> Phases {
     let mut values = 0_u64..;
     let stream = move |rng: &mut ChaCha8Rng| match rng.random::<bool>() {

@@ -1,4 +1,4 @@
-//! Reading the body of a reply against its closed schema.
+//! Reads the body of a reply and validates it against a schema that allows no extra fields.
 
 use std::fmt;
 
@@ -7,7 +7,7 @@ use serde_json::{Map, Value as Json};
 use crate::edn::{Value, is_json_integer};
 use crate::names::similar;
 
-/// A reply that does not have the form that the protocol demands.
+/// A reply that does not match the protocol's schema.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Malformed(pub String);
 
@@ -17,15 +17,15 @@ impl fmt::Display for Malformed {
     }
 }
 
-/// The fields of a reply. Each expected one is taken out; what is left over at the end is one too
-/// many: schemas are closed, so that a node that answers something else is told so.
+/// A reader for the fields of a reply. The client takes each expected field, and any remaining field is an error. This
+/// alerts the author of a node that replies with the wrong fields.
 pub struct Fields<'a> {
     body: &'a Map<String, Json>,
     seen: Vec<&'static str>,
 }
 
 impl<'a> Fields<'a> {
-    /// The fields of `body`, which must be of type `reply_type`.
+    /// Starts reading `body`, which must have the type `reply_type`.
     pub fn of(body: &'a Json, reply_type: &str) -> Result<Fields<'a>, Malformed> {
         let body = body
             .as_object()
@@ -46,7 +46,7 @@ impl<'a> Fields<'a> {
         })
     }
 
-    /// The field called `name`.
+    /// Takes the field `name`.
     pub fn take(&mut self, name: &'static str) -> Result<&'a Json, Malformed> {
         self.seen.push(name);
         self.body.get(name).ok_or_else(|| {
@@ -60,12 +60,12 @@ impl<'a> Fields<'a> {
         })
     }
 
-    /// The field called `name`, as a value for the history.
+    /// Takes the field `name` as a history value.
     pub fn take_any(&mut self, name: &'static str) -> Result<Value, Malformed> {
         self.take(name).map(Value::from_json)
     }
 
-    /// The integer called `name`.
+    /// Takes the field `name`, which must be an integer.
     pub fn take_integer(&mut self, name: &'static str) -> Result<Value, Malformed> {
         match self.take_any(name)? {
             value if value.is_integer() => Ok(value),
@@ -73,7 +73,7 @@ impl<'a> Fields<'a> {
         }
     }
 
-    /// The text called `name`, which must be one of these.
+    /// Takes the field `name`, which must be one of the strings in `words`.
     pub(super) fn take_one_of(
         &mut self,
         name: &'static str,
@@ -90,7 +90,7 @@ impl<'a> Fields<'a> {
         }
     }
 
-    /// The list called `name`. `null` counts as an empty one, and stays `null`.
+    /// Takes the field `name`, which must be a list. `null` is accepted as an empty list, and is returned as `nil`.
     pub fn take_list(&mut self, name: &'static str) -> Result<Value, Malformed> {
         match self.take_any(name)? {
             value @ (Value::Vector(_) | Value::Nil) => Ok(value),
@@ -98,7 +98,7 @@ impl<'a> Fields<'a> {
         }
     }
 
-    /// The object called `name`; unlike a list it cannot be `null`.
+    /// Takes the field `name`, which must be an object. Unlike a list, it cannot be `null`.
     pub fn take_object(&mut self, name: &'static str) -> Result<&'a Map<String, Json>, Malformed> {
         let value = self.take(name)?;
         value
@@ -106,7 +106,7 @@ impl<'a> Fields<'a> {
             .ok_or_else(|| Malformed(format!("{name} must be an object, not {value}")))
     }
 
-    /// The whole reply as a map with keywords.
+    /// Returns the whole reply as a map with keyword keys.
     pub(super) fn whole(&self) -> Value {
         let fields = self.body.iter();
         Value::Map(
@@ -116,7 +116,7 @@ impl<'a> Fields<'a> {
         )
     }
 
-    /// Checks that nothing is left over.
+    /// Checks that every field has been taken.
     pub fn end(self) -> Result<(), Malformed> {
         match self
             .body

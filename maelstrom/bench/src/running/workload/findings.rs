@@ -1,4 +1,4 @@
-//! What the checkers of jobs, leader election and orders have in common: findings with examples, and figures.
+//! Findings, examples and metrics, as shared by the jobs, leader-election and orders checkers.
 
 use std::collections::BTreeMap;
 
@@ -8,10 +8,10 @@ use crate::check::{Contradiction, Figure, Finding, Verdict};
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
 
-/// The reference of all anomalies. The file is a link to `docs/anomalies.md`, so that it is part of this package.
+/// The anomaly reference. The file is a symlink to `docs/anomalies.md`, so that it is included in this package.
 const REFERENCE: &str = include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/anomalies.md"));
 
-/// The meanings of one workload's anomalies, as the reference states them.
+/// Looks up the descriptions of one workload's anomalies in the reference.
 pub(super) struct Meanings {
     workload: &'static str,
 }
@@ -21,7 +21,7 @@ impl Meanings {
         Meanings { workload }
     }
 
-    /// Adds an anomaly with its meaning and its examples; nothing if there are no examples.
+    /// Adds an anomaly with its description and examples. Does nothing if there are no examples.
     pub fn add(&self, found: &mut Findings, anomaly: &str, examples: Vec<Example>) {
         let meaning = self.meaning(anomaly).expect("every anomaly has a meaning");
         found.add(anomaly, &meaning, examples);
@@ -36,7 +36,7 @@ impl Meanings {
         Some(first.to_lowercase() + &rest.replace('\n', " "))
     }
 
-    /// Adds anomalies with their examples, in this order.
+    /// Adds the anomalies in `order`, each with its examples.
     pub fn add_all<'a>(
         &self,
         found: &mut Findings,
@@ -49,7 +49,7 @@ impl Meanings {
     }
 }
 
-/// Returns the questions that no attempt got an answer to, by node.
+/// Returns the invocations whose last attempt did not succeed, sorted by node.
 pub(super) fn unanswered<'a>(
     asked: impl Iterator<Item = (&'a Operation, Option<&'a Operation>)>,
 ) -> impl Iterator<Item = &'a Operation> {
@@ -64,38 +64,38 @@ pub(super) fn unanswered<'a>(
     open.into_values()
 }
 
-/// Returns an example that one operation proves, and that ends with its place.
+/// Returns an example that cites one operation. Appends the operation's position in the history to `text`.
 pub(super) fn example_at(operation: &Operation, text: &str) -> Example {
     let text = format!("{text} ({})", place(operation));
     Example::new(text, [operation.index])
 }
 
-/// Returns a figure that a run may not have.
+/// Returns a metric whose value may be missing.
 pub(super) fn optional(name: &str, value: Option<f64>) -> Figure {
     let name = name.to_owned();
     Figure { name, value }
 }
 
-/// The text under a key; empty if there is none.
+/// Returns the string under a key, or an empty string if there is none.
 pub(super) fn text<'a>(value: &'a Value, name: &str) -> &'a str {
     value.get(name).and_then(Value::as_str).unwrap_or_default()
 }
 
-/// The integer under a key; 0 if there is none.
+/// Returns the integer under a key, or 0 if there is none.
 pub(super) fn number(value: &Value, name: &str) -> i64 {
     value.get(name).and_then(Value::as_int).unwrap_or_default()
 }
 
-/// What the checker of jobs, leader election or orders found out.
+/// The result of the jobs, leader-election or orders checker.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Report {
     pub findings: Vec<Finding>,
     pub contradictions: Vec<Contradiction>,
-    /// Why nothing was tested, if nothing was.
+    /// If the run tested nothing, the reason.
     pub untested: Option<String>,
     pub figures: Vec<Figure>,
     pub charts: Vec<Chart>,
-    /// Results beside the figures.
+    /// Additional entries of the results map.
     pub further: Vec<(Value, Value)>,
 }
 
@@ -132,7 +132,8 @@ impl Report {
     }
 }
 
-/// Implements `Analysis` for a struct with the field `report`. The anomaly is one that only the end of a run proves.
+/// Implements `Analysis` for a struct with a `report` field. `needs_the_end` names the anomaly that only a complete run
+/// can prove.
 macro_rules! analysis_by_report {
     ($analysis:ty, needs_the_end: $anomaly:literal) => {
         impl $crate::check::Analysis for $analysis {

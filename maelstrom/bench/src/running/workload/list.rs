@@ -1,4 +1,4 @@
-//! The workloads that a program knows.
+//! The registry of workloads.
 
 use std::sync::Arc;
 
@@ -8,7 +8,7 @@ use super::{
 };
 use crate::names::unknown;
 
-/// The built-in workloads, by name.
+/// Returns the built-in workloads, sorted by name.
 pub fn built_in() -> Vec<AnyWorkload> {
     vec![
         Arc::new(Broadcast),
@@ -27,12 +27,12 @@ pub fn built_in() -> Vec<AnyWorkload> {
     ]
 }
 
-/// A list of workloads in which each is found by its name.
+/// A list of workloads with unique names.
 #[derive(Clone, Debug)]
 pub struct Workloads(Vec<AnyWorkload>);
 
 impl Default for Workloads {
-    /// The built-in workloads.
+    /// Returns the built-in workloads.
     fn default() -> Workloads {
         Workloads(built_in())
     }
@@ -43,7 +43,7 @@ impl Workloads {
     ///
     /// # Panics
     ///
-    /// If there is one of the same name.
+    /// Panics if a workload with the same name exists.
     pub fn add(&mut self, workload: impl Workload + 'static) {
         let name = workload.name();
         assert!(
@@ -53,16 +53,16 @@ impl Workloads {
         self.0.push(Arc::new(workload));
     }
 
-    /// All workloads, in the order in which they were added.
+    /// Returns all workloads in insertion order.
     pub fn iter(&self) -> impl Iterator<Item = &AnyWorkload> {
         self.0.iter()
     }
 
-    /// The workload of this name.
+    /// Returns the workload with this name.
     ///
     /// # Errors
     ///
-    /// There is none; the text lists those that there are.
+    /// Returns an error that lists the available workloads if none has this name.
     pub fn find(&self, name: &str) -> Result<AnyWorkload, String> {
         let found = self.iter().find(|workload| workload.name() == name);
         found.cloned().ok_or_else(|| {

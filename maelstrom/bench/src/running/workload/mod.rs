@@ -1,11 +1,10 @@
-//! Workloads: what clients ask of a cluster, and what they demand of its answers.
+//! Workloads: the requests that clients send to a cluster, and the guarantees that the replies must meet.
 //!
-//! A [`Workload`] is one value that holds everything about one kind of test: its name, its protocol,
-//! its options, the operations that clients perform, how each operation becomes requests, and the
-//! checker that judges the finished history. The built-in ones are listed in [`built_in`]; a
-//! program of your own adds more (see `Workbench` of the crate `eddy`).
+//! A [`Workload`] defines one kind of test: its name, protocol and options, the operations that clients perform, the
+//! requests for each operation, and the checker for the finished history. [`built_in`] lists the built-in workloads.
+//! Your own program can add more (see `Workbench` in the `eddy` crate).
 //!
-//! Each workload has a folder. Read [`echo`](Echo) first: it is the smallest one.
+//! Each workload has its own directory. Start with [`echo`](Echo), which is the smallest.
 
 mod broadcast;
 mod calls;
@@ -57,118 +56,118 @@ use crate::generator::{Access, Generator, Invocation, OncePerThread};
 use crate::history::{History, Operation};
 use crate::nemesis::FaultSpec;
 
-/// A workload whose type does not matter.
+/// A shared, type-erased workload.
 pub type AnyWorkload = Arc<dyn Workload>;
 
-/// Everything that belongs to one kind of test.
+/// The definition of one kind of test.
 ///
-/// The value itself holds no state: what a run has to remember lives in the generators of its
-/// [`Phases`] and in its clients. So one value serves any number of runs, also at the same time.
+/// A workload is stateless. The state of a run lives in the generators of its [`Phases`] and in its clients, so one
+/// workload value can serve any number of concurrent runs.
 pub trait Workload: Send + Sync {
-    /// The name on the command line and in paths, such as `lin-kv`.
+    /// Returns the name used on the command line and in paths, such as `lin-kv`.
     fn name(&self) -> &str;
 
-    /// What clients do and what they demand, in one line.
+    /// Returns a one-line description of the operations and the required guarantee.
     fn summary(&self) -> &str;
 
-    /// The protocol as a page of Markdown: messages with examples, what the checker requires, the
-    /// official challenges, hints. `eddy workloads NAME` prints it.
+    /// Returns the protocol's Markdown page: example messages, the checker's requirements, the official challenges, and
+    /// hints. `eddy workloads NAME` prints it.
     fn protocol(&self) -> &str;
 
-    /// The requests of the protocol as data, from which forms are made.
+    /// Returns descriptions of the protocol's requests, from which input forms are built.
     fn requests(&self) -> Vec<RequestSpec> {
         Vec::new()
     }
 
-    /// The functions of its operations, such as `read` and `write`. A history with any other
-    /// function belongs to another workload.
+    /// Returns the functions of the operations, such as `read` and `write`. A history with any other function belongs
+    /// to a different workload.
     fn functions(&self) -> &[&str];
 
-    /// The fields of replies whose lists are sets: their order says nothing.
+    /// Returns the reply fields whose lists are sets, so that their order is irrelevant.
     fn sets(&self) -> &[&str] {
         &[]
     }
 
-    /// The options that it understands besides the common ones, with their defaults.
+    /// Returns the workload-specific options, with their defaults.
     fn options(&self) -> Vec<OptionSpec> {
         Vec::new()
     }
 
-    /// Checks that the settings fit, before anything is started.
+    /// Validates the settings before the run starts.
     ///
     /// # Errors
     ///
-    /// The settings do not fit; the text says which would.
+    /// Returns an error if the settings do not suit the workload. The message suggests valid settings.
     fn validate(&self, _settings: &Settings) -> Result<(), String> {
         Ok(())
     }
 
-    /// The number of client threads for so many nodes, unless an option says otherwise.
+    /// Returns the default number of client threads for a cluster with this many nodes.
     fn default_concurrency(&self, nodes: usize) -> usize {
         nodes
     }
 
-    /// The size of the runs in which a swarm searches for bugs.
+    /// Returns the size of the runs in which a swarm searches for bugs.
     fn scale(&self) -> Scale {
         Scale::SMALL
     }
 
-    /// The faults that only this workload has.
+    /// Returns the workload-specific faults.
     fn faults(&self, _settings: &Settings) -> Vec<FaultSpec> {
         Vec::new()
     }
 
-    /// Returns the operation whose client sends this request to `node`; `None` if there is none. By it
-    /// a request that a person sends becomes part of the history, and is judged.
+    /// Returns the operation that would send this request to `node`, if there is one. This lets a manually sent request
+    /// become part of the history and be checked.
     fn operation(&self, _node: &str, _request: &Json) -> Option<Invocation> {
         None
     }
 
-    /// Returns the operations with which the [adversary](crate::nemesis::Adversary) writes something unique on `node`,
-    /// or reads it back. One client performs them in order, until one does not succeed. Each write has a value of its
-    /// own, and the workload's own operations use neither the keys nor the values.
+    /// Returns the operations with which the [adversary](crate::nemesis::Adversary) writes a unique value on `node` or
+    /// reads it back. One client performs them in order, and stops at the first that does not succeed. Each write has a
+    /// unique value, and the workload's own operations use neither these keys nor these values.
     ///
     /// By default there are none, and the adversary attacks only the workload's own traffic.
     fn probe(&self, _access: Access, _node: &str, _settings: &Settings) -> Vec<Invocation> {
         Vec::new()
     }
 
-    /// Returns whether a write of [`Workload::probe`] that ended `ok` like this shows that the cluster made progress.
-    /// The adversary strikes at such moments.
+    /// Returns whether this `ok` completion of a write from [`Workload::probe`] shows that the cluster made progress.
+    /// The adversary injects its faults at such moments.
     fn shows_progress(&self, _completion: &Operation) -> bool {
         true
     }
 
-    /// Returns the rate of the workload's own traffic with these settings, which a person can change
-    /// while the run goes on: operations a second, or what the workload has instead.
+    /// Returns the rate of the workload's own traffic, which the user can change during a run. The unit is operations
+    /// per second, unless the workload has its own measure of load.
     fn traffic(&self, settings: &Settings) -> f64 {
         settings.rate
     }
 
-    /// The operations of a run. The settings were accepted by [`Workload::validate`].
+    /// Returns the generators of a run. The settings have passed [`Workload::validate`].
     fn phases(&self, settings: &Settings) -> Phases;
 
-    /// A client, connected to one node. A thread gets a fresh one when its operation ends `info`,
-    /// unless [`Rules::reusable`] says otherwise.
+    /// Creates a client for one node. A thread gets a new client when an operation completes as `info`, unless
+    /// [`Rules::reusable`] is set.
     fn client(&self, settings: &Settings) -> Box<dyn Client>;
 
-    /// A request that each node must answer before the first operation.
+    /// Returns a request that the node must answer before the first operation, if there is one.
     fn set_up(&self, _settings: &Settings, _node: &str) -> Option<SetUp> {
         None
     }
 
-    /// Returns whether [`Workload::set_up`] gives every node the same request, so that it needs to be
-    /// built only once: it may be long in a large cluster.
+    /// Returns whether [`Workload::set_up`] is the same for every node. The request, which can be large in a large
+    /// cluster, is then built only once.
     fn has_common_set_up(&self) -> bool {
         false
     }
 
-    /// How errors become outcomes.
+    /// Returns the rules that map errors to operation outcomes.
     fn rules(&self, _settings: &Settings) -> Rules {
         Rules::default()
     }
 
-    /// Judges a finished history.
+    /// Checks a finished history.
     fn check(&self, history: &History, settings: &Settings) -> Box<dyn Analysis>;
 }
 
@@ -208,16 +207,16 @@ impl Scale {
     };
 }
 
-/// The operations of a run.
+/// The generators for the phases of a run.
 pub struct Phases {
     /// Operations while faults are injected. The phase ends with the run's time limit.
     pub main: Box<dyn Generator>,
-    /// Operations after faults are healed and the cluster had time to recover, if there are any.
+    /// The optional final phase, which runs after faults are healed and the cluster has had time to recover.
     pub last: Option<FinalPhase>,
 }
 
 impl Phases {
-    /// Only a main phase.
+    /// Creates a main phase without a final phase.
     pub fn main(generator: impl Generator + 'static) -> Phases {
         Phases {
             main: Box::new(generator),
@@ -225,7 +224,7 @@ impl Phases {
         }
     }
 
-    /// The same, followed by a final phase.
+    /// Adds a final phase.
     pub fn then(self, last: FinalPhase) -> Phases {
         Phases {
             last: Some(last),
@@ -238,12 +237,12 @@ impl Phases {
 pub struct FinalPhase {
     /// The operations.
     pub generator: Box<dyn Generator>,
-    /// The longest time that the phase takes; no limit if `None`.
+    /// The time limit of the phase, if any.
     pub limit: Option<Duration>,
 }
 
 impl FinalPhase {
-    /// The same operation once on every thread, however long that takes.
+    /// Creates a phase that performs the operation once on every thread, without a time limit.
     pub fn once_per_thread(invocation: Invocation) -> FinalPhase {
         FinalPhase {
             generator: Box::new(OncePerThread::new(invocation)),
@@ -257,29 +256,29 @@ impl FinalPhase {
 pub struct SetUp {
     /// The body of the request, without `msg_id`.
     pub request: Json,
-    /// The type of the only good answer, such as `topology_ok`.
+    /// The expected type of the reply, such as `topology_ok`.
     pub reply_type: Cow<'static, str>,
-    /// Whether a node that was killed and started again is set up again.
+    /// Whether the request is sent again after a node restarts.
     pub after_restart: bool,
 }
 
-/// How the errors of a workload's calls become the outcomes of its operations.
+/// The rules that map the errors of a workload's calls to the outcomes of its operations.
 #[derive(Clone, Debug)]
 pub struct Rules {
-    /// Whether error replies and timeouts are distinguished at all. If not, each of them is an
-    /// exception, and the operation is indeterminate.
+    /// Whether the client interprets error replies and timeouts. If not, each is recorded as an exception, and the
+    /// operation is indeterminate.
     pub handles_errors: bool,
-    /// The functions that change nothing, so that an unanswered one certainly did not happen.
+    /// The functions without side effects. An unanswered operation of such a function counts as failed.
     pub idempotent: Vec<Cow<'static, str>>,
     /// Whether a thread keeps its connection when an operation ends `info`.
     pub reusable: bool,
-    /// The longest time that a client waits for the answer to one call.
+    /// How long a client waits for the reply to one call.
     pub timeout: Duration,
 }
 
 impl Default for Rules {
-    /// Errors are distinguished, nothing is idempotent, clients are replaced, and a call waits for
-    /// 5 s.
+    /// Returns rules under which errors are interpreted, no function is idempotent, clients are not reused, and calls
+    /// time out after 5 s.
     fn default() -> Rules {
         Rules {
             handles_errors: true,
@@ -290,17 +289,16 @@ impl Default for Rules {
     }
 }
 
-/// A client's side of one operation after the other: a state machine between calls.
+/// A state machine that performs one operation at a time, as a sequence of calls to a node.
 pub trait Client {
     /// Begins an operation.
     fn invoke(&mut self, invocation: &Invocation) -> Step;
 
-    /// Continues the operation, now that the last call was answered with `body`, which is not an
-    /// error.
+    /// Continues the operation with `body`, the reply to the last call. The reply is never an error message.
     ///
     /// # Errors
     ///
-    /// The answer does not have the form that the protocol demands.
+    /// Returns an error if the reply does not match the protocol's schema.
     fn reply(&mut self, invocation: &Invocation, body: &Json) -> Result<Step, Malformed>;
 }
 

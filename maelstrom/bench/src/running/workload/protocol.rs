@@ -1,9 +1,9 @@
-//! The requests of a protocol as data, beside the page that explains them.
+//! Machine-readable descriptions of a protocol's requests, which complement its Markdown page.
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
-/// A request that nodes must answer, with what a form needs to send one.
+/// A request that nodes must answer, described in enough detail to build an input form.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct RequestSpec {
@@ -11,7 +11,7 @@ pub struct RequestSpec {
     pub request: Json,
     /// A reply to the example, without `in_reply_to`.
     pub reply: Json,
-    /// The fields beside `type`, in the order in which people give them.
+    /// The fields other than `type`, in input order.
     #[serde(default)]
     pub fields: Vec<FieldSpec>,
     /// Who sends the request in a run.
@@ -19,15 +19,15 @@ pub struct RequestSpec {
     pub from: Source,
 }
 
-/// A field of a request. Its example shows which kind of value it takes.
+/// A field of a request. The example request shows the field's type.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct FieldSpec {
     /// The name.
     pub name: String,
-    /// What the value stands for, in a few words.
+    /// A short description of the value.
     pub about: String,
-    /// Whether each request has a value of its own.
+    /// Whether each request needs a unique value.
     #[serde(default, rename = "new")]
     pub is_new: bool,
 }
@@ -39,16 +39,16 @@ pub enum Source {
     /// A client, as an operation.
     #[default]
     Client,
-    /// The bench, to set a node up.
+    /// The harness, when it sets up a node.
     Bench,
 }
 
 impl RequestSpec {
-    /// Reads the requests of a protocol from a list in JSON.
+    /// Parses the requests of a protocol from a JSON list.
     ///
     /// # Panics
     ///
-    /// If the text has another form: it is part of the program.
+    /// Panics if the text is not such a list. The text is expected to be compiled into the program.
     pub fn parse_all(text: &str) -> Vec<RequestSpec> {
         serde_json::from_str(text).unwrap_or_else(|error| panic!("a protocol as data: {error}"))
     }

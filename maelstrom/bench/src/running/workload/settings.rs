@@ -1,4 +1,4 @@
-//! The settings of a run: what is common to all workloads, and the options of each.
+//! The settings of a run: those common to all workloads, and the workload-specific options.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -10,11 +10,11 @@ use super::Workload;
 use crate::check::Availability;
 use crate::limits::Limit;
 
-/// What a workload's generators, clients and checker know about a run.
+/// The settings of a run, as seen by a workload's generators, clients and checker.
 #[derive(Clone, Debug)]
 pub struct Settings {
-    /// The names of the nodes. Client thread *i* talks to node *i* modulo their number. Empty where
-    /// a history is judged of which nothing else is known.
+    /// The names of the nodes. Client thread *i* talks to node *i* modulo the node count. Empty when checking a history
+    /// whose nodes are unknown.
     pub nodes: Vec<String>,
     /// Operations per second over all clients; 0 for none.
     pub rate: f64,
@@ -24,15 +24,15 @@ pub struct Settings {
     pub latency: Duration,
     /// The length of the main phase.
     pub time_limit: Duration,
-    /// The least fraction of operations that must succeed, if any is demanded.
+    /// The minimum fraction of operations that must succeed, if any.
     pub availability: Option<Availability>,
     /// The workload's own options.
     pub options: Options,
 }
 
 impl Settings {
-    /// The settings of a run of `workload` on `nodes` with upstream's defaults: one client thread
-    /// per node, 5 operations per second for 60 s, no latency.
+    /// Returns Maelstrom's default settings for `workload` on `nodes`: one client thread per node, 5 operations per
+    /// second for 60 s, and no latency.
     pub fn new(workload: &dyn Workload, nodes: Vec<String>) -> Settings {
         Settings {
             concurrency: nodes.len(),
@@ -45,12 +45,13 @@ impl Settings {
         }
     }
 
-    /// The settings for judging a history without knowing how it came about.
+    /// Returns the settings for checking a history whose run is unknown.
     pub fn of_history(workload: &dyn Workload) -> Settings {
         Settings::new(workload, Vec::new())
     }
 
-    /// Checks that every node has a client thread, for a workload that does this with each.
+    /// Checks that every node has a client thread. The error starts with the reason `what`, and suggests `hint` threads
+    /// per node.
     pub(super) fn require_all_nodes(&self, what: &str, hint: usize) -> Result<(), String> {
         let (threads, nodes) = (self.concurrency, self.nodes.len());
         match threads >= nodes {
@@ -62,7 +63,7 @@ impl Settings {
         }
     }
 
-    /// The node that the client `process` talks to, if nodes and threads are known.
+    /// Returns the node that the client `process` talks to, if the nodes and threads are known.
     pub fn node_of(&self, process: u64) -> Option<&str> {
         let thread = process.checked_rem(self.concurrency as u64)? as usize;
         let node = thread.checked_rem(self.nodes.len())?;
@@ -70,24 +71,24 @@ impl Settings {
     }
 }
 
-/// An option that a workload understands, as it stands on the command line: `--key-count 10`.
+/// A command-line option of a workload, such as `--key-count 10`.
 #[derive(Clone, Debug)]
 pub struct OptionSpec {
-    /// The name without hyphens in front: `key-count`.
+    /// The name without leading hyphens: `key-count`.
     pub name: Cow<'static, str>,
-    /// What stands for the value in help texts, such as `N`; empty for a flag.
+    /// The placeholder for the value in help texts, such as `N`. Empty for a flag.
     pub value_name: Cow<'static, str>,
-    /// The value that holds if none is given.
+    /// The default value.
     pub default: String,
     /// One line of help.
     pub help: Cow<'static, str>,
     accepts: fn(&str) -> Result<(), String>,
-    /// The largest value of a whole number.
+    /// The upper limit for an integer value.
     limit: Option<Limit>,
 }
 
 impl OptionSpec {
-    /// An option whose values are those that `accepts` accepts; its error says what was expected.
+    /// Creates an option whose values are validated by `accepts`. Its error should describe the expected value.
     pub fn new(
         name: impl Into<Cow<'static, str>>,
         value_name: impl Into<Cow<'static, str>>,
@@ -105,7 +106,7 @@ impl OptionSpec {
         }
     }
 
-    /// A positive whole number.
+    /// Creates an option that takes a positive integer.
     pub fn count(
         name: impl Into<Cow<'static, str>>,
         default: u64,
@@ -117,7 +118,7 @@ impl OptionSpec {
         })
     }
 
-    /// Refuses whole numbers above a limit.
+    /// Rejects integers above `limit`.
     pub(crate) fn up_to(self, limit: Limit) -> OptionSpec {
         OptionSpec {
             limit: Some(limit),
@@ -125,7 +126,7 @@ impl OptionSpec {
         }
     }
 
-    /// A number from 0 to 1.
+    /// Creates an option that takes a number from 0 to 1.
     pub fn fraction(
         name: impl Into<Cow<'static, str>>,
         default: f64,
@@ -137,7 +138,7 @@ impl OptionSpec {
         })
     }
 
-    /// A flag, which is off by default.
+    /// Creates a flag that is off by default.
     pub fn flag(
         name: impl Into<Cow<'static, str>>,
         help: impl Into<Cow<'static, str>>,
@@ -148,7 +149,7 @@ impl OptionSpec {
         })
     }
 
-    /// Whether the option is a flag, which stands without a value.
+    /// Returns whether the option is a flag, which takes no value.
     pub fn is_flag(&self) -> bool {
         self.value_name.is_empty()
     }
@@ -157,7 +158,7 @@ impl OptionSpec {
     ///
     /// # Errors
     ///
-    /// The option does not take this value; the text says what it takes.
+    /// Returns an error that describes the valid values if `value` is not one of them.
     pub fn accept(&self, value: &str) -> Result<(), String> {
         (self.accepts)(value)?;
         match (self.limit, value.parse::<u64>()) {
@@ -174,7 +175,7 @@ impl OptionSpec {
 pub struct Options(BTreeMap<String, String>);
 
 impl Options {
-    /// The default of each option.
+    /// Returns the default of each option.
     pub fn defaults(specs: &[OptionSpec]) -> Options {
         let defaults = specs
             .iter()
@@ -182,35 +183,34 @@ impl Options {
         Options(defaults.collect())
     }
 
-    /// The value of an option.
+    /// Returns the parsed value of an option.
     ///
     /// # Panics
     ///
-    /// If the workload does not declare the option, or declares it with values that are not of
-    /// this type.
+    /// Panics if the workload does not declare the option, or if its value does not parse as `T`.
     pub fn get<T: FromStr>(&self, name: &str) -> T {
         let text = self.text(name);
         text.parse()
             .unwrap_or_else(|_| panic!("option {name} is declared with other values than {text}"))
     }
 
-    /// The value of an option as it was given.
+    /// Returns the unparsed value of an option.
     ///
     /// # Panics
     ///
-    /// If the workload does not declare the option.
+    /// Panics if the workload does not declare the option.
     pub fn text(&self, name: &str) -> &str {
         self.0
             .get(name)
             .unwrap_or_else(|| panic!("the workload does not declare the option {name}"))
     }
 
-    /// Sets an option, whose value was accepted by its [`OptionSpec`].
+    /// Sets an option. The caller must have validated the value with the option's [`OptionSpec`].
     pub fn set(&mut self, name: impl Into<String>, value: impl fmt::Display) {
         self.0.insert(name.into(), value.to_string());
     }
 
-    /// All options with their values, by name.
+    /// Returns all options with their values, sorted by name.
     pub fn iter(&self) -> impl Iterator<Item = (&str, &str)> {
         self.0
             .iter()

@@ -1,10 +1,10 @@
-//! Logs that are stored correctly, and polled with a flaw.
+//! Logs that store messages correctly, but have a flaw in their polls.
 
 use glomers::prelude::*;
 
 use super::{Logs, Right};
 
-/// Changes what a poll returns, with a probability.
+/// A change to the result of a poll, applied to one in `ONE_IN` polls on average.
 pub trait Distortion: Default + 'static {
     const ONE_IN: u32;
 
@@ -63,7 +63,7 @@ impl Distortion for Reverses {
     }
 }
 
-/// Never shows the newest message.
+/// Never returns the newest message.
 #[derive(Default)]
 pub struct HidesTheNewest;
 
@@ -75,7 +75,7 @@ impl Distortion for HidesTheNewest {
     }
 }
 
-/// Shows nothing at one node, as if it did not learn what the others store.
+/// Returns no messages on one node, as if that node never received the other nodes' writes.
 #[derive(Default)]
 pub struct DeafNode;
 
@@ -88,7 +88,7 @@ impl Logs for DeafNode {
     }
 }
 
-/// Shows messages again that a client has seen.
+/// Returns messages that the client has already seen.
 #[derive(Default)]
 pub struct GoesBack;
 
@@ -99,7 +99,7 @@ impl Logs for GoesBack {
     }
 }
 
-/// Shows the next message before it is sent, by a guess that is right.
+/// Returns the next message before it is sent, by guessing it correctly.
 #[derive(Default)]
 pub struct ForeseesMessages;
 

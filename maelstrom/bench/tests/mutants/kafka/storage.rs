@@ -1,4 +1,4 @@
-//! Logs that are stored with a flaw.
+//! Logs with a flaw in how they store messages.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -29,7 +29,7 @@ impl Logs for LosesOneInAHundred {
     }
 }
 
-/// Repeats a send that may have succeeded.
+/// Retries a send that may have succeeded.
 #[derive(Default)]
 pub struct RepeatsSends;
 

@@ -1,4 +1,4 @@
-//! Ways of executing transactions on one node.
+//! Single-node databases: one correct, and the others with one flaw each.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -8,7 +8,7 @@ use glomers::prelude::*;
 use super::Function::{R, W};
 use super::{Database, MicroOp, Registers, last_writes, pause, perform};
 
-/// Executes one transaction after the other, which is correct.
+/// Executes transactions serially, which is correct.
 #[derive(Default)]
 pub struct Serial(RefCell<Registers>);
 
@@ -82,10 +82,10 @@ impl Database for WritesFirst {
     }
 }
 
-/// Lets transactions read values that others have not yet written.
+/// Lets transactions read values that other transactions have not written yet.
 ///
-/// The order of versions shows that. It is all that reads show of the order of writes, and the only
-/// reason for which this workload ever rejects a database at read uncommitted.
+/// This flaw shows up as a cyclic version order. Reads reveal nothing else about the order of writes, so it is the only
+/// anomaly for which this workload rejects a database at read uncommitted.
 #[derive(Default)]
 pub struct AboutToWrite {
     next: Cell<u64>,
@@ -126,7 +126,7 @@ impl Database for Forgetful {
     }
 }
 
-/// Reads committed values, each register once and at the time of its first step; writes at the end.
+/// Reads the committed value of each register when it is first accessed, and applies all writes at the end.
 #[derive(Default)]
 pub struct ReadsCommitted(RefCell<Registers>);
 
@@ -163,7 +163,7 @@ impl Database for Careless {
     }
 }
 
-/// Reads from a snapshot; of two that write to one register, the first to commit wins.
+/// Implements snapshot isolation: of two transactions that write the same register, the first to commit wins.
 #[derive(Default)]
 pub struct Snapshots {
     registers: RefCell<Registers>,
@@ -192,7 +192,7 @@ impl Database for Snapshots {
     }
 }
 
-/// Answers read-only transactions from a copy, which is renewed after every 20 transactions.
+/// Serves read-only transactions from a copy that is refreshed every 20 transactions.
 #[derive(Default)]
 pub struct Stale {
     registers: RefCell<Registers>,

@@ -1,4 +1,4 @@
-//! Pausing a node, stopping one that spins, and noticing one that panics.
+//! A wrapper around a node's future that can pause the node, stop it if it spins, and record its panic.
 
 use std::cell::{Cell, OnceCell, RefCell};
 use std::pin::Pin;
@@ -9,8 +9,8 @@ use std::task::{Poll, Waker};
 use super::heartbeat::Heartbeat;
 use crate::panics;
 
-/// The number of times that a node may be scheduled while time stands still. A node that needs more
-/// is spinning: even one that receives messages from hundreds of others at one instant needs fewer.
+/// The maximum number of polls of a node at one instant of virtual time. A node that needs more is spinning. Even a
+/// node that receives messages from hundreds of peers at once stays below this limit.
 pub(super) const MAX_POLLS: u64 = 100_000;
 
 /// Whether a node may run.
@@ -33,10 +33,10 @@ impl Gate {
     }
 }
 
-/// The instants of a run, and the node that spins at the current one.
+/// Tracks the current instant of virtual time, and which node is spinning in it, if any.
 #[derive(Default)]
 pub(super) struct Instants {
-    /// The number of times that time has passed.
+    /// The number of times that the clock has advanced.
     current: Cell<u64>,
     spinning: Cell<Option<usize>>,
 }
@@ -48,7 +48,7 @@ impl Instants {
         self.spinning.set(None);
     }
 
-    /// The node that was scheduled more than [`MAX_POLLS`] times at this instant.
+    /// Returns the node that was polled more than [`MAX_POLLS`] times at this instant, if any.
     pub(super) fn spinning(&self) -> Option<usize> {
         self.spinning.get()
     }
@@ -60,7 +60,7 @@ pub(super) struct Gated<F> {
     pub(super) gate: Rc<Gate>,
     pub(super) instants: Rc<Instants>,
     pub(super) heartbeat: Arc<Heartbeat>,
-    /// The first panic of any node, with the node's number.
+    /// The first panic of any node, with the node's index.
     pub(super) panic: Rc<OnceCell<(usize, String)>>,
     /// The instant of the last poll.
     pub(super) instant: u64,

@@ -1,12 +1,11 @@
-//! Noticing a simulated node that never yields.
+//! Detects a simulated node that never yields.
 //!
-//! A node in an endless loop without `.await` keeps its thread, and nothing can interrupt it. So
-//! one thread of this process watches all simulated hosts. When a single poll of a node lasts too
-//! long it reports the node, and once no other simulation runs it ends the process, which would
-//! otherwise hang.
+//! A node in an endless loop without `.await` blocks its thread, and nothing can interrupt it. A watcher thread
+//! therefore monitors all simulated hosts in the process. When a single poll of a node takes too long, the watcher
+//! reports the node. Once no other simulation is running, it exits the process, which would otherwise hang.
 //!
-//! The watcher counts its checks, and does not read a clock: a process that was suspended for an hour
-//! did not hang for an hour.
+//! The watcher counts its checks instead of reading a clock, so that a suspended process is not mistaken for a hung
+//! one.
 
 use std::io::Write;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -15,26 +14,26 @@ use std::time::Duration;
 
 use crate::seed::Seed;
 
-/// The interval of the checks of all hosts.
+/// The interval between the watcher's checks.
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 
-/// The number of checks, 30 s, after which a poll is considered endless. Polls normally take microseconds.
+/// The number of checks (30 s) after which a poll is considered endless. Polls normally take microseconds.
 const MAX_POLL_CHECKS: u32 = 15;
 
-/// The number of checks, 10 s, without any other running simulation after which the process is ended.
+/// The number of checks (10 s) for which all remaining hosts must be stuck before the process exits.
 const GRACE_CHECKS: u32 = 5;
 
-/// The exit status of a process that the watcher ends. It equals that of a test that panicked.
+/// The exit status when the watcher ends the process. It matches the status of a test that panicked.
 const EXIT_STATUS: i32 = 101;
 
-/// The progress of the nodes of one host, as the watcher reads it.
+/// The progress of one host's nodes, shared with the watcher.
 #[derive(Debug)]
 pub(super) struct Heartbeat {
     seed: Seed,
     names: Vec<String>,
     /// Twice the number of polls so far, plus one during a poll.
     beats: AtomicU64,
-    /// The node that is, or was last, polled.
+    /// The node that is being polled, or was polled last.
     node: AtomicU64,
 }
 

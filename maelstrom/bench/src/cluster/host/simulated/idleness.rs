@@ -1,12 +1,12 @@
-//! Detects that no task has anything to do.
+//! Detects when all tasks are idle.
 
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::Waker;
 
-/// Detects that no task has anything to do. Tokio reports this just before it parks its thread, and
-/// would then let time pass; waking a task at that moment prevents it. (The order of the two is not
-/// documented; a test of the simulated host fails if it changes.)
+/// Detects when all tasks are idle. Tokio calls a hook just before it parks its thread and advances the paused clock.
+/// Waking a task from that hook keeps the clock from advancing. This order is undocumented, so a test of the simulated
+/// host checks it.
 #[derive(Default)]
 pub(super) struct Idleness {
     is_noted: AtomicBool,
@@ -14,13 +14,13 @@ pub(super) struct Idleness {
 }
 
 impl Idleness {
-    /// Wakes `watcher` the next time that no task has anything to do.
+    /// Wakes `watcher` the next time that all tasks are idle.
     pub(super) fn watch(&self, watcher: Option<Waker>) {
         self.is_noted.store(false, Ordering::Relaxed);
         *self.watcher() = watcher;
     }
 
-    /// Records that no task has anything to do.
+    /// Records that all tasks are idle.
     pub(super) fn note(&self) {
         if let Some(watcher) = self.watcher().take() {
             self.is_noted.store(true, Ordering::Relaxed);

@@ -1,12 +1,11 @@
-//! Nodes as tasks, in virtual time.
+//! Runs nodes as in-process tasks, in virtual time.
 //!
-//! Every node runs in one tokio runtime whose clock is paused: it stands still while any node has
-//! something to do, and jumps to the next timer when all are idle. Seconds of a run take
-//! milliseconds, and the same seed gives the same run.
+//! All nodes run in one tokio runtime with a paused clock. The clock is frozen while any node has work to do, and jumps
+//! to the next timer when all nodes are idle. Seconds of virtual time take milliseconds, and the same seed gives the
+//! same run.
 //!
-//! Tokio's timers count whole milliseconds, but the events of a run have times in nanoseconds. So
-//! the host keeps the exact time of the latest event beside tokio's clock, which is never more than
-//! a millisecond ahead of it.
+//! Tokio's timers have millisecond resolution, but the events of a run have nanosecond timestamps. The host therefore
+//! tracks the exact time of the latest event separately. Tokio's clock is at most one millisecond ahead of that time.
 
 mod gate;
 mod heartbeat;
@@ -41,14 +40,14 @@ use output::{Lines, Output};
 /// The time that the nodes' wall clocks show when a run begins: 1 January 2024.
 const EPOCH: Duration = Duration::from_secs(1_704_067_200);
 
-/// The number of lines that one node may write while time stands still.
+/// The maximum number of lines that one node may write at one instant of virtual time.
 const MAX_LINES: u64 = 100_000;
 
-/// The number of bytes that nodes may be handed before they run. In a large cluster the set-up of all nodes
-/// together, which is due at one instant, would take more memory than the rest of the run.
+/// The maximum number of bytes to queue for the nodes before letting them run. In a large cluster, the setup requests
+/// of all nodes are due at the same instant, and would take more memory than the rest of the run.
 const MAX_UNREAD_BYTES: usize = 1 << 20;
 
-/// The time until which the host waits if nothing is due: longer than any run.
+/// The deadline to use when nothing is due. It is later than the end of any run.
 const FAR_FUTURE: Duration = Duration::from_secs(365 * 86_400);
 
 type Task = Pin<Box<dyn Future<Output = Result<()>>>>;
@@ -71,36 +70,36 @@ impl NodeFactory {
 
 /// Runs nodes inside this process, in virtual time.
 pub struct SimulatedHost {
-    /// The nodes' tasks. (Not a `LocalRuntime`: inside one, what a node spawns would not belong to the
-    /// node's own set of tasks, and neither pause nor end with it.)
+    /// The nodes' tasks. This is not a `LocalRuntime`, because the tasks that a node spawns would then not belong to
+    /// the node's own task set, and would neither pause nor end with the node.
     tasks: LocalSet,
     runtime: Runtime,
     idleness: Arc<Idleness>,
     instants: Rc<Instants>,
     heartbeat: Arc<Heartbeat>,
-    /// The first panic of any node, with the node's number.
+    /// The first panic of any node, with the node's index.
     panic: Rc<OnceCell<(usize, String)>>,
     factory: NodeFactory,
     seed: Seed,
     names: Vec<String>,
     nodes: Vec<Option<Node>>,
     clock_offsets_ms: Vec<Rc<Cell<i64>>>,
-    /// How often each node was started. Each start has a number and a seed of its own.
+    /// How often each node has been started. Each incarnation has its own number and seed.
     starts: Vec<u64>,
     outputs: mpsc::UnboundedReceiver<Output>,
     output: mpsc::UnboundedSender<Output>,
     /// Tokio's time at which the run began.
     origin: Instant,
     now: Duration,
-    /// The number of lines that each node wrote since time last passed.
+    /// The number of lines that each node has written since the clock last advanced.
     lines_at_once: Vec<u64>,
-    /// The number of bytes that nodes were handed since they last ran.
+    /// The number of bytes queued for the nodes since they last ran.
     unread_bytes: usize,
-    /// Prints what nodes log.
+    /// Whether to print the nodes' log lines.
     verbose: bool,
-    /// What nodes logged since time last passed, with tokio's time.
+    /// The lines logged since the clock last advanced, stamped with tokio's time.
     logging: Rc<RefCell<Vec<StderrLine>>>,
-    /// The same from before, with the exact time.
+    /// Earlier log lines, stamped with the exact time.
     logged: Vec<StderrLine>,
 }
 
@@ -149,19 +148,19 @@ impl SimulatedHost {
         })
     }
 
-    /// Sets whether what nodes log is printed.
+    /// Sets whether the nodes' log lines are printed.
     pub fn verbose(mut self, verbose: bool) -> SimulatedHost {
         self.verbose = verbose;
         self
     }
 
-    /// Sets whether nodes that start on this thread from now on say their state.
+    /// Sets whether nodes that start on this thread from now on report their state.
     pub fn watch_states(self, watches_states: bool) -> SimulatedHost {
         glomers::watch_states(watches_states);
         self
     }
 
-    /// Gives what nodes logged just now the exact time, which is a little before tokio's.
+    /// Stamps the latest log lines with the exact time, which can be slightly before tokio's time.
     fn note_stderr(&mut self) {
         let now = self.now;
         let mut logging = self.logging.borrow_mut();
@@ -171,12 +170,12 @@ impl SimulatedHost {
         }));
     }
 
-    /// Runs a future beside the nodes, on their clock: a script of faults, say.
+    /// Runs a future, such as a fault script, alongside the nodes and on their clock.
     pub fn spawn(&self, script: impl Future<Output = ()> + 'static) {
         self.tasks.spawn_local(script);
     }
 
-    /// Lets every task run until none has anything to do; with `until_output`, or a node writes something.
+    /// Runs the tasks until all are idle or, if `until_output` is set, until a node produces output.
     fn run_tasks(&mut self, until_output: bool) -> Result<Option<Output>> {
         self.unread_bytes = 0;
         self.idleness.watch(None);
@@ -198,7 +197,7 @@ impl SimulatedHost {
         })))
     }
 
-    /// Lets time pass until a node writes something, or until `until`.
+    /// Advances time until a node produces output or the deadline `until` is reached.
     fn pass_time(&mut self, until: Option<Duration>) -> Option<Output> {
         let deadline = self.origin + until.unwrap_or(FAR_FUTURE);
         self.runtime.block_on(self.tasks.run_until(async {
@@ -215,7 +214,7 @@ impl SimulatedHost {
         Instant::now() - self.origin
     }
 
-    /// Runs the nodes until something happens, at most until `until`.
+    /// Runs the nodes until the next event or the deadline `until`.
     fn next_event(&mut self, until: Option<Duration>) -> Result<Event> {
         loop {
             let output = match self.run_tasks(true)? {
@@ -246,7 +245,7 @@ impl SimulatedHost {
         }
     }
 
-    /// Returns the event of an output, unless its node was killed meanwhile.
+    /// Converts an output to an event. Returns `None` if the node has since been killed.
     fn event(&mut self, output: Output) -> Result<Option<Event>> {
         let (node, number) = match &output {
             Output::Line(node, number, _) | Output::Ended(node, number, _) => (*node, *number),
@@ -281,7 +280,7 @@ impl SimulatedHost {
     }
 }
 
-/// The runtime owns what notices that it is idle, which may hold a waker of the runtime.
+/// Breaks a reference cycle: the runtime owns the idleness detector, which may hold a waker of the runtime.
 impl Drop for SimulatedHost {
     fn drop(&mut self) {
         self.idleness.watch(None);
@@ -295,7 +294,7 @@ impl Host for SimulatedHost {
 
     #[expect(clippy::print_stderr, reason = "the harness of tests captures it")]
     fn start(&mut self, node: usize) -> Result<()> {
-        // Does not depend on the order in which nodes are started again.
+        // The incarnation number does not depend on the order in which nodes restart.
         let number = node as u64 + self.starts[node] * self.names.len() as u64;
         self.starts[node] += 1;
         let (to_node, inbound) = mpsc::unbounded_channel();
@@ -371,14 +370,14 @@ impl Host for SimulatedHost {
         // A node that has just ended receives nothing.
         let _ = running.to_node.send(line);
         if self.unread_bytes > MAX_UNREAD_BYTES {
-            // A node that spins is still found when time is to pass.
+            // Ignore the error, because a spinning node is detected again before time advances.
             let _ = self.run_tasks(false);
         }
     }
 
     fn wait(&mut self, until: Option<Duration>) -> Result<Event> {
         let event = self.next_event(until);
-        // The runtime survives a panic of a handler or task, but a test must not: it may be a failed assertion.
+        // The runtime survives a panic in a handler or task, but the test must fail: it may be a failed assertion.
         match self.panic.get() {
             Some((node, panic)) => bail!("node {} {panic}", self.names[*node]),
             None => event,
@@ -388,8 +387,8 @@ impl Host for SimulatedHost {
     fn kill(&mut self, node: usize) -> Result<()> {
         let running = self.nodes[node].take();
         let running = running.with_context(|| format!("{} is not running", self.names[node]))?;
-        // A killed process runs no destructor, which might save what the node has in memory. So its task stays
-        // as it is, and is dropped after the run.
+        // A killed process runs no destructors, which could otherwise save the node's in-memory state. The task is
+        // therefore only frozen, and is dropped after the run.
         running.gate.close();
         Ok(())
     }

@@ -1,16 +1,16 @@
-//! What a simulated node writes, on its way to the host.
+//! Carries the output of a simulated node to the host.
 
 use std::io::{self, Write};
 
 use tokio::sync::mpsc;
 
-/// A line that a node wrote, or its end, with the numbers of the node and of its start.
+/// A line that a node wrote, or its exit. Both carry the node's index and its incarnation number.
 pub(super) enum Output {
     Line(usize, u64, String),
     Ended(usize, u64, Option<String>),
 }
 
-/// The output of a node, which is passed on line by line.
+/// A node's stdout, which forwards each line to the host.
 pub(super) struct Lines {
     pub(super) node: usize,
     pub(super) number: u64,

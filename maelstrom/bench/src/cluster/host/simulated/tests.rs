@@ -1,7 +1,7 @@
 use super::*;
 
-/// Simulations are exact only if tokio reports that it parks before it lets time pass, which
-/// another version may change.
+/// Simulations are exact only if tokio calls its park hook before it advances the paused clock. Another version of
+/// tokio could change that order.
 #[test]
 fn time_stands_still_while_tasks_wait_for_timers() {
     let make = NodeFactory::new(|_: &Context| Unused);

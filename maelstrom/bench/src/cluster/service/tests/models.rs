@@ -1,4 +1,4 @@
-//! Models of the stores that follow their definitions, without regard to cost.
+//! Tests the stores against naive reference models that follow their definitions directly.
 
 use std::collections::BTreeMap;
 
@@ -42,7 +42,7 @@ impl Service for NaiveSeqKv {
     }
 }
 
-/// `lww-kv` after upstream's code, with merges that compare every key.
+/// A direct port of Maelstrom's `lww-kv`, whose merges compare every key.
 #[derive(Clone, Default)]
 struct NaiveLwwKv {
     replicas: [(u64, Entries); 2],
@@ -118,7 +118,7 @@ fn naive(store: &BTreeMap<String, Json>, body: &Json) -> (Json, BTreeMap<String,
     (response, store)
 }
 
-/// Draws requests that often conflict: few keys, few values, few requesters.
+/// Generates a request. There are few keys, values and requesters, so that requests often conflict.
 fn requests(rng: &mut ChaCha8Rng) -> (String, Json) {
     let requester = format!("n{}", rng.random_range(0..4));
     let (key, from, to) = (

@@ -94,7 +94,7 @@ fn write_of_the_present_value_does_not_advance_its_requester() {
         kv.write("n0", "other", 1);
         kv.write("n0", "other", 2);
         kv.write("n1", "k", 1);
-        // On state 0 the write is a change; on states 1 to 3 it is none.
+        // The write changes state 0, but not states 1 to 3.
         match kv.service.newest {
             3 => lagging += u32::from(kv.service.index("n1") < 3),
             newest => assert_eq!((newest, kv.service.index("n1")), (4, 4)),
@@ -122,7 +122,7 @@ fn requester_32_states_behind_wraps_round() {
             .as_u64()
             .expect("the key exists in every held state");
         let index = kv.service.index(&name);
-        // Only held states are shown, whatever the index.
+        // Only retained states are visible, whatever the index.
         assert!(read > last - STATES_HELD, "read {read}");
         assert_eq!(read % STATES_HELD, index % STATES_HELD);
         let again = kv.read(&name, "k").as_u64().expect("as before");

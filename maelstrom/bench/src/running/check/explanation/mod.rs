@@ -1,5 +1,5 @@
-//! The explanation of an anomaly, as data. It is part of the [`Results`](super::Results) of a run, and
-//! [`crate::explanation`] derives it from the run's records.
+//! The data types for the explanation of an anomaly. [`crate::explanation`] derives an explanation from a run's
+//! records, and it becomes part of the run's [`Results`](super::Results).
 
 pub mod picture;
 
@@ -15,34 +15,34 @@ use picture::Picture;
 pub struct Explanation {
     /// The name of the anomaly, such as `lost`.
     pub anomaly: String,
-    /// What is wrong, in a sentence without its full stop: `n2 never got the value 22`.
+    /// The first half of the headline, without a period: `n2 never got the value 22`.
     pub claim: String,
-    /// The second half of the sentence: the cause if one is known, or else more about the contradiction.
+    /// The second half of the headline: the cause if it is known, or else details of the contradiction.
     pub cause: Option<String>,
     /// The kind of cause, such as `lost-update`; `None` if no cause is known.
     pub cause_name: Option<&'static str>,
-    /// What supports the cause, or what replays showed if there is none.
+    /// The evidence for the cause or, if no cause is known, the outcome of the replays.
     pub evidence: Option<Evidence>,
-    /// What happened, in the order of time.
+    /// The relevant events, in chronological order.
     pub events: Vec<Event>,
-    /// How to draw it.
+    /// The picture that illustrates the explanation.
     pub picture: Picture,
 }
 
-/// Something that happened.
+/// An event in an explanation.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Event {
     /// The time since the history began.
     pub at: Duration,
-    /// The node where it happened; a client or a fault where no node is known.
+    /// The node where the event happened, or the client or fault if no node is known.
     pub place: String,
     /// What happened, in a sentence.
     pub text: String,
-    /// The record that shows it.
+    /// The record of the event.
     pub record: Record,
 }
 
-/// An entry of the record of a run.
+/// A reference to a recorded operation, message or fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Record {
     /// The index in the history of an operation's completion, or of its invocation if it has none.
@@ -54,7 +54,7 @@ pub enum Record {
 }
 
 impl Record {
-    /// Returns the kind of entry, as results and pages name it, and its number.
+    /// Returns the kind of record, as named in results and reports, and its number.
     pub(crate) fn named(self) -> (&'static str, u64) {
         match self {
             Record::Operation(index) => ("operation", index as u64),
@@ -64,7 +64,7 @@ impl Record {
     }
 }
 
-/// What supports the second half of a headline.
+/// The evidence for the cause in a headline.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Evidence {
@@ -81,7 +81,7 @@ pub enum Evidence {
 }
 
 impl Evidence {
-    /// Returns what the replays showed, in a sentence; `None` if there were none.
+    /// Summarizes the replays in a sentence. Returns `None` if there were no replays.
     fn summary(self) -> Option<String> {
         let change = |intervention| match intervention {
             Intervention::Deliver(_) => "with the dropped message delivered",
@@ -109,7 +109,7 @@ impl Evidence {
 }
 
 impl Explanation {
-    /// Returns the whole sentence: what is wrong, and how it came about.
+    /// Returns the one-sentence diagnosis: the anomaly and its cause.
     pub fn headline(&self) -> String {
         match &self.cause {
             Some(cause) => format!("{}: {cause}.", self.claim),
@@ -117,7 +117,7 @@ impl Explanation {
         }
     }
 
-    /// Returns what replays of the run showed, in a sentence; `None` if it was not replayed.
+    /// Summarizes the replays in a sentence. Returns `None` if the run was not replayed.
     pub fn replay_summary(&self) -> Option<String> {
         self.evidence?.summary()
     }
@@ -135,7 +135,7 @@ impl Explanation {
         lines.collect()
     }
 
-    /// Returns the explanation as `results.json` has it.
+    /// Returns the explanation in the format of `results.json`.
     pub fn to_json(&self) -> Json {
         let events: Vec<Json> = self.events.iter().map(Event::to_json).collect();
         json!({ "anomaly": self.anomaly, "headline": self.headline(), "cause": self.cause_name, "replay": self.replay_summary(), "events": events })

@@ -1,67 +1,66 @@
-//! How to draw an explanation, without saying where on the paper.
+//! The contents of an explanation's picture, independent of its layout.
 
 use std::time::Duration;
 
-/// What a mark means, by which pictures choose its colour and its shape.
+/// The role of a mark, which determines its color and shape.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Tone {
-    /// It belongs to the explanation.
+    /// Neutral context.
     #[default]
     Plain,
-    /// It holds: what the contradiction is measured by.
+    /// An established fact that the anomaly contradicts.
     Holds,
-    /// It was true before, and no longer is.
+    /// A fact that is no longer true.
     Past,
-    /// It is wrong.
+    /// An incorrect result.
     Wrong,
-    /// It should be there, and is not.
+    /// Something that should be present but is missing.
     Missing,
 }
 
-/// A picture of an explanation. Its parts refer to the events by their positions.
+/// A picture of an explanation. Its parts refer to the explanation's events by index.
 #[derive(Clone, Debug)]
 pub enum Picture {
-    /// Nodes, and what happened on and between them over time.
+    /// A space-time diagram of the nodes and their messages.
     Timeline(Timeline),
-    /// Transactions, each of which comes before the next, and the last before the first. Each has the event of its
-    /// number.
+    /// A dependency cycle: each transaction precedes the next, and the last precedes the first. Transaction *i*
+    /// corresponds to event *i*.
     Cycle(Vec<Transaction>),
-    /// A log, offset by offset, as operations saw it.
+    /// The contents of a log at each offset, as seen by different operations.
     Grid(Grid),
 }
 
-/// Nodes, and what happened on and between them over time.
+/// A space-time diagram of the nodes and their messages.
 #[derive(Clone, Debug, Default)]
 pub struct Timeline {
-    /// The names of the nodes, in the order of the picture.
+    /// The names of the nodes, in display order.
     pub lanes: Vec<String>,
-    /// What is drawn.
+    /// The marks to draw.
     pub marks: Vec<Mark>,
     /// The two events that contradict each other.
     pub clash: Option<(usize, usize)>,
-    /// The member of a set that is missing, as JSON, if it is about one.
+    /// The missing set element as JSON, if the anomaly concerns one.
     pub value: Option<String>,
 }
 
-/// Something in a timeline.
+/// An element of a timeline.
 #[derive(Clone, Debug)]
 pub struct Mark {
-    /// The event that it belongs to.
+    /// The index of the mark's event.
     pub event: usize,
-    /// What it means.
+    /// The mark's role.
     pub tone: Tone,
-    /// What it says, in a few words.
+    /// A short label.
     pub label: String,
-    /// Its shape.
+    /// The mark's shape.
     pub shape: Shape,
-    /// What stands beside an operation: its client, and what the node said of its state if that explains the operation.
+    /// The notes next to an operation: its client, and the node's reported state if that explains the operation.
     pub beside: Vec<String>,
-    /// The nodes where it begins and ends, as positions in [`Timeline::lanes`]: the same one for all but messages and
-    /// partitions.
+    /// The start and end nodes, as indices into [`Timeline::lanes`]. They differ only for messages and partitions.
     pub lanes: [usize; 2],
-    /// The time at which it begins.
+    /// The start time.
     pub from: Duration,
-    /// The time at which it ends; `None` for what is a moment, lasts to the end of the picture, or did not arrive.
+    /// The end time. `None` for an instant, a mark that lasts to the end of the picture, or a lost message.
     pub to: Option<Duration>,
 }
 
@@ -72,13 +71,13 @@ pub enum Shape {
     Operation,
     /// A message.
     Message,
-    /// A state of a node that lasts, such as having a value or leading.
+    /// A lasting state of a node, such as holding a value or being the leader.
     Span,
     /// A fault of the whole network.
     Band,
-    /// A fault of one node, or between two.
+    /// A fault of one node or of the link between two nodes.
     Cut,
-    /// Something that did not happen from a time on.
+    /// A note that something did not happen after a given time.
     Note,
 }
 
@@ -89,38 +88,38 @@ pub struct Transaction {
     pub client: String,
     /// The operations that it consists of.
     pub parts: Vec<Part>,
-    /// Why it comes before the next one, in a few words: `T2 did not see 6`.
+    /// A short reason why this transaction precedes the next: `T2 did not see 6`.
     pub reason: String,
 }
 
 /// An operation within a transaction.
 #[derive(Clone, Debug)]
 pub struct Part {
-    /// What it did: `read key 13: 1 2 4 5`.
+    /// A description, such as `read key 13: 1 2 4 5`.
     pub text: String,
-    /// The value that it did not see, although it was there.
+    /// The value that the operation should have seen but missed.
     pub unseen: Option<String>,
-    /// The events that it proves.
+    /// The indices of the events that the operation is evidence for.
     pub events: Vec<usize>,
 }
 
-/// A log, offset by offset, as operations saw it.
+/// The contents of a log at each offset, as seen by different operations.
 #[derive(Clone, Debug)]
 pub struct Grid {
-    /// What the columns are: `offset of key 3`.
+    /// The heading of the columns: `offset of key 3`.
     pub title: String,
     /// The offsets.
     pub columns: Vec<String>,
-    /// What each operation saw.
+    /// One row per operation.
     pub rows: Vec<GridRow>,
 }
 
-/// What an operation saw of a log.
+/// One operation's view of a log.
 #[derive(Clone, Debug)]
 pub struct GridRow {
-    /// The event.
+    /// The index of the row's event.
     pub event: usize,
-    /// What the operation was: `client 3 polled`.
+    /// A description of the operation: `client 3 polled`.
     pub name: String,
     /// The message at each offset.
     pub cells: Vec<Cell>,
@@ -129,8 +128,8 @@ pub struct GridRow {
 /// The message that an operation saw at an offset.
 #[derive(Clone, Debug, Default)]
 pub struct Cell {
-    /// The message; empty if the operation says nothing about the offset.
+    /// The message, or an empty string if the operation did not observe this offset.
     pub text: String,
-    /// What it means.
+    /// The cell's role.
     pub tone: Tone,
 }

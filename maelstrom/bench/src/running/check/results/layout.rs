@@ -1,7 +1,7 @@
 //! The layout of `results.edn`: Maelstrom's key order and line breaks.
 //!
-//! Scripts read that file with `grep` and `sed`, so they depend on both. A [`Value`] keeps its keys sorted, and the
-//! order is restored here, from the keys that a map has.
+//! Scripts read that file with `grep` and `sed`, so they depend on both. A [`Value`] keeps its keys sorted, so this
+//! module restores the order by matching each map's keys against the known orders.
 
 use std::cmp::Reverse;
 use std::fmt::{self, Formatter, Write};
@@ -11,7 +11,7 @@ use crate::edn::{Map, Value};
 /// A collection stays on one line if it ends at or before this column.
 const WIDTH: usize = 70;
 
-/// The key orders of Maelstrom's maps, as its results show them.
+/// The key orders of the maps in Maelstrom's results.
 const ORDERS: &[&str] = &[
     // Common checkers, and operations.
     "latency-graph rate-graph valid?",
@@ -55,7 +55,7 @@ const ORDERS: &[&str] = &[
     "key scc sources",
 ];
 
-/// Writes the results map, each entry on lines of its own.
+/// Writes the results map, starting each entry on a new line.
 pub(super) fn write_results(entries: &[(&str, Value)], out: &mut Formatter<'_>) -> fmt::Result {
     out.write_char('{')?;
     for (place, (key, value)) in entries.iter().enumerate() {
@@ -134,8 +134,8 @@ fn fits(value: &Value, column: usize) -> bool {
     write!(Room(WIDTH.saturating_sub(column)), "{value}").is_ok()
 }
 
-/// Returns the entries in the order that names most of their keys. Other keys follow, and numbers such as quantiles
-/// ascend.
+/// Sorts a map's entries by the known order that contains the most of its keys. Other keys come last, and numeric keys
+/// such as quantiles are in ascending order.
 fn in_order(map: &Map) -> Vec<(&Value, &Value)> {
     let place_in = |order: &str, key: &Value| {
         let name = key.as_keyword()?;

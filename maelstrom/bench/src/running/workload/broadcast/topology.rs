@@ -1,4 +1,4 @@
-//! The neighbourhoods that broadcast proposes to its nodes.
+//! The topologies that the broadcast workload suggests to its nodes.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -14,7 +14,7 @@ pub enum Topology {
     Grid,
     /// A tree laid out as a heap, with this many children per node.
     Tree(usize),
-    /// Everybody is everybody's neighbour.
+    /// A complete graph.
     Total,
 }
 
@@ -22,7 +22,7 @@ impl Topology {
     /// The names on the command line.
     pub const NAMES: [&str; 7] = ["line", "grid", "tree", "tree2", "tree3", "tree4", "total"];
 
-    /// For each node its neighbours, in upstream's order.
+    /// Returns the neighbors of each node, in Maelstrom's order.
     pub fn neighbours(self, nodes: &[String]) -> BTreeMap<String, Vec<String>> {
         let count = nodes.len();
         if self == Topology::Line && count < 2 {

@@ -1,4 +1,4 @@
-//! G-counter and PN-counter: in the end every node must read the sum of all additions.
+//! The g-counter and pn-counter workloads: every node must eventually read the sum of all additions.
 
 use rand::RngExt;
 use serde_json::Value as Json;
@@ -11,13 +11,12 @@ use crate::generator::{Access, Invocation};
 use crate::history::History;
 use crate::seed::ChaCha8Rng;
 
-/// The g-counter workload: a counter that only grows, by 0 to 4 at a time. As upstream, an addition
-/// that would shrink it is drawn again from the mix of reads and additions, so that two operations
-/// of three are reads.
+/// The g-counter workload: a grow-only counter with deltas of 0 to 4. As in Maelstrom, a negative delta causes the
+/// whole operation to be resampled, so two thirds of the operations are reads.
 #[derive(Clone, Copy, Debug)]
 pub struct GCounter;
 
-/// The pn-counter workload: additions are -5 to 4, and one operation of two is a read.
+/// The pn-counter workload: deltas are -5 to 4, and half of the operations are reads.
 #[derive(Clone, Copy, Debug)]
 pub struct PnCounter;
 
@@ -121,7 +120,7 @@ const CALLS: Calls = Calls(&[
     Call::read("read", |reply| reply.take_integer("value")),
 ]);
 
-/// Returns a read, or an addition in the workload's own range that changes the counter.
+/// Returns a read, or an addition of a nonzero delta within the workload's range.
 fn probe(access: Access) -> Invocation {
     match access {
         Access::Read(_) => Invocation::new("read", Value::Nil),
@@ -129,7 +128,7 @@ fn probe(access: Access) -> Invocation {
     }
 }
 
-/// Reads, and additions of `delta_min` to 4; then a final read per thread.
+/// Returns a main phase of reads and additions of `delta_min` to 4, followed by a final read on every thread.
 fn phases(settings: &Settings, delta_min: i32) -> Phases {
     let stream = move |rng: &mut ChaCha8Rng| {
         loop {

@@ -1,34 +1,34 @@
-//! Echo: what comes back is what was sent.
+//! The echo checker. It checks that every reply carries the value of its request.
 //!
-//! A definite error is a wrong answer too, since an echo has no reason to be refused. An
-//! indefinite end, such as a timeout, says nothing.
+//! A definite error also counts as a wrong reply, because there is no reason to refuse an echo. An indefinite outcome,
+//! such as a timeout, is ignored.
 
 use crate::check::{Analysis, Finding, Verdict, cite};
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
 
-/// How many mismatches an explanation spells out.
+/// The maximum number of mismatches in an explanation.
 const EXPLAINED: usize = 8;
 
-/// An echo that did not come back as it was sent.
+/// An echo whose reply differs from its request.
 #[derive(Clone, Debug)]
 pub struct Mismatch {
     /// The text that was sent.
     pub sent: Value,
-    /// The whole answer; the sent text itself if the request was refused.
+    /// The whole reply, or the sent text if the request was refused.
     pub received: Value,
-    /// The completion that shows it.
+    /// The operation's completion.
     pub completion: Operation,
 }
 
-/// What came of the echoes of a run.
+/// The result of the echo checker.
 #[derive(Clone, Debug, Default)]
 pub struct EchoAnalysis {
-    /// Every wrong answer, in the order of the requests.
+    /// Every wrong reply, in request order.
     pub mismatches: Vec<Mismatch>,
 }
 
-/// Compares every answer with its request.
+/// Compares every reply with its request.
 pub fn check(history: &History) -> EchoAnalysis {
     let answered = history
         .pairs()

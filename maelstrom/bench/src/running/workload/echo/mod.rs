@@ -16,7 +16,7 @@ pub use check::EchoAnalysis;
 
 const CALLS: Calls = Calls(&[Call::exchange("echo", "echo", |reply| {
     reply.take("echo")?;
-    // The history keeps the whole answer, its own fields under keywords.
+    // The history records the whole reply, with its field names as keywords.
     Ok(reply.whole())
 })]);
 

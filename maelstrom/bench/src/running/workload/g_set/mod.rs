@@ -1,4 +1,4 @@
-//! G-set: a set that only grows; in the end every node must have every element.
+//! The g-set workload: a grow-only set, in which every node must eventually have every element.
 
 use serde_json::Value as Json;
 
@@ -50,8 +50,6 @@ impl Workload for GSet {
         vec![set_probe(access, "add")]
     }
 
-    /// The final phase is a read per thread. Upstream does not flag these reads as final; here they are, since each
-    /// must show every element.
     fn scale(&self) -> Scale {
         Scale {
             nodes_max: 12,
@@ -59,6 +57,8 @@ impl Workload for GSet {
         }
     }
 
+    /// The final phase is one read per thread. Unlike Maelstrom, Eddy marks these reads as final, because each must
+    /// return every element.
     fn phases(&self, settings: &Settings) -> Phases {
         growing_set(settings, "add")
     }

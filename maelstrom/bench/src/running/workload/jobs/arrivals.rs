@@ -1,4 +1,4 @@
-//! When jobs arrive, where, and how large they are.
+//! Generates jobs: their arrival times, entry nodes and sizes.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -13,26 +13,26 @@ use crate::limits::{SECONDS_OR_RUNS, SLOTS};
 use crate::seed::ChaCha8Rng;
 use crate::workload::Settings;
 
-/// The exponent of the sizes' distribution, a bounded Pareto: the smaller, the heavier its tail.
+/// The exponent of the bounded Pareto distribution of job sizes. A smaller exponent gives a heavier tail.
 const TAIL_EXPONENT: f64 = 1.5;
-/// The largest job, in units; the smallest has one.
+/// The size of the largest job, in units. The smallest job has one unit.
 const UNITS_MAX: f64 = 100.0;
 
 /// The most jobs that wait for a client thread in memory. Later arrivals are sampled when there is room, with their
 /// original times, so that a command that multiplies the traffic cannot exhaust the memory.
 const WAITING_MAX: usize = 1_000_000;
 
-/// What a node can do.
+/// The capacity of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Capacity {
-    /// Jobs that it runs at a time.
+    /// The number of jobs that the node can run concurrently.
     pub slots: u64,
-    /// Milliseconds that a unit of work takes in a slot.
+    /// The duration of one unit of work, in milliseconds.
     pub ms_per_unit: u64,
 }
 
 impl Capacity {
-    /// The capacity of a node by its number, while no fault slows it down.
+    /// Returns the capacity of the node with this index when no fault slows it down.
     pub fn of_node(number: usize, settings: &Settings) -> Capacity {
         let slots = Capacity::parse_slots(settings.options.text("capacities"));
         let slots = slots.expect("the option was accepted");
@@ -42,11 +42,11 @@ impl Capacity {
         }
     }
 
-    /// The slots in a list such as `1,4`.
+    /// Parses a list of slot counts such as `1,4`.
     ///
     /// # Errors
     ///
-    /// The list is empty, or not of positive whole numbers.
+    /// Returns an error if the list is empty or an element is not a positive integer within the limit.
     pub(super) fn parse_slots(text: &str) -> Result<Vec<u64>, String> {
         let slots = text.split(',').map(|slots| slots.trim().parse().ok());
         let slots: Option<Vec<u64>> = slots
@@ -57,12 +57,12 @@ impl Capacity {
         })
     }
 
-    /// The request that tells a node its capacity.
+    /// Returns the request that sets a node's capacity.
     pub fn request(self) -> Json {
         json!({ "type": "capacity", "slots": self.slots, "ms_per_unit": self.ms_per_unit })
     }
 
-    /// The time that a job of so many units takes.
+    /// Returns the service time of a job of size `units`.
     pub fn service_time(self, units: u64) -> Duration {
         Duration::from_millis(units.saturating_mul(self.ms_per_unit))
     }
@@ -75,17 +75,16 @@ struct Job {
     units: u64,
 }
 
-/// A Poisson stream of jobs. Each goes to the first node with the probability of the skew, and else
-/// to any other. A job waits for a client thread of its node, if none is free, but counts from its
-/// arrival.
+/// A Poisson stream of jobs. A job goes to the first node with probability `skew`, and otherwise to a random other
+/// node. If none of that node's client threads is free, the job waits, but its latency still counts from its arrival.
 pub(super) struct Arrivals {
     nodes: Vec<String>,
     skew: f64,
-    /// The time between two jobs; none at a rate of 0, at which there are no jobs.
+    /// The distribution of interarrival times. `None` at a rate of 0, which generates no jobs.
     gap: Option<Exp<f64>>,
     next_at: Option<Duration>,
     next_job: u64,
-    /// Per node the jobs that wait for a client thread.
+    /// The jobs that are waiting for a client thread, per node.
     waiting: Vec<VecDeque<Job>>,
 }
 
@@ -102,7 +101,7 @@ impl Arrivals {
         }
     }
 
-    /// Draws all arrivals until now. Returns when the next job arrives, or `None` if a waiting job must start first.
+    /// Samples all arrivals up to `now`. Returns the next arrival time, or `None` if a waiting job must start first.
     fn draw(&mut self, now: Duration, rng: &mut ChaCha8Rng) -> Option<Duration> {
         let gap = self.gap?;
         let mut next_at = self.next_at.unwrap_or(now);
@@ -140,7 +139,7 @@ pub(super) fn jobs_per_second(settings: &Settings) -> f64 {
     load * units_per_second / mean_units()
 }
 
-/// A size from the bounded Pareto distribution, by inversion, rounded up to whole units.
+/// Samples a size from the bounded Pareto distribution by inversion, and rounds it up to whole units.
 fn draw_units(rng: &mut ChaCha8Rng) -> u64 {
     let u: f64 = rng.random();
     let tail = UNITS_MAX.powf(-TAIL_EXPONENT);
@@ -150,7 +149,7 @@ fn draw_units(rng: &mut ChaCha8Rng) -> u64 {
         .min(UNITS_MAX) as u64
 }
 
-/// The mean of [`draw_units`]: the sum of the probabilities of more than 0, 1, 2, … units.
+/// Returns the mean of [`draw_units`], computed as the sum of P(size > n) over n = 0, 1, 2, ….
 fn mean_units() -> f64 {
     let tail = UNITS_MAX.powf(-TAIL_EXPONENT);
     let more_than = |units: u64| match units {

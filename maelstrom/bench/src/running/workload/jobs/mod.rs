@@ -1,8 +1,8 @@
-//! Jobs: load balancing, measured against a scheduler that knows everything.
+//! The jobs workload: load balancing, measured against an omniscient scheduler.
 //!
-//! Every node is a worker with some slots, and takes jobs from clients, most of which ask the same
-//! node. Arrivals are drawn in advance and do not wait for answers (an open loop): the latency of a
-//! job counts from its drawn arrival, so a slow cluster cannot hide behind clients that ask less.
+//! Every node is a worker with a number of slots, and accepts jobs from clients. Most jobs arrive at the same node.
+//! Arrivals are an open loop: they are sampled in advance and do not wait for replies. A job's latency counts from its
+//! scheduled arrival, so a slow cluster cannot look faster by slowing down its clients.
 
 mod arrivals;
 mod check;
@@ -32,12 +32,12 @@ pub use slow::Slow;
 /// A client waits this long for a job before its outcome counts as unknown.
 const JOB_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// A node is asked so many times what it has executed.
+/// The maximum number of attempts to ask a node which jobs it has executed.
 const ATTEMPTS_MAX: u32 = 5;
 
-/// Client threads per node by default. A job that finds none free waits for one in the order of arrival,
-/// which is then not the cluster's choice. At 70 % load, with a node of four slots five times slower, a few
-/// hundred jobs wait at the first node.
+/// The default number of client threads per node. If no thread is free, jobs queue in arrival order, outside the
+/// cluster's control. At 70% load, when a node with four slots is five times slower, a few hundred jobs wait at the
+/// first node.
 const THREADS_PER_NODE: usize = 400;
 
 /// The jobs workload.
@@ -113,7 +113,7 @@ impl Workload for Jobs {
         THREADS_PER_NODE * nodes
     }
 
-    /// Only jobs: what a node has executed is asked at the end.
+    /// Accepts only `job` requests. The `executed` request belongs to the final phase.
     fn operation(&self, node: &str, request: &Json) -> Option<Invocation> {
         let field = |name| request.get(name).map(Value::from_json);
         let (job, units) = (field("job")?, field("units")?);
@@ -121,7 +121,7 @@ impl Workload for Jobs {
         (request["type"] == "job").then(|| Invocation::new("job", value))
     }
 
-    /// The traffic follows from the load, the share of the cluster's capacity.
+    /// Returns the load, as a fraction of the cluster's capacity.
     fn traffic(&self, settings: &Settings) -> f64 {
         match settings.rate > 0.0 {
             true => settings.options.get("load"),
@@ -182,7 +182,7 @@ impl Workload for Jobs {
     }
 }
 
-/// The jobs that a node has executed: `[["j5", 1], …]`.
+/// Parses the list of jobs that a node has executed: `[["j5", 1], …]`.
 fn executed(jobs: &Json) -> Result<Value, Malformed> {
     let malformed = || Malformed(format!("jobs must be a list of [job, count], not {jobs}"));
     let jobs = jobs.as_array().ok_or_else(malformed)?;

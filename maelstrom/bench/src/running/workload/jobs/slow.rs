@@ -1,4 +1,4 @@
-//! The fault `slow`: a node gets several times slower for a while.
+//! The `slow` fault, which temporarily makes a node several times slower.
 
 use rand::seq::IteratorRandom;
 
@@ -7,10 +7,10 @@ use crate::edn::Value;
 use crate::nemesis::{Action, Fault, FaultContext, FaultRecord};
 use crate::workload::Settings;
 
-/// A slow node takes so many times longer for a unit of work.
+/// The factor by which a unit of work takes longer on a slow node.
 const FACTOR: u64 = 5;
 
-/// Makes one node at a time slower, and tells it so with a `capacity` request.
+/// Slows down one node at a time by sending it a `capacity` request.
 #[derive(Clone, Debug)]
 pub struct Slow {
     capacities: Vec<Capacity>,
@@ -18,7 +18,7 @@ pub struct Slow {
 }
 
 impl Slow {
-    /// The fault for nodes with these settings.
+    /// Creates the fault for a cluster with these settings.
     pub fn new(settings: &Settings) -> Slow {
         let nodes = 0..settings.nodes.len();
         Slow {

@@ -1,4 +1,4 @@
-//! The client: what it is assigned to, and how far it has read.
+//! The kafka client, which tracks its assigned keys and its position in each.
 
 use std::collections::BTreeMap;
 
@@ -9,10 +9,10 @@ use crate::edn::Value;
 use crate::generator::Invocation;
 use crate::workload::{Client, Fields, Malformed, Step};
 
-/// A client, at first assigned to no key.
+/// A client. Initially it has no assigned keys.
 #[derive(Default)]
 pub(super) struct KafkaClient {
-    /// For each assigned key the offset to read from next.
+    /// The next offset to read for each assigned key.
     positions: BTreeMap<String, i64>,
     /// The outcome of a poll whose offsets are being committed.
     polled: Option<Value>,
@@ -68,9 +68,9 @@ impl Client for KafkaClient {
 }
 
 impl KafkaClient {
-    /// Takes what a poll returned: moves on behind it, and commits it if it is anything.
+    /// Handles a poll's reply: advances the positions past the returned messages, and commits them if there are any.
     ///
-    /// The position moves before the commit succeeds, and stays where it is if the commit fails.
+    /// The positions advance before the commit, and are not rolled back if the commit fails.
     fn take_messages(&mut self, body: &Json) -> Result<Step, Malformed> {
         let mut fields = Fields::of(body, "poll_ok")?;
         let logs = fields.take_object("msgs")?.iter();
@@ -95,9 +95,8 @@ impl KafkaClient {
         ))
     }
 
-    /// Goes on with these keys only. A key that the client did not have begins at 0: upstream's
-    /// client asks for committed offsets and then does not use them, and the numbers of a run
-    /// depend on that.
+    /// Replaces the assigned keys. A new key starts at offset 0, because Maelstrom's client requests the committed
+    /// offsets but ignores them, and a run's metrics depend on that.
     fn assign(&mut self, keys: &[&str]) {
         let old = std::mem::take(&mut self.positions);
         let position = |key: &str| old.get(key).copied().unwrap_or(0);
@@ -109,7 +108,7 @@ impl KafkaClient {
 /// Messages of one key with their offsets.
 type Log<'a> = Vec<(i64, &'a Json)>;
 
-/// The messages of one key in a poll. `null` is an empty list.
+/// Parses the messages of one key in a poll's reply. `null` counts as an empty list.
 fn log(messages: &Json) -> Result<Log<'_>, Malformed> {
     match messages {
         Json::Array(messages) => messages.iter().map(message).collect(),
@@ -127,7 +126,7 @@ fn message(pair: &Json) -> Result<(i64, &Json), Malformed> {
     }
 }
 
-/// The outcome of a poll, as it stands in the history: `[[:poll {"7" [[5 9]]}]]`.
+/// Returns the result of a poll in the history's format: `[[:poll {"7" [[5 9]]}]]`.
 fn polled(logs: &[(&String, Log<'_>)]) -> Value {
     let pair = |(offset, message): &(i64, &Json)| {
         Value::Vector([(*offset).into(), Value::from_json(message)].into())
@@ -145,7 +144,7 @@ fn offset(value: &Json) -> Result<i64, Malformed> {
         .ok_or_else(|| Malformed(format!("an offset must be an integer, not {value}")))
 }
 
-/// The key and the message of a send, `[[:send key message]]`.
+/// Returns the key and the message of a send, `[[:send key message]]`.
 fn sent(invocation: &Invocation) -> (&str, &Value) {
     let step = invocation.value.as_seq().and_then(|steps| steps.first());
     match step.and_then(Value::as_seq) {
@@ -157,7 +156,7 @@ fn sent(invocation: &Invocation) -> (&str, &Value) {
     }
 }
 
-/// The keys of an assign.
+/// Returns the keys of an assign.
 fn assigned(invocation: &Invocation) -> Vec<&str> {
     let keys = invocation.value.as_seq().unwrap_or_default().iter();
     keys.filter_map(Value::as_str).collect()

@@ -1,4 +1,4 @@
-//! The final phase: everybody reads everything once more, from the beginning.
+//! The final phase, in which every client reads all logs from the beginning.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -12,26 +12,26 @@ use super::{assign, crash, poll};
 use crate::generator::{Generator, Invocation, Next, Turn};
 use crate::history::{Operation, Process};
 
-/// The longest that a thread waits between two polls; half of it on average.
+/// The maximum time between two polls of a thread. The mean is half of it.
 const POLL_GAP_MAX: Duration = Duration::from_millis(400);
 
-/// Each thread crashes, is assigned to every key that was ever written, and polls until it has
-/// reached the end of each.
+/// Each thread crashes its client, is assigned every key that was ever written, and polls until it reaches the end of
+/// each log.
 ///
-/// A thread whose poll is lost goes on as a client that is assigned to nothing, and polls in vain
-/// until the phase is cut off. That is upstream's way.
+/// If a poll times out, the thread continues with a new client that has no assigned keys, and keeps polling until the
+/// phase's time limit. Maelstrom behaves the same way.
 pub(super) struct Finale {
     offsets: Rc<RefCell<Offsets>>,
-    /// One per thread, once the phase has begun.
+    /// One reader per thread. Empty until the phase starts.
     readers: Vec<Reader>,
 }
 
-/// What one thread has yet to do.
+/// The remaining work of one thread.
 struct Reader {
     stage: Stage,
-    /// The next operation is not due before.
+    /// The earliest time of the next operation.
     due: Duration,
-    /// The keys that it has not read to the end, which is this offset.
+    /// The keys that the thread has not finished reading, each with its last offset.
     missing: BTreeMap<Key, i64>,
 }
 
@@ -43,7 +43,7 @@ enum Stage {
 }
 
 impl Finale {
-    /// A final phase that reads up to the `offsets` known when it begins.
+    /// Creates a final phase that reads up to the `offsets` that are known when it starts.
     pub fn new(offsets: Rc<RefCell<Offsets>>) -> Finale {
         Finale {
             offsets,

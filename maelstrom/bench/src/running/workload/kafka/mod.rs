@@ -1,8 +1,8 @@
 //! Kafka: append-only logs, from which every acknowledged message must be read in order.
 //!
-//! Clients `send` messages to keys and `poll` the keys assigned to them from where they stand.
-//! Now and then a client is `assign`ed other keys, and now and then one crashes, so that another
-//! takes its place. In the end every client reads everything from the beginning.
+//! Clients `send` messages to keys, and `poll` their assigned keys from their current positions. Occasionally a client
+//! is `assign`ed different keys, or crashes and is replaced. In the final phase, every client reads all logs from the
+//! beginning.
 
 mod client;
 mod finale;
@@ -68,7 +68,7 @@ impl Workload for Kafka {
         ]
     }
 
-    /// Only sends: a client polls from where it stands, which no single request tells.
+    /// Accepts only sends. A poll depends on the client's positions, so it cannot be derived from a single request.
     fn operation(&self, _: &str, request: &Json) -> Option<Invocation> {
         let (key, message) = (request.get("key")?.as_str()?, request.get("msg")?);
         let sent = [key.into(), Value::from_json(message)];
@@ -91,7 +91,7 @@ impl Workload for Kafka {
     }
 
     fn phases(&self, settings: &Settings) -> Phases {
-        // The main phase notes the offsets that the final phase reads up to.
+        // The main phase records the offsets that the final phase must reach.
         let offsets: Rc<RefCell<Offsets>> = Rc::default();
         let traffic = Traffic::new(settings, Rc::clone(&offsets));
         Phases::main(Stagger::new(settings.rate, traffic)).then(FinalPhase {
@@ -116,7 +116,7 @@ impl Workload for Kafka {
     }
 }
 
-/// The value of an operation with one step.
+/// Returns the value of an operation with a single micro-operation.
 fn step(f: &str, fields: impl IntoIterator<Item = Value>) -> Value {
     let step = [Value::keyword(f)].into_iter().chain(fields);
     Value::Vector([Value::Vector(step.collect())].into())

@@ -1,33 +1,33 @@
-//! What the history tells about offsets: how far keys were written, and how far they were read.
+//! Tracks how far each key has been written and read, according to the history.
 
 use std::collections::BTreeMap;
 
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
 
-/// The key of a log: a number, as the workload makes them, or the text that a request by hand has named.
+/// The key of a log: a number for generated operations, or any string for a manual request.
 pub(super) type Key = Value;
 
-/// The offsets that sends were acknowledged with and that polls returned.
+/// The offsets returned by sends and polls.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Offsets {
-    /// The highest offset of each key that anybody sent or polled.
+    /// The highest offset of each key that any client sent or polled.
     pub highest: BTreeMap<Key, i64>,
     /// The keys with an acknowledged message that no poll has reached yet.
     pub unseen: BTreeMap<Key, Unseen>,
 }
 
-/// How far a key was written and read since it was last read to its end.
+/// How far a key has been written and read since polls last caught up with sends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Unseen {
-    /// The highest offset that a send was acknowledged with; -1 for none.
+    /// The highest offset that a send returned, or -1.
     pub sent: i64,
-    /// The highest offset that a poll returned; -1 for none.
+    /// The highest offset that a poll returned, or -1.
     pub polled: i64,
 }
 
 impl Offsets {
-    /// Takes note of an entry of the history.
+    /// Updates the offsets from a history entry.
     pub fn observe(&mut self, operation: &Operation) {
         for (key, sent) in reached(operation, "send") {
             self.note(key, Unseen { sent, polled: -1 });
@@ -37,8 +37,8 @@ impl Offsets {
         }
     }
 
-    /// A key that was read to where it is known to be written is forgotten altogether, so that a
-    /// send which is acknowledged only after it was polled counts as unseen, as upstream.
+    /// Records new offsets. A key is removed from `unseen` once polls catch up with sends. As in Maelstrom, a send that
+    /// is acknowledged after its message was polled therefore counts as unseen.
     fn note(&mut self, key: Key, new: Unseen) {
         let highest = self.highest.entry(key.clone()).or_insert(-1);
         *highest = (*highest).max(new.sent).max(new.polled);
@@ -54,7 +54,7 @@ impl Offsets {
     }
 }
 
-/// The highest offset of each key in the steps `f` of an operation that succeeded.
+/// Returns the highest offset of each key in `operation`, if it is a successful `f`.
 pub(super) fn reached(operation: &Operation, f: &str) -> Vec<(Key, i64)> {
     if operation.kind != Kind::Ok || operation.f != f {
         return Vec::new();
@@ -64,7 +64,8 @@ pub(super) fn reached(operation: &Operation, f: &str) -> Vec<(Key, i64)> {
     steps.flat_map(reached_in_step).collect()
 }
 
-/// Of `[:send "7" [5 9]]` and of `[:poll {"7" [[5 9]]}]`: key 7, offset 5.
+/// Returns the keys and highest offsets of a micro-operation. Both `[:send "7" [5 9]]` and `[:poll {"7" [[5 9]]}]`
+/// yield key 7 and offset 5.
 fn reached_in_step(step: &[Value]) -> Vec<(Key, i64)> {
     let offset = |pair: &Value| pair.as_seq()?.first()?.as_int();
     match step {

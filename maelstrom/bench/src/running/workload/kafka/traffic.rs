@@ -1,4 +1,4 @@
-//! The main phase: sends, polls, and now and then an assign or a crash.
+//! The main phase: sends and polls, with occasional assigns and crashes.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -14,17 +14,17 @@ use crate::history::Operation;
 use crate::seed::ChaCha8Rng;
 use crate::workload::Settings;
 
-/// One operation of so many is an assign.
+/// On average, one in this many operations is an assign.
 const OPERATIONS_PER_ASSIGN: u32 = 64;
-/// One assign of so many includes the keys with unseen messages.
+/// On average, one in this many assigns includes the keys with unseen messages.
 const ASSIGNS_PER_CATCH_UP: u32 = 3;
 /// Each client crashes this often, on average.
 const CRASH_PERIOD: Duration = Duration::from_secs(30);
 
-/// The operations of the main phase, each as soon as a thread is free.
+/// Generates the operations of the main phase, each as soon as a thread is free.
 pub(super) struct Traffic {
     keys: KeyPool,
-    /// The operation that an assign took the place of.
+    /// The operation that an assign postponed.
     displaced: Option<Access>,
     next_crash: Option<Duration>,
     crash_gap_max: Duration,
@@ -32,7 +32,7 @@ pub(super) struct Traffic {
 }
 
 impl Traffic {
-    /// Operations that keep track of `offsets`.
+    /// Creates a generator that keeps `offsets` up to date.
     pub fn new(settings: &Settings, offsets: Rc<RefCell<Offsets>>) -> Traffic {
         let clients = settings.concurrency.max(1) as f64;
         Traffic {
@@ -47,8 +47,8 @@ impl Traffic {
         }
     }
 
-    /// Whether a crash comes next. Where it is due, a coin decides between it and the other
-    /// operations, which are always due.
+    /// Returns whether the next operation is a crash. Other operations are always due, so a crash that is due is chosen
+    /// with probability 1/2.
     fn crashes(&mut self, turn: &mut Turn<'_>) -> bool {
         let due = *self.next_crash.get_or_insert(turn.now);
         let crashes = due <= turn.now && turn.rng.random();
@@ -59,7 +59,7 @@ impl Traffic {
         crashes
     }
 
-    /// A send, a poll, or an assign in the place of either, which comes later then.
+    /// Returns a send or a poll. Occasionally returns an assign instead, and postpones the sampled operation.
     fn draw(&mut self, rng: &mut ChaCha8Rng) -> Invocation {
         let access = self.displaced.take();
         let access = access.unwrap_or_else(|| self.keys.draw(rng));
@@ -73,8 +73,8 @@ impl Traffic {
         }
     }
 
-    /// An assign of `key`, and perhaps of every key with an acknowledged message that nobody has
-    /// polled. Otherwise old keys would hardly ever be read again.
+    /// Returns an assign of `key`. Sometimes it also includes every key with an acknowledged message that no client has
+    /// polled, because old keys would otherwise rarely be read again.
     fn draw_assign(&self, key: u64, rng: &mut ChaCha8Rng) -> Invocation {
         let offsets = self.offsets.borrow();
         let (key, unseen) = (&Value::from(key), &offsets.unseen);

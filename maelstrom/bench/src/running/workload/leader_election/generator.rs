@@ -1,10 +1,10 @@
-//! Who is asked next.
+//! Chooses which node to query next.
 
 use super::ask;
 use crate::generator::{Generator, Next, Turn};
 
-/// Asks every node in turn. A node whose client threads all wait for an answer is skipped, so that
-/// the others are asked at the same rate while one is silent.
+/// Queries the nodes in round-robin order. Skips a node whose client threads are all busy, so that an unresponsive node
+/// does not reduce the query rate of the others.
 pub(super) struct EveryNode {
     nodes: Vec<String>,
     next: usize,

@@ -1,7 +1,7 @@
-//! Leader election: every node is asked again and again which node leads, and in which term.
+//! The leader-election workload: clients repeatedly ask every node for the current leader and term.
 //!
-//! A *tenure* is a pair of leader and term; a *claim* is a reply in which a node names itself. The
-//! checker derives from the claims when each tenure certainly lasted, and finds tenures that overlap.
+//! A *tenure* is a pair of a leader and a term. A *claim* is a reply in which a node names itself as the leader. From
+//! the claims, the checker derives an interval during which each tenure must have lasted, and looks for overlaps.
 
 mod check;
 mod generator;
@@ -22,7 +22,7 @@ use generator::EveryNode;
 
 pub use check::{LeaderElectionAnalysis, Tenure};
 
-/// A node answers within this time, or ten latencies if that is longer, or counts as silent.
+/// The minimum reply timeout. Clients wait ten times the mean latency if that is longer.
 const REPLY_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The leader-election workload.
@@ -69,7 +69,7 @@ impl Workload for LeaderElection {
         vec![ask(node)]
     }
 
-    /// Only a node that names itself shows that there is a leader.
+    /// Only a node that names itself proves that there is a leader.
     fn shows_progress(&self, completion: &Operation) -> bool {
         completion.value.get("leader") == completion.value.get("node")
     }
@@ -108,7 +108,7 @@ impl Workload for LeaderElection {
     }
 }
 
-/// The question to a node.
+/// Returns an operation that asks `node` for the leader.
 fn ask(node: &str) -> Invocation {
     Invocation::new("leader", node)
 }

@@ -1,8 +1,8 @@
-//! Lin-kv: registers that must be linearizable, one by one.
+//! The lin-kv workload: independent registers, each of which must be linearizable.
 //!
-//! Checking linearizability is expensive, so each register is used by a group of few threads, twice
-//! as many as there are nodes, and only for a while: a group moves on to a fresh key once too many
-//! processes took part (every operation of unknown outcome adds one).
+//! Checking linearizability is expensive, so each register is used only briefly, by a small group of two threads per
+//! node. A group moves to a fresh key once too many processes have used the current key. Every operation with an
+//! unknown outcome adds a process.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -21,8 +21,8 @@ use crate::generator::{Access, Generator, Invocation, Next, Stagger, Threads, Tu
 use crate::history::History;
 use crate::seed::ChaCha8Rng;
 
-/// Upstream's limit of processes per key. It is below the size of a group of 11 nodes or more, at
-/// which upstream never finds a usable key; there, the limit is the size of the group.
+/// Maelstrom's limit of processes per key. With 11 or more nodes a single group exceeds it, and Maelstrom never finds a
+/// usable key. Eddy then uses the group size as the limit.
 const PROCESSES_PER_KEY: usize = 20;
 
 /// The lin-kv workload.
@@ -101,7 +101,7 @@ impl Workload for LinKv {
         Phases::main(Stagger::new(settings.rate, registers))
     }
 
-    /// The fewest threads with which this workload works.
+    /// Returns the minimum number of threads that this workload needs.
     fn default_concurrency(&self, nodes: usize) -> usize {
         2 * nodes
     }
@@ -126,20 +126,19 @@ impl Workload for LinKv {
 
 /// All groups of threads, and the keys they use.
 struct Registers {
-    /// The threads that read, where they belong to a group: those of the first group only. In other
-    /// groups every thread writes. (Upstream counts threads from the first one of all, not of the
-    /// group.)
+    /// The threads that read. They are all in the first group, and every thread of the other groups writes. This
+    /// matches Maelstrom, which numbers threads globally and not within a group.
     readers: Range<usize>,
     groups: Vec<Group>,
     next_key: u64,
     processes_max: usize,
 }
 
-/// Threads that share a key at a time.
+/// A group of threads that use the same key.
 struct Group {
     threads: Range<usize>,
     key: Option<u64>,
-    /// The processes that the threads have been since they began to use the key.
+    /// The processes that have run on these threads since the group moved to the key.
     seen: BTreeSet<u64>,
 }
 
@@ -172,8 +171,8 @@ impl Generator for Registers {
 }
 
 impl Group {
-    /// The key to use now: a fresh one at first, and once more than `processes_max` processes have
-    /// been here since it was begun.
+    /// Returns the group's current key. Allocates a fresh key on first use, and whenever more than `processes_max`
+    /// processes have used the current key.
     fn key(&mut self, threads: &Threads, processes_max: usize, next_key: &mut u64) -> u64 {
         let processes = self.threads.clone().map(|thread| threads.process(thread));
         self.seen.extend(processes.clone());
@@ -187,7 +186,7 @@ impl Group {
         })
     }
 
-    /// The threads that read and those that write.
+    /// Splits the group's threads into readers and writers.
     fn split(&self, readers: &Range<usize>) -> (Range<usize>, Range<usize>) {
         let border = readers.end.clamp(self.threads.start, self.threads.end);
         (self.threads.start..border, border..self.threads.end)
@@ -198,7 +197,7 @@ fn read(key: u64) -> Invocation {
     Invocation::new("read", keyed(key.into(), Value::Nil))
 }
 
-/// A write, or twice as often a compare-and-set.
+/// Returns a write with probability 1/3, and otherwise a compare-and-set.
 fn change(key: u64, rng: &mut ChaCha8Rng) -> Invocation {
     let mut value = || Value::from(rng.random_range(0..5));
     let (a, b) = (value(), value());
@@ -208,7 +207,7 @@ fn change(key: u64, rng: &mut ChaCha8Rng) -> Invocation {
     }
 }
 
-/// A value in the history, beside the key that it is about.
+/// Returns the `[key value]` pair that the history records.
 fn keyed(key: Value, value: Value) -> Value {
     Value::Vector([key, value].into())
 }
@@ -240,7 +239,7 @@ impl Client for LinKvClient {
     }
 }
 
-/// The key and the value of an operation on a register.
+/// Splits the value of an operation into the register's key and value.
 fn parts(value: &Value) -> (&Value, &Value) {
     match value.as_seq() {
         Some([key, value]) => (key, value),

@@ -1,4 +1,4 @@
-//! The final phase: every node is asked for everything.
+//! The final phase, which reads the whole state from every node.
 
 use std::collections::VecDeque;
 
@@ -8,19 +8,18 @@ use crate::generator::{Generator, Invocation, Next, Turn};
 use crate::history::{Kind, Operation, Process};
 use crate::workload::Settings;
 
-/// A question is asked so many times before its answer counts as missing.
+/// The number of attempts after which a final read counts as unanswered.
 const ATTEMPTS_MAX: u32 = 5;
 
-/// Asks every node for the stock and the statistics of every product and the status of every order.
-/// A question that is refused or not answered is asked again, a few times.
+/// Asks every node for the stock and statistics of every product, and for the status of every order. A read that fails
+/// or times out is retried a few times.
 pub(super) struct Finale {
     nodes: Vec<String>,
     products: u64,
     orders: Shared,
-    /// Per node the questions that are left, each with the number of attempts; filled when the phase
-    /// begins.
+    /// The remaining reads of each node, with their attempt numbers. Filled when the phase starts.
     open: Option<Vec<VecDeque<(Invocation, u32)>>>,
-    /// Per thread the question under way.
+    /// The read in flight on each thread.
     asked: Vec<Option<(Invocation, u32)>>,
 }
 
@@ -80,7 +79,7 @@ impl Generator for Finale {
         if !READS.contains(&&*operation.f) {
             return;
         }
-        // A process is its thread, plus a multiple of the number of threads.
+        // A process number is its thread number plus a multiple of the thread count.
         let thread = (process % self.asked.len() as u64) as usize;
         let Some((question, attempts)) = self.asked[thread].take() else {
             return;

@@ -1,4 +1,4 @@
-//! The main phase: orders, payments, restocks and reads, some of them repeated.
+//! The main phase: orders, payments, restocks and reads, with occasional retries.
 
 use std::cell::RefCell;
 use std::collections::{BTreeSet, VecDeque};
@@ -15,25 +15,25 @@ use crate::history::{Kind, Operation};
 use crate::seed::ChaCha8Rng;
 use crate::workload::Settings;
 
-/// One operation in so many repeats an earlier one.
+/// On average, one in this many operations is a retry of an earlier operation.
 const OPERATIONS_PER_REPEAT: u32 = 10;
-/// Three repeats of four are of operations with an unknown outcome, where there are any.
+/// The fraction of retries that pick an operation with an unknown outcome, if there is one.
 const UNKNOWN_REPEATS: f64 = 0.75;
-/// One payment in so many comes before its order.
+/// On average, one in this many payments is sent before its order.
 const PAYMENTS_PER_EARLY_ONE: u32 = 3;
 /// The exponent of Zipf's law for the popularity of products.
 const ZIPF_EXPONENT: f64 = 1.0;
-/// A line asks for up to so many pieces.
+/// The maximum quantity of an order line.
 const QUANTITY_MAX: u64 = 5;
-/// Orders that can still be paid; older ones are forgotten.
+/// The number of recent orders that are remembered for payment.
 const UNPAID_MAX: usize = 1000;
-/// Operations that can still be repeated; older ones are forgotten.
+/// The number of recent operations that are remembered for retries.
 const REPEATABLE_MAX: usize = 200;
 
 /// The ids of all orders that were sent, for the final phase.
 pub(super) type Shared = Rc<RefCell<Vec<String>>>;
 
-/// The operations of the main phase, each at the next free thread.
+/// Generates the operations of the main phase, each on the next free thread.
 pub(super) struct Traffic {
     nodes: Vec<String>,
     popularity: Zipf<f64>,
@@ -43,13 +43,13 @@ pub(super) struct Traffic {
     next_payment: u64,
     /// Products that were restocked before.
     stocked: BTreeSet<String>,
-    /// Operations that come next: an order, after the first restocks of its products.
+    /// Queued operations: the initial restocks of an order's products, and then the order.
     due: VecDeque<Invocation>,
     /// Orders that were sent, and perhaps not yet paid.
     unpaid: VecDeque<String>,
     /// Orders whose payment was sent first.
     paid_early: VecDeque<String>,
-    /// What can be repeated, by whether the outcome of an attempt is unknown.
+    /// Candidates for a retry whose outcome is known. `unanswered` has those with an unknown outcome.
     answered: VecDeque<Invocation>,
     unanswered: VecDeque<Invocation>,
     orders: Shared,
@@ -110,8 +110,8 @@ impl Traffic {
         Some(from[index].clone())
     }
 
-    /// An order. Products that were never restocked are restocked first, so that even a short run at a
-    /// low rate has something to sell; the order follows.
+    /// Queues an order and returns the next queued operation. Products that were never restocked get a restock first,
+    /// so that even a short run at a low rate has something to sell.
     fn order(&mut self, rng: &mut ChaCha8Rng) -> Invocation {
         let id = match self.paid_early.pop_front() {
             Some(id) => id,
@@ -148,19 +148,19 @@ impl Traffic {
         id
     }
 
-    /// Lets the final phase ask about an order that the adversary or a person sent.
+    /// Adds an order that the adversary or a person sent to the orders that the final phase reads.
     fn note_foreign_order(&mut self, order: &Value) {
         let Some(id) = order.get("order").and_then(Value::as_str) else {
             return;
         };
-        // The workload's own orders are among the last.
+        // Search backward, because the generator's own orders were added recently.
         let mut orders = self.orders.borrow_mut();
         if !orders.iter().rev().any(|known| known == id) {
             orders.push(id.to_owned());
         }
     }
 
-    /// A payment of an order that was sent, or of one that is yet to be sent.
+    /// Returns a payment for an order that has been sent or will be sent later.
     fn pay(&mut self, rng: &mut ChaCha8Rng) -> Invocation {
         let early = rng.random_ratio(1, PAYMENTS_PER_EARLY_ONE) || self.unpaid.is_empty();
         let order = if early {
@@ -168,7 +168,7 @@ impl Traffic {
             self.paid_early.push_back(id.clone());
             id
         } else {
-            // An order that is paid twice shows whether one payment only takes effect.
+            // Some orders are paid twice, which tests that only one payment takes effect.
             let index = rng.random_range(0..self.unpaid.len());
             self.unpaid[index].clone()
         };
@@ -180,8 +180,8 @@ impl Traffic {
         request("pay", fields)
     }
 
-    /// A restock. Each order asks for 3 pieces a line on average and there are eleven orders for a
-    /// restock, so 30 to 60 pieces meet most orders and not all.
+    /// Returns a restock. An order line has 3 units on average and there are eleven orders per restock, so 30 to 60
+    /// units satisfy most orders but not all.
     fn restock(&mut self, product: String, rng: &mut ChaCha8Rng) -> Invocation {
         self.stocked.insert(product.clone());
         let fields = [
@@ -227,13 +227,13 @@ impl Generator for Traffic {
     }
 }
 
-/// Returns the next id of a kind.
+/// Returns the next ID with the prefix `kind`.
 fn fresh(kind: &str, next: &mut u64) -> String {
     *next += 1;
     format!("{kind}{}", *next - 1)
 }
 
-/// Adds to what is remembered, at the cost of the oldest entry if there are too many.
+/// Appends an item, and evicts the oldest item if the queue is full.
 fn remember<T>(queue: &mut VecDeque<T>, item: T, max: usize) {
     if queue.len() == max {
         queue.pop_front();
@@ -241,7 +241,7 @@ fn remember<T>(queue: &mut VecDeque<T>, item: T, max: usize) {
     queue.push_back(item);
 }
 
-/// The operation as thread `thread` performs it: the history says which node was asked.
+/// Adds the node of `thread` to the operation's value, so that the history shows where the request went.
 pub(super) fn at_node(mut invocation: Invocation, thread: usize, nodes: &[String]) -> Invocation {
     if let Value::Map(entries) = &mut invocation.value {
         let node = nodes[thread % nodes.len()].as_str();
@@ -250,7 +250,7 @@ pub(super) fn at_node(mut invocation: Invocation, thread: usize, nodes: &[String
     invocation
 }
 
-/// The request of an operation, without what was answered.
+/// Returns an operation's value without its status and node.
 fn request_of(operation: &Operation) -> Value {
     let mut value = operation.value.clone();
     if let Value::Map(entries) = &mut value {

@@ -1,8 +1,8 @@
-//! Orders: a shop that must never sell what it does not have.
+//! The orders workload: a shop that must never oversell its stock.
 //!
-//! Products have stock; orders take from it, all of their lines or none; payments may come first,
-//! twice, or for an order that was rejected; and every node answers everything. Every request that
-//! changes something carries an id, and repeating it must change nothing more.
+//! An order takes stock for all of its lines or for none. A payment can arrive before its order, twice, or for a
+//! rejected order. Every node serves every kind of request. Each request that changes state carries an ID, and must be
+//! idempotent.
 
 mod check;
 mod finale;
@@ -28,8 +28,7 @@ use generator::{Shared, Traffic};
 
 pub use check::OrdersAnalysis;
 
-/// The final phase is cut off after this time: a node that has not answered everything by then has
-/// lost something.
+/// The time limit of the final phase. A node that has not answered every final read by then has lost something.
 const FINALE_LIMIT: Duration = Duration::from_secs(60);
 
 /// The functions that only read.
@@ -95,7 +94,7 @@ impl Workload for Orders {
     }
 
     fn phases(&self, settings: &Settings) -> Phases {
-        // The final phase asks about the orders that the main phase made.
+        // The final phase reads the orders that the main phase created.
         let shared = Shared::default();
         let traffic = Traffic::new(settings, shared.clone());
         Phases::main(Stagger::new(settings.rate, traffic)).then(FinalPhase {
@@ -120,17 +119,17 @@ impl Workload for Orders {
     }
 }
 
-/// An operation on named things.
+/// Returns an invocation whose value is a map of `fields`.
 fn request<'a>(f: &'static str, fields: impl IntoIterator<Item = (&'a str, Value)>) -> Invocation {
     Invocation::new(f, Value::map(fields))
 }
 
-/// The name of a product.
+/// Returns the name of a product.
 fn product(number: u64) -> String {
     format!("p{number}")
 }
 
-/// What the reply to a request says.
+/// Reads the result fields of a reply to a request of type `f`.
 fn answer(f: &str, fields: &mut Fields<'_>) -> Answer {
     Ok(match f {
         "order" => {
@@ -151,7 +150,7 @@ fn answer(f: &str, fields: &mut Fields<'_>) -> Answer {
     })
 }
 
-/// The answer to `status`: a paid order has a payment, and no other has one.
+/// Reads a reply to `status`, which must name a payment if and only if the order is paid.
 fn status(fields: &mut Fields<'_>) -> Answer {
     let status = fields.take_one_of("status", &["unknown", "accepted", "rejected", "paid"])?;
     let payment = fields.take("payment")?;

@@ -1,20 +1,20 @@
-//! The adversary's writes and reads, as operations of a shop.
+//! Translates the adversary's writes and reads into operations of the orders workload.
 
 use super::{product, request};
 use crate::edn::Value;
 use crate::generator::{Access, Invocation};
 use crate::workload::Settings;
 
-/// One write in so many is a restock. The others order two products, which may belong to different shards. The
-/// adversary alternates between two keys, so with an even number one product would get all restocks.
+/// One in this many writes is a restock. The others order two products, which may belong to different shards. The
+/// number is odd because the adversary alternates between two keys, and one product would otherwise get all restocks.
 const WRITES_PER_RESTOCK: u64 = 3;
 
-/// A restock adds about what two orders take, so that some orders are rejected.
+/// A restock covers about two orders, so that some orders are rejected.
 const RESTOCK_QUANTITY: u64 = 4;
 
-/// Returns an order or a restock of the product that stands for the key, or a read of its stock.
+/// Maps the key to a product, and returns an order, a restock or a stock read for that product.
 pub(super) fn operations(access: Access, node: &str, settings: &Settings) -> Vec<Invocation> {
-    // The final phase asks only about the workload's own products.
+    // The final phase reads only the workload's own products.
     let products: u64 = settings.options.get("products");
     let product_of = |key: u64| Value::from(product(key % products));
     let node = ("node", Value::from(node));

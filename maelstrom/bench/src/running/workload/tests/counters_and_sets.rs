@@ -1,4 +1,4 @@
-//! G-set, g-counter and pn-counter.
+//! Tests of the g-set, g-counter and pn-counter workloads.
 
 use super::*;
 
@@ -44,7 +44,7 @@ fn g_set_reads_what_the_node_answers() {
     );
 }
 
-/// How often each delta was added, and how many operations were reads.
+/// Returns how often each delta was added, and the number of reads.
 fn deltas(counter: &dyn Workload) -> (BTreeMap<i64, usize>, usize) {
     let history = run(counter, settings(1, 3, 1000.0), 10, yes);
     let mut deltas = BTreeMap::new();

@@ -1,17 +1,17 @@
-//! Kafka, against logs in memory.
+//! Tests of the kafka workload against in-memory logs.
 
 use std::collections::BTreeSet;
 
 use super::*;
 
-/// A perfect node: one log per key, offsets from 0.
+/// A correct node with one log per key and offsets that start at 0.
 #[derive(Default)]
 struct Logs {
     logs: BTreeMap<String, Vec<Json>>,
     committed: BTreeMap<String, Json>,
     /// Requests seen, by type.
     calls: BTreeMap<String, usize>,
-    /// The last message of each key is kept back.
+    /// Whether polls omit the last message of each key.
     withholds_last: bool,
 }
 
@@ -75,7 +75,7 @@ fn extra<'a>(op: &'a Operation, name: &str) -> Option<&'a Value> {
         .map(|(_, value)| value)
 }
 
-/// The main phase, of so many seconds, and the final phase.
+/// Splits the invocations into the main phase, which lasts `seconds`, and the final phase.
 fn split(history: &History, seconds: u64) -> (Vec<&Operation>, Vec<&Operation>) {
     let end = Duration::from_secs(seconds + 5);
     invocations(history).partition(|op| op.time < end)
@@ -103,7 +103,7 @@ fn one_operation_of_64_is_an_assign_and_the_others_are_half_sends_half_polls() {
         count(&main, "assign"),
     );
     assert_fraction(assigns, main.len() - count(&main, "crash"), 1.0 / 64.0);
-    // A write to a used-up key is drawn again: with 16 writes a key, 17 attempts of 33 are reads.
+    // A write to an exhausted key is resampled. With 16 writes per key, 17 of 33 operations are reads.
     assert_fraction(polls, sends + polls, 17.0 / 33.0);
 }
 

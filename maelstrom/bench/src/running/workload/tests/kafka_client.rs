@@ -1,8 +1,8 @@
-//! The client of kafka: where it stands, and what it commits.
+//! Tests of the kafka client's read positions and commits.
 
 use super::*;
 
-/// A client alone, with what it sends.
+/// Drives a single client directly, and exposes its requests.
 struct Alone(Box<dyn Client>);
 
 impl Alone {
@@ -17,7 +17,7 @@ impl Alone {
         }
     }
 
-    /// Answers a poll. The commit that follows, if one does.
+    /// Replies to a poll, and returns the commit request that follows, if any.
     fn polled(&mut self, msgs: Json) -> Option<Json> {
         match self
             .0
@@ -76,7 +76,7 @@ fn positions_stay_advanced_when_the_commit_fails() {
     client.assign(&["1"], json!({}));
     client.poll();
     assert!(client.polled(json!({ "1": [[0, 5]] })).is_some());
-    // The commit meets an error; the next poll begins as if it had not.
+    // The commit fails. The next poll still starts from the advanced position.
     assert_eq!(client.poll(), json!({ "1": 1 }));
     assert_eq!(client.polled(json!({})), None);
 }

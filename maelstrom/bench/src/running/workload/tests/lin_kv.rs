@@ -1,10 +1,10 @@
-//! Lin-kv: who does what to which key.
+//! Tests of lin-kv: which threads perform which operations on which keys.
 
 use std::collections::BTreeSet;
 
 use super::*;
 
-/// The key of an operation.
+/// Returns the key of an operation.
 fn key(op: &Operation) -> i64 {
     let key = op.value.as_seq().and_then(|parts| parts.first());
     key.and_then(Value::as_int).expect("a key and a value")

@@ -1,4 +1,4 @@
-//! The workloads against nodes of a few lines, in a bench of one screen.
+//! Tests of the workloads, using a minimal harness and stub nodes.
 
 mod counters_and_sets;
 mod kafka;
@@ -18,11 +18,11 @@ use crate::generator::{Next, Threads, Turn};
 use crate::history::{History, Kind, Operation, Process};
 use crate::seed::{ChaCha8Rng, Seed};
 
-/// Every call is answered this long after it was made.
+/// The latency of every call.
 const CALL: Duration = Duration::from_millis(1);
 
-/// A bench without a network: calls go straight to `node`, which is given the thread that calls
-/// and the body of the request. Its answer is `None` if there is none.
+/// A harness without a network. Calls go directly to `node`, which takes the calling thread and the request body, and
+/// returns `None` to simulate a timeout.
 struct Bench<'a, N> {
     workload: &'a dyn Workload,
     settings: Settings,
@@ -30,13 +30,13 @@ struct Bench<'a, N> {
     rng: ChaCha8Rng,
     threads: Threads,
     clients: Vec<Option<Box<dyn Client>>>,
-    /// The completions to come, by time.
+    /// The pending completions, by time.
     pending: BTreeMap<(Duration, usize), Operation>,
     history: History,
     now: Duration,
 }
 
-/// Settings without options; [`run`] adds the defaults of the workload's.
+/// Returns settings without options. [`run`] adds the workload's defaults.
 fn settings(nodes: usize, concurrency: usize, rate: f64) -> Settings {
     Settings {
         concurrency,
@@ -45,7 +45,7 @@ fn settings(nodes: usize, concurrency: usize, rate: f64) -> Settings {
     }
 }
 
-/// The history of a run of `seconds`, and of the final phase if there is one.
+/// Runs the main phase for `seconds`, then the final phase if there is one, and returns the history.
 fn run(
     workload: &dyn Workload,
     settings: Settings,
@@ -140,7 +140,7 @@ impl<N: FnMut(usize, &Json) -> Option<Json>> Bench<'_, N> {
             .insert((self.now + duration, thread), operation);
     }
 
-    /// How long an operation takes, how it ends, and what it yields.
+    /// Performs an operation, and returns its duration, outcome and value.
     fn perform(
         &mut self,
         thread: usize,
@@ -186,12 +186,12 @@ impl<N: FnMut(usize, &Json) -> Option<Json>> Bench<'_, N> {
     }
 }
 
-/// The workload called `name`.
+/// Returns the workload called `name`.
 fn named(name: &str) -> AnyWorkload {
     Workloads::default().find(name).expect("a workload")
 }
 
-/// The node that answers everything with the shortest reply of the right type.
+/// A node that answers every request with a minimal reply of the right type.
 fn yes(_: usize, request: &Json) -> Option<Json> {
     let kind = request["type"].as_str().expect("a request has a type");
     let mut reply = json!({ "type": format!("{kind}_ok"), "in_reply_to": 1 });
@@ -207,7 +207,7 @@ fn invocations(history: &History) -> impl Iterator<Item = &Operation> {
     history.iter().filter(|op| op.kind == Kind::Invoke)
 }
 
-/// The thread that performed an operation.
+/// Returns the thread that performed an operation.
 fn of_thread(op: &Operation, concurrency: usize) -> usize {
     match op.process {
         Process::Client(process) => process as usize % concurrency,
@@ -215,7 +215,7 @@ fn of_thread(op: &Operation, concurrency: usize) -> usize {
     }
 }
 
-/// How many invocations there are of each function.
+/// Counts the invocations of each function.
 fn functions(history: &History) -> BTreeMap<String, usize> {
     let mut functions = BTreeMap::new();
     for op in invocations(history) {
@@ -224,8 +224,8 @@ fn functions(history: &History) -> BTreeMap<String, usize> {
     functions
 }
 
-/// Asserts that `count` of `total` is a plausible outcome of so many draws at `probability`: at
-/// most four standard deviations off.
+/// Asserts that `count` successes in `total` trials with this `probability` are within four standard deviations of the
+/// mean.
 #[track_caller]
 fn assert_fraction(count: usize, total: usize, probability: f64) {
     let (count, total) = (count as f64, total as f64);
@@ -237,7 +237,7 @@ fn assert_fraction(count: usize, total: usize, probability: f64) {
     );
 }
 
-/// As upstream has it.
+/// The expected rules are Maelstrom's.
 #[test]
 fn errors_become_outcomes_by_each_workloads_own_rules() {
     let second = |seconds| Duration::from_secs(seconds);

@@ -1,10 +1,10 @@
-//! The protocol pages show what clients really send, and replies that they really accept.
+//! Tests that the protocol pages show the requests that clients send and replies that clients accept.
 
 use std::collections::BTreeSet;
 
 use super::*;
 
-/// The examples of a page: each request with its reply.
+/// Returns the example requests of a page, each with its reply.
 fn examples(page: &str) -> Vec<(Json, Json)> {
     let rows = page.lines().filter(|line| line.starts_with("| `{"));
     rows.map(|row| {
@@ -48,7 +48,7 @@ fn every_page_shows_the_requests_that_clients_send_and_replies_that_they_accept(
             assert_eq!(reply["type"], *set_up.reply_type, "{name}");
             sent.insert(set_up.request["type"].to_string());
         }
-        // Clients get the replies of the page; what they cannot accept ends an operation as `info`.
+        // Clients receive the page's replies. A reply that they reject completes the operation as `info`.
         let history = run(&*workload, settings, 20, |_, request| {
             let kind = &request["type"];
             let example = examples
@@ -117,10 +117,10 @@ fn requests_as_data_are_those_of_the_page_and_their_fields_are_explained() {
     }
 }
 
-/// What a person sends is judged as what clients send: the operation of a request sends the same request.
+/// A manual request is checked like a client's request, so the operation derived from it must send the same request.
 #[test]
 fn request_by_hand_becomes_the_operation_that_sends_it() {
-    // A poll depends on what its client read before, and the final question of jobs on what it ran.
+    // Polls and offset requests depend on the client's earlier reads, and `executed` on the jobs that ran.
     let others = [
         "poll",
         "commit_offsets",

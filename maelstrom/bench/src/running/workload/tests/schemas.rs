@@ -1,9 +1,9 @@
-//! Schemas of replies are closed, and lists may be null.
+//! Tests reply validation: unknown fields are rejected, and lists may be null.
 
 use super::*;
 
-/// What a workload's client makes of `reply` to an operation: the value in the history, or `None`
-/// if the reply is malformed.
+/// Passes `reply` to a workload's client. Returns the value that the history records, or `None` if the reply is
+/// malformed.
 fn judge(workload: &str, invocation: &Invocation, reply: Json) -> Option<String> {
     let workload = named(workload);
     let mut client = workload.client(&settings(1, 2, 1.0));
@@ -21,7 +21,7 @@ fn operation(f: &'static str, value: &str) -> Invocation {
     Invocation::new(f, crate::edn::parse(value).expect("valid EDN"))
 }
 
-/// Workload, operation, a good reply, and the operation's outcome.
+/// Returns cases of a workload, an operation, a valid reply, and the recorded value.
 fn good() -> Vec<(&'static str, Invocation, Json, &'static str)> {
     let txn = json!([["r", 1, [5]], ["append", 1, 6]]);
     let txn_shown = "[[:r 1 [5]] [:append 1 6]]";

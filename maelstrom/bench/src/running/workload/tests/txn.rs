@@ -1,10 +1,10 @@
-//! The two transactional workloads.
+//! Tests of the two transactional workloads.
 
 use std::collections::BTreeSet;
 
 use super::*;
 
-/// The micro-operations of each transaction in a long run: function, key and value.
+/// Returns the micro-operations (function, key and value) of each transaction in a long run.
 fn transactions(workload: &dyn Workload) -> Vec<Vec<(String, i64, Value)>> {
     let history = run(workload, settings(1, 4, 1000.0), 10, yes);
     let parts = |micro_op: &Value| match micro_op.as_seq() {

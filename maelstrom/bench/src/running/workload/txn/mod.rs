@@ -1,8 +1,8 @@
 //! Transactions over lists and over registers.
 //!
-//! A transaction is a list of micro-operations `[f k v]`: reads, and appends to a list or writes to
-//! a register. The node answers with the same list in which the reads have their values, and what
-//! it answers is what the history records: whether it is a possible answer, the checker decides.
+//! A transaction is a list of micro-operations `[f k v]`: reads, and either list appends or register writes. The node
+//! replies with the same list, with the values of the reads filled in. The history records the reply as it is, and the
+//! checker decides whether it is legal.
 
 mod models;
 
@@ -164,7 +164,7 @@ impl Workload for TxnRwRegister {
     fn check(&self, history: &History, settings: &Settings) -> Box<dyn Analysis> {
         let models = parse_models(settings.options.text("consistency-models"));
         let analysis = txn::rw_register::check(history, &models);
-        // Without nodes, it is no run: whoever recorded the history may have left dependencies out.
+        // A history without nodes was recorded elsewhere, and may lack dependencies.
         match settings.nodes.is_empty() {
             true => Box::new(analysis),
             false => Box::new(analysis.with_dependencies_demanded()),
@@ -183,7 +183,7 @@ fn transaction(request: &Json) -> Option<Invocation> {
     (request["type"] == "txn").then_some(Invocation::new("txn", Value::Vector(micro_ops?)))
 }
 
-/// Returns a micro-operation as the history has it.
+/// Returns a micro-operation in the history's format.
 fn step(f: &str, key: &Json, value: &Json) -> Value {
     Value::vector([
         Value::keyword(f),
@@ -202,7 +202,7 @@ enum Txn {
 }
 
 impl Txn {
-    /// The function of a micro-operation that writes.
+    /// Returns the function name of a write micro-operation.
     fn write(self) -> &'static str {
         match self {
             Txn::ListAppend => "append",
@@ -221,7 +221,7 @@ impl Txn {
         Invocation::new("txn", Value::Vector(micro_ops.collect()))
     }
 
-    /// Returns a transaction on one key. A write reads the key first, which tells the checker what it replaced.
+    /// Returns a transaction on one key. A write reads the key first, so that the checker knows the previous value.
     fn probe(self, access: Access) -> Invocation {
         match access {
             Access::Read(_) => self.invocation([access]),
@@ -229,7 +229,7 @@ impl Txn {
         }
     }
 
-    /// Transactions of random length over a pool of keys.
+    /// Returns a main phase of random-length transactions over a pool of keys.
     fn phases(self, settings: &Settings) -> Phases {
         let options = &settings.options;
         let mut keys = KeyPool::new(options.get("key-count"), options.get("max-writes-per-key"));
@@ -241,7 +241,7 @@ impl Txn {
         Phases::main(Stagger::new(settings.rate, AnyThread(stream)))
     }
 
-    /// Checks a micro-operation of an answer against the schema and gives it as the history has it.
+    /// Validates a micro-operation of a reply, and converts it to the history's format.
     fn micro_op(self, micro_op: &Json) -> Result<Value, Malformed> {
         let malformed = |what: &str| Malformed(format!("{what}: {micro_op}"));
         let Some([f, key, value]) = micro_op.as_array().map(Vec::as_slice) else {

@@ -1,9 +1,9 @@
-//! The option that names consistency models.
+//! Parses the `--consistency-models` option.
 
 use crate::check::txn;
 use crate::names::nearest;
 
-/// Accepts a list of known models.
+/// Checks that every name in the list is a known model.
 pub(super) fn accept_models(text: &str) -> Result<(), String> {
     for model in parse_models(text) {
         if !txn::is_model(&model) {
@@ -28,8 +28,8 @@ fn unknown_model(name: &str) -> String {
     )
 }
 
-/// As upstream: a comma separates only with white space on both sides, so that `a,b` is one name,
-/// which is no model.
+/// Splits the list as Maelstrom does. A comma is a separator only if it has whitespace on both sides, so `a,b` is a
+/// single, invalid name.
 pub(super) fn parse_models(text: &str) -> Vec<String> {
     let mut models: Vec<String> = Vec::new();
     for part in text.trim().split(',') {

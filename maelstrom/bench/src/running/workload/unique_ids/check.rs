@@ -1,8 +1,8 @@
-//! Unique ids: no two acknowledged ids are the same.
+//! The unique-ids checker. It checks that all acknowledged IDs are distinct.
 //!
-//! Two ids are the same if they are equal in value and type: 1, 1.0 and "1" are three ids. The
-//! range of ids is part of the results, and ids that have no order among each other (strings and
-//! integers, or objects) leave the whole check undecided, as upstream.
+//! Two IDs are the same if they have the same value and type: 1, 1.0 and "1" are three IDs. The results include the
+//! range of the IDs. As in Maelstrom, IDs that cannot be compared (strings with integers, or objects) make the verdict
+//! unknown.
 
 use std::cmp::{Ordering, Reverse};
 use std::fmt;
@@ -12,34 +12,33 @@ use crate::check::{Analysis, Contradiction, Finding, Flaw, VALID_IN_EDDY, Verdic
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
 
-/// How many duplicated ids the results list.
+/// The maximum number of duplicate IDs in the results.
 const LISTED: usize = 48;
 
-/// How many duplicated ids an explanation spells out.
+/// The maximum number of duplicate IDs in an explanation.
 const EXPLAINED: usize = 8;
 
-/// The ids of a run.
+/// The result of the unique-ids checker.
 #[derive(Clone, Debug)]
 pub struct UniqueIdsAnalysis {
-    /// Ids asked for.
+    /// The number of IDs requested.
     pub attempted_count: usize,
-    /// Ids received.
+    /// The number of IDs received.
     pub acknowledged_count: usize,
-    /// Every id received more than once, with how often: the most frequent first, and the greatest
-    /// first among equally frequent ones.
+    /// Every ID that was received more than once, with its count. Sorted by count and then by ID, both descending.
     pub duplicated: Vec<(Value, usize)>,
-    /// The least and the greatest id, if there is any; or two ids that cannot be ordered.
+    /// The smallest and the largest ID, if there are any. An error holds two IDs that cannot be compared.
     pub range: Result<Option<(Value, Value)>, Unordered>,
     explanation: Option<String>,
     /// The operations that received a duplicated id, in the order of `duplicated`.
     receivers: Vec<Vec<usize>>,
 }
 
-/// Two ids of which neither is smaller.
+/// Two IDs that cannot be compared.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Unordered(pub Value, pub Value);
 
-/// Looks for ids handed out twice.
+/// Checks a history for duplicate IDs.
 pub fn check(history: &History) -> UniqueIdsAnalysis {
     let ok = history.clients().filter(|op| op.kind == Kind::Ok);
     let mut answers: Vec<&Operation> = ok.collect();
@@ -62,11 +61,11 @@ pub fn check(history: &History) -> UniqueIdsAnalysis {
     }
 }
 
-/// The least and the greatest of some ids.
+/// Returns the smallest and the largest ID.
 fn range<'a>(ids: impl Iterator<Item = &'a Value>) -> Result<Option<(Value, Value)>, Unordered> {
     let mut range: Option<(&Value, &Value)> = None;
     for id in ids {
-        // An id is also compared with itself: an object has no order even alone.
+        // The first ID is compared with itself, because even a single object is not comparable.
         let (least, greatest) = range.unwrap_or((id, id));
         let unordered = |other: &Value| Unordered(other.clone(), id.clone());
         let below = order(id, least).ok_or_else(|| unordered(least))?;
@@ -77,8 +76,8 @@ fn range<'a>(ids: impl Iterator<Item = &'a Value>) -> Result<Option<(Value, Valu
     Ok(range.map(|(least, greatest)| (least.clone(), greatest.clone())))
 }
 
-/// The natural order of Clojure: numbers by value whatever their type, vectors by length before
-/// content, `nil` before everything, and nothing else across types.
+/// Compares values as Clojure does: numbers by value regardless of type, vectors by length and then by content, and
+/// `nil` before everything. Other values of different types are not comparable.
 fn order(a: &Value, b: &Value) -> Option<Ordering> {
     match (a, b) {
         (Value::Nil, _) | (_, Value::Nil) => Some(b.is_nil().cmp(&a.is_nil())),
@@ -202,7 +201,7 @@ mod tests {
     use super::*;
     use eddy_judge::notation::{history, value};
 
-    /// A run in which one process is given these ids, one after the other.
+    /// Checks a history in which one process receives these IDs in order.
     fn given(ids: &[&str]) -> UniqueIdsAnalysis {
         let lines = ids
             .iter()

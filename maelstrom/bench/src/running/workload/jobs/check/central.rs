@@ -1,26 +1,29 @@
-//! Central schedulers that may not interrupt a job: what is left of the ideal when a job that has begun
-//! keeps its slot, as it does on the workers.
+//! Central, non-preemptive schedulers. They differ from the ideal scheduler in that a started job keeps its slot, as it
+//! does on the workers.
 //!
-//! They know each job's size as it arrives and the speed of each worker, have all slots of the cluster in
-//! one pool, and need no time to move a job. A job begins on the fastest free slot, or waits for a busy
-//! one on which it will have ended sooner. No order is best for the 99th percentile of the slowdown at
-//! every load, so the least of three counts: first come, first served; shortest first; and by arrival
-//! plus 32 times the work, with at most 40 % of the slots for jobs of more than ten units. The distance of
-//! the least to the ideal is what interrupting is worth.
+//! These schedulers know the size of each arriving job and the speed of each worker, have all slots of the cluster in
+//! one pool, and move jobs instantly. A job starts on the fastest free slot, or waits for a busy slot on which it would
+//! finish sooner. No queue order minimizes the p99 slowdown at every load, so the best of three counts:
+//!
+//! - first come, first served
+//! - shortest job first
+//! - by arrival time plus 32 times the work, with at most 40% of the slots for jobs of more than ten units
+//!
+//! The gap between the best result and the ideal scheduler shows the benefit of preemption.
 
 use super::pool::{Job, Pool, first};
 use crate::history::quantile;
 
-/// A long job has more units.
+/// A job with more units than this is long.
 const LONG_UNITS: u64 = 10;
 
-/// The share of slots for long jobs, where they are limited.
+/// The fraction of slots that long jobs may use, if the rule limits them.
 const LONG_SHARE: f64 = 0.4;
 
-/// The multiple of a job's work by which its arrival is postponed in the order.
+/// The weight of a job's work, relative to its arrival time, in the queue order.
 const AGEING: f64 = 32.0;
 
-/// In which order jobs begin.
+/// The order in which waiting jobs start.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Rule {
     FirstComeFirstServed,
@@ -53,8 +56,7 @@ struct Running {
     is_long: bool,
 }
 
-/// Returns the 99th percentile of the slowdown under the best of the rules. The jobs are in the order of
-/// their arrival.
+/// Returns the p99 slowdown under the best rule. `jobs` must be in arrival order.
 pub(super) fn slowdown_p99(jobs: &[Job], pool: &Pool) -> Option<f64> {
     let rules = [Rule::FirstComeFirstServed, Rule::ShortestFirst, Rule::Aged];
     let p99 = |rule| {
@@ -65,7 +67,7 @@ pub(super) fn slowdown_p99(jobs: &[Job], pool: &Pool) -> Option<f64> {
     rules.into_iter().filter_map(p99).min_by(f64::total_cmp)
 }
 
-/// Runs the jobs. Returns their slowdowns in the order in which they begin.
+/// Runs the jobs and returns their slowdowns in start order.
 fn simulate(jobs: &[Job], mut pool: Pool, rule: Rule) -> Vec<f64> {
     let mut slowdowns = Vec::with_capacity(jobs.len());
     let mut waiting = Waiting::default();
@@ -102,8 +104,8 @@ fn simulate(jobs: &[Job], mut pool: Pool, rule: Rule) -> Vec<f64> {
     }
 }
 
-/// The free slot on which the job ends first, with that end. `None` if it ends sooner on a busy one,
-/// or no slot is free.
+/// Returns the free slot on which the job finishes first, and the finish time. Returns `None` if no slot is free or the
+/// job would finish sooner on a busy slot.
 fn place(job: Job, now: f64, running: &[Running], pool: &Pool) -> Option<(usize, f64)> {
     let mut free_at = vec![now; pool.slots.len()];
     for run in running {
@@ -115,8 +117,8 @@ fn place(job: Job, now: f64, running: &[Running], pool: &Pool) -> Option<(usize,
     (free_at[slot] <= now).then_some((slot, end))
 }
 
-/// The jobs that wait, long ones and short ones apart, each in the order of the rule: the first is the
-/// last of its list.
+/// The waiting jobs, with separate lists for long and short jobs. Each list is sorted in reverse, so that its last job
+/// starts next.
 #[derive(Default)]
 struct Waiting {
     short: Vec<(f64, Job)>,
@@ -141,7 +143,7 @@ impl Waiting {
         list.insert(place, (key, job));
     }
 
-    /// The job to begin next, and whether it is a long one.
+    /// Returns the job to start next, and whether it is long.
     fn first(&self, may_be_long: bool) -> Option<(Job, bool)> {
         let short = self.short.last().map(|entry| (entry, false));
         let long = self.long.last().filter(|_| may_be_long);
@@ -183,7 +185,7 @@ mod tests {
     #[test]
     fn long_jobs_leave_slots_to_short_ones() {
         let jobs = [job(0.0, 100.0), job(0.0, 100.0), job(10.0, 10.0)];
-        // One of two slots may be held by a long job, so the second waits.
+        // Long jobs may hold only one of the two slots, so the second long job waits.
         let slowdowns = simulate(&jobs, Pool::at_full_speed(2), Rule::Aged);
         assert_eq!(slowdowns, [1.0, 1.0, 2.0]);
     }

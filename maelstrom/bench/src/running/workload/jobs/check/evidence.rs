@@ -1,4 +1,4 @@
-//! What was run, by the workers' own account, and which faults excuse it.
+//! Compares the jobs that clients sent with the workers' final reports, and allows for faults.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -20,25 +20,25 @@ pub(super) struct Job<'a> {
 }
 
 impl<'a> Job<'a> {
-    /// The worker that the answer names, if the job was answered.
+    /// Returns the worker that the reply names, if the job was answered.
     pub fn worker(&self) -> Option<&'a str> {
         let done = self.completion.filter(|done| done.kind == Kind::Ok)?;
         done.value.get("worker")?.as_str()
     }
 
-    /// The time of the last that is known of the job: its end, or else its arrival.
+    /// Returns the job's completion time, or its arrival time if it never completed.
     pub fn end(&self) -> Duration {
         self.completion.unwrap_or(self.invocation).time
     }
 }
 
-/// What clients sent, and what workers executed.
+/// The jobs that clients sent and the jobs that workers executed.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Record<'a> {
     pub jobs: BTreeMap<&'a str, Job<'a>>,
-    /// Per job, per worker, how often it was run to its end.
+    /// The number of completed executions, by job and worker.
     pub executed: BTreeMap<&'a str, BTreeMap<&'a str, u64>>,
-    /// The workers that said what they have executed, with the answer.
+    /// The final report of each worker that sent one.
     pub accounts: BTreeMap<&'a str, &'a Operation>,
 }
 
@@ -55,7 +55,7 @@ impl<'a> Record<'a> {
                         invocation,
                         completion,
                     };
-                    // A job that is sent again is answered from memory, unless it was refused.
+                    // A retried job gets the cached result, unless the first attempt was refused.
                     let first = record.jobs.entry(job.id).or_insert(job);
                     if first.completion.is_some_and(|end| end.kind == Kind::Fail) {
                         *first = job;
@@ -72,7 +72,7 @@ impl<'a> Record<'a> {
         record
     }
 
-    /// Whether the worker that the answer names says that it ran the job.
+    /// Returns whether the worker named in the reply also lists the job in its final report.
     pub fn confirms(&self, job: &Job<'_>) -> bool {
         let by = self.executed.get(job.id);
         by.is_some_and(|by| job.worker().is_some_and(|worker| by.contains_key(worker)))
@@ -97,10 +97,10 @@ impl<'a> Record<'a> {
     }
 }
 
-/// For this long after the end of a fault that delays messages, some of them may still be on the way.
+/// How long delayed messages can still be in flight after the fault that delayed them ends.
 const DELAYED_MESSAGES: Duration = Duration::from_secs(2);
 
-/// The faults of a run, as far as they excuse workers.
+/// The faults of a run, which can explain lost or repeated jobs.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Faults(Vec<FaultInterval>);
 
@@ -109,7 +109,7 @@ impl Faults {
         Faults(fault_intervals(history))
     }
 
-    /// Whether a fault, or a message that it delayed, hit the node at a time between the two.
+    /// Returns whether a fault, or a message that it delayed, affected the node between `from` and `to`.
     pub fn hit(&self, node: &str, from: Duration, to: Duration) -> bool {
         self.0.iter().any(|fault| {
             let delay = match &*fault.name {
@@ -120,13 +120,13 @@ impl Faults {
         })
     }
 
-    /// Whether the node was killed at any time after `from`, so that it forgot what it had executed.
+    /// Returns whether the node was killed after `from`, and therefore forgot which jobs it had executed.
     pub fn killed_since(&self, node: &str, from: Duration) -> bool {
         let mut kills = self.0.iter().filter(|fault| fault.name == "kill");
         kills.any(|kill| kill.hits(node) && kill.from >= from)
     }
 
-    /// When a node changed its speed, and how many times slower than usual it was from then on.
+    /// Returns the time, node and new slowness factor of every speed change.
     pub fn speeds(&self) -> impl Iterator<Item = (Duration, &str, f64)> {
         self.0.iter().flat_map(|fault| {
             let slow = slowness(fault).map(|(node, factor)| (fault.from, node, factor));
@@ -134,9 +134,10 @@ impl Faults {
         })
     }
 
-    /// How many times slower than usual the node was when it began a job that takes `service` at full
-    /// speed, arrived at `arrival` and was answered at `answer`. Only the end is known: the job may have
-    /// begun while the node was slow if, at that speed, it began after its arrival and in the fault.
+    /// Returns the node's slowness factor at the start of a job whose service time at full speed is `service`.
+    ///
+    /// Only the job's end, `answer`, is known. The job counts as started on the slow node if, at the slow speed, its
+    /// start would be after `arrival` and during the fault.
     pub fn slowness(
         &self,
         node: &str,
@@ -153,14 +154,14 @@ impl Faults {
     }
 }
 
-/// How many times slower than usual the nodes are that a fault slows down.
+/// Returns the nodes that a fault slows down, with their slowness factors.
 fn slowness(fault: &FaultInterval) -> impl Iterator<Item = (&str, f64)> {
     let entries = fault.effect.as_map().filter(|_| fault.name == "slow nodes");
     let entries = entries.into_iter().flatten();
     entries.filter_map(|(node, factor)| Some((node.as_str()?, factor.as_int()? as f64)))
 }
 
-/// Jobs that were acknowledged, and that the worker named, or any other, did not run.
+/// Reports acknowledged jobs that no worker ran, or that ran on a different worker than the reply names.
 pub(super) fn lost(found: &mut Findings, record: &Record<'_>, faults: &Faults) {
     let (mut lost, mut elsewhere) = (Vec::new(), Vec::new());
     for job in record.jobs.values() {
@@ -196,7 +197,7 @@ pub(super) fn lost(found: &mut Findings, record: &Record<'_>, faults: &Faults) {
     MEANINGS.add(found, "wrong-worker", elsewhere);
 }
 
-/// Jobs that were run more than once although no fault hit a worker that ran them.
+/// Reports jobs that ran more than once although no fault affected their workers.
 pub(super) fn repeated(found: &mut Findings, record: &Record<'_>, faults: &Faults) {
     let mut examples = Vec::new();
     for (id, by) in &record.executed {
@@ -222,7 +223,7 @@ pub(super) fn repeated(found: &mut Findings, record: &Record<'_>, faults: &Fault
     MEANINGS.add(found, "repeated", examples);
 }
 
-/// Jobs that were refused with a definite error, and run all the same.
+/// Reports jobs that ran although they were refused with a definite error.
 pub(super) fn refused(found: &mut Findings, record: &Record<'_>) {
     let refused = record.jobs.values().filter(|job| {
         let refusal = job.completion.filter(|done| done.kind == Kind::Fail);
@@ -235,7 +236,7 @@ pub(super) fn refused(found: &mut Findings, record: &Record<'_>) {
     MEANINGS.add(found, "refused-but-run", examples.collect());
 }
 
-/// Nodes that never said what they have executed.
+/// Reports nodes that never sent a final report.
 pub(super) fn unanswered(found: &mut Findings, history: &History) {
     let asked = history.pairs().filter(|(op, _)| op.f == "executed");
     let examples = findings::unanswered(asked).map(|question| {

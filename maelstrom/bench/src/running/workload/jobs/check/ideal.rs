@@ -1,36 +1,36 @@
-//! The ideal scheduler, to which every policy has a distance.
+//! The ideal scheduler, which is the baseline for the nodes' policies.
 //!
-//! It knows the size of each job as it arrives and the speed of each worker, has all slots of the
-//! cluster in one pool, needs no time to move a job, and may interrupt and resume it: in every moment it
-//! runs the jobs that have the least work left, the shortest on the fastest slot (shortest remaining
-//! processing time, SRPT; Schrage 1968). On one server SRPT has the least mean response time of all
-//! schedulers. No policy of the nodes can do as much: they must place a job before they know what comes,
-//! cannot interrupt it, and need messages for everything. So its slowdowns are a bound in practice,
-//! though not a theorem for each percentile.
+//! This scheduler knows the size of each arriving job and the speed of each worker. It has all slots of the cluster in
+//! one pool, moves jobs instantly, and can preempt and resume them. It always runs the jobs with the least remaining
+//! work, the shortest on the fastest slot (shortest remaining processing time, SRPT; Schrage 1968).
+//!
+//! On a single server, SRPT minimizes the mean response time. The nodes have fewer options: they must place a job
+//! without knowing future arrivals, cannot preempt it, and need messages for everything. The slowdowns of SRPT are
+//! therefore a lower bound in practice, although not provably for every percentile.
 
 use super::pool::{Job, Pool, first};
 
-/// Less work is none: what is left after sums of floats.
+/// Remaining work below this threshold is floating-point rounding error and counts as zero.
 const NO_WORK: f64 = 1e-9;
 
 /// A job that has not ended.
 struct Active {
     job: usize,
-    /// The work that is left.
+    /// The remaining work.
     left: f64,
 }
 
-/// Returns the slowdown of each job, sorted. The jobs are in the order of their arrival.
+/// Returns the sorted slowdowns of `jobs`, which must be in arrival order.
 pub(super) fn slowdowns(jobs: &[Job], pool: Pool) -> Vec<f64> {
     let mut slowdowns = simulate(jobs, pool);
     slowdowns.sort_by(f64::total_cmp);
     slowdowns
 }
 
-/// Runs the jobs. Returns their slowdowns in the order in which they end: like those of the nodes,
-/// as multiples of the service time at the speed that the job's slot had when it began.
+/// Runs the jobs and returns their slowdowns in completion order. As for the nodes, a slowdown is relative to the
+/// service time at the speed of the job's slot when the job started.
 fn simulate(jobs: &[Job], mut pool: Pool) -> Vec<f64> {
-    // By the work left. Those that run are the first.
+    // Sorted by remaining work. The running jobs come first.
     let mut active: Vec<Active> = Vec::new();
     let mut began_at_slowness: Vec<Option<f64>> = vec![None; jobs.len()];
     let mut slowdowns = Vec::with_capacity(jobs.len());
@@ -62,7 +62,7 @@ fn simulate(jobs: &[Job], mut pool: Pool) -> Vec<f64> {
             }
             !has_ended
         });
-        // Slots of different speeds change the order of the jobs that run.
+        // Slots of different speeds can reorder the running jobs.
         active.sort_by(|a, b| a.left.total_cmp(&b.left));
         while let Some(job) = jobs.get(next).filter(|job| job.arrival <= now) {
             let shorter = active.partition_point(|other| other.left <= job.work);

@@ -1,8 +1,8 @@
-//! The checker of jobs: was every job run, once, and in the time that it takes?
+//! The jobs checker. It checks that every job ran exactly once and took at least its service time.
 //!
-//! The workers say at the end what they have executed. A kill makes a worker forget that, so what a
-//! killed worker ran is not held against the cluster. Times are judged by what is certain: a job that
-//! takes 20 ms and was answered after 25 ms ran at least from the 5th to the 20th.
+//! At the end of a run, the workers report which jobs they executed. A killed worker forgets its jobs, so they do not
+//! count as lost. The timing checks use only what is certain: a job that takes 20 ms and completed after 25 ms must
+//! have been running from 5 ms to 20 ms.
 
 mod central;
 mod evidence;
@@ -28,31 +28,30 @@ use crate::history::{History, quantile};
 use crate::workload::Settings;
 use crate::workload::findings::{Meanings, Report, analysis_by_report, optional};
 
-/// The width of the intervals over which a worker's use is averaged in the chart.
+/// The width of the intervals over which the chart averages a worker's utilization.
 const CHART_STEP: Duration = Duration::from_millis(500);
 
 const MEANINGS: Meanings = Meanings::of("jobs");
 
-/// What came of the jobs.
+/// The result of the jobs checker.
 #[derive(Clone, Debug)]
 pub struct JobsAnalysis {
     report: Report,
-    /// The slowdown of each job, sorted. A job without an answer counts as if the end of the run had
-    /// been its answer.
+    /// The sorted slowdowns of all jobs. An unanswered job counts as completing at the end of the run.
     slowdowns: Vec<f64>,
-    /// The same of the jobs with an answer only.
+    /// The sorted slowdowns of the answered jobs.
     answered_slowdowns: Vec<f64>,
-    /// The number of jobs without an answer, and of refused ones.
+    /// The number of jobs that were unanswered or refused.
     unanswered: usize,
-    /// The slowdown that each job has under the ideal scheduler, sorted.
+    /// The sorted slowdowns under the ideal scheduler.
     ideal: Vec<f64>,
-    /// The 99th percentile of the slowdown under the best central scheduler that interrupts no job.
+    /// The p99 slowdown under the best central non-preemptive scheduler.
     central: Option<f64>,
-    /// Per worker the share of its slots that was used.
+    /// The slot utilization of each worker.
     used: BTreeMap<String, f64>,
 }
 
-/// Judges a history of jobs.
+/// Checks a history of the jobs workload.
 pub(super) fn check(history: &History, settings: &Settings) -> JobsAnalysis {
     let record = Record::of(history);
     let faults = Faults::of(history);
@@ -125,7 +124,7 @@ pub(super) fn check(history: &History, settings: &Settings) -> JobsAnalysis {
     judged
 }
 
-/// The capacity of each node by name.
+/// Returns the capacity of each node, by name.
 fn capacities(settings: &Settings) -> BTreeMap<String, Capacity> {
     let nodes = settings.nodes.iter().enumerate();
     nodes
@@ -133,9 +132,9 @@ fn capacities(settings: &Settings) -> BTreeMap<String, Capacity> {
         .collect()
 }
 
-/// The time from a job's arrival to its answer as a multiple of its own service time, at the speed
-/// that its worker had when it began. A job without an answer has waited at least until the end of the
-/// run, and takes as long as on any worker at full speed. `None` if the answer names no worker.
+/// Returns a job's latency divided by its service time, at the speed of its worker when the job started. An unanswered
+/// job counts as waiting until the end of the run, and its service time is taken at full speed. Returns `None` if the
+/// reply names an unknown worker or the job has no work.
 fn slowdown(
     job: &Job<'_>,
     end: Duration,
@@ -155,7 +154,7 @@ fn slowdown(
     (!service.is_zero()).then(|| (latency.as_secs_f64() / service.as_secs_f64()).max(1.0))
 }
 
-/// Per worker the work of its answered jobs, as a share of what its slots can do in the time.
+/// Returns each worker's utilization: the work of its answered jobs as a fraction of its capacity during the run.
 fn used(runs: &[Execution<'_>], capacities: &BTreeMap<String, Capacity>) -> BTreeMap<String, f64> {
     let end = runs.iter().map(|run| run.to).max().unwrap_or_default();
     let unused = capacities.keys().map(|node| (node.clone(), 0.0));
@@ -213,45 +212,45 @@ fn charts(runs: &[Execution<'_>], slowdowns: &[f64]) -> Vec<Chart> {
 analysis_by_report!(JobsAnalysis, needs_the_end: "no-final-answer");
 
 impl JobsAnalysis {
-    /// The slowdown that this share of the jobs had at most.
+    /// Returns the quantile `share` of the slowdowns of all jobs.
     pub fn slowdown(&self, share: f64) -> Option<f64> {
         quantile(&self.slowdowns, share)
     }
 
-    /// The slowdown that this share of the answered jobs had at most. While a job's entry is down, no
-    /// policy can answer it; this figure leaves such jobs out, and with them those that a policy lost,
-    /// so it says something only beside [`unanswered`](JobsAnalysis::unanswered).
+    /// Returns the quantile `share` of the slowdowns of the answered jobs.
+    ///
+    /// No policy can answer a job while its entry node is down. This metric excludes such jobs, but also the jobs that
+    /// a policy lost, so it is only meaningful together with [`unanswered`](JobsAnalysis::unanswered).
     pub fn answered_slowdown(&self, share: f64) -> Option<f64> {
         quantile(&self.answered_slowdowns, share)
     }
 
-    /// The slowdown that this share of the jobs has at most under the ideal scheduler.
+    /// Returns the quantile `share` of the slowdowns under the ideal scheduler.
     pub fn ideal_slowdown(&self, share: f64) -> Option<f64> {
         quantile(&self.ideal, share)
     }
 
-    /// The 99th percentile of the slowdown under the best central scheduler that interrupts no job.
+    /// Returns the p99 slowdown under the best central non-preemptive scheduler.
     pub fn central_slowdown(&self) -> Option<f64> {
         self.central
     }
 
-    /// The 99th percentile of the slowdown as a multiple of the ideal scheduler's.
+    /// Returns the p99 slowdown relative to the ideal scheduler.
     pub fn ratio_to_ideal(&self) -> Option<f64> {
         Some(self.slowdown(0.99)? / self.ideal_slowdown(0.99)?)
     }
 
-    /// The 99th percentile of the slowdown as a multiple of that under the best central scheduler that
-    /// interrupts no job.
+    /// Returns the p99 slowdown relative to the best central non-preemptive scheduler.
     pub fn ratio_to_central(&self) -> Option<f64> {
         Some(self.slowdown(0.99)? / self.central_slowdown()?)
     }
 
-    /// The number of jobs that no worker answered for: without an answer, or refused.
+    /// Returns the number of jobs that were unanswered or refused.
     pub fn unanswered(&self) -> usize {
         self.unanswered
     }
 
-    /// Per worker the share of its slots that answered jobs used.
+    /// Returns the fraction of each worker's capacity that answered jobs used.
     pub fn used(&self) -> &BTreeMap<String, f64> {
         &self.used
     }

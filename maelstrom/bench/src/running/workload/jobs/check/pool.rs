@@ -1,15 +1,13 @@
-//! The cluster's slots in one pool, with the speeds that they have over time, and the jobs that arrive:
-//! what the schedulers without messages work with.
+//! The input of the reference schedulers: the arriving jobs, and a pool of all slots with their speeds over time.
 //!
-//! All times are in seconds since the beginning of the run, and work is the time that it takes at full
-//! speed.
+//! All times are in seconds since the start of the run. Work is measured as service time at full speed.
 
 use std::collections::BTreeMap;
 
 use super::super::arrivals::Capacity;
 use super::evidence::{Faults, Record};
 
-/// A job that arrives.
+/// An arriving job.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Job {
     pub arrival: f64,
@@ -21,11 +19,11 @@ pub(super) struct Job {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Slot {
     worker: usize,
-    /// How many times longer than at full speed work takes.
+    /// The factor by which work takes longer than at full speed.
     pub slowness: f64,
 }
 
-/// A worker gets another speed.
+/// A change in a worker's speed.
 #[derive(Clone, Copy, Debug)]
 struct Change {
     at: f64,
@@ -33,11 +31,11 @@ struct Change {
     slowness: f64,
 }
 
-/// Slots, and how their speeds change. Both schedulers know no other faults.
+/// The slots and their speed changes. The reference schedulers ignore all other faults.
 #[derive(Clone, Debug)]
 pub(super) struct Pool {
     pub slots: Vec<Slot>,
-    /// In reverse order: the last is the next.
+    /// In reverse order, so that the next change is last.
     changes: Vec<Change>,
 }
 
@@ -67,12 +65,12 @@ impl Pool {
         }
     }
 
-    /// When a speed changes next.
+    /// Returns the time of the next speed change.
     pub fn next_change(&self) -> Option<f64> {
         self.changes.last().map(|change| change.at)
     }
 
-    /// Makes the changes that are due.
+    /// Applies the speed changes that are due.
     pub fn pass(&mut self, now: f64) {
         while let Some(change) = self.changes.pop_if(|change| change.at <= now) {
             let changed = self.slots.iter_mut();
@@ -93,7 +91,7 @@ impl Pool {
         }
     }
 
-    /// The first slot gets this slowness at this time, after all earlier changes.
+    /// Schedules a speed change for the first slot. Calls must be in chronological order.
     #[cfg(test)]
     pub fn with_change(mut self, at: f64, slowness: f64) -> Pool {
         let change = Change {
@@ -106,8 +104,8 @@ impl Pool {
     }
 }
 
-/// The jobs in the order of their arrival. A job's work does not depend on its worker, as all take the
-/// same time for a unit.
+/// Returns the jobs in arrival order. A job's work does not depend on its worker, because a unit takes the same time on
+/// all workers.
 pub(super) fn arrivals(record: &Record<'_>, capacities: &BTreeMap<String, Capacity>) -> Vec<Job> {
     let capacity = capacities.values().next();
     let jobs = record.jobs.values().filter_map(|job| {
@@ -126,7 +124,7 @@ pub(super) fn arrivals(record: &Record<'_>, capacities: &BTreeMap<String, Capaci
     jobs
 }
 
-/// The first of the events, if there is any.
+/// Returns the time of the earliest event, if any.
 pub(super) fn first(events: impl IntoIterator<Item = Option<f64>>) -> Option<f64> {
     events.into_iter().flatten().min_by(f64::total_cmp)
 }

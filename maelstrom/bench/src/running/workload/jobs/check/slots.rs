@@ -1,4 +1,4 @@
-//! Whether workers ran jobs faster than they can.
+//! Checks that no worker ran jobs faster than its capacity allows.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -8,17 +8,17 @@ use super::MEANINGS;
 use super::evidence::Job;
 use crate::check::findings::{Example, Findings, place};
 
-/// Clocks are read a little before or after the moment that counts.
+/// Allows for clocks that are read slightly before or after the event.
 const TOLERANCE: Duration = Duration::from_millis(2);
 
-/// The lengths of the intervals in which a worker's jobs are added up.
+/// The lengths of the windows over which a worker's work is summed.
 const WINDOWS: [Duration; 3] = [
     Duration::from_millis(500),
     Duration::from_secs(2),
     Duration::from_secs(8),
 ];
 
-/// Jobs that took less time than their work, and more jobs at a time than a worker has slots.
+/// Reports jobs that took less than their service time, and workers that ran more concurrent jobs than they have slots.
 pub(super) fn too_fast(found: &mut Findings, runs: &[Execution<'_>]) {
     let mut by_worker: BTreeMap<&str, Vec<&Execution<'_>>> = BTreeMap::new();
     let mut examples = Vec::new();
@@ -50,7 +50,7 @@ pub(super) fn too_fast(found: &mut Findings, runs: &[Execution<'_>]) {
 pub(super) struct Execution<'a> {
     job: &'a Job<'a>,
     pub worker: &'a str,
-    /// The slots of the worker.
+    /// The number of slots that the worker has.
     pub slots: u64,
     from: Duration,
     pub to: Duration,
@@ -58,7 +58,7 @@ pub(super) struct Execution<'a> {
 }
 
 impl<'a> Execution<'a> {
-    /// Returns the run of a job whose answer names a worker.
+    /// Returns the job's execution, or `None` if no reply names a known worker.
     pub fn of(job: &'a Job<'a>, capacities: &BTreeMap<String, Capacity>) -> Option<Execution<'a>> {
         let worker = job.worker()?;
         let capacity = capacities.get(worker)?;
@@ -72,7 +72,7 @@ impl<'a> Execution<'a> {
         })
     }
 
-    /// When the job ran for certain: it cannot have ended earlier, nor begun later.
+    /// Returns the interval in which the job must have been running: from its latest start to its earliest end.
     fn certain(&self) -> Option<(Duration, Duration)> {
         let begun = self.to.saturating_sub(self.service) + TOLERANCE;
         let ended = (self.from + self.service).saturating_sub(TOLERANCE);
@@ -80,7 +80,7 @@ impl<'a> Execution<'a> {
     }
 }
 
-/// A moment at which more jobs ran for certain than there are slots.
+/// Finds a moment at which more jobs must have been running than the worker has slots.
 fn crowded(worker: &str, runs: &[&Execution<'_>], slots: u64) -> Option<Example> {
     let mut changes: Vec<(Duration, bool, usize)> = Vec::new();
     for (i, run) in runs.iter().enumerate() {
@@ -111,13 +111,13 @@ fn crowded(worker: &str, runs: &[&Execution<'_>], slots: u64) -> Option<Example>
     None
 }
 
-/// An interval into which more work fell than the slots can do in it.
+/// Finds a window in which the worker did more work than its slots allow.
 fn overworked(worker: &str, runs: &[&Execution<'_>], slots: u64) -> Option<Example> {
     for window in WINDOWS {
         let step = window / 2;
         let mut work: BTreeMap<u128, Duration> = BTreeMap::new();
         for run in runs {
-            // The windows that hold all of the run: [k · step, k · step + window].
+            // The windows that contain the whole execution: [k · step, k · step + window].
             let last = run.from.as_nanos() / step.as_nanos();
             let first = run
                 .to

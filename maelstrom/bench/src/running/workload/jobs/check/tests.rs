@@ -1,12 +1,12 @@
-//! Each anomaly in the smallest history that shows it, beside a near-twin without it.
+//! Tests each anomaly with a minimal history, and with a similar history that is valid.
 
 use super::*;
 use crate::check::{Analysis, Verdict};
 use crate::workload::Jobs;
 use eddy_judge::notation::history;
 
-/// Judges a history of three nodes with one slot each, in which a unit takes 5 ms. Entries are 10 ms
-/// apart unless they have a `:time`, in nanoseconds.
+/// Checks a history of three nodes with one slot each, in which a unit takes 5 ms. Entries are 10 ms apart unless they
+/// have a `:time`, in nanoseconds.
 fn judge(text: &str) -> JobsAnalysis {
     let mut settings = Settings::new(&Jobs, ["n0", "n1", "n2"].map(str::to_owned).to_vec());
     settings.options.set("capacities", "1");
@@ -23,7 +23,7 @@ fn assert_fine(text: &str) {
     assert_eq!(analysis.verdict(), Verdict::Valid, "{analysis:#?}");
 }
 
-/// A job that arrives and is answered at these milliseconds.
+/// Returns the entries of a job that arrives at `from` and completes at `to`, in milliseconds.
 fn job(process: u32, id: &str, units: u32, worker: &str, from: u32, to: u32) -> String {
     let fields = format!(":job \"{id}\" :units {units} :node \"n0\"");
     format!(
@@ -32,7 +32,7 @@ fn job(process: u32, id: &str, units: u32, worker: &str, from: u32, to: u32) -> 
     )
 }
 
-/// The account of a node at the end.
+/// Returns the entries of a node's final report of its executed jobs.
 fn account(node: &str, jobs: &str) -> String {
     let process = &node[1..];
     format!(
@@ -46,11 +46,11 @@ fn acknowledged_job_must_have_been_executed() {
     let run = job(0, "j1", 2, "n1", 0, 12);
     assert_fine(&(run.clone() + &account("n1", "[\"j1\" 1]")));
     assert_eq!(anomalies(&(run.clone() + &account("n1", ""))), ["lost"]);
-    // A worker that did not give its account is not accused.
+    // A job does not count as lost if its worker sent no final report.
     let elsewhere = job(1, "j2", 2, "n2", 20, 32);
     let silent = run.clone() + &elsewhere + &account("n2", "[\"j2\" 1]");
     assert_fine(&silent);
-    // A killed worker has forgotten.
+    // A killed worker forgets which jobs it ran.
     let kill = "nemesis info kill :one :time 20000000\n\
                 nemesis info kill {\"n1\" :killed} :time 20000000\n";
     assert_fine(&(run + kill + &elsewhere + &account("n1", "") + &account("n2", "[\"j2\" 1]")));
@@ -98,7 +98,7 @@ fn worker_with_one_slot_runs_one_job_at_a_time() {
 
 #[test]
 fn more_work_than_fits_into_an_interval_is_too_fast() {
-    // Ten jobs of 100 ms in 500 ms, of which none is certain to overlap another.
+    // Ten jobs of 100 ms within 500 ms. No two of them provably overlap.
     let jobs = |end| -> String {
         (0..10)
             .map(|i| job(i, &format!("j{i}"), 20, "n1", 1, end))
@@ -130,7 +130,7 @@ fn job_runs_once_unless_a_fault_hit_its_worker() {
                nemesis info start-partition [:isolated {\"n0\" #{\"n2\"}}] :time 1000000\n";
     assert_fine(&(cut.to_owned() + &run + &accounts));
     assert_eq!(anomalies(&(pause("n0") + &run + &accounts)), ["repeated"]);
-    // Of two overlapping partitions one ends; the other may be the one that hit the worker.
+    // One of two overlapping partitions ends. The remaining partition may be the one that affects the worker.
     let healed = "nemesis info stop-partition nil :time 2000000\n\
                   nemesis info stop-partition :network-healed :time 2000000\n";
     let run = job(0, "j1", 2, "n1", 10, 22);
@@ -182,10 +182,10 @@ fn job_that_began_slowly_and_ended_after_the_recovery_is_measured_at_the_slow_sp
     let recovery = "nemesis info recover-speed :all :time 150000000\n\
                     nemesis info recover-speed {\"n1\" 1} :time 150000000\n";
     let accounts = account("n1", "[\"j1\" 1]");
-    // It holds its slot for 100 ms, from 100 to 200 ms.
+    // The job holds its slot for 100 ms, from 100 to 200 ms.
     let run = slow.to_owned() + &job(0, "j1", 4, "n1", 0, 200) + recovery + &accounts;
     assert_eq!(judge(&run).slowdown(0.5), Some(2.0));
-    // Too late to have begun before the recovery.
+    // This job ends too late to have started before the recovery.
     let run = slow.to_owned() + &job(0, "j1", 4, "n1", 0, 260) + recovery + &accounts;
     assert_eq!(judge(&run).slowdown(0.5), Some(13.0));
 }

@@ -1,4 +1,4 @@
-//! How long the cluster takes to find another leader.
+//! Measures how long the cluster takes to elect a new leader.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -8,15 +8,16 @@ use crate::history::History;
 use crate::trace::{FaultInterval, fault_intervals};
 use crate::workload::Settings;
 
-/// For each leader that a fault hit, the time from the fault to the first claim of another tenure;
-/// sorted. Claims in the final phase do not count. A failover counts once, from the first of several faults. A leader that claims to lead
-/// again after the fault has ended, before another does, has survived it.
+/// Returns the sorted failover times, each from a fault that affected the leader to the first claim of another tenure.
+///
+/// If several faults precede the same claim, only the first counts. There is no failover if the leader survives, that
+/// is, if it claims leadership again after the fault has ended and before another tenure is claimed.
 pub(super) fn times(
     history: &History,
     replies: &[Reply<'_>],
     settings: &Settings,
 ) -> Vec<Duration> {
-    // Between the last questions and the final ones is a pause, which is no time of a failover.
+    // Ignore final claims, because the recovery pause before the final phase would inflate the failover time.
     let claims = replies.iter().filter(|reply| reply.is_claim());
     let mut claims: Vec<&Reply<'_>> = claims
         .filter(|claim| !claim.invocation.is_final())
@@ -52,7 +53,7 @@ pub(super) fn times(
     times
 }
 
-/// The nodes that a fault stops, or cuts off from a majority of the `count` nodes.
+/// Returns the nodes that a fault stops or cuts off from a majority of the `count` nodes.
 fn nodes_hit(fault: &FaultInterval, count: usize) -> Vec<&str> {
     let cut_off = fault
         .blocked

@@ -1,4 +1,4 @@
-//! What is wrong with an election, in sentences.
+//! Finds and describes the anomalies of leader election.
 
 use std::collections::BTreeMap;
 
@@ -69,7 +69,7 @@ pub(super) fn terms_that_went_back(findings: &mut Findings, replies: &[Reply<'_>
         completed.sort_by_key(|reply| reply.completion.index);
         let mut completed = completed.into_iter().peekable();
         let mut highest: Option<&Reply<'_>> = None;
-        // Invocations are in order, so every reply that ended before is seen first.
+        // The replies are in invocation order, so `highest` covers every reply that completed earlier.
         for reply in begun {
             while let Some(earlier) =
                 completed.next_if(|done| done.completion.index < reply.invocation.index)
@@ -94,7 +94,7 @@ pub(super) fn terms_that_went_back(findings: &mut Findings, replies: &[Reply<'_>
     MEANINGS.add(findings, "term-went-back", examples);
 }
 
-/// The final questions: every node must name the same leader, and that one itself.
+/// Checks the final queries: every node must name the same leader, including the leader itself.
 pub(super) fn disagreement(findings: &mut Findings, history: &History, replies: &[Reply<'_>]) {
     let asked: Vec<&Operation> = history
         .clients()

@@ -1,8 +1,8 @@
-//! The checker of leader election.
+//! The leader-election checker.
 //!
-//! Replies are all that is known, so the checker concludes only what is certain. A tenure certainly
-//! lasted from the completion of its first claim to the invocation of its last: at both moments the
-//! node had named itself. Two tenures of different nodes that certainly overlap are split brain.
+//! The checker sees only replies, and concludes only what they prove. A tenure must have lasted from the completion of
+//! its first claim to the invocation of its last claim. If these intervals overlap for two different nodes, the run has
+//! split brain.
 
 mod failover;
 mod findings;
@@ -25,7 +25,7 @@ pub use tenures::Tenure;
 
 const MEANINGS: Meanings = Meanings::of("leader-election");
 
-/// A reply to the question who leads.
+/// A reply to a `leader` query.
 #[derive(Clone, Debug)]
 struct Reply<'a> {
     node: &'a str,
@@ -36,13 +36,13 @@ struct Reply<'a> {
 }
 
 impl Reply<'_> {
-    /// Whether the node names itself.
+    /// Returns whether the node names itself as the leader.
     fn is_claim(&self) -> bool {
         self.node == self.leader
     }
 }
 
-/// What came of an election.
+/// The result of the leader-election checker.
 #[derive(Clone, Debug)]
 pub struct LeaderElectionAnalysis {
     report: Report,
@@ -52,7 +52,7 @@ pub struct LeaderElectionAnalysis {
     failovers: Vec<Duration>,
 }
 
-/// Judges a history of questions who leads.
+/// Checks a history of the leader-election workload.
 pub(super) fn check(history: &History, settings: &Settings) -> LeaderElectionAnalysis {
     let replies: Vec<Reply<'_>> = history.pairs().filter_map(reply).collect();
     let tenures = tenures::of(&replies);
@@ -66,7 +66,7 @@ pub(super) fn check(history: &History, settings: &Settings) -> LeaderElectionAna
     }
     findings::terms_that_went_back(&mut found, &replies);
     findings::disagreement(&mut found, history, &replies);
-    // Without a leader there cannot be two.
+    // A history without any leader does not test for split brain.
     let untested = "no node ever reported itself as the leader, so nothing was tested";
     let untested = tenures.is_empty().then(|| untested.to_owned());
     let mut judged = LeaderElectionAnalysis {
@@ -109,24 +109,23 @@ fn reply<'a>(
 analysis_by_report!(LeaderElectionAnalysis, needs_the_end: "no-agreement");
 
 impl LeaderElectionAnalysis {
-    /// The tenures in the order of their first claims.
+    /// Returns the tenures in the order of their first claims.
     pub fn tenures(&self) -> &[Tenure] {
         &self.tenures
     }
 
-    /// The time in which two nodes certainly led.
+    /// Returns the total time during which two nodes must both have been the leader.
     pub fn split_brain(&self) -> Duration {
         self.split_brain
     }
 
-    /// The time between the first question and the last of the main phase in which no node
-    /// certainly led.
+    /// Returns the total time without a proven leader, between the first and the last query of the main phase.
     pub fn leaderless(&self) -> Duration {
         self.leaderless
     }
 
-    /// For each leader that was killed, paused or cut off from a majority, the time until another
-    /// tenure's first claim; sorted.
+    /// Returns the sorted failover times. A failover starts when a leader is killed, paused or cut off from a majority,
+    /// and ends with the first claim of another tenure.
     pub fn failovers(&self) -> &[Duration] {
         &self.failovers
     }
@@ -143,7 +142,7 @@ fn ms(duration: Duration) -> f64 {
     duration.as_secs_f64() * 1000.0
 }
 
-/// The tenures over time; those that overlap are wrong.
+/// Returns a chart of the tenures over time, with overlapping tenures marked as wrong.
 fn chart(tenures: &[Tenure]) -> Chart {
     let overlaps = |tenure: &Tenure| {
         let mut others = tenures.iter();

@@ -1,4 +1,4 @@
-//! Tenures: when each certainly lasted, and when two of them overlapped.
+//! Derives the interval during which each tenure must have lasted, and finds overlaps.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -14,10 +14,10 @@ pub struct Tenure {
     pub leader: String,
     /// The term.
     pub term: Value,
-    /// The completion of its first claim, since the run's origin. The tenure has certainly begun.
+    /// The completion time of the first claim, since the start of the run. The tenure must have begun by then.
     pub from: Duration,
-    /// The invocation of its last claim: the tenure had certainly not ended. Before `from` if there
-    /// is only one claim; then the tenure certainly lasted for no time at all.
+    /// The invocation time of the last claim. The tenure cannot have ended before then. With only one claim, this is
+    /// before `from`, and the interval is empty.
     pub to: Duration,
     /// The index of the completion of its first claim.
     pub first_claim: usize,
@@ -25,7 +25,7 @@ pub struct Tenure {
     pub last_claim: usize,
 }
 
-/// The tenures that were claimed, in the order of their first claims.
+/// Returns the claimed tenures, in the order of their first claims.
 pub(super) fn of(replies: &[Reply<'_>]) -> Vec<Tenure> {
     let mut tenures: BTreeMap<(&str, &Value), Tenure> = BTreeMap::new();
     for claim in replies.iter().filter(|reply| reply.is_claim()) {
@@ -52,13 +52,13 @@ pub(super) fn of(replies: &[Reply<'_>]) -> Vec<Tenure> {
     tenures
 }
 
-/// The time in which both nodes certainly led, if they are two and there is such a time.
+/// Returns the interval in which two different nodes must both have been the leader, if there is one.
 pub(super) fn overlap(a: &Tenure, b: &Tenure) -> Option<(Duration, Duration)> {
     let (from, to) = (a.from.max(b.from), a.to.min(b.to));
     (a.leader != b.leader && from < to).then_some((from, to))
 }
 
-/// The total length of the times in which at least two nodes certainly led.
+/// Returns the total time during which at least two nodes must have been the leader.
 pub(super) fn time_with_two_leaders(tenures: &[Tenure]) -> Duration {
     let mut both = Vec::new();
     for (i, a) in tenures.iter().enumerate() {
@@ -67,8 +67,7 @@ pub(super) fn time_with_two_leaders(tenures: &[Tenure]) -> Duration {
     length(both)
 }
 
-/// The time between the first and the last question of the main phase in which no node certainly
-/// led.
+/// Returns the total time without a proven leader, between the first and the last query of the main phase.
 pub(super) fn time_without_leader(tenures: &[Tenure], history: &History) -> Duration {
     let questions = history
         .clients()
@@ -84,7 +83,7 @@ pub(super) fn time_without_leader(tenures: &[Tenure], history: &History) -> Dura
     (end - begin).saturating_sub(length(led.collect()))
 }
 
-/// The total length of intervals, which may overlap.
+/// Returns the length of the union of the intervals.
 fn length(mut intervals: Vec<(Duration, Duration)>) -> Duration {
     intervals.sort();
     let (mut total, mut covered) = (Duration::ZERO, Duration::ZERO);

@@ -1,11 +1,11 @@
-//! Each anomaly in the smallest history that shows it, beside a near-twin without it.
+//! Tests each anomaly with a minimal history, and with a similar history that is valid.
 
 use super::*;
 use crate::check::{Analysis, Verdict};
 use crate::workload::LeaderElection;
 use eddy_judge::notation::history;
 
-/// A cluster of three nodes; thread i asks node i.
+/// Checks a history of three nodes, in which thread i queries node i.
 fn check(text: &str) -> LeaderElectionAnalysis {
     check_with(text, false)
 }
@@ -17,7 +17,7 @@ fn check_with(text: &str, allow_split_brain: bool) -> LeaderElectionAnalysis {
     super::check(&history(text), &settings)
 }
 
-/// Questions and answers, one a line: `NODE LEADER TERM`, each answered before the next is asked.
+/// Returns a sequential history with one query per `NODE LEADER TERM` line.
 fn dialogue(lines: &[&str]) -> String {
     lines.iter().map(|line| exchange(line, "")).collect()
 }
@@ -50,7 +50,7 @@ fn tenures_that_overlap_are_split_brain_and_tenures_that_follow_are_not() {
     let overlapping = dialogue(&["n0 n0 1", "n1 n1 2", "n0 n0 1", "n1 n1 2"]);
     let analysis = check(&overlapping);
     assert_eq!(anomalies(&analysis), ["split-brain"]);
-    // n0 from entry 1 to entry 4, n1 from entry 3 to entry 6: 10 ms, from 3 to 4.
+    // n0 leads from entry 1 to 4 and n1 from entry 3 to 6. They overlap for 10 ms, from entry 3 to 4.
     assert_eq!(analysis.split_brain(), Duration::from_millis(10));
     assert_eq!(analysis.findings()[0].operations, [1, 5, 3, 7]);
 
@@ -114,7 +114,7 @@ fn final_answers_must_agree() {
     assert_eq!(check(&agree).verdict(), Verdict::Valid);
     let differ = finals(&["n0 n1 1", "n1 n1 1", "n2 n2 2"]);
     assert_eq!(anomalies(&check(&differ)), ["no-agreement"]);
-    // All name n1, but n1 was not asked: it has to claim to lead.
+    // The other nodes name n1, but n1 never claims to be the leader.
     let silent = finals(&["n0 n1 1", "n2 n1 1"])
         + "1 invoke leader \"n1\" :final? true\n\
            1 fail leader \"n1\" :final? true :error [:temporarily-unavailable \"none\"]\n";
@@ -172,7 +172,7 @@ fn failover_is_measured_from_the_kill_of_the_leader_to_the_next_claim() {
     let kill = "nemesis info kill {\"n0\" :killed}\n";
     let text = dialogue(&["n0 n0 1"]) + kill + &dialogue(&["n2 n0 1", "n1 n1 2"]);
     assert_eq!(check(&text).failovers(), [Duration::from_millis(40)]);
-    // The kill of another node is no failover.
+    // Killing a follower is not a failover.
     let other = "nemesis info kill {\"n2\" :killed}\n";
     let text = dialogue(&["n0 n0 1"]) + other + &dialogue(&["n1 n0 1", "n1 n1 2"]);
     assert_eq!(check(&text).failovers(), []);
@@ -216,7 +216,7 @@ fn leader_that_cannot_hear_a_majority_is_cut_off() {
 
 #[test]
 fn time_between_tenures_is_leaderless() {
-    // Questions at 0, 20, 40 and 60 ms; n0 leads from 10 to 20 ms, n1 from 50 to 60 ms.
+    // Queries start at 0, 20, 40 and 60 ms. n0 leads from 10 to 20 ms, and n1 from 50 to 60 ms.
     let text = dialogue(&["n0 n0 1", "n0 n0 1", "n1 n1 2", "n1 n1 2"]);
     assert_eq!(check(&text).leaderless(), Duration::from_millis(40));
 }

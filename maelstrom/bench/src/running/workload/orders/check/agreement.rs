@@ -1,4 +1,4 @@
-//! Agreement: in the end all nodes give the same answers.
+//! Checks that all nodes return the same state in the final phase.
 
 use super::MEANINGS;
 use super::ledger::{Ledger, Reading, status};
@@ -6,10 +6,10 @@ use crate::check::findings::{Example, Findings};
 use crate::history::{History, Operation};
 use crate::workload::findings::{self, example_at, text};
 
-/// Final answers that differ between nodes, and final questions without an answer.
+/// Reports final reads that differ between nodes or were never answered.
 pub(super) fn check(found: &mut Findings, history: &History, ledger: &Ledger<'_>) {
     let mut examples = Vec::new();
-    // An operation that may still take effect explains a difference as large as itself.
+    // An operation that may still take effect explains a difference of up to its quantity.
     for (readings, field, what) in [
         (&ledger.stocks, "stock", "stock"),
         (&ledger.statistics, "sold", "statistics"),
@@ -52,20 +52,20 @@ pub(super) fn check(found: &mut Findings, history: &History, ledger: &Ledger<'_>
     unanswered(found, history);
 }
 
-/// Final questions that no attempt got an answer to.
+/// Reports final reads for which no attempt succeeded.
 fn unanswered(found: &mut Findings, history: &History) {
     let asked = history.pairs().filter(|(op, _)| op.is_final());
     let examples = findings::unanswered(asked).map(|question| {
         let (f, value) = (&question.f, &question.value);
         let [node, order, product] = ["node", "order", "product"].map(|name| text(value, name));
-        // It is about an order or a product.
+        // Exactly one of `order` and `product` is nonempty.
         let text = format!("{node} did not answer the final {f} request for {order}{product}");
         example_at(question, &text)
     });
     MEANINGS.add(found, "no-final-answer", examples.collect());
 }
 
-/// The quantity of a product in requests that may take effect at any time.
+/// Returns the total quantity of a product in requests with an unknown outcome.
 fn open_quantity(ledger: &Ledger<'_>, product: &str) -> i64 {
     let orders = ledger
         .orders
@@ -85,7 +85,7 @@ fn unknown_payment(ledger: &Ledger<'_>, payments: &[&str]) -> bool {
     payments.any(|payment| payment.requests.are_unknown())
 }
 
-/// Returns what each node said in the end, where that differs.
+/// Returns an example that lists each node's final read.
 fn difference(what: &str, finals: &[&Reading<'_>]) -> Example {
     let answers = finals.iter().map(|reading| {
         let answer = reading.completion.value.to_json();

@@ -1,4 +1,4 @@
-//! Decisions and payments: what was acknowledged must show, and must not change.
+//! Checks that acknowledged decisions and payments are visible to later reads and never change.
 
 use std::collections::BTreeMap;
 
@@ -18,7 +18,7 @@ const ANOMALIES: [&str; 6] = [
     "stale-status",
 ];
 
-/// Examples of each, as they are found order by order.
+/// The examples of each anomaly, collected one order at a time.
 #[derive(Default)]
 pub(super) struct Contradictions(BTreeMap<&'static str, Vec<Example>>);
 
@@ -44,12 +44,12 @@ impl Contradictions {
         MEANINGS.add_all(found, self.0, &ANOMALIES);
     }
 
-    /// Whether anything is wrong with orders and payments.
+    /// Returns whether no anomaly was found.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// Adds an example that these answers prove. `explain` gets what each of them said, and where.
+    /// Adds an example that the replies in `answers` prove. `explain` receives a description of each reply.
     fn add<const N: usize>(
         &mut self,
         anomaly: &'static str,
@@ -139,7 +139,7 @@ impl Contradictions {
         }
     }
 
-    /// The answers to one payment and its repeats.
+    /// Checks the replies to one payment and its retries.
     fn answers(&mut self, about: &OrderPayments<'_, '_>, payment: &str, entry: &Payment<'_>) {
         let (id, order) = (about.id, about.order);
         let attempts = entry.requests.0.iter();
@@ -194,8 +194,8 @@ struct OrderPayments<'l, 'a> {
 }
 
 impl<'l, 'a> OrderPayments<'l, 'a> {
-    /// A payment that was certainly taken before a moment, with the answer that proves it: it was
-    /// paid, or held and the order accepted.
+    /// Returns a payment that must have been taken before `moment`, and the reply that proves it. Either the payment
+    /// was reported as paid, or it was held and the order was accepted.
     fn taken_before(&self, moment: Moment) -> Option<(&'l str, &'a Operation)> {
         let accepted = self.order.decided(Decision::Accepted);
         let accepted = accepted.is_some_and(|found| found.completion.index < moment);
@@ -214,7 +214,7 @@ impl<'l, 'a> OrderPayments<'l, 'a> {
         Some((text(&shown.value, "payment"), shown))
     }
 
-    /// Every payment that an answer shows as the one that paid, with the first such answer.
+    /// Returns every payment that a reply reports as paid, with the first such reply.
     fn shown_as_paid(&self) -> Vec<(&'l str, &'a Operation)> {
         let payments = self.payments.iter().flat_map(|&(payment, entry)| {
             let answers = entry.requests.0.iter().filter_map(Attempt::answer);
@@ -231,7 +231,7 @@ impl<'l, 'a> OrderPayments<'l, 'a> {
         paid
     }
 
-    /// Whether a payment of this order may have taken effect before a moment.
+    /// Returns whether `payment` may have taken effect on this order before `moment`.
     fn may_pay(&self, payment: &str, moment: Moment) -> bool {
         let mut payments = self.payments.iter();
         let entry = payments.find(|(id, entry)| *id == payment && entry.order == self.id);
@@ -241,7 +241,7 @@ impl<'l, 'a> OrderPayments<'l, 'a> {
         })
     }
 
-    /// The order was accepted and never rejected, and no other payment of it was sent in time.
+    /// Returns whether the order was accepted, never rejected, and had no other payment before `moment`.
     fn has_no_reason_to_refund(&self, payment: &str, moment: Moment) -> bool {
         let mut others = self.payments.iter().filter(|(id, _)| *id != payment);
         self.order.decided(Decision::Accepted).is_some()

@@ -1,5 +1,4 @@
-//! Orders of one line with known outcomes: the verdict is that of an exhaustive search for a
-//! linearization.
+//! Compares the checker with an exhaustive search for a linearization, on single-line orders with known outcomes.
 
 use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -12,7 +11,7 @@ use crate::check::{Analysis, Verdict};
 use crate::workload::Orders;
 use eddy_judge::notation::history;
 
-/// A restock, an order, or a question for the stock of a product. Requests with the same id ask for the same.
+/// A restock, an order, or a stock read. Requests with the same ID are identical.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Request {
     f: &'static str,
@@ -39,7 +38,7 @@ struct Shop {
 }
 
 impl Shop {
-    /// Executes a request and returns the only answer that is right.
+    /// Executes a request and returns the correct answer.
     fn answer(&mut self, request: Request) -> i64 {
         let stock = self.stock.entry(request.product).or_default();
         match request.f {
@@ -78,8 +77,7 @@ fn is_linearizable(shop: &Shop, left: &[Call]) -> bool {
         })
 }
 
-/// Draws a request. There are few ids, so that some are repeated, and what an id stands for follows from
-/// its number.
+/// Generates a request. The ID determines the request's contents, and there are few IDs, so that some repeat.
 fn request() -> impl Strategy<Value = Request> {
     let request = |f, ids: usize| {
         (0..ids).prop_map(move |id| Request {
@@ -98,8 +96,8 @@ fn request() -> impl Strategy<Value = Request> {
     ]
 }
 
-/// Draws calls with the answers of a correct shop, of which up to two are replaced. Each call is three
-/// moments: of its invocation, of its effect, and of its return.
+/// Generates calls with the answers of a correct shop, and then replaces up to two answers. Each call has three
+/// timestamps: invocation, effect and return.
 fn calls() -> impl Strategy<Value = Vec<Call>> {
     let moments = (0..40_u32, 0..12_u32, 0..12_u32);
     let call = (request(), moments);
@@ -145,7 +143,7 @@ fn calls() -> impl Strategy<Value = Vec<Call>> {
     })
 }
 
-/// Writes the history. Each call has a process of its own, which asks node n0.
+/// Formats the calls as a history. Each call has its own process and goes to node n0.
 fn text(calls: &[Call]) -> String {
     let mut lines = BTreeMap::new();
     for (process, call) in calls.iter().enumerate() {

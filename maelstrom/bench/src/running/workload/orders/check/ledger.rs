@@ -1,4 +1,4 @@
-//! The history as a shopkeeper would book it: per id what was asked, and what the answers prove.
+//! Indexes a history by ID: the requests for each order, restock and payment, and what their replies prove.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,7 @@ use crate::workload::findings::{number, text};
 /// A moment, as an index in the history.
 pub(super) type Moment = usize;
 
-/// What an order came to.
+/// The outcome of an order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Decision {
     Accepted,
@@ -25,7 +25,7 @@ impl Decision {
     }
 }
 
-/// A request with what came of it.
+/// A request and its completion, if any.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Attempt<'a> {
     pub invocation: &'a Operation,
@@ -37,7 +37,7 @@ impl<'a> Attempt<'a> {
         self.invocation.index
     }
 
-    /// The completion, if the request was answered without an error.
+    /// Returns the completion if the request succeeded.
     pub fn answer(&self) -> Option<&'a Operation> {
         self.completion.filter(|done| done.kind == Kind::Ok)
     }
@@ -47,24 +47,24 @@ impl<'a> Attempt<'a> {
     }
 }
 
-/// Requests with the same id, which may take effect once.
+/// The requests with the same ID, which together may take effect at most once.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Requests<'a>(pub Vec<Attempt<'a>>);
 
 impl<'a> Requests<'a> {
-    /// The attempts that may have taken effect: an error can say that one certainly did not.
+    /// Returns the attempts that may have taken effect, which excludes definite failures.
     pub fn possible(&self) -> impl Iterator<Item = &Attempt<'a>> {
         let is_refused = |done: &Operation| done.kind == Kind::Fail;
         let attempts = self.0.iter();
         attempts.filter(move |attempt| !attempt.completion.is_some_and(is_refused))
     }
 
-    /// The invocation of the first attempt that may have taken effect.
+    /// Returns the index of the first invocation that may have taken effect.
     pub fn possible_from(&self) -> Option<Moment> {
         self.possible().map(Attempt::invoked).min()
     }
 
-    /// The completion of the first attempt that was answered.
+    /// Returns the index of the first successful completion.
     pub fn answered_at(&self) -> Option<Moment> {
         let answers = self.0.iter().filter_map(Attempt::answer);
         answers.map(|answer| answer.index).min()
@@ -74,7 +74,7 @@ impl<'a> Requests<'a> {
         self.0.len() > 1
     }
 
-    /// Whether an attempt may take effect at any time, even after the end.
+    /// Returns whether an attempt has an unknown outcome. It may then take effect at any time, even after the run.
     pub fn are_unknown(&self) -> bool {
         self.0.iter().any(Attempt::is_unknown)
     }
@@ -103,12 +103,12 @@ pub(super) struct Order<'a> {
     pub evidence: Vec<Evidence<'a>>,
     /// The ids of the payments that were sent for it.
     pub payments: Vec<&'a str>,
-    /// The questions for its status that were answered.
+    /// The successful reads of the order's status.
     pub statuses: Vec<Reading<'a>>,
 }
 
 impl Order<'_> {
-    /// The first completion that shows this decision.
+    /// Returns the first completion that shows this decision.
     pub fn decided(&self, decision: Decision) -> Option<&Evidence<'_>> {
         self.evidence
             .iter()
@@ -119,7 +119,7 @@ impl Order<'_> {
         self.decided(decision).map(|found| found.completion.index)
     }
 
-    /// Whether the order may have been accepted at all.
+    /// Returns whether the order may have been accepted.
     pub fn may_be_accepted(&self) -> bool {
         self.decided(Decision::Rejected).is_none()
             && (self.requests.possible_from().is_some()
@@ -142,7 +142,7 @@ pub(super) struct Payment<'a> {
     pub requests: Requests<'a>,
 }
 
-/// A read that was answered.
+/// A successful read.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Reading<'a> {
     pub invocation: &'a Operation,
@@ -159,15 +159,15 @@ impl<'a> Reading<'a> {
     }
 }
 
-/// Everything that happened, by id.
+/// All operations of a history, by ID.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Ledger<'a> {
     pub orders: BTreeMap<&'a str, Order<'a>>,
     pub restocks: BTreeMap<&'a str, Restock<'a>>,
     pub payments: BTreeMap<&'a str, Payment<'a>>,
-    /// Per product the readings of its stock.
+    /// The stock reads of each product.
     pub stocks: BTreeMap<&'a str, Vec<Reading<'a>>>,
-    /// Per product the readings of its statistics.
+    /// The statistics reads of each product.
     pub statistics: BTreeMap<&'a str, Vec<Reading<'a>>>,
 }
 
@@ -244,7 +244,7 @@ impl<'a> Ledger<'a> {
         order.prove(attempt);
     }
 
-    /// The products that are mentioned anywhere.
+    /// Returns every product that appears in the history.
     pub fn products(&self) -> std::collections::BTreeSet<&'a str> {
         let ordered = self.orders.values().flat_map(|order| &order.lines);
         let restocked = self.restocks.values().map(|restock| restock.product);
@@ -258,7 +258,7 @@ impl<'a> Ledger<'a> {
 }
 
 impl<'a> Order<'a> {
-    /// Notes the decision that the answer to a request shows.
+    /// Records the decision that the attempt's reply shows, if any.
     fn prove(&mut self, attempt: Attempt<'a>) {
         let shown = attempt.answer().and_then(|completion| {
             let decision = match status(completion) {
@@ -275,7 +275,7 @@ impl<'a> Order<'a> {
     }
 }
 
-/// The status that an answer states.
+/// Returns the status in a reply.
 pub(super) fn status(answer: &Operation) -> &str {
     text(&answer.value, "status")
 }

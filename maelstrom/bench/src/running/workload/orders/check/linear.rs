@@ -1,9 +1,8 @@
-//! Where outcomes are known, exactly: is there an order of the operations that explains the answers?
+//! An exact linearizability check for individual orders and products.
 //!
-//! The bounds of [`stock`](super::stock) and the rules of [`decisions`](super::decisions) look at one
-//! answer at a time, and name what they find. Some answers contradict each other only together. So
-//! each order, and each product whose operations all have known outcomes, is also searched for a
-//! linearization.
+//! The bounds of [`stock`](super::stock) and the rules of [`decisions`](super::decisions) examine one reply at a time,
+//! and give each anomaly a specific name. Some replies are only contradictory in combination. This module therefore
+//! searches for a linearization of each order, and of each product whose operations all have known outcomes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,7 +12,7 @@ use crate::check::object::{Call, Model, Outcome, linearize};
 use crate::history::Operation;
 use crate::workload::findings::{example_at, text};
 
-/// Configurations that the search of one order or product may look at.
+/// The maximum number of configurations to explore per order or product.
 const BUDGET: usize = 50_000;
 
 /// An operation on the stock of one product.
@@ -47,7 +46,7 @@ impl Model for Stock {
     }
 }
 
-/// Products whose answers no order of the operations explains.
+/// Reports products whose operations are not linearizable.
 pub(super) fn products(found: &mut Findings, ledger: &Ledger<'_>) {
     let mut examples: BTreeMap<&str, Vec<Example>> = BTreeMap::new();
     for (product, (calls, answers)) in stock_calls(ledger) {
@@ -79,8 +78,10 @@ pub(super) fn products(found: &mut Findings, ledger: &Ledger<'_>) {
 
 type Calls<'a> = (Vec<Call<StockOp>>, Vec<&'a Operation>);
 
-/// The calls on each product whose operations all have known outcomes. A rejection counts only where
-/// every order has one line: another line may be its reason, or a reservation of another order.
+/// Returns the calls on each product whose operations all have known outcomes.
+///
+/// Rejections are included only if every order has a single line. Otherwise a rejection may be due to another line, or
+/// to another order's reservation.
 fn stock_calls<'a>(ledger: &Ledger<'a>) -> BTreeMap<&'a str, Calls<'a>> {
     let mut products: BTreeMap<&str, Calls<'a>> = BTreeMap::new();
     let mut excluded = Vec::new();
@@ -191,7 +192,7 @@ impl<'a> Model for OneOrder<'a> {
 }
 
 impl<'a> OrderState<'a> {
-    /// The states after a decision: any of the payments that were held may be the one that pays.
+    /// Returns the possible states after a decision. Any of the held payments may be the one that takes effect.
     fn decide(mut self, decision: Decision) -> Vec<OrderState<'a>> {
         if self.decision.is_some() {
             return vec![self];
@@ -208,7 +209,7 @@ impl<'a> OrderState<'a> {
         held.into_iter().map(paid_by).collect()
     }
 
-    /// The state after a payment, and the answer to it.
+    /// Returns the state after a payment, and the status of the reply.
     fn pay(mut self, payment: &'a str) -> (OrderState<'a>, &'static str) {
         let answer = match (self.decision, self.paid) {
             (None, _) => {
@@ -235,7 +236,7 @@ impl<'a> OrderState<'a> {
     }
 }
 
-/// Orders whose answers no order of the operations explains.
+/// Reports orders whose operations are not linearizable.
 pub(super) fn orders(found: &mut Findings, ledger: &Ledger<'_>) {
     let mut examples = Vec::new();
     for (id, order) in &ledger.orders {
@@ -284,7 +285,7 @@ fn order_calls<'a>(ledger: &Ledger<'a>, order: &Order<'a>) -> OrderCalls<'a> {
             let (invoked, answer) = (attempt.invoked(), attempt.answer());
             add(invoked, answer, OrderOp::Pay(payment, answer.map(status)));
             if answer.is_some_and(|answer| status(answer) != "held") {
-                // A payment may have been held first. It is answered when its order is decided.
+                // The payment may have been held first, with the reply delayed until its order was decided.
                 add(invoked, answer, OrderOp::Pay(payment, None));
             }
         }

@@ -1,10 +1,11 @@
-//! The checker of orders.
+//! The orders checker.
 //!
-//! The history is booked by id ([`ledger`]): what was asked, from when on it may have taken effect,
-//! and which answers prove it. From that follow bounds for stock at every moment ([`movements`]), to
-//! which decisions ([`stock`]) and readings ([`readings`]) must keep, rules for
-//! decisions and payments ([`decisions`]), and the agreement of all nodes in the end ([`agreement`]). Where everything is known, a search for a linearization finds the rest
-//! ([`linear`]).
+//! [`ledger`] indexes the history by ID, and [`movements`] derives bounds on the stock at every moment. The checks are:
+//!
+//! - [`stock`] and [`readings`]: decisions and reads stay within those bounds.
+//! - [`decisions`]: acknowledged decisions and payments are visible and final.
+//! - [`agreement`]: all nodes agree at the end.
+//! - [`linear`]: where all outcomes are known, a linearization exists.
 
 mod agreement;
 mod decisions;
@@ -35,14 +36,14 @@ use crate::workload::findings::{Meanings, Report, analysis_by_report, optional};
 
 const MEANINGS: Meanings = Meanings::of("orders");
 
-/// What came of a shop.
+/// The result of the orders checker.
 #[derive(Clone, Debug)]
 pub struct OrdersAnalysis {
     report: Report,
     oversold: Option<Oversold>,
 }
 
-/// Judges the history of a shop.
+/// Checks a history of the orders workload.
 pub(super) fn check(history: &History, _: &Settings) -> OrdersAnalysis {
     let ledger = Ledger::of(history);
     let movements = Movements::of(&ledger);
@@ -56,7 +57,7 @@ pub(super) fn check(history: &History, _: &Settings) -> OrdersAnalysis {
     stock::unjustified_rejections(&mut found, &ledger, &movements);
     agreement::check(&mut found, history, &ledger);
     readings::statistics(&mut found, &ledger, &movements);
-    // What the rules have named is not searched again.
+    // Skip the searches if the rules have already found an anomaly.
     if orders_fit {
         linear::orders(&mut found, &ledger);
     }
@@ -70,7 +71,7 @@ pub(super) fn check(history: &History, _: &Settings) -> OrdersAnalysis {
             .count()
     };
     let (accepted, rejected) = (decided(Decision::Accepted), decided(Decision::Rejected));
-    // A shop that sells nothing oversells nothing.
+    // A history without sales does not test overselling.
     let untested = (accepted == 0).then(|| {
         format!("no order was accepted ({rejected} were rejected): nothing was sold, so nothing was tested")
     });
@@ -91,13 +92,13 @@ pub(super) fn check(history: &History, _: &Settings) -> OrdersAnalysis {
 analysis_by_report!(OrdersAnalysis, needs_the_end: "no-final-answer");
 
 impl OrdersAnalysis {
-    /// The first product of which more was sold than there ever was.
+    /// Returns the first product that was oversold.
     pub fn oversold(&self) -> Option<&Oversold> {
         self.oversold.as_ref()
     }
 }
 
-/// Orders that were answered, per second of the main phase.
+/// Returns the number of answered orders per second of the main phase.
 fn orders_per_second(history: &History) -> f64 {
     let main = || history.clients().filter(|op| !op.is_final());
     let end = main().map(|op| op.time).max().unwrap_or_default();
@@ -110,7 +111,7 @@ fn orders_per_second(history: &History) -> f64 {
     }
 }
 
-/// The stock of each product over time, and latencies of orders with and without faults.
+/// Returns charts of each product's stock over time, and of the order latency with and without faults.
 fn charts(history: &History, ledger: &Ledger<'_>) -> Vec<Chart> {
     let mut series = Vec::new();
     for product in ledger.products() {

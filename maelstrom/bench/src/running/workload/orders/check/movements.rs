@@ -1,8 +1,8 @@
-//! What each product can have had at any moment.
+//! Computes bounds on each product's stock at any moment.
 //!
-//! Between the first request and the first answer an effect may or may not have happened. So the
-//! stock at a moment has two bounds: certain restocks minus possible orders, and possible restocks
-//! minus certain orders. Both are sums over everything before the moment, kept as running totals.
+//! Between its first request and its first reply, an operation may or may not have taken effect. The lower bound is
+//! therefore certain restocks minus possible orders, and the upper bound is possible restocks minus certain orders.
+//! Both are prefix sums over the history.
 
 use std::collections::BTreeMap;
 
@@ -29,7 +29,7 @@ impl Total {
     }
 }
 
-/// What adds up.
+/// A quantity for which a running total is kept.
 #[derive(Clone, Copy)]
 pub(super) enum Flow {
     RestocksPossible,
@@ -38,18 +38,18 @@ pub(super) enum Flow {
     SalesCertain,
     OrdersPossible,
     OrdersCertain,
-    /// What was asked for by orders that may have been accepted, or were rejected at this moment.
+    /// The quantity requested by orders that may have reached the shop, whatever their outcome.
     Demand,
-    /// The same of orders whose rejection was known.
+    /// The part of the demand that is known to have been rejected.
     DemandRejected,
 }
 
-/// What can have happened to a product: the total of each [`Flow`].
+/// The running total of each [`Flow`] for one product.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Movements([Total; 8]);
 
 impl Movements {
-    /// The movements of every product.
+    /// Returns the movements of every product.
     pub fn of<'a>(ledger: &Ledger<'a>) -> BTreeMap<&'a str, Movements> {
         let mut changes: BTreeMap<&str, [Vec<(Moment, i64)>; 8]> = BTreeMap::new();
         let mut note = |product, flow: Flow, at: Option<Moment>, change| {
@@ -87,12 +87,12 @@ impl Movements {
             .collect()
     }
 
-    /// The total of the changes before a moment.
+    /// Returns the total of the changes before a moment.
     pub fn before(&self, moment: Moment, flow: Flow) -> i64 {
         self.0[flow as usize].before(moment)
     }
 
-    /// The least and the most stock that a reading can show.
+    /// Returns the minimum and maximum stock that a read can return.
     fn bounds(&self, reading: &Reading<'_>) -> (i64, i64) {
         let (begin, end) = (reading.invocation.index, reading.completion.index);
         let least =
@@ -102,14 +102,14 @@ impl Movements {
         (least.max(0), most)
     }
 
-    /// The least stock at any moment of an interval, if every concurrent order took what it asked
-    /// for, but for one that asked for `own`.
+    /// Returns the minimum stock during an interval, assuming that every concurrent order took its full quantity. The
+    /// order being checked, whose quantity is `own`, is excluded.
     pub fn least_within(&self, begin: Moment, end: Moment, own: i64) -> i64 {
         let taken = self.before(end, Flow::Demand) - self.before(begin, Flow::DemandRejected) - own;
         self.before(begin, Flow::RestocksCertain) - taken
     }
 
-    /// The least and the most that statistics can count when they are read in the end.
+    /// Returns the minimum and maximum of each counter in a final statistics read.
     pub fn statistics_bounds(&self, reading: &Reading<'_>) -> [(&'static str, i64, i64); 2] {
         let (begin, end) = (reading.invocation.index, reading.completion.index);
         let bounds = |name, certain, possible| {
@@ -126,7 +126,8 @@ impl Movements {
     }
 }
 
-/// The stock that a reading shows, if it is impossible, with what is possible: in words, and the least and the most.
+/// If a read is out of bounds, returns its stock, a description of the bounds, and the bounds. Otherwise returns
+/// `None`.
 pub(super) fn impossible(
     movements: &BTreeMap<&str, Movements>,
     product: &str,

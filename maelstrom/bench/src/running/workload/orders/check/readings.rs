@@ -1,4 +1,4 @@
-//! What answers to questions prove about stock and statistics.
+//! Checks the reads of stock and statistics.
 
 use std::collections::BTreeMap;
 
@@ -7,8 +7,8 @@ use super::ledger::{Decision, Ledger, Order};
 use super::movements::{Movements, impossible};
 use crate::check::findings::{Example, Findings, place};
 
-/// Readings of the stock that are below or above what is possible. What is wrong in the end has a name of its own: something
-/// was lost, counted twice, or never given back.
+/// Reports stock reads that are outside the possible bounds. A wrong final read gets a more specific anomaly: units
+/// were lost, counted twice, or never released.
 pub(super) fn stock(
     found: &mut Findings,
     ledger: &Ledger<'_>,
@@ -43,7 +43,7 @@ pub(super) fn stock(
     MEANINGS.add_all(found, by_anomaly, &order);
 }
 
-/// The likeliest reason why the final stock is wrong.
+/// Returns the most likely anomaly behind a wrong final stock, and a description.
 fn explain(
     ledger: &Ledger<'_>,
     product: &str,
@@ -90,7 +90,7 @@ fn explain(
     }
 }
 
-/// Final statistics that are not the accepted orders.
+/// Reports final statistics that do not match the accepted orders.
 pub(super) fn statistics(
     found: &mut Findings,
     ledger: &Ledger<'_>,

@@ -1,4 +1,4 @@
-//! Orders and rejections that contradict what a product can have had.
+//! Finds acceptances and rejections that contradict the bounds on a product's stock.
 
 use std::collections::BTreeMap;
 
@@ -8,13 +8,13 @@ use super::movements::{Flow, Movements};
 use crate::check::findings::{Example, Findings, place};
 use crate::workload::findings::text;
 
-/// A product of which more was sold than there ever was, with everything that moved its stock until then.
+/// An oversold product, with the stock movements up to the point where it was oversold.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Oversold {
     /// The product.
     pub product: String,
-    /// The restocks and accepted orders, the last of which sold what was not there.
+    /// The restocks and accepted orders. The last order exceeded the stock.
     pub movements: Vec<Movement>,
 }
 
@@ -22,17 +22,16 @@ pub struct Oversold {
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Movement {
-    /// The index in the history of the entry that shows it: of a restock its first request, of an order the
-    /// first answer that says that it was accepted.
+    /// The index in the history of the restock's first request, or of the first reply that shows the order as accepted.
     pub operation: usize,
-    /// By how much it changed the stock.
+    /// The change in stock.
     pub change: i64,
     /// The id of the order; `None` for a restock.
     pub order: Option<String>,
 }
 
 impl Oversold {
-    /// Collects what moved the stock of a product up to a moment.
+    /// Collects the stock movements of a product up to `end`.
     fn until(end: Moment, product: &str, ledger: &Ledger<'_>) -> Oversold {
         let restocks = ledger.restocks.values();
         let restocks = restocks.filter(|restock| restock.product == product);
@@ -63,7 +62,7 @@ impl Oversold {
     }
 }
 
-/// Orders acknowledged as accepted exceed what had been restocked at most.
+/// Reports products whose accepted orders exceed the most that can have been restocked. Returns the first such product.
 pub(super) fn oversold(
     found: &mut Findings,
     ledger: &Ledger<'_>,
@@ -118,7 +117,7 @@ fn accepted(id: &str, order: &Order<'_>, product: &str) -> String {
     }
 }
 
-/// Rejections of orders that could be met in any case.
+/// Reports rejected orders for which there must have been enough stock.
 pub(super) fn unjustified_rejections(
     found: &mut Findings,
     ledger: &Ledger<'_>,

@@ -1,13 +1,13 @@
-//! Each anomaly in the smallest history that shows it, beside a near-twin without it.
+//! Tests each anomaly with a minimal history, and with a similar history that is valid.
 
 use super::*;
 use crate::check::{Analysis, Verdict};
 use crate::workload::Orders;
 use eddy_judge::notation::history;
 
-/// Judges a history of the lines `PROCESS F ARGUMENTS [=> ANSWER]`, each answered before the next
-/// begins. Without an answer the outcome is unknown; `=> refused` is a definite failure. Process *i*
-/// talks to node *i* modulo 3; `final` in front marks a question of the final phase.
+/// Checks a sequential history of lines in the form `PROCESS F ARGUMENTS [=> ANSWER]`. A line without an answer has an
+/// unknown outcome, and `=> refused` is a definite failure. Process *i* uses node *i* modulo 3. The prefix `final`
+/// marks a final read.
 fn judge(lines: &[&str]) -> OrdersAnalysis {
     let text: String = lines.iter().map(|line| operation(line)).collect();
     let settings = Settings::new(&Orders, ["n0", "n1", "n2"].map(str::to_owned).to_vec());
@@ -80,7 +80,7 @@ fn anomalies(lines: &[&str]) -> Vec<String> {
     findings.into_iter().map(|found| found.anomaly).collect()
 }
 
-/// Asserts that a shop that also sells something else is valid.
+/// Asserts that the history is valid. Adds an unrelated sale first, because a history without sales is undecided.
 fn assert_fine(lines: &[&str]) {
     let sale = ["0 restock r0 p9 1 => ok", "0 order o0 p9:1 => accepted"];
     let analysis = judge(&[&sale, lines].concat());
@@ -138,7 +138,7 @@ fn reading_below_or_above_what_is_possible_is_out_of_bounds() {
 
 #[test]
 fn readings_that_fit_alone_may_contradict_each_other() {
-    // The restock overlaps both readings: seen by the first, it must be seen by the second.
+    // The restock is concurrent with both reads. If the first read sees it, the second must too.
     let node = |n: u32, f: &str| format!("{{:product \"p0\" :node \"n{n}\" {f}}}");
     let restock = "{:restock \"r1\" :product \"p0\" :quantity 5 :node \"n0\"}";
     let judged = |first: u32, second: u32| {
@@ -227,7 +227,7 @@ fn held_payment_takes_effect_with_its_order() {
     assert_fine(&[begin[0], begin[1], rejected, "1 pay o1 y1 => refunded"]);
 }
 
-/// The payment y1 comes before the order, and its answer after it. Meanwhile y2 is held, and gets nothing.
+/// Payment y1 is invoked before the order and completes after it. Payment y2 is also held, but does not take effect.
 #[test]
 fn payment_may_be_held_until_its_answer() {
     let before = ["0 restock r1 p0 5 => ok", "1 pay o1 y2 => held"].map(operation);
@@ -306,7 +306,7 @@ fn order_that_could_be_met_in_any_case_must_not_be_rejected() {
     assert_fine(&[restock, "0 order o1 p0:6 => rejected"]);
     // An order of unknown outcome may have taken the rest.
     assert_fine(&[restock, "1 order o2 p0:3", "0 order o1 p0:3 => rejected"]);
-    // One line that could not be met is reason enough.
+    // One line with insufficient stock justifies the rejection.
     assert_fine(&[restock, "0 order o1 p0:3 p1:1 => rejected"]);
 }
 
@@ -361,7 +361,7 @@ fn final_answers_of_all_nodes_are_the_same() {
 fn statistics_count_the_accepted_orders_in_the_end() {
     let shop = ["0 restock r1 p0 5 => ok", "0 order o1 p0:3 => accepted"];
     let [a, b] = shop;
-    // Before the end they may be behind.
+    // Statistics may be stale before the final phase.
     assert_fine(&[a, b, "0 statistics p0 => 0 0"]);
     assert_eq!(
         anomalies(&[a, b, "final 0 statistics p0 => 2 6"]),
