@@ -26,7 +26,7 @@ fn as_set(list: &Value) -> BTreeSet<Value> {
 }
 
 #[test]
-fn every_recorded_history_gets_upstreams_verdict_and_figures() {
+fn every_recorded_history_gets_maelstroms_verdict_and_metrics() {
     let runs = recorded();
     assert!(runs.len() >= 11, "found only {} recordings", runs.len());
     for run in runs {

@@ -28,22 +28,22 @@ fn verdicts(workload: &Value) -> (Vec<(Value, Value)>, Value, Vec<Value>) {
 }
 
 #[test]
-fn every_key_of_every_run_gets_upstreams_verdict() {
+fn every_key_of_every_run_gets_maelstroms_verdict() {
     let runs = recordings_of("lin-kv");
     assert!(runs.len() >= 9, "only {} runs", runs.len());
     for run in runs {
         let name = &run.name;
-        let upstream = run.workload_results();
+        let maelstrom = run.workload_results();
         let analysis = linearizable::check(&run.history);
-        assert_eq!(verdicts(&analysis.to_edn()), verdicts(upstream), "{name}");
-        let failed = upstream.get("valid?") == Some(&Value::Bool(false));
+        assert_eq!(verdicts(&analysis.to_edn()), verdicts(maelstrom), "{name}");
+        let failed = maelstrom.get("valid?") == Some(&Value::Bool(false));
         assert_eq!(analysis.explanation().is_some(), failed, "{name}");
     }
 }
 
 /// Where Maelstrom names the first operation that cannot be linearized, Eddy must name the same operation.
 #[test]
-fn first_impossible_operation_is_the_one_that_upstream_names() {
+fn first_impossible_operation_matches_maelstroms() {
     for run in recordings_of("lin-kv") {
         let ours = linearizable::check(&run.history).to_edn();
         let named = |workload: &Value| -> Vec<(Value, Option<Value>, Option<Value>)> {
@@ -60,7 +60,7 @@ fn first_impossible_operation_is_the_one_that_upstream_names() {
                 })
                 .collect()
         };
-        let upstream = run.workload_results();
-        assert_eq!(named(&ours), named(upstream), "{}", run.name);
+        let maelstrom = run.workload_results();
+        assert_eq!(named(&ours), named(maelstrom), "{}", run.name);
     }
 }

@@ -9,18 +9,18 @@ use eddy_bench::edn::Value;
 use crate::{Recording, recordings_of};
 
 /// A recorded run, and Eddy's results for it.
-struct Judged {
+struct Checked {
     run: Recording,
     analysis: TxnAnalysis,
 }
 
-fn judged(workload: &str) -> Vec<Judged> {
+fn checked_runs(workload: &str) -> Vec<Checked> {
     let check = |history: &_, models: &[String]| match workload {
         "txn-list-append" => list_append::check(history, models),
         _ => rw_register::check(history, models).with_dependencies_demanded(),
     };
     let runs = recordings_of(workload).into_iter();
-    runs.map(|run| Judged {
+    runs.map(|run| Checked {
         analysis: check(&run.history, &run.models),
         run,
     })
@@ -64,7 +64,7 @@ fn implies(class: (&str, &str), other: (&str, &str)) -> bool {
     shape && (class.1.is_empty() || class.1 == other.1 || other.1 == "realtime")
 }
 
-impl Judged {
+impl Checked {
     /// Returns the anomalies that Maelstrom reported, by name.
     fn expected(&self) -> BTreeMap<String, Value> {
         reported(self.run.workload_results())
@@ -239,10 +239,14 @@ fn comparable(anomaly: &str, example: &Value) -> Value {
 
 #[test]
 fn lists_get_maelstroms_verdicts() {
-    judged("txn-list-append").iter().for_each(Judged::compare);
+    checked_runs("txn-list-append")
+        .iter()
+        .for_each(Checked::compare);
 }
 
 #[test]
 fn registers_get_maelstroms_verdicts() {
-    judged("txn-rw-register").iter().for_each(Judged::compare);
+    checked_runs("txn-rw-register")
+        .iter()
+        .for_each(Checked::compare);
 }

@@ -18,9 +18,9 @@ const COMPARED: [(&str, Compare); 6] = [
     ("echo", echoes),
     ("unique-ids", unique_ids),
     ("broadcast", sets),
-    ("g-set", literally),
-    ("g-counter", literally),
-    ("pn-counter", literally),
+    ("g-set", exactly),
+    ("g-counter", exactly),
+    ("pn-counter", exactly),
 ];
 
 fn check(run: &Recording) -> Results {
@@ -29,7 +29,7 @@ fn check(run: &Recording) -> Results {
 
 /// Checks a run as Maelstrom does. Removes the final flags from broadcast reads, because Eddy's set checker is stricter
 /// about final reads than Maelstrom's.
-fn check_as_upstream(run: &Recording) -> Results {
+fn check_as_maelstrom(run: &Recording) -> Results {
     let mut history = History::default();
     for operation in run.history.iter() {
         let mut operation = operation.clone();
@@ -49,7 +49,7 @@ fn golden(workload: &str) {
         .expect("the workload is compared");
     let mut differences = Vec::new();
     for run in recordings_of(workload) {
-        let results = check_as_upstream(&run);
+        let results = check_as_maelstrom(&run);
         let actual = results.to_edn();
         let mut found = Vec::new();
         match (run.results.get("workload"), actual.get("workload")) {
@@ -107,13 +107,13 @@ fn diff(path: &str, expected: &Value, actual: &Value, found: &mut Vec<String>) {
     }
 }
 
-fn literally(_: &Recording, expected: &Value, actual: &Value, found: &mut Vec<String>) {
+fn exactly(_: &Recording, expected: &Value, actual: &Value, found: &mut Vec<String>) {
     diff(":workload", expected, actual, found);
 }
 
-/// Compares exactly, except for the flags that [`check_as_upstream`] removed from the operations.
+/// Compares exactly, except for the flags that [`check_as_maelstrom`] removed from the operations.
 fn sets(run: &Recording, expected: &Value, actual: &Value, found: &mut Vec<String>) {
-    literally(run, expected, actual, found);
+    exactly(run, expected, actual, found);
     found.retain(|difference| !difference.ends_with(":final?: upstream has true"));
 }
 
@@ -130,7 +130,7 @@ fn echoes(run: &Recording, expected: &Value, actual: &Value, found: &mut Vec<Str
         });
         Value::Map(entries.collect())
     };
-    literally(run, &sorted(expected), &sorted(actual), found);
+    exactly(run, &sorted(expected), &sorted(actual), found);
 }
 
 /// Compares exactly, except for the text of a failed checker's error, and whether a bound of the range is written as 1
@@ -148,7 +148,7 @@ fn unique_ids(run: &Recording, expected: &Value, actual: &Value, found: &mut Vec
         });
         Value::Map(entries.collect())
     };
-    literally(run, &comparable(expected), &comparable(actual), found);
+    exactly(run, &comparable(expected), &comparable(actual), found);
 }
 
 fn as_float(value: &Value) -> Value {
@@ -159,22 +159,22 @@ fn as_float(value: &Value) -> Value {
 }
 
 #[test]
-fn echo_results_equal_upstreams() {
+fn echo_results_match_maelstrom() {
     golden("echo");
 }
 
 #[test]
-fn unique_ids_results_equal_upstreams() {
+fn unique_ids_results_match_maelstrom() {
     golden("unique-ids");
 }
 
 #[test]
-fn broadcast_results_equal_upstreams() {
+fn broadcast_results_match_maelstrom() {
     golden("broadcast");
 }
 
 #[test]
-fn broadcast_verdicts_with_every_final_read_equal_upstreams() {
+fn broadcast_verdicts_with_final_flags_match_maelstrom() {
     for run in recordings_of("broadcast") {
         let actual = check(&run).to_edn();
         assert_eq!(
@@ -187,22 +187,22 @@ fn broadcast_verdicts_with_every_final_read_equal_upstreams() {
 }
 
 #[test]
-fn g_set_results_equal_upstreams() {
+fn g_set_results_match_maelstrom() {
     golden("g-set");
 }
 
 #[test]
-fn g_counter_results_equal_upstreams() {
+fn g_counter_results_match_maelstrom() {
     golden("g-counter");
 }
 
 #[test]
-fn pn_counter_results_equal_upstreams() {
+fn pn_counter_results_match_maelstrom() {
     golden("pn-counter");
 }
 
 #[test]
-fn statistics_availability_and_exceptions_equal_upstreams() {
+fn statistics_availability_and_exceptions_match_maelstrom() {
     let mut differences = Vec::new();
     let mut count = 0;
     for run in recordings() {

@@ -23,15 +23,15 @@ use crate::world::World;
 enum Flaw {
     None,
     /// Nodes do not send values to each other.
-    KeepsToItself,
+    NeverReplicates,
     /// Nodes acknowledge one value in ten to the client without storing it.
     DropsOneOfTen,
     /// The hub does not forward values.
-    HubKeeps,
+    HubDoesNotForward,
     /// Nodes acknowledge values of peers without storing them.
-    AcknowledgesMore,
+    AcknowledgesWithoutStoring,
     /// Reads list only the latest hundred values.
-    ForgetsTheOld,
+    ForgetsOldValues,
     /// The hub forwards values only to the first of its leaves.
     LeavesSomeOut,
 }
@@ -44,7 +44,7 @@ pub static SPECIMENS: Specimens = Specimens::new(
             flaw: "do not forward values",
             world: World::Calm,
             anomaly: "lost",
-            run: |world, seed| run(Flaw::KeepsToItself, world, seed),
+            run: |world, seed| run(Flaw::NeverReplicates, world, seed),
         },
         Mutant {
             flaw: "forward each value only once",
@@ -68,19 +68,19 @@ pub static SPECIMENS: Specimens = Specimens::new(
             flaw: "do not forward values as the hub",
             world: World::Calm,
             anomaly: "lost",
-            run: |world, seed| run(Flaw::HubKeeps, world, seed),
+            run: |world, seed| run(Flaw::HubDoesNotForward, world, seed),
         },
         Mutant {
             flaw: "acknowledge values of peers without storing them",
             world: World::Calm,
             anomaly: "lost",
-            run: |world, seed| run(Flaw::AcknowledgesMore, world, seed),
+            run: |world, seed| run(Flaw::AcknowledgesWithoutStoring, world, seed),
         },
         Mutant {
             flaw: "show only the latest hundred values",
             world: World::Calm,
             anomaly: "lost",
-            run: |world, seed| run(Flaw::ForgetsTheOld, world, seed),
+            run: |world, seed| run(Flaw::ForgetsOldValues, world, seed),
         },
         Mutant {
             flaw: "forward values only to the first leaf as the hub",
@@ -120,8 +120,8 @@ impl Leaky {
     fn neighbours<'a>(&self, cx: &'a Context) -> &'a [NodeId] {
         let is_hub = *cx.nodes()[0] == *cx.id();
         match self.flaw {
-            Flaw::KeepsToItself => &[],
-            Flaw::HubKeeps if is_hub => &[],
+            Flaw::NeverReplicates => &[],
+            Flaw::HubDoesNotForward if is_hub => &[],
             Flaw::LeavesSomeOut if is_hub => &cx.peers()[..cx.peers().len().min(1)],
             _ if is_hub => cx.peers(),
             _ => &cx.nodes()[..1],
@@ -148,7 +148,7 @@ impl Leaky {
     fn list(&self) -> Vec<i64> {
         let values = self.values.borrow();
         let skipped = match self.flaw {
-            Flaw::ForgetsTheOld => values.len().saturating_sub(100),
+            Flaw::ForgetsOldValues => values.len().saturating_sub(100),
             _ => 0,
         };
         values.iter().skip(skipped).copied().collect()
@@ -172,7 +172,7 @@ impl Node for Leaky {
             Request::Values { values } => {
                 cx.send(cx.sender(), &json!({ "type": "seen", "values": values }));
                 let stored = match self.flaw {
-                    Flaw::AcknowledgesMore => {
+                    Flaw::AcknowledgesWithoutStoring => {
                         values.iter().copied().filter(|v| v % 10 != 7).collect()
                     }
                     _ => values,
@@ -220,7 +220,7 @@ fn load(world: World, nodes: Simulation) -> Run {
     let load = Load::of(workload::Broadcast)
         .rate(30.0)
         .time_limit(secs(10));
-    world.around(nodes).run(load)
+    world.apply_to(nodes).run(load)
 }
 
 #[test]
@@ -237,7 +237,7 @@ fn correct_star_is_accepted_where_mutants_are_rejected() {
 #[test]
 fn values_that_only_a_killed_node_held_are_lost() {
     let caught = (0..10).any(|seed| {
-        let run = run(Flaw::KeepsToItself, World::Deaths, Seed(seed));
+        let run = run(Flaw::NeverReplicates, World::Kills, Seed(seed));
         run.kills() > 0 && run.verdict() == Verdict::Invalid
     });
     assert!(caught);

@@ -15,9 +15,9 @@ use crate::world::World;
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Flaw {
     None,
-    AnswersWithTheLast,
-    MixesUp,
-    SaysItTwice,
+    EchoesPreviousRequest,
+    SharesState,
+    DuplicatesText,
     Shortens,
     Refuses,
     Silent,
@@ -31,19 +31,19 @@ pub static SPECIMENS: Specimens = Specimens::new(
             flaw: "answer with the previous request",
             world: World::Calm,
             anomaly: "mismatch",
-            run: |world, seed| run(Flaw::AnswersWithTheLast, world, seed),
+            run: |world, seed| run(Flaw::EchoesPreviousRequest, world, seed),
         },
         Mutant {
             flaw: "keep the text of concurrent requests in one shared variable",
             world: World::Calm,
             anomaly: "mismatch",
-            run: |world, seed| run(Flaw::MixesUp, world, seed),
+            run: |world, seed| run(Flaw::SharesState, world, seed),
         },
         Mutant {
             flaw: "repeat the text in the reply",
             world: World::Calm,
             anomaly: "mismatch",
-            run: |world, seed| run(Flaw::SaysItTwice, world, seed),
+            run: |world, seed| run(Flaw::DuplicatesText, world, seed),
         },
         Mutant {
             flaw: "return only the first 14 letters",
@@ -86,12 +86,12 @@ impl Node for Echo {
         let before = self.last.replace(echo.clone());
         let echo = match self.flaw {
             Flaw::None => echo,
-            Flaw::AnswersWithTheLast => before,
-            Flaw::MixesUp => {
+            Flaw::EchoesPreviousRequest => before,
+            Flaw::SharesState => {
                 sleep(ms(20)).await;
                 self.last.borrow().clone()
             }
-            Flaw::SaysItTwice => echo.repeat(2),
+            Flaw::DuplicatesText => echo.repeat(2),
             Flaw::Shortens => echo.chars().take(14).collect(),
             Flaw::Refuses => return Err(Error::temporarily_unavailable("not now")),
             Flaw::Silent => std::future::pending().await,
@@ -106,7 +106,7 @@ fn run(flaw: Flaw, world: World, seed: Seed) -> Run {
         last: RefCell::default(),
     });
     let load = Load::of(workload::Echo).rate(100.0).time_limit(secs(10));
-    world.around(nodes).run(load.concurrency(9))
+    world.apply_to(nodes).run(load.concurrency(9))
 }
 
 #[test]

@@ -23,7 +23,7 @@ const UNPOISONED: &str = "nothing panics with the lock";
 
 /// The outcomes of a mutant's runs.
 #[derive(Default)]
-struct Share {
+struct Tally {
     rejected: u64,
     /// The number of runs that were not rejected, by reason.
     others: BTreeMap<&'static str, u64>,
@@ -31,13 +31,13 @@ struct Share {
     escaped: Vec<u64>,
 }
 
-impl Share {
-    fn of(mutant: &Mutant, seeds: u64) -> Share {
-        let mut share = Share::default();
+impl Tally {
+    fn of(mutant: &Mutant, seeds: u64) -> Tally {
+        let mut tally = Tally::default();
         for seed in 0..seeds {
-            share.add(seed, &(mutant.run)(mutant.world, Seed(seed)));
+            tally.add(seed, &(mutant.run)(mutant.world, Seed(seed)));
         }
-        share
+        tally
     }
 
     fn add(&mut self, seed: u64, run: &Run) {
@@ -64,7 +64,7 @@ impl Share {
 }
 
 /// Returns the cells that identify the mutant in its row.
-fn row_begin(specimens: &Specimens, mutant: &Mutant) -> String {
+fn row_prefix(specimens: &Specimens, mutant: &Mutant) -> String {
     let (workload, Mutant { flaw, world, .. }) = (specimens.workload.name(), mutant);
     format!("| {workload} | {flaw} | {world} |")
 }
@@ -91,12 +91,12 @@ fn mutant_is_accepted_only_where_clients_saw_nothing_wrong() {
             let Some((specimens, mutant)) = next else {
                 break;
             };
-            let share = Share::of(mutant, seeds);
-            if !share.escaped.is_empty() {
-                let escapes = format!("nodes that {}: seeds {:?}", mutant.flaw, share.escaped);
+            let tally = Tally::of(mutant, seeds);
+            if !tally.escaped.is_empty() {
+                let escapes = format!("nodes that {}: seeds {:?}", mutant.flaw, tally.escaped);
                 escaped.lock().expect(UNPOISONED).push(escapes);
             }
-            eprintln!("{}{}", row_begin(specimens, mutant), share.row(seeds));
+            eprintln!("{}{}", row_prefix(specimens, mutant), tally.row(seeds));
         }
     };
     std::thread::scope(|scope| {

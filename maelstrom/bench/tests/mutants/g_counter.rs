@@ -15,13 +15,13 @@ use crate::world::World;
 
 pub static SPECIMENS: Specimens = Specimens::new(
     &workload::GCounter,
-    run::<Right>,
+    run::<Correct>,
     &[
         Mutant {
             flaw: "do not send their adds to other nodes",
             world: World::Calm,
             anomaly: "impossible sum",
-            run: run::<KeepsToItself>,
+            run: run::<NeverReplicates>,
         },
         Mutant {
             flaw: "send each add to the others only once",
@@ -31,25 +31,25 @@ pub static SPECIMENS: Specimens = Specimens::new(
         },
         Mutant {
             flaw: "count from zero after a restart",
-            world: World::Deaths,
+            world: World::Kills,
             anomaly: "impossible sum",
             run: |world, seed| run_step(Strategy::OwnKey, world, seed),
         },
         Mutant {
             flaw: "acknowledge an add before they store it",
-            world: World::Deaths,
+            world: World::Kills,
             anomaly: "impossible sum",
             run: run::<AcknowledgesFirst>,
         },
         Mutant {
             flaw: "increment the sum without compare-and-set",
-            world: World::LongDistance,
+            world: World::HighLatency,
             anomaly: "impossible sum",
             run: |world, seed| run_step(Strategy::OneKey, world, seed),
         },
         Mutant {
             flaw: "repeat an add that may have succeeded",
-            world: World::LongDistance,
+            world: World::HighLatency,
             anomaly: "impossible sum",
             run: run::<AddsTwice>,
         },
@@ -85,7 +85,7 @@ fn run_step(step: Strategy, world: World, seed: Seed) -> Run {
 
 fn load(world: World, nodes: Simulation) -> Run {
     let load = Load::of(workload::GCounter).rate(20.0).time_limit(secs(10));
-    world.around(nodes).run(load.concurrency(12))
+    world.apply_to(nodes).run(load.concurrency(12))
 }
 
 #[test]
@@ -100,9 +100,9 @@ fn correct_counter_is_accepted_where_mutants_are_rejected() {
 
 /// The correct counter: it keeps the sum in one register of lin-kv, and reports every error.
 #[derive(Default)]
-struct Right;
+struct Correct;
 
-impl Step for Right {
+impl Step for Correct {
     async fn add(&self, delta: u64, cx: &Context) -> Result<()> {
         cx.lin_kv()
             .update("sum", |sum: Option<u64>| sum.unwrap_or(0) + delta)
@@ -117,9 +117,9 @@ impl Step for Right {
 
 /// Counts only the adds of its own clients.
 #[derive(Default)]
-struct KeepsToItself(Cell<u64>);
+struct NeverReplicates(Cell<u64>);
 
-impl Step for KeepsToItself {
+impl Step for NeverReplicates {
     async fn add(&self, delta: u64, _: &Context) -> Result<()> {
         self.0.update(|sum| sum + delta);
         Ok(())
@@ -161,13 +161,13 @@ impl Step for AcknowledgesFirst {
     }
 
     async fn read(&self, cx: &Context) -> Result<u128> {
-        Right.read(cx).await
+        Correct.read(cx).await
     }
 
     async fn background(&self, cx: &Context) {
         loop {
             sleep(ms(1000)).await;
-            let stored = Right.add(self.0.take(), cx).await;
+            let stored = Correct.add(self.0.take(), cx).await;
             stored.expect("lin-kv without faults returns no errors");
         }
     }
@@ -190,6 +190,6 @@ impl Step for AddsTwice {
     }
 
     async fn read(&self, cx: &Context) -> Result<u128> {
-        Right.read(cx).await
+        Correct.read(cx).await
     }
 }

@@ -41,7 +41,7 @@ pub static SPECIMENS: Specimens = Specimens::new(
         },
         Mutant {
             flaw: "keep the larger of two sets instead of their union",
-            world: World::Distance,
+            world: World::LowLatency,
             anomaly: "lost",
             run: |world, seed| run(Flaw::KeepsTheLarger, world, seed),
         },
@@ -53,7 +53,7 @@ pub static SPECIMENS: Specimens = Specimens::new(
         },
         Mutant {
             flaw: "acknowledge an element before they send it to a peer",
-            world: World::Deaths,
+            world: World::Kills,
             anomaly: "lost",
             run: |world, seed| run(Flaw::AcknowledgesFirst, world, seed),
         },
@@ -105,12 +105,12 @@ impl GSet {
         }
     }
 
-    fn merge(&self, news: BTreeSet<i64>) {
+    fn merge(&self, received: BTreeSet<i64>) {
         let mut elements = self.elements.borrow_mut();
         match self.flaw {
-            Flaw::KeepsTheLarger if news.len() <= elements.len() => {}
-            Flaw::KeepsTheLarger => *elements = news,
-            _ => elements.extend(news),
+            Flaw::KeepsTheLarger if received.len() <= elements.len() => {}
+            Flaw::KeepsTheLarger => *elements = received,
+            _ => elements.extend(received),
         }
     }
 }
@@ -156,7 +156,7 @@ impl Node for GSet {
 fn run(flaw: Flaw, world: World, seed: Seed) -> Run {
     let nodes = Simulation::new(seed).nodes(3, move |_: &Context| GSet::new(flaw));
     let load = Load::of(workload::GSet).rate(20.0).time_limit(secs(10));
-    world.around(nodes).run(load)
+    world.apply_to(nodes).run(load)
 }
 
 #[test]

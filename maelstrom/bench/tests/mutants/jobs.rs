@@ -29,7 +29,7 @@ enum Flaw {
     /// A job is refused if the worker's reply is late.
     RefusesLate,
     /// The final `executed` request is never answered.
-    KeepsNoAccount,
+    NeverReportsJobs,
     /// The worker is sent as a number.
     WorkerIsNumber,
 }
@@ -72,7 +72,7 @@ pub static SPECIMENS: Specimens = Specimens::new(
             flaw: "do not say what they have run",
             world: World::Calm,
             anomaly: "no-final-answer",
-            run: |world, seed| run(Flaw::KeepsNoAccount, world, seed),
+            run: |world, seed| run(Flaw::NeverReportsJobs, world, seed),
         },
         Mutant {
             flaw: "send the worker as a number",
@@ -142,11 +142,11 @@ impl Balancer {
         let next = position.map_or(0, |position| (position + 1) % cx.nodes().len());
         let next = &*cx.nodes()[next];
         let work = json!({ "type": "work", "job": job, "units": units });
-        let patience = match self.flaw {
+        let call_timeout = match self.flaw {
             Flaw::RunsAgain | Flaw::RefusesLate => LATE,
             _ => secs(60),
         };
-        let done = cx.call_within::<Value>(patience, next, &work).await;
+        let done = cx.call_within::<Value>(call_timeout, next, &work).await;
         match (done, self.flaw) {
             (Ok(_), Flaw::NamesItself) => Ok(cx.id().to_owned()),
             (Ok(_), _) => Ok(next.to_owned()),
@@ -181,7 +181,7 @@ impl Node for Balancer {
                 self.work(job, units).await;
                 Some(json!({ "type": "work_ok" }))
             }
-            Request::Executed if self.flaw == Flaw::KeepsNoAccount => None,
+            Request::Executed if self.flaw == Flaw::NeverReportsJobs => None,
             Request::Executed => {
                 let jobs: Vec<(String, u64)> = self.ran.borrow().clone().into_iter().collect();
                 Some(json!({ "type": "executed_ok", "jobs": jobs }))
@@ -197,15 +197,15 @@ fn run(flaw: Flaw, world: World, seed: Seed) -> Run {
         .option("load", 0.4)
         .option("skew", 0.4)
         .time_limit(secs(5));
-    world.around(nodes).run(load)
+    world.apply_to(nodes).run(load)
 }
 
 #[test]
-fn every_mutant_is_rejected_for_what_is_wrong_with_it() {
+fn every_mutant_is_rejected_for_its_flaw() {
     SPECIMENS.assert_rejected();
 }
 
 #[test]
-fn right_balancer_is_accepted_wherever_a_mutant_is_not() {
+fn correct_balancer_is_accepted_where_mutants_are_rejected() {
     SPECIMENS.assert_sibling_accepted();
 }

@@ -20,11 +20,11 @@ type Log = Vec<Value>;
 
 pub static SPECIMENS: Specimens = Specimens::new(
     &workload::Kafka,
-    run::<Right>,
+    run::<Correct>,
     &[
         Mutant {
             flaw: "append to a log without compare-and-set",
-            world: World::LongDistance,
+            world: World::HighLatency,
             anomaly: "inconsistent-offsets",
             run: |world, seed| run_step(Strategy::ReadWrite, world, seed),
         },
@@ -36,25 +36,25 @@ pub static SPECIMENS: Specimens = Specimens::new(
         },
         Mutant {
             flaw: "acknowledge a message before they store it",
-            world: World::Deaths,
+            world: World::Kills,
             anomaly: "lost-write",
             run: run::<AcknowledgesFirst>,
         },
         Mutant {
             flaw: "lose their logs when they are killed",
-            world: World::Deaths,
+            world: World::Kills,
             anomaly: "inconsistent-offsets",
             run: |world, seed| run_step(Strategy::Leader, world, seed),
         },
         Mutant {
             flaw: "repeat a send that may have succeeded",
-            world: World::LongDistance,
+            world: World::HighLatency,
             anomaly: "duplicate",
             run: run::<RepeatsSends>,
         },
         Mutant {
             flaw: "report a definite error for a send that may have succeeded",
-            world: World::LongDistance,
+            world: World::HighLatency,
             anomaly: "G1a",
             run: run::<DeniesSends>,
         },
@@ -107,12 +107,12 @@ pub static SPECIMENS: Specimens = Specimens::new(
 trait Logs: Default + 'static {
     /// Appends a message, and returns its offset.
     async fn send(&self, key: &str, msg: Value, cx: &Context) -> Result<usize> {
-        Right.send(key, msg, cx).await
+        Correct.send(key, msg, cx).await
     }
 
     /// Returns the messages from an offset on.
     async fn poll(&self, key: &str, from: usize, cx: &Context) -> Result<Vec<(usize, Value)>> {
-        Right.poll(key, from, cx).await
+        Correct.poll(key, from, cx).await
     }
 }
 
@@ -181,7 +181,7 @@ fn run<M: Logs>(world: World, seed: Seed) -> Run {
 fn run_busy<M: Logs>(world: World, seed: Seed) -> Run {
     let nodes = Simulation::new(seed).nodes(2, |_: &Context| Broker::<M>::default());
     let load = Load::of(workload::Kafka).rate(500.0).time_limit(secs(4));
-    world.around(nodes).run(load.concurrency(4))
+    world.apply_to(nodes).run(load.concurrency(4))
 }
 
 /// Runs one of the incorrect steps of the kafka lesson.
@@ -194,7 +194,7 @@ fn run_step(step: Strategy, world: World, seed: Seed) -> Run {
 
 fn load(world: World, nodes: Simulation) -> Run {
     let load = Load::of(workload::Kafka).rate(100.0).time_limit(secs(10));
-    world.around(nodes).run(load.concurrency(4))
+    world.apply_to(nodes).run(load.concurrency(4))
 }
 
 #[test]
@@ -209,9 +209,9 @@ fn correct_logs_are_accepted_where_mutants_are_rejected() {
 
 /// The correct logs: each is stored under its key in lin-kv, and every error is reported.
 #[derive(Default)]
-struct Right;
+struct Correct;
 
-impl Logs for Right {
+impl Logs for Correct {
     async fn send(&self, key: &str, msg: Value, cx: &Context) -> Result<usize> {
         let append = |log: Option<Log>| {
             let mut log = log.unwrap_or_default();

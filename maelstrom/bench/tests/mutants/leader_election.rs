@@ -25,7 +25,7 @@ enum Flaw {
     /// A voter votes for every candidate.
     VotesTwice,
     /// A node reports the number of leaders that it has seen since it started as the term.
-    CountsFromItsStart,
+    TermResetsOnRestart,
     /// A leader leads until it hears of a higher term.
     NeverResigns,
     /// A voter does not learn which candidate was elected.
@@ -40,15 +40,15 @@ pub static SPECIMENS: Specimens = Specimens::new(
     &[
         Mutant {
             flaw: "vote for every candidate of a term",
-            world: World::Distance,
+            world: World::LowLatency,
             anomaly: "two-leaders-in-a-term",
             run: |world, seed| run(Flaw::VotesTwice, world, seed),
         },
         Mutant {
             flaw: "count terms from their own start",
-            world: World::Deaths,
+            world: World::Kills,
             anomaly: "term-went-back",
-            run: |world, seed| run(Flaw::CountsFromItsStart, world, seed),
+            run: |world, seed| run(Flaw::TermResetsOnRestart, world, seed),
         },
         Mutant {
             flaw: "lead until they hear of a higher term",
@@ -221,7 +221,7 @@ impl Election {
         let leader = leader.ok_or_else(|| Error::temporarily_unavailable("no leader"))?;
         let term = match self.flaw {
             Flaw::TermIsText => json!(state.term.to_string()),
-            Flaw::CountsFromItsStart => json!(state.leaders_seen),
+            Flaw::TermResetsOnRestart => json!(state.leaders_seen),
             _ => json!(state.term),
         };
         Ok(json!({ "type": "leader_ok", "leader": leader, "term": term }))
@@ -272,7 +272,7 @@ fn run(flaw: Flaw, world: World, seed: Seed) -> Run {
     let load = Load::of(workload::LeaderElection)
         .rate(60.0)
         .time_limit(secs(15));
-    world.around(nodes).run(load)
+    world.apply_to(nodes).run(load)
 }
 
 #[test]

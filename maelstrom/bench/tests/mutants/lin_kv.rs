@@ -44,7 +44,7 @@ pub static SPECIMENS: Specimens = Specimens::new(
     &[
         Mutant {
             flaw: "read from a copy that lags",
-            world: World::Distance,
+            world: World::LowLatency,
             anomaly: "not linearizable",
             run: |world, seed| run(Bug::StaleRead, world, seed),
         },
@@ -56,31 +56,31 @@ pub static SPECIMENS: Specimens = Specimens::new(
         },
         Mutant {
             flaw: "compare and set in two steps",
-            world: World::Distance,
+            world: World::LowLatency,
             anomaly: "not linearizable",
             run: |world, seed| run(Bug::LostUpdate, world, seed),
         },
         Mutant {
             flaw: "show a write and then undo it",
-            world: World::Distance,
+            world: World::LowLatency,
             anomaly: "not linearizable",
             run: |world, seed| run(Bug::DirtyRead, world, seed),
         },
         Mutant {
             flaw: "repeat a write that may have succeeded",
-            world: World::LossAndDisorder,
+            world: World::LossAndReordering,
             anomaly: "not linearizable",
             run: |world, seed| run(Bug::RetriedWrite, world, seed),
         },
         Mutant {
             flaw: "restore an old snapshot",
-            world: World::Distance,
+            world: World::LowLatency,
             anomaly: "not linearizable",
             run: |world, seed| run(Bug::StaleSnapshot, world, seed),
         },
         Mutant {
             flaw: "acknowledge a write before it is on the disk",
-            world: World::OneDeath,
+            world: World::OneKill,
             anomaly: "not linearizable",
             run: |world, seed| run(Bug::UnsyncedWrite, world, seed),
         },
@@ -236,7 +236,7 @@ fn run(bug: Bug, world: World, seed: Seed) -> Run {
     };
     let nodes = Simulation::new(seed).nodes(3, make);
     let load = Load::of(workload::LinKv).rate(200.0).time_limit(secs(10));
-    world.around(nodes).run(load.concurrency(6))
+    world.apply_to(nodes).run(load.concurrency(6))
 }
 
 #[test]

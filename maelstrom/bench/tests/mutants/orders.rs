@@ -30,9 +30,9 @@ enum Flaw {
     RestocksAgain,
     RejectsAtRandom,
     KeepsPartOfRejectedOrder,
-    CountsWhatItWasAsked,
+    CountsOnlyLocalOrders,
     CountsRepeatedOrders,
-    NeverTellsStatistics,
+    RefusesStatistics,
     InventsPayments,
     StockIsText,
 }
@@ -41,7 +41,7 @@ macro_rules! mutant {
     ($flaw:ident: $what:literal => $anomaly:literal) => {
         Mutant {
             flaw: $what,
-            world: World::Distance,
+            world: World::LowLatency,
             anomaly: $anomaly,
             run: |world, seed| run(Flaw::$flaw, world, seed),
         }
@@ -63,9 +63,9 @@ pub static SPECIMENS: Specimens = Specimens::new(
         mutant!(RestocksAgain: "count a repeated restock again" => "counted-twice"),
         mutant!(RejectsAtRandom: "reject one order in ten" => "unjustified-rejection"),
         mutant!(KeepsPartOfRejectedOrder: "keep the first line of an order whose second line fails" => "leak"),
-        mutant!(CountsWhatItWasAsked: "count only the orders that they received themselves" => "nodes-disagree"),
+        mutant!(CountsOnlyLocalOrders: "count only the orders that they received themselves" => "nodes-disagree"),
         mutant!(CountsRepeatedOrders: "count repeated orders in the statistics" => "wrong-statistics"),
-        mutant!(NeverTellsStatistics: "have no statistics at n2" => "no-final-answer"),
+        mutant!(RefusesStatistics: "have no statistics at n2" => "no-final-answer"),
         mutant!(InventsPayments: "show payments that do not exist" => "phantom"),
         mutant!(StockIsText: "send the stock as a string" => "malformed-reply"),
     ],
@@ -169,7 +169,7 @@ impl ShopNode {
     }
 
     /// Returns true for one request in `one_in`, if the shop has this flaw.
-    fn is_unlucky(&self, flaw: Flaw, one_in: u64) -> bool {
+    fn triggers(&self, flaw: Flaw, one_in: u64) -> bool {
         self.requests.set(self.requests.get() + 1);
         self.flaw == flaw && self.requests.get().is_multiple_of(one_in)
     }
@@ -195,14 +195,14 @@ impl ShopNode {
             }
             return word(accepted);
         }
-        if self.is_unlucky(Flaw::DropsOrders, 10) {
+        if self.triggers(Flaw::DropsOrders, 10) {
             return "accepted";
         }
         let mut accepted = lines.iter().all(|line| self.shop.borrow().has(line));
         if self.flaw == Flaw::ChecksThenTakes {
             sleep(ms(100)).await;
         }
-        if self.is_unlucky(Flaw::RejectsAtRandom, 10) {
+        if self.triggers(Flaw::RejectsAtRandom, 10) {
             accepted = false;
         }
         let mut shop = self.shop.borrow_mut();
@@ -244,7 +244,7 @@ impl ShopNode {
                 product,
                 quantity,
             } => {
-                let is_dropped = self.is_unlucky(Flaw::DropsRestocks, 3);
+                let is_dropped = self.triggers(Flaw::DropsRestocks, 3);
                 let mut shop = self.shop.borrow_mut();
                 let is_new = shop.restocks.insert(restock);
                 if !is_dropped && (is_new || self.flaw == Flaw::RestocksAgain) {
@@ -277,7 +277,7 @@ impl ShopNode {
             }
             Request::Statistics { product } => {
                 let counted = match self.flaw {
-                    Flaw::CountsWhatItWasAsked => self.counted.borrow().get(&product).copied(),
+                    Flaw::CountsOnlyLocalOrders => self.counted.borrow().get(&product).copied(),
                     _ => self.shop.borrow().statistics.get(&product).copied(),
                 };
                 let (orders, sold) = counted.unwrap_or_default();
@@ -306,10 +306,10 @@ impl Node for ShopNode {
 
     async fn handle(&self, request: Request, cx: &Context) -> Result<Value> {
         let is_statistics = matches!(request, Request::Statistics { .. });
-        if is_statistics && self.flaw == Flaw::NeverTellsStatistics && cx.id() == "n2" {
+        if is_statistics && self.flaw == Flaw::RefusesStatistics && cx.id() == "n2" {
             return Err(Error::temporarily_unavailable("no statistics here"));
         }
-        let is_local = is_statistics && self.flaw == Flaw::CountsWhatItWasAsked;
+        let is_local = is_statistics && self.flaw == Flaw::CountsOnlyLocalOrders;
         match cx.id() == "n0" || is_local {
             true => Ok(self.answer(request).await),
             false => self.forward(request, cx).await,
@@ -331,7 +331,7 @@ fn run(flaw: Flaw, world: World, seed: Seed) -> Run {
         .rate(60.0)
         .concurrency(9)
         .time_limit(secs(15));
-    world.around(nodes).run(load)
+    world.apply_to(nodes).run(load)
 }
 
 #[test]

@@ -46,13 +46,13 @@ pub static SPECIMENS: Specimens = Specimens::new(
         },
         Mutant {
             flaw: "keep the total that arrived last",
-            world: World::Disorder,
+            world: World::Reordering,
             anomaly: "impossible sum",
             run: |world, seed| run(Flaw::LastArrival, world, seed),
         },
         Mutant {
             flaw: "keep their name after a restart but not their total",
-            world: World::Deaths,
+            world: World::Kills,
             anomaly: "impossible sum",
             run: |world, seed| run(Flaw::KeepsName, world, seed),
         },
@@ -104,9 +104,9 @@ impl PnCounter {
         }
     }
 
-    fn merge(&self, news: Totals) {
+    fn merge(&self, received: Totals) {
         let mut totals = self.totals.borrow_mut();
-        for (name, (number, total)) in news {
+        for (name, (number, total)) in received {
             if name == self.me {
                 continue;
             }
@@ -174,7 +174,7 @@ fn load(world: World, nodes: Simulation) -> Run {
     let load = Load::of(workload::PnCounter)
         .rate(20.0)
         .time_limit(secs(10));
-    world.around(nodes).run(load)
+    world.apply_to(nodes).run(load)
 }
 
 #[test]

@@ -41,7 +41,7 @@ pub struct Mutant {
 /// The mutants of one workload, and their correct sibling.
 pub struct Specimens {
     pub workload: &'static dyn Workload,
-    right: Scenario,
+    correct: Scenario,
     pub mutants: &'static [Mutant],
     seeds_needed: OnceLock<Vec<Result<u64, String>>>,
 }
@@ -49,12 +49,12 @@ pub struct Specimens {
 impl Specimens {
     pub const fn new(
         workload: &'static dyn Workload,
-        right: Scenario,
+        correct: Scenario,
         mutants: &'static [Mutant],
     ) -> Self {
         Self {
             workload,
-            right,
+            correct,
             mutants,
             seeds_needed: OnceLock::new(),
         }
@@ -63,7 +63,9 @@ impl Specimens {
     /// Runs the correct sibling once under the faults of each mutant.
     pub fn correct_runs(&self) -> impl Iterator<Item = Run> {
         let worlds: BTreeSet<World> = self.mutants.iter().map(|mutant| mutant.world).collect();
-        worlds.into_iter().map(|world| (self.right)(world, Seed(0)))
+        worlds
+            .into_iter()
+            .map(|world| (self.correct)(world, Seed(0)))
     }
 
     /// Returns the number of seeds needed to reject each mutant for its flaw. If no seed does, the error lists the
@@ -97,7 +99,7 @@ impl Specimens {
         let seed = Seed(needed.checked_sub(1)?);
         let perform = |nodes: Scenario| move || nodes(mutant.world, seed);
         let [smallest, sibling] =
-            shrink_beside(SHRINK_BUDGET, perform(mutant.run), perform(self.right))?;
+            shrink_beside(SHRINK_BUDGET, perform(mutant.run), perform(self.correct))?;
         let results = sibling.results();
         assert_ne!(
             results.workload().verdict(),
@@ -130,7 +132,7 @@ impl Specimens {
         for (mutant, needed) in self.mutants.iter().zip(self.seeds_needed()) {
             for seed in 0..*needed.as_ref().unwrap_or(&SEEDS) {
                 if tried.insert((mutant.world, seed)) {
-                    (self.right)(mutant.world, Seed(seed)).assert_safe();
+                    (self.correct)(mutant.world, Seed(seed)).assert_safe();
                 }
             }
         }

@@ -41,31 +41,31 @@ pub static SPECIMENS: Specimens = Specimens::new(
     &[
         Mutant {
             flaw: "refuse only the second of two writes to a snapshot",
-            world: World::Distance,
+            world: World::LowLatency,
             anomaly: "G2-item",
             run: |world, seed| run(Bug::WriteSkew, world, seed),
         },
         Mutant {
             flaw: "let the last writer win",
-            world: World::Distance,
+            world: World::LowLatency,
             anomaly: "lost-update",
             run: |world, seed| run(Bug::LostUpdate, world, seed),
         },
         Mutant {
             flaw: "show a transaction and then undo it",
-            world: World::Distance,
+            world: World::LowLatency,
             anomaly: "G1a",
             run: |world, seed| run(Bug::DirtyRead, world, seed),
         },
         Mutant {
             flaw: "show a transaction between its steps",
-            world: World::Distance,
+            world: World::LowLatency,
             anomaly: "G1b",
             run: |world, seed| run(Bug::IntermediateRead, world, seed),
         },
         Mutant {
             flaw: "read from a copy that lags",
-            world: World::Distance,
+            world: World::LowLatency,
             anomaly: "G-single-item-realtime",
             run: |world, seed| run(Bug::StaleRead, world, seed),
         },
@@ -165,7 +165,7 @@ impl Database {
                     .for_each(|op| perform(op, &mut self.lists.borrow_mut()));
                 if self.bug == Bug::DirtyRead && cx.rng().random_bool(0.2) {
                     sleep(ms(20)).await;
-                    self.take_back(&txn);
+                    self.roll_back(&txn);
                     return Err(Error::abort("the transaction was undone"));
                 }
             }
@@ -176,7 +176,7 @@ impl Database {
         Ok(Reply::TxnOk { txn })
     }
 
-    fn take_back(&self, txn: &[MicroOp]) {
+    fn roll_back(&self, txn: &[MicroOp]) {
         let mut lists = self.lists.borrow_mut();
         for (_, key, element) in txn.iter().filter(|(f, ..)| f == "append") {
             let list = lists.entry(*key).or_default();
@@ -209,7 +209,7 @@ fn run(bug: Bug, world: World, seed: Seed) -> Run {
     let nodes = Simulation::new(seed).nodes(3, make);
     let load = Load::of(workload::TxnListAppend).rate(100.0);
     world
-        .around(nodes)
+        .apply_to(nodes)
         .run(load.time_limit(secs(10)).concurrency(9))
 }
 

@@ -26,7 +26,7 @@ pub static SPECIMENS: Specimens = Specimens::new(
             flaw: "undo a transaction that others have read (checked for read committed)",
             world: World::Calm,
             anomaly: "G1a",
-            run: |world, seed| run::<TakesBack>("read-committed", world, seed),
+            run: |world, seed| run::<RollsBack>("read-committed", world, seed),
         },
         Mutant {
             flaw: "show each write of a transaction at once (checked for read committed)",
@@ -50,7 +50,7 @@ pub static SPECIMENS: Specimens = Specimens::new(
             flaw: "do not see their own writes (checked for read atomic)",
             world: World::Calm,
             anomaly: "internal",
-            run: |world, seed| run::<Forgetful>("read-atomic", world, seed),
+            run: |world, seed| run::<IgnoresOwnWrites>("read-atomic", world, seed),
         },
         Mutant {
             flaw: "read from before and after another transaction (checked for consistent view)",
@@ -62,7 +62,7 @@ pub static SPECIMENS: Specimens = Specimens::new(
             flaw: "overwrite what another transaction wrote after their snapshot (checked for cursor stability)",
             world: World::Calm,
             anomaly: "lost-update",
-            run: |world, seed| run::<Careless>("cursor-stability", world, seed),
+            run: |world, seed| run::<NoConflictCheck>("cursor-stability", world, seed),
         },
         Mutant {
             flaw: "refuse only the second of two writes to a snapshot (checked for serializable)",
@@ -155,7 +155,7 @@ fn run<D: Database>(level: &str, world: World, seed: Seed) -> Run {
     let nodes = Simulation::new(seed).nodes(1, |_: &Context| Server(D::default()));
     let load = Load::of(workload::TxnRwRegister).consistency_model(level);
     let load = load.rate(400.0).concurrency(8).key_count(4);
-    let run = world.around(nodes).run(load.time_limit(secs(10)));
+    let run = world.apply_to(nodes).run(load.time_limit(secs(10)));
     assert_eq!(run.protocol_violations(), 0);
     run
 }
@@ -178,12 +178,12 @@ fn every_mutant_is_accepted_at_the_strongest_level_it_satisfies() {
             run(level, World::Calm, Seed(seed)).assert_safe();
         }
     };
-    accepted(run::<TakesBack>, "read-uncommitted");
+    accepted(run::<RollsBack>, "read-uncommitted");
     accepted(run::<StepByStep>, "read-uncommitted");
     accepted(run::<WritesFirst>, "read-uncommitted");
-    accepted(run::<Forgetful>, "monotonic-atomic-view");
+    accepted(run::<IgnoresOwnWrites>, "monotonic-atomic-view");
     accepted(run::<ReadsCommitted>, "monotonic-atomic-view");
-    accepted(run::<Careless>, "read-atomic");
+    accepted(run::<NoConflictCheck>, "read-atomic");
     accepted(run::<Snapshots>, "snapshot-isolation");
     accepted(run::<Stale>, "serializable");
 }

@@ -15,7 +15,7 @@ use crate::specimens::{Mutant, Specimens};
 use crate::world::World;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Recipe {
+enum Scheme {
     /// The correct scheme: the node ID, a random number per incarnation, and a counter.
     NodeIncarnationCount,
     Clock,
@@ -28,7 +28,7 @@ enum Recipe {
 
 pub static SPECIMENS: Specimens = Specimens::new(
     &workload::UniqueIds,
-    |world, seed| run(Recipe::NodeIncarnationCount, world, seed),
+    |world, seed| run(Scheme::NodeIncarnationCount, world, seed),
     &[
         Mutant {
             flaw: "use a counter without the node's id",
@@ -38,7 +38,7 @@ pub static SPECIMENS: Specimens = Specimens::new(
         },
         Mutant {
             flaw: "count from zero after a restart",
-            world: World::Deaths,
+            world: World::Kills,
             anomaly: "duplicated",
             run: |world, seed| run_step(Strategy::NodeCount, world, seed),
         },
@@ -46,7 +46,7 @@ pub static SPECIMENS: Specimens = Specimens::new(
             flaw: "use the clock without the node's id",
             world: World::Calm,
             anomaly: "duplicated",
-            run: |world, seed| run(Recipe::Clock, world, seed),
+            run: |world, seed| run(Scheme::Clock, world, seed),
         },
         Mutant {
             flaw: "use the same id for requests in one millisecond",
@@ -58,31 +58,31 @@ pub static SPECIMENS: Specimens = Specimens::new(
             flaw: "count within a millisecond and assume that clocks never step back",
             world: World::Clocks,
             anomaly: "duplicated",
-            run: |world, seed| run(Recipe::NodeClockCount, world, seed),
+            run: |world, seed| run(Scheme::NodeClockCount, world, seed),
         },
         Mutant {
             flaw: "draw 20 bits",
             world: World::Calm,
             anomaly: "duplicated",
-            run: |world, seed| run(Recipe::FewBits, world, seed),
+            run: |world, seed| run(Scheme::FewBits, world, seed),
         },
         Mutant {
             flaw: "draw 64 bits from the same seed in each incarnation",
-            world: World::Deaths,
+            world: World::Kills,
             anomaly: "duplicated",
-            run: |world, seed| run(Recipe::SameSeed, world, seed),
+            run: |world, seed| run(Scheme::SameSeed, world, seed),
         },
         Mutant {
             flaw: "increment a counter in lin-kv without compare-and-set",
-            world: World::Distance,
+            world: World::LowLatency,
             anomaly: "duplicated",
-            run: |world, seed| run(Recipe::SharedCounter, world, seed),
+            run: |world, seed| run(Scheme::SharedCounter, world, seed),
         },
         Mutant {
             flaw: "continue from a stale count in lww-kv after a restart",
-            world: World::Deaths,
+            world: World::Kills,
             anomaly: "duplicated",
-            run: |world, seed| run(Recipe::LagsBehind, world, seed),
+            run: |world, seed| run(Scheme::LagsBehind, world, seed),
         },
     ],
 );
@@ -94,7 +94,7 @@ enum Request {
 }
 
 struct Ids {
-    recipe: Recipe,
+    scheme: Scheme,
     incarnation: u64,
     count: Cell<u64>,
     /// The timestamp of the last ID, in milliseconds.
@@ -102,16 +102,16 @@ struct Ids {
 }
 
 impl Ids {
-    fn new(recipe: Recipe, cx: &Context) -> Self {
-        let incarnation = match recipe {
-            Recipe::SameSeed => {
+    fn new(scheme: Scheme, cx: &Context) -> Self {
+        let incarnation = match scheme {
+            Scheme::SameSeed => {
                 let number = cx.nodes().iter().position(|node| **node == *cx.id());
                 number.expect("a node is one of the nodes") as u64
             }
             _ => cx.rng().random(),
         };
         Self {
-            recipe,
+            scheme,
             incarnation,
             count: Cell::new(0),
             last_ms: Cell::new(0),
@@ -125,27 +125,27 @@ impl Ids {
     async fn generate(&self, cx: &Context) -> Result<String> {
         let me = cx.id();
         let now_ms = cx.wall_clock().as_millis();
-        Ok(match self.recipe {
-            Recipe::NodeIncarnationCount => format!("{me} {} {}", self.incarnation, self.next()),
-            Recipe::Clock => now_ms.to_string(),
-            Recipe::NodeClockCount => {
+        Ok(match self.scheme {
+            Scheme::NodeIncarnationCount => format!("{me} {} {}", self.incarnation, self.next()),
+            Scheme::Clock => now_ms.to_string(),
+            Scheme::NodeClockCount => {
                 if self.last_ms.replace(now_ms) != now_ms {
                     self.count.set(0);
                 }
                 format!("{me} {now_ms} {}", self.next())
             }
-            Recipe::FewBits => cx.rng().random_range(0..1_u32 << 20).to_string(),
-            Recipe::SameSeed => {
+            Scheme::FewBits => cx.rng().random_range(0..1_u32 << 20).to_string(),
+            Scheme::SameSeed => {
                 let mut rng = ChaCha8Rng::seed_from_u64(self.incarnation);
                 rng.set_word_pos(u128::from(2 * self.next()));
                 rng.random::<u64>().to_string()
             }
-            Recipe::SharedCounter => {
+            Scheme::SharedCounter => {
                 let count = cx.lin_kv().read::<u64>("count").await?.unwrap_or(0);
                 cx.lin_kv().write("count", count + 1).await?;
                 count.to_string()
             }
-            Recipe::LagsBehind => {
+            Scheme::LagsBehind => {
                 if self.count.get() == 0 {
                     let count = cx.lww_kv().read::<u64>(me).await?.unwrap_or(0);
                     self.count.update(|now| now.max(count));
@@ -167,10 +167,10 @@ impl Node for Ids {
     }
 }
 
-fn run(recipe: Recipe, world: World, seed: Seed) -> Run {
+fn run(scheme: Scheme, world: World, seed: Seed) -> Run {
     load(
         world,
-        Simulation::new(seed).nodes(3, move |cx: &Context| Ids::new(recipe, cx)),
+        Simulation::new(seed).nodes(3, move |cx: &Context| Ids::new(scheme, cx)),
     )
 }
 
@@ -187,7 +187,7 @@ fn load(world: World, nodes: Simulation) -> Run {
     let load = Load::of(workload::UniqueIds)
         .rate(100.0)
         .time_limit(secs(30));
-    world.around(nodes).run(load.concurrency(9))
+    world.apply_to(nodes).run(load.concurrency(9))
 }
 
 #[test]

@@ -11,26 +11,26 @@ use eddy_bench::simulation::{Simulation, ms, secs};
 pub enum World {
     Calm,
     /// Messages take a random time, 20 ms on average.
-    Distance,
-    LongDistance,
+    LowLatency,
+    HighLatency,
     Loss,
     /// Messages overtake each other.
-    Disorder,
-    LossAndDisorder,
+    Reordering,
+    LossAndReordering,
     Partitions,
     OneCutOff,
     /// One node at a time is killed. There is no latency, so every message that it already sent arrives.
-    Deaths,
+    Kills,
     /// The first node is killed once and restarts after 1 ms. There are no further kills, because a request during a
     /// kill may take effect at any later time, and a few such requests can explain any value.
-    OneDeath,
+    OneKill,
     /// Wall clocks step back and forth.
     Clocks,
 }
 
 impl World {
     /// Adds the latency and the faults of this world to a simulation.
-    pub fn around(self, simulation: Simulation) -> Simulation {
+    pub fn apply_to(self, simulation: Simulation) -> Simulation {
         let simulation = simulation.latency(self.latency());
         self.faults()
             .into_iter()
@@ -39,29 +39,29 @@ impl World {
 
     fn latency(self) -> Latency {
         match self {
-            World::Calm | World::Deaths | World::Loss | World::Partitions | World::Clocks => {
+            World::Calm | World::Kills | World::Loss | World::Partitions | World::Clocks => {
                 Latency::constant(ms(0))
             }
-            World::Distance | World::OneCutOff | World::OneDeath | World::LossAndDisorder => {
+            World::LowLatency | World::OneCutOff | World::OneKill | World::LossAndReordering => {
                 Latency::exponential(ms(20))
             }
-            World::Disorder => Latency::exponential(ms(50)),
-            World::LongDistance => Latency::exponential(ms(300)),
+            World::Reordering => Latency::exponential(ms(50)),
+            World::HighLatency => Latency::exponential(ms(300)),
         }
     }
 
     fn faults(self) -> Vec<Schedule> {
         match self {
-            World::Calm | World::Distance | World::LongDistance => Vec::new(),
+            World::Calm | World::LowLatency | World::HighLatency => Vec::new(),
             World::Loss => vec![Loss::of(0.3).always()],
-            World::Disorder => vec![Delays::of(0.2, secs(2)).always()],
-            World::LossAndDisorder => {
+            World::Reordering => vec![Delays::of(0.2, secs(2)).always()],
+            World::LossAndReordering => {
                 vec![Loss::of(0.2).always(), Delays::of(0.2, ms(900)).always()]
             }
             World::Partitions => vec![Partition::any().every(secs(2))],
             World::OneCutOff => vec![Partition::one().every(secs(2))],
-            World::Deaths => vec![Kill::one().every(secs(2))],
-            World::OneDeath => vec![Kill::of(Target::Node(0)).between(ms(5_400), ms(5_401))],
+            World::Kills => vec![Kill::one().every(secs(2))],
+            World::OneKill => vec![Kill::of(Target::Node(0)).between(ms(5_400), ms(5_401))],
             World::Clocks => vec![ClockSkew::up_to_ms(1000).every(ms(300))],
         }
     }

@@ -8,7 +8,7 @@ use crate::history::{Kind, Operation};
 /// Thread *i* talks to node *i* modulo the number of nodes, so there must be a thread for each node.
 pub struct EachNode {
     /// The request for each node, and the number of attempts left.
-    questions: Vec<(Invocation, u32)>,
+    requests: Vec<(Invocation, u32)>,
     /// The nodes whose request has not been sent yet or needs a retry.
     open: Vec<usize>,
 }
@@ -17,7 +17,7 @@ impl EachNode {
     /// Creates a generator that sends each node the request that `ask` returns for it.
     pub fn new(nodes: &[String], attempts: u32, ask: impl Fn(&str) -> Invocation) -> EachNode {
         EachNode {
-            questions: nodes.iter().map(|node| (ask(node), attempts)).collect(),
+            requests: nodes.iter().map(|node| (ask(node), attempts)).collect(),
             open: (0..nodes.len()).rev().collect(),
         }
     }
@@ -25,13 +25,13 @@ impl EachNode {
 
 impl Generator for EachNode {
     fn next(&mut self, turn: &mut Turn<'_>) -> Next {
-        let askable = |&node: &usize| self.questions[node].1 > 0 && turn.threads.is_free(node);
-        match self.open.iter().rposition(askable) {
+        let is_ready = |&node: &usize| self.requests[node].1 > 0 && turn.threads.is_free(node);
+        match self.open.iter().rposition(is_ready) {
             Some(position) => {
                 let node = self.open.remove(position);
-                let (question, attempts) = &mut self.questions[node];
+                let (request, attempts) = &mut self.requests[node];
                 *attempts -= 1;
-                Next::invoke(node, turn.now, question.clone())
+                Next::invoke(node, turn.now, request.clone())
             }
             None if turn.threads.all_free() => Next::Done,
             None => Next::Wait(None),
@@ -42,10 +42,9 @@ impl Generator for EachNode {
         if !operation.is_client() || !matches!(operation.kind, Kind::Fail | Kind::Info) {
             return;
         }
-        let mut questions = self.questions.iter();
-        let node = questions.position(|(question, _)| {
-            question.f == operation.f && question.value == operation.value
-        });
+        let mut requests = self.requests.iter();
+        let node = requests
+            .position(|(request, _)| request.f == operation.f && request.value == operation.value);
         self.open.extend(node);
     }
 }

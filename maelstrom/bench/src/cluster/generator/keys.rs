@@ -10,7 +10,7 @@ use crate::seed::ChaCha8Rng;
 #[derive(Clone, Debug)]
 pub struct KeyPool {
     /// The key in each slot, and the last value written to it.
-    places: Vec<(u64, u64)>,
+    slots: Vec<(u64, u64)>,
     next_key: u64,
     writes_max: u64,
 }
@@ -38,9 +38,9 @@ impl KeyPool {
     pub fn new(key_count: usize, writes_max: u64) -> KeyPool {
         assert!(key_count > 0, "a pool needs a key");
         assert!(writes_max > 0, "every key must be written at least once");
-        let places = (0..key_count as u64).map(|key| (key, 0)).collect();
+        let slots = (0..key_count as u64).map(|key| (key, 0)).collect();
         KeyPool {
-            places,
+            slots,
             next_key: key_count as u64,
             writes_max,
         }
@@ -51,8 +51,8 @@ impl KeyPool {
     /// equally likely to be a read or a write.
     pub fn draw(&mut self, rng: &mut ChaCha8Rng) -> Access {
         loop {
-            let place = self.draw_place(rng);
-            let (key, last) = &mut self.places[place];
+            let slot = self.sample_slot(rng);
+            let (key, last) = &mut self.slots[slot];
             if rng.random() {
                 return Access::Read(*key);
             }
@@ -60,19 +60,19 @@ impl KeyPool {
                 *last += 1;
                 return Access::Write(*key, *last);
             }
-            self.places[place] = (self.next_key, 0);
+            self.slots[slot] = (self.next_key, 0);
             self.next_key += 1;
         }
     }
 
     /// Samples slot *i* of *n* with probability 2^*i* / (2^*n* - 1). The distance from the last slot is geometrically
     /// distributed, and a distance beyond the first slot is resampled.
-    fn draw_place(&self, rng: &mut ChaCha8Rng) -> usize {
-        let last = self.places.len() - 1;
+    fn sample_slot(&self, rng: &mut ChaCha8Rng) -> usize {
+        let last = self.slots.len() - 1;
         loop {
             let back = rng.next_u64().trailing_zeros() as usize;
-            if let Some(place) = last.checked_sub(back) {
-                return place;
+            if let Some(slot) = last.checked_sub(back) {
+                return slot;
             }
         }
     }
@@ -86,19 +86,19 @@ mod tests {
     use crate::seed::Seed;
 
     #[test]
-    fn last_place_is_drawn_half_of_the_time_and_the_one_before_a_quarter() {
+    fn slot_probabilities_are_exponential() {
         let mut rng = Seed(0).stream("keys");
         let pool = KeyPool::new(10, 1);
-        let mut drawn = [0; 10];
+        let mut counts = [0; 10];
         for _ in 0..10_000 {
-            drawn[pool.draw_place(&mut rng)] += 1;
+            counts[pool.sample_slot(&mut rng)] += 1;
         }
-        for (place, &drawn) in drawn.iter().enumerate() {
-            let expected = 10_000.0 * 2f64.powi(place as i32) / 1023.0;
-            let deviation = (f64::from(drawn) - expected).abs();
+        for (slot, &counts) in counts.iter().enumerate() {
+            let expected = 10_000.0 * 2f64.powi(slot as i32) / 1023.0;
+            let deviation = (f64::from(counts) - expected).abs();
             assert!(
                 deviation < 5.0 * expected.sqrt(),
-                "{drawn} times place {place}"
+                "{counts} times place {slot}"
             );
         }
     }

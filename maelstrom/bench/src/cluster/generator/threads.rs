@@ -190,8 +190,8 @@ mod tests {
                         threads.dispatch(Some(thread));
                         busy[thread] = true;
                     }
-                    drawn => {
-                        assert_eq!(drawn.is_none(), free.is_empty());
+                    chosen => {
+                        assert_eq!(chosen.is_none(), free.is_empty());
                         let thread = rng.random_range(0..count);
                         if std::mem::take(&mut busy[thread]) {
                             threads.release(thread, false);
@@ -203,17 +203,17 @@ mod tests {
     }
 
     #[test]
-    fn every_free_thread_is_drawn_equally_often() {
+    fn every_free_thread_is_chosen_equally_often() {
         let mut rng = Seed(2).stream("threads");
         let mut threads = Threads::new(70);
         (0..66).for_each(|thread| threads.dispatch(Some(thread)));
-        let mut drawn = [0; 4];
+        let mut chosen = [0; 4];
         for _ in 0..4000 {
-            drawn[threads.random_free(&mut rng).unwrap() - 66] += 1;
+            chosen[threads.random_free(&mut rng).unwrap() - 66] += 1;
         }
         assert!(
-            drawn.iter().all(|count| (900..1100).contains(count)),
-            "{drawn:?}"
+            chosen.iter().all(|count| (900..1100).contains(count)),
+            "{chosen:?}"
         );
     }
 }

@@ -63,7 +63,7 @@ struct Replica {
     clock: u64,
     entries: BTreeMap<Key, Entry>,
     /// The keys that this replica has written since it was last merged into the other replica.
-    news: BTreeSet<Key>,
+    unmerged: BTreeSet<Key>,
 }
 
 #[derive(Clone, Debug)]
@@ -75,8 +75,8 @@ struct Entry {
 impl Service for LwwKv {
     fn handle(&mut self, _: &str, body: &Json, rng: &mut ChaCha8Rng) -> Option<Json> {
         let request = Request::parse(body)?.for_lww_kv();
-        let mut draw = || rng.random_range(0..self.replicas.len());
-        let (source, destination, performer) = (draw(), draw(), draw());
+        let mut sample = || rng.random_range(0..self.replicas.len());
+        let (source, destination, performer) = (sample(), sample(), sample());
         if self.merges == Merges::Kept && performer != destination {
             self.merge(source, destination);
         }
@@ -100,11 +100,11 @@ impl LwwKv {
             return;
         };
         destination.clock = destination.clock.max(source.clock);
-        for key in std::mem::take(&mut source.news) {
+        for key in std::mem::take(&mut source.unmerged) {
             let entry = &source.entries[&key];
             let known = destination.entries.get(&key);
             if known.is_none_or(|known| known.time <= entry.time) {
-                destination.news.remove(&key);
+                destination.unmerged.remove(&key);
                 destination.entries.insert(key, entry.clone());
             }
         }
@@ -118,7 +118,7 @@ impl Replica {
         if let Some(value) = assigned {
             let time = self.clock;
             self.clock += 1;
-            self.news.insert(request.key.clone());
+            self.unmerged.insert(request.key.clone());
             self.entries.insert(request.key, Entry { time, value });
         }
         response

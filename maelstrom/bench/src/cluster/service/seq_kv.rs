@@ -111,7 +111,7 @@ mod tests {
     use crate::seed::Seed;
 
     #[test]
-    fn value_that_no_held_state_shows_is_dropped() {
+    fn value_that_is_in_no_retained_state_is_dropped() {
         let mut rng = Seed(0).stream("service");
         let mut kv = SeqKv::default();
         for value in 0..1000 {

@@ -223,9 +223,9 @@ fn lww_kv_key_is_readable_only_on_the_replica_that_wrote_it() {
     for seed in 0..200 {
         for mut kv in [TestClient::new(seed), TestClient::merging(seed)] {
             let mut peek = Seed(seed).stream("service");
-            let mut draw = || peek.random_range(0..2usize);
-            let (_, _, writer) = (draw(), draw(), draw());
-            let (_, _, reader) = (draw(), draw(), draw());
+            let mut sample = || peek.random_range(0..2usize);
+            let (_, _, writer) = (sample(), sample(), sample());
+            let (_, _, reader) = (sample(), sample(), sample());
             kv.write("n0", "k", 7);
             let expected = if reader == writer {
                 json!(7)
@@ -263,7 +263,7 @@ fn mismatch_shows_values_as_clojure_does() {
 }
 
 #[test]
-fn lww_kv_alone_shows_a_mismatch_without_quotes() {
+fn only_lww_kv_prints_a_mismatch_without_quotes() {
     let mut replica = TestClient::<LwwKv>::new(0);
     for (from, text) in [
         (json!("x"), "current value 2 is not x"),

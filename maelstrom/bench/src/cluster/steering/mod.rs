@@ -151,22 +151,22 @@ impl Command {
     /// Returns an error if the command names an unknown node or has an invalid argument. The message states what was
     /// expected.
     pub fn validate(&self, nodes: &[String]) -> Result<(), String> {
-        let demand = |holds: bool, or: String| if holds { Ok(()) } else { Err(or) };
+        let require = |holds: bool, or: String| if holds { Ok(()) } else { Err(or) };
         let known = |name: &String| {
             let all = nodes.join(", ");
             let problem = format!("there is no node {name:?}; there are {all}");
-            demand(nodes.contains(name), problem)
+            require(nodes.contains(name), problem)
         };
-        let part = |name: &str, number: f64| {
+        let fraction = |name: &str, number: f64| {
             let problem = format!("{name} must be a number from 0 to 1, not {number}");
-            demand((0.0..=1.0).contains(&number), problem)
+            require((0.0..=1.0).contains(&number), problem)
         };
         match self {
             Command::Request { node, body } => {
                 let problem = format!(
                     "a request is an object with a type, such as {{\"type\":\"read\"}}, not {body}"
                 );
-                demand(body["type"].is_string(), problem)?;
+                require(body["type"].is_string(), problem)?;
                 known(node)
             }
             Command::Kill { node }
@@ -177,29 +177,29 @@ impl Command {
                 let mut seen = Vec::new();
                 for node in groups.iter().flatten() {
                     known(node)?;
-                    demand(
+                    require(
                         !seen.contains(&node),
                         format!("node {node} is in two groups"),
                     )?;
                     seen.push(node);
                 }
                 let count = groups.iter().filter(|group| !group.is_empty()).count();
-                demand(
+                require(
                     count > 1,
                     "a cut needs two groups of nodes or more".to_owned(),
                 )
             }
-            Command::Lose { share } | Command::Duplicate { share } => part("share", *share),
+            Command::Lose { share } | Command::Duplicate { share } => fraction("share", *share),
             Command::Delay { share, up_to_ms } => {
                 let problem = format!("up_to_ms must be at most {MILLISECONDS}, not {up_to_ms}");
-                demand(*up_to_ms <= MILLISECONDS.get(), problem)?;
-                part("share", *share)
+                require(*up_to_ms <= MILLISECONDS.get(), problem)?;
+                fraction("share", *share)
             }
             Command::Traffic { rate } => {
                 let problem = format!("rate must be a non-negative number, not {rate}");
-                demand(rate.is_finite() && *rate >= 0.0, problem)
+                require(rate.is_finite() && *rate >= 0.0, problem)
             }
-            Command::Pace { pace } => part("pace", *pace),
+            Command::Pace { pace } => fraction("pace", *pace),
             Command::Hold { message }
             | Command::Drop { message }
             | Command::Deliver { message } => match message {
@@ -215,7 +215,7 @@ impl Command {
             },
             Command::Back { to: Some(to) } => {
                 let problem = format!("to must be a time in seconds, not {to}");
-                demand(to.is_finite() && *to >= 0.0, problem)
+                require(to.is_finite() && *to >= 0.0, problem)
             }
             Command::Heal | Command::Step | Command::Stop | Command::Back { to: None } => Ok(()),
         }

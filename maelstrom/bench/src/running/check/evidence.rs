@@ -114,7 +114,7 @@ mod tests {
     }
 
     #[test]
-    fn history_without_operations_is_no_evidence() {
+    fn history_without_operations_is_insufficient() {
         assert!(problems("", &Echo).contains("no operations"));
         let faults_only = "nemesis info kill :one";
         assert!(problems(faults_only, &Echo).contains("no operations"));
@@ -131,7 +131,7 @@ mod tests {
     }
 
     #[test]
-    fn history_with_mostly_unanswered_requests_is_no_evidence() {
+    fn history_with_mostly_unanswered_requests_is_insufficient() {
         let answered = "0 invoke read nil\n0 ok read []\n";
         let lost = "0 invoke add 1\n0 info add 1\n";
         assert_eq!(problems(&[answered, lost].concat(), &GSet), "");
@@ -144,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn final_phase_without_any_answer_is_no_evidence() {
+    fn final_phase_without_any_answer_is_insufficient() {
         let add = "0 invoke add 1\n0 ok add 1\n";
         let read = |end| format!("0 invoke read nil :final? true\n0 {end} :final? true\n");
         assert_eq!(problems(&[add, &read("ok read 1")].concat(), &GCounter), "");
@@ -159,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn crashes_are_no_unanswered_requests() {
+    fn crashes_do_not_count_as_unanswered_requests() {
         let crash = "0 invoke crash nil\n0 info crash nil\n";
         let poll = "0 invoke poll [[:poll]]\n0 ok poll [[:poll {}]]\n";
         assert_eq!(problems(&[crash, crash, poll].concat(), &Kafka), "");

@@ -39,8 +39,8 @@ fn in_line(line: &str, settings: &Settings, clients: &Clients) -> String {
         text.push_str(name.map_or(process, String::as_str));
         let node = number.and_then(|process| settings.node_of(process));
         let node = node.filter(|node| {
-            let is_said = line[read..].starts_with(&format!(" on {node}"));
-            is_single && !is_said && !named.contains(&process)
+            let is_already_named = line[read..].starts_with(&format!(" on {node}"));
+            is_single && !is_already_named && !named.contains(&process)
         });
         if let Some(node) = node {
             text.push_str(" on ");

@@ -298,11 +298,13 @@ impl Results {
             .filter(|(_, analysis)| self.counts(*analysis))
             .filter_map(|(key, analysis)| Some(format!("{key}: {}", analysis.explanation()?)));
         // State that the workload is valid, so that another checker's failure is not mistaken for an anomaly.
-        let is_other = |(_, analysis): &(_, &dyn Analysis)| analysis.verdict() != Verdict::Valid;
-        let is_run_alone = self.workload.verdict() == Verdict::Valid
+        let is_not_valid =
+            |(_, analysis): &(_, &dyn Analysis)| analysis.verdict() != Verdict::Valid;
+        let only_other_checkers_failed = self.workload.verdict() == Verdict::Valid
             && !self.is_interrupted()
-            && self.sections().iter().any(is_other);
-        let fine = is_run_alone.then(|| "workload: valid; its checker found no anomaly".to_owned());
+            && self.sections().iter().any(is_not_valid);
+        let fine = only_other_checkers_failed
+            .then(|| "workload: valid; its checker found no anomaly".to_owned());
         let parts: Vec<_> = parts
             .chain(fine)
             .chain(self.further.iter().cloned())

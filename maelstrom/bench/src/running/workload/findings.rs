@@ -54,11 +54,15 @@ pub(super) fn unanswered<'a>(
     asked: impl Iterator<Item = (&'a Operation, Option<&'a Operation>)>,
 ) -> impl Iterator<Item = &'a Operation> {
     let mut open = BTreeMap::new();
-    for (question, completion) in asked {
-        let key = (question.value.get("node"), &question.f, &question.value);
+    for (invocation, completion) in asked {
+        let key = (
+            invocation.value.get("node"),
+            &invocation.f,
+            &invocation.value,
+        );
         match completion.is_some_and(|done| done.kind == Kind::Ok) {
             true => open.remove(&key),
-            false => open.insert(key, question),
+            false => open.insert(key, invocation),
         };
     }
     open.into_values()

@@ -240,7 +240,7 @@ mod tests {
     }
 
     #[test]
-    fn option_value_of_another_kind_is_refused() {
+    fn invalid_option_value_is_rejected() {
         let count = OptionSpec::count("products", 10, "Number of products");
         assert_eq!(count.accept("3"), Ok(()));
         assert!(count.accept("0").unwrap_err().contains("positive"));

@@ -2,7 +2,7 @@
 
 use glomers::prelude::*;
 
-use super::{Logs, Right};
+use super::{Correct, Logs};
 
 /// A change to the result of a poll, applied to one in `ONE_IN` polls on average.
 pub trait Distortion: Default + 'static {
@@ -17,7 +17,7 @@ pub struct Distorted<D>(D);
 
 impl<D: Distortion> Logs for Distorted<D> {
     async fn poll(&self, key: &str, from: usize, cx: &Context) -> Result<Vec<(usize, Value)>> {
-        let mut found = Right.poll(key, from, cx).await?;
+        let mut found = Correct.poll(key, from, cx).await?;
         if !found.is_empty() && cx.rng().random_ratio(1, D::ONE_IN) {
             D::distort(&mut found);
         }
@@ -83,7 +83,7 @@ impl Logs for DeafNode {
     async fn poll(&self, key: &str, from: usize, cx: &Context) -> Result<Vec<(usize, Value)>> {
         match cx.id() {
             "n1" => Ok(Vec::new()),
-            _ => Right.poll(key, from, cx).await,
+            _ => Correct.poll(key, from, cx).await,
         }
     }
 }
@@ -95,7 +95,7 @@ pub struct GoesBack;
 impl Logs for GoesBack {
     async fn poll(&self, key: &str, from: usize, cx: &Context) -> Result<Vec<(usize, Value)>> {
         let back = usize::from(cx.rng().random_ratio(1, 50));
-        Right.poll(key, from.saturating_sub(back), cx).await
+        Correct.poll(key, from.saturating_sub(back), cx).await
     }
 }
 
@@ -105,7 +105,7 @@ pub struct ForeseesMessages;
 
 impl Logs for ForeseesMessages {
     async fn poll(&self, key: &str, from: usize, cx: &Context) -> Result<Vec<(usize, Value)>> {
-        let mut found = Right.poll(key, from, cx).await?;
+        let mut found = Correct.poll(key, from, cx).await?;
         let guess = found
             .last()
             .and_then(|(offset, msg)| Some((offset + 1, msg.as_u64()? + 1)));

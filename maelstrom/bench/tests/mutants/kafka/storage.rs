@@ -9,7 +9,7 @@ use glomers::prelude::*;
 use serde_json::json;
 use tokio::time::sleep;
 
-use super::{Log, Logs, Right};
+use super::{Correct, Log, Logs};
 
 /// Acknowledges one message in a hundred without storing it, which leaves a hole.
 #[derive(Default)]
@@ -19,11 +19,11 @@ impl Logs for LosesOneInAHundred {
     async fn send(&self, key: &str, msg: Value, cx: &Context) -> Result<usize> {
         let is_lost = cx.rng().random_ratio(1, 100);
         let msg = if is_lost { Value::Null } else { msg };
-        Right.send(key, msg, cx).await
+        Correct.send(key, msg, cx).await
     }
 
     async fn poll(&self, key: &str, from: usize, cx: &Context) -> Result<Vec<(usize, Value)>> {
-        let mut found = Right.poll(key, from, cx).await?;
+        let mut found = Correct.poll(key, from, cx).await?;
         found.retain(|(_, msg)| !msg.is_null());
         Ok(found)
     }
@@ -52,7 +52,7 @@ pub struct DeniesSends;
 
 impl Logs for DeniesSends {
     async fn send(&self, key: &str, msg: Value, cx: &Context) -> Result<usize> {
-        let impatient = tokio::time::timeout(ms(400), Right.send(key, msg, cx)).await;
+        let impatient = tokio::time::timeout(ms(400), Correct.send(key, msg, cx)).await;
         impatient.unwrap_or_else(|_| Err(Error::temporarily_unavailable("lin-kv is slow")))
     }
 }

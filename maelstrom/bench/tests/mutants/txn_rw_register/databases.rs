@@ -24,9 +24,9 @@ impl Database for Serial {
 
 /// Writes in place, and undoes the writes if the transaction fails.
 #[derive(Default)]
-pub struct TakesBack(RefCell<Registers>);
+pub struct RollsBack(RefCell<Registers>);
 
-impl Database for TakesBack {
+impl Database for RollsBack {
     async fn execute(&self, txn: &mut [MicroOp], cx: &Context) -> Result<()> {
         let before = self.0.borrow().clone();
         let writes = perform(txn, |key| self.0.borrow().get(&key).copied());
@@ -113,9 +113,9 @@ impl Database for AboutToWrite {
 
 /// Does not see its own writes.
 #[derive(Default)]
-pub struct Forgetful(RefCell<Registers>);
+pub struct IgnoresOwnWrites(RefCell<Registers>);
 
-impl Database for Forgetful {
+impl Database for IgnoresOwnWrites {
     async fn execute(&self, txn: &mut [MicroOp], _: &Context) -> Result<()> {
         let writes = last_writes(txn);
         for (_, key, value) in txn.iter_mut().filter(|(function, ..)| *function == R) {
@@ -151,9 +151,9 @@ impl Database for ReadsCommitted {
 
 /// Reads from a snapshot, and does not check whether others have written since.
 #[derive(Default)]
-pub struct Careless(RefCell<Registers>);
+pub struct NoConflictCheck(RefCell<Registers>);
 
-impl Database for Careless {
+impl Database for NoConflictCheck {
     async fn execute(&self, txn: &mut [MicroOp], cx: &Context) -> Result<()> {
         let snapshot = self.0.borrow().clone();
         pause(cx).await;

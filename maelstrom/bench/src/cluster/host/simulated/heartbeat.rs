@@ -110,7 +110,7 @@ fn watch_all() {
     loop {
         std::thread::sleep(CHECK_INTERVAL);
         let mut hosts = hosts();
-        hosts.retain_mut(Watched::look);
+        hosts.retain_mut(Watched::check);
         let only_stuck = !hosts.is_empty() && hosts.iter().all(|host| host.is_stuck);
         drop(hosts);
         only_stuck_for = if only_stuck { only_stuck_for + 1 } else { 0 };
@@ -122,7 +122,7 @@ fn watch_all() {
 
 impl Watched {
     /// Checks whether the host makes progress. Returns whether it still exists.
-    fn look(&mut self) -> bool {
+    fn check(&mut self) -> bool {
         let Some(heartbeat) = self.heartbeat.upgrade() else {
             return false;
         };
@@ -148,7 +148,7 @@ mod tests {
     fn host_is_stuck_when_one_poll_lasts_too_long() {
         let (heartbeat, mut host) = Heartbeat::new(Seed(7), &["n0".to_owned()]);
         let mut is_stuck_after = |checks| {
-            assert!((0..checks).all(|_| host.look()));
+            assert!((0..checks).all(|_| host.check()));
             host.is_stuck
         };
         assert!(
@@ -161,6 +161,6 @@ mod tests {
         heartbeat.end_poll();
         assert!(!is_stuck_after(1));
         drop(heartbeat);
-        assert!(!host.look(), "a dropped host is forgotten");
+        assert!(!host.check(), "a dropped host is forgotten");
     }
 }

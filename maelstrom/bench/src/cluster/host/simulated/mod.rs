@@ -312,12 +312,12 @@ impl Host for SimulatedHost {
         let logging = self.logging.clone();
         let seams = Seams {
             wall_clock: Rc::new(move || {
-                let (right, offset_ms) = (EPOCH + origin.elapsed(), offset.get());
+                let (true_time, offset_ms) = (EPOCH + origin.elapsed(), offset.get());
                 let offset = Duration::from_millis(offset_ms.unsigned_abs());
                 if offset_ms < 0 {
-                    right.saturating_sub(offset)
+                    true_time.saturating_sub(offset)
                 } else {
-                    right + offset
+                    true_time + offset
                 }
             }),
             seed: self.seed.derive(&number.to_string()).0,

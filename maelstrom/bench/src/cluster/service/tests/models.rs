@@ -139,13 +139,13 @@ fn requests(rng: &mut ChaCha8Rng) -> (String, Json) {
 
 fn agree(mut one: impl Service, mut other: impl Service, seed: u64) {
     let mut rng = Seed(seed).stream("requests");
-    let mut draws = [Seed(seed).stream("service"), Seed(seed).stream("service")];
+    let mut rngs = [Seed(seed).stream("service"), Seed(seed).stream("service")];
     for _ in 0..400 {
         let (requester, body) = requests(&mut rng);
-        let answer = one.handle(&requester, &body, &mut draws[0]);
+        let answer = one.handle(&requester, &body, &mut rngs[0]);
         assert_eq!(
             answer,
-            other.handle(&requester, &body, &mut draws[1]),
+            other.handle(&requester, &body, &mut rngs[1]),
             "to {body}"
         );
     }

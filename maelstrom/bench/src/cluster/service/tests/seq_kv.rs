@@ -108,7 +108,7 @@ fn write_of_the_present_value_does_not_advance_its_requester() {
 }
 
 #[test]
-fn requester_32_states_behind_wraps_round() {
+fn requester_32_states_behind_wraps_around() {
     let last = 3 * STATES_HELD;
     let mut kv = TestClient::<SeqKv>::new(1);
     for value in 1..=last {

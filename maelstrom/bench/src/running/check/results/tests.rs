@@ -11,7 +11,7 @@ fn check(text: &str, workload: impl Workload) -> Results {
 }
 
 #[test]
-fn results_are_those_of_every_checker() {
+fn results_include_every_checker() {
     let net = value("{:valid? true, :all {:msg-count 2}}");
     let settings = Settings::of_history(&Echo);
     let mut results = super::check(&history(ECHO), &Echo, &settings, Some(net.clone()));
@@ -81,7 +81,7 @@ fn failed_statistics_are_distinguished_from_the_model() {
 }
 
 #[test]
-fn people_read_results_indented() {
+fn alternate_format_is_indented() {
     let text = format!("{:#}", check(ECHO, Echo));
     assert!(
         text.ends_with(",\n :workload {:valid? true, :errors ()},\n :valid? true}"),
@@ -94,7 +94,7 @@ fn people_read_results_indented() {
 }
 
 #[test]
-fn a_fatal_error_leaves_everything_undecided_and_another_only_the_workload() {
+fn only_a_fatal_checker_error_makes_the_whole_run_undecided() {
     let mut results = check("0 invoke txn []\n0 fail txn []", TxnListAppend);
     results.workload = Rc::new(CheckerError::new("odd"));
     assert_eq!(results.verdict(), Verdict::Invalid);
@@ -105,7 +105,7 @@ fn a_fatal_error_leaves_everything_undecided_and_another_only_the_workload() {
 }
 
 #[test]
-fn interrupted_run_is_invalid_only_if_what_was_seen_proves_it() {
+fn interrupted_run_is_invalid_only_with_a_proven_anomaly() {
     let interrupted = |text: &str, workload: &dyn Workload| {
         let settings = Settings::of_history(workload);
         let mut results = super::check(&history(text), workload, &settings, None);

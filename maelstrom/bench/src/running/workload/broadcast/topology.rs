@@ -106,7 +106,7 @@ mod tests {
     }
 
     #[test]
-    fn neighbours_stand_in_upstreams_order() {
+    fn neighbors_are_in_maelstroms_order() {
         assert_eq!(of(Topology::Grid, 9, 4), ["n7", "n1", "n5", "n3"]);
         assert_eq!(of(Topology::Grid, 5, 1), ["n4", "n2", "n0"]);
         assert_eq!(of(Topology::Line, 3, 1), ["n0", "n2"]);

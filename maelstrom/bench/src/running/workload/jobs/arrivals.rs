@@ -102,7 +102,7 @@ impl Arrivals {
     }
 
     /// Samples all arrivals up to `now`. Returns the next arrival time, or `None` if a waiting job must start first.
-    fn draw(&mut self, now: Duration, rng: &mut ChaCha8Rng) -> Option<Duration> {
+    fn sample_until(&mut self, now: Duration, rng: &mut ChaCha8Rng) -> Option<Duration> {
         let gap = self.gap?;
         let mut next_at = self.next_at.unwrap_or(now);
         let mut waiting: usize = self.waiting.iter().map(VecDeque::len).sum();
@@ -116,7 +116,7 @@ impl Arrivals {
             self.waiting[node].push_back(Job {
                 at: next_at,
                 number: self.next_job,
-                units: draw_units(rng),
+                units: sample_units(rng),
             });
             self.next_job += 1;
             // At a tiny load the gap would overflow.
@@ -140,7 +140,7 @@ pub(super) fn jobs_per_second(settings: &Settings) -> f64 {
 }
 
 /// Samples a size from the bounded Pareto distribution by inversion, and rounds it up to whole units.
-fn draw_units(rng: &mut ChaCha8Rng) -> u64 {
+fn sample_units(rng: &mut ChaCha8Rng) -> u64 {
     let u: f64 = rng.random();
     let tail = UNITS_MAX.powf(-TAIL_EXPONENT);
     (1.0 - u * (1.0 - tail))
@@ -149,7 +149,7 @@ fn draw_units(rng: &mut ChaCha8Rng) -> u64 {
         .min(UNITS_MAX) as u64
 }
 
-/// Returns the mean of [`draw_units`], computed as the sum of P(size > n) over n = 0, 1, 2, ….
+/// Returns the mean of [`sample_units`], computed as the sum of P(size > n) over n = 0, 1, 2, ….
 fn mean_units() -> f64 {
     let tail = UNITS_MAX.powf(-TAIL_EXPONENT);
     let more_than = |units: u64| match units {
@@ -161,7 +161,7 @@ fn mean_units() -> f64 {
 
 impl Generator for Arrivals {
     fn next(&mut self, turn: &mut Turn<'_>) -> Next {
-        let next_at = self.draw(turn.now, turn.rng);
+        let next_at = self.sample_until(turn.now, turn.rng);
         let count = self.nodes.len();
         for (node, waiting) in self.waiting.iter_mut().enumerate() {
             if waiting.is_empty() {
@@ -189,9 +189,9 @@ mod tests {
     use crate::seed::Seed;
 
     #[test]
-    fn mean_size_is_that_of_the_drawn_sizes() {
+    fn mean_size_matches_the_sampled_sizes() {
         let mut rng = Seed(7).stream("sizes");
-        let sum: u64 = (0..200_000).map(|_| draw_units(&mut rng)).sum();
+        let sum: u64 = (0..200_000).map(|_| sample_units(&mut rng)).sum();
         let mean = sum as f64 / 200_000.0;
         assert!(
             (mean / mean_units() - 1.0).abs() < 0.02,
@@ -201,12 +201,12 @@ mod tests {
     }
 
     #[test]
-    fn arrivals_of_a_century_do_not_all_wait_in_memory() {
+    fn backlog_of_arrivals_is_bounded() {
         let settings = Settings::new(&crate::workload::Jobs, vec!["n0".to_owned()]);
         let (mut arrivals, mut rng) = (Arrivals::new(&settings), Seed(7).stream("jobs"));
-        assert!(arrivals.draw(Duration::ZERO, &mut rng).is_some());
+        assert!(arrivals.sample_until(Duration::ZERO, &mut rng).is_some());
         let century = Duration::from_secs(100 * 365 * 86_400);
-        assert_eq!(arrivals.draw(century, &mut rng), None);
+        assert_eq!(arrivals.sample_until(century, &mut rng), None);
         assert_eq!(arrivals.waiting[0].len(), WAITING_MAX);
     }
 

@@ -29,7 +29,7 @@ impl Slow {
         }
     }
 
-    fn tell(&self, node: usize, factor: u64, context: &mut FaultContext<'_>) -> Value {
+    fn set_slowness(&self, node: usize, factor: u64, context: &mut FaultContext<'_>) -> Value {
         let Capacity { slots, ms_per_unit } = self.capacities[node];
         let capacity = Capacity {
             slots,
@@ -51,13 +51,13 @@ impl Fault for Slow {
         FaultRecord {
             f: "slow",
             request: Value::keyword("one"),
-            result: self.tell(node, FACTOR, context),
+            result: self.set_slowness(node, FACTOR, context),
         }
     }
 
     fn stop(&mut self, context: &mut FaultContext<'_>) -> FaultRecord {
         let result = match self.slow.take() {
-            Some(node) => self.tell(node, 1, context),
+            Some(node) => self.set_slowness(node, 1, context),
             None => Value::Nil,
         };
         FaultRecord {

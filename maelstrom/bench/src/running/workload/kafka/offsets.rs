@@ -113,7 +113,7 @@ mod tests {
     }
 
     #[test]
-    fn assigned_and_unseen_keys_are_those_that_upstream_recorded() {
+    fn assigned_and_unseen_keys_match_maelstroms_histories() {
         let (mut unseen_assigns, mut final_assigns) = (0, 0);
         for (name, history) in recorded() {
             let mut offsets = Offsets::default();

@@ -65,7 +65,7 @@ impl Traffic {
         let access = access.unwrap_or_else(|| self.keys.draw(rng));
         if rng.random_ratio(1, OPERATIONS_PER_ASSIGN) {
             self.displaced = Some(access);
-            return self.draw_assign(access.key(), rng);
+            return self.sample_assign(access.key(), rng);
         }
         match access {
             Access::Read(_) => poll(),
@@ -75,7 +75,7 @@ impl Traffic {
 
     /// Returns an assign of `key`. Sometimes it also includes every key with an acknowledged message that no client has
     /// polled, because old keys would otherwise rarely be read again.
-    fn draw_assign(&self, key: u64, rng: &mut ChaCha8Rng) -> Invocation {
+    fn sample_assign(&self, key: u64, rng: &mut ChaCha8Rng) -> Invocation {
         let offsets = self.offsets.borrow();
         let (key, unseen) = (&Value::from(key), &offsets.unseen);
         if unseen.is_empty() || !rng.random_ratio(1, ASSIGNS_PER_CATCH_UP) {

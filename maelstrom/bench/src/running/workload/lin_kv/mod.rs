@@ -145,8 +145,8 @@ struct Group {
 impl Generator for Registers {
     fn next(&mut self, turn: &mut Turn<'_>) -> Next {
         let free = |threads: &Range<usize>| threads.clone().any(|t| turn.threads.is_free(t));
-        let able = self.groups.iter_mut().filter(|group| free(&group.threads));
-        let Some(group) = able.choose(turn.rng) else {
+        let available = self.groups.iter_mut().filter(|group| free(&group.threads));
+        let Some(group) = available.choose(turn.rng) else {
             return Next::Wait(None);
         };
         let (readers, writers) = group.split(&self.readers);

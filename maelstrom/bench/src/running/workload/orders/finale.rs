@@ -20,7 +20,7 @@ pub(super) struct Finale {
     /// The remaining reads of each node, with their attempt numbers. Filled when the phase starts.
     open: Option<Vec<VecDeque<(Invocation, u32)>>>,
     /// The read in flight on each thread.
-    asked: Vec<Option<(Invocation, u32)>>,
+    in_flight: Vec<Option<(Invocation, u32)>>,
 }
 
 impl Finale {
@@ -30,11 +30,11 @@ impl Finale {
             products: settings.options.get("products"),
             orders,
             open: None,
-            asked: vec![None; settings.concurrency],
+            in_flight: vec![None; settings.concurrency],
         }
     }
 
-    fn questions(&self) -> VecDeque<(Invocation, u32)> {
+    fn reads(&self) -> VecDeque<(Invocation, u32)> {
         let about = |f: &'static str, key: &'static str, name: String| {
             (request(f, [(key, name.into())]).with("final?", true), 1)
         };
@@ -52,16 +52,16 @@ impl Finale {
 impl Generator for Finale {
     fn next(&mut self, turn: &mut Turn<'_>) -> Next {
         if self.open.is_none() {
-            let questions = self.questions();
-            self.open = Some(vec![questions; self.nodes.len()]);
+            let reads = self.reads();
+            self.open = Some(vec![reads; self.nodes.len()]);
         }
         let open = self.open.as_mut().expect("it was just filled");
         let count = open.len();
         let free = (0..turn.threads.len()).filter(|&thread| turn.threads.is_free(thread));
         for thread in free {
-            if let Some(question) = open[thread % count].pop_front() {
-                let invocation = question.0.clone();
-                self.asked[thread] = Some(question);
+            if let Some(read) = open[thread % count].pop_front() {
+                let invocation = read.0.clone();
+                self.in_flight[thread] = Some(read);
                 return Next::invoke(thread, turn.now, at_node(invocation, thread, &self.nodes));
             }
         }
@@ -80,15 +80,15 @@ impl Generator for Finale {
             return;
         }
         // A process number is its thread number plus a multiple of the thread count.
-        let thread = (process % self.asked.len() as u64) as usize;
-        let Some((question, attempts)) = self.asked[thread].take() else {
+        let thread = (process % self.in_flight.len() as u64) as usize;
+        let Some((read, attempts)) = self.in_flight[thread].take() else {
             return;
         };
         let unanswered = operation.kind != Kind::Ok && operation.exception.is_none();
         if unanswered && attempts < ATTEMPTS_MAX {
             let open = self.open.as_mut().expect("the phase has begun");
             let node = thread % open.len();
-            open[node].push_back((question, attempts + 1));
+            open[node].push_back((read, attempts + 1));
         }
     }
 }

@@ -79,7 +79,7 @@ impl Traffic {
         product(self.popularity.sample(rng) as u64 - 1)
     }
 
-    fn draw(&mut self, rng: &mut ChaCha8Rng) -> Invocation {
+    fn sample(&mut self, rng: &mut ChaCha8Rng) -> Invocation {
         if let Some(due) = self.due.pop_front() {
             return due;
         }
@@ -208,7 +208,7 @@ impl Generator for Traffic {
         let Some(thread) = turn.threads.next_free() else {
             return Next::Wait(None);
         };
-        let invocation = self.draw(turn.rng);
+        let invocation = self.sample(turn.rng);
         Next::invoke(thread, turn.now, at_node(invocation, thread, &self.nodes))
     }
 

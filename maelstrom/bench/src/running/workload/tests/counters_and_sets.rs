@@ -3,8 +3,8 @@
 use super::*;
 
 #[test]
-fn g_set_adds_0_1_2_and_reads_as_often_and_at_last_once_per_thread() {
-    let history = run(&GSet, settings(2, 5, 1000.0), 10, yes);
+fn g_set_mixes_adds_and_reads_evenly_and_ends_with_a_read_per_thread() {
+    let history = run(&GSet, settings(2, 5, 1000.0), 10, reply_ok);
     let added: Vec<_> = invocations(&history).filter(|op| op.f == "add").collect();
     let values = added.iter().map(|op| op.value.clone());
     assert!(values.eq((0..added.len()).map(Value::from)));
@@ -46,7 +46,7 @@ fn g_set_reads_what_the_node_answers() {
 
 /// Returns how often each delta was added, and the number of reads.
 fn deltas(counter: &dyn Workload) -> (BTreeMap<i64, usize>, usize) {
-    let history = run(counter, settings(1, 3, 1000.0), 10, yes);
+    let history = run(counter, settings(1, 3, 1000.0), 10, reply_ok);
     let mut deltas = BTreeMap::new();
     for op in invocations(&history).filter(|op| op.f == "add") {
         *deltas

@@ -94,7 +94,7 @@ fn count(ops: &[&Operation], f: &str) -> usize {
 }
 
 #[test]
-fn one_operation_of_64_is_an_assign_and_the_others_are_half_sends_half_polls() {
+fn one_in_64_operations_is_an_assign_and_the_rest_are_sends_and_polls() {
     let (history, _) = perfect(settings(1, 8, 1000.0), 40);
     let (main, _) = split(&history, 40);
     let (sends, polls, assigns) = (
@@ -108,7 +108,7 @@ fn one_operation_of_64_is_an_assign_and_the_others_are_half_sends_half_polls() {
 }
 
 #[test]
-fn one_assign_of_three_includes_the_keys_that_nobody_has_polled() {
+fn one_in_three_assigns_includes_the_unpolled_keys() {
     let (history, _) = perfect(settings(1, 4, 500.0), 100);
     let (main, _) = split(&history, 100);
     let assigns: Vec<_> = main.iter().filter(|op| op.f == "assign").collect();
@@ -156,7 +156,7 @@ fn a_displaced_operation_is_not_lost() {
 }
 
 #[test]
-fn clients_crash_every_30_seconds_each_beginning_at_once() {
+fn each_client_crashes_every_30_seconds_on_average() {
     let (history, _) = perfect(settings(1, 20, 100.0), 300);
     let (main, _) = split(&history, 300);
     let crashes: Vec<_> = main.iter().filter(|op| op.f == "crash").collect();
@@ -176,7 +176,7 @@ fn clients_crash_every_30_seconds_each_beginning_at_once() {
 }
 
 #[test]
-fn everything_together_keeps_to_the_rate() {
+fn total_rate_matches_the_setting() {
     let (history, _) = perfect(settings(1, 20, 100.0), 100);
     let (main, _) = split(&history, 100);
     assert!(
@@ -187,11 +187,11 @@ fn everything_together_keeps_to_the_rate() {
 }
 
 #[test]
-fn in_the_end_every_thread_crashes_and_reads_all_keys_from_the_beginning() {
+fn in_the_final_phase_every_thread_crashes_and_reads_all_keys_from_the_beginning() {
     let (history, logs) = perfect(settings(1, 4, 200.0), 10);
     let (_, finale) = split(&history, 10);
     for thread in 0..4 {
-        let own = finale.iter().filter(|op| of_thread(op, 4) == thread);
+        let own = finale.iter().filter(|op| thread_of(op, 4) == thread);
         let own: Vec<_> = own.collect();
         assert_eq!(
             own.iter().map(|op| op.f.as_ref()).collect::<Vec<_>>(),
@@ -228,7 +228,7 @@ fn in_the_end_every_thread_crashes_and_reads_all_keys_from_the_beginning() {
 }
 
 #[test]
-fn who_cannot_catch_up_polls_every_fifth_of_a_second_until_the_phase_is_cut_off() {
+fn client_that_cannot_catch_up_polls_every_200_ms_until_the_time_limit() {
     let mut logs = Logs {
         withholds_last: true,
         ..Logs::default()
@@ -257,7 +257,7 @@ fn there_is_no_final_phase_where_no_offsets_are_known() {
 }
 
 #[test]
-fn a_poll_with_data_costs_two_calls_and_one_without_a_single_one() {
+fn only_a_poll_with_data_is_followed_by_a_commit() {
     let (history, logs) = perfect(settings(1, 2, 100.0), 20);
     let with_data = history.iter().filter(|op| {
         op.f == "poll" && op.kind == Kind::Ok && op.value.to_string() != "[[:poll {}]]"

@@ -3,11 +3,11 @@
 use super::*;
 
 /// Drives a single client directly, and exposes its requests.
-struct Alone(Box<dyn Client>);
+struct TestClient(Box<dyn Client>);
 
-impl Alone {
-    fn new() -> Alone {
-        Alone(Kafka.client(&settings(1, 1, 1.0)))
+impl TestClient {
+    fn new() -> TestClient {
+        TestClient(Kafka.client(&settings(1, 1, 1.0)))
     }
 
     fn poll(&mut self) -> Json {
@@ -44,12 +44,12 @@ fn poll() -> Invocation {
 
 #[test]
 fn a_client_polls_nothing_before_its_first_assign() {
-    assert_eq!(Alone::new().poll(), json!({}));
+    assert_eq!(TestClient::new().poll(), json!({}));
 }
 
 #[test]
 fn a_poll_with_messages_commits_the_highest_offsets_and_one_without_does_not() {
-    let mut client = Alone::new();
+    let mut client = TestClient::new();
     client.assign(&["1", "2", "3"], json!({}));
     client.poll();
     let commit = client.polled(json!({ "1": [[4, 9], [7, 8]], "2": [], "3": [[0, 1]] }));
@@ -72,7 +72,7 @@ fn a_poll_with_messages_commits_the_highest_offsets_and_one_without_does_not() {
 
 #[test]
 fn positions_stay_advanced_when_the_commit_fails() {
-    let mut client = Alone::new();
+    let mut client = TestClient::new();
     client.assign(&["1"], json!({}));
     client.poll();
     assert!(client.polled(json!({ "1": [[0, 5]] })).is_some());
@@ -83,7 +83,7 @@ fn positions_stay_advanced_when_the_commit_fails() {
 
 #[test]
 fn an_assign_keeps_known_positions_drops_other_keys_and_begins_new_ones_at_zero() {
-    let mut client = Alone::new();
+    let mut client = TestClient::new();
     client.assign(&["1", "2"], json!({ "1": 40 }));
     client.poll();
     client.polled(json!({ "1": [[0, 5]], "2": [[0, 5], [1, 6]] }));
@@ -93,7 +93,7 @@ fn an_assign_keeps_known_positions_drops_other_keys_and_begins_new_ones_at_zero(
 
 #[test]
 fn seeking_to_the_beginning_needs_no_call() {
-    let mut client = Alone::new();
+    let mut client = TestClient::new();
     client.assign(&["1"], json!({}));
     client.poll();
     client.polled(json!({ "1": [[0, 5]] }));

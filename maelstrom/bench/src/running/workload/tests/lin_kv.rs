@@ -32,10 +32,10 @@ fn concurrency_must_be_a_multiple_of_twice_the_number_of_nodes() {
 
 #[test]
 fn the_first_group_reads_half_of_the_time_and_the_others_only_write() {
-    let history = run(&LinKv, settings(2, 12, 500.0), 20, yes);
+    let history = run(&LinKv, settings(2, 12, 500.0), 20, reply_ok);
     let mut counts = BTreeMap::<(usize, &str), usize>::new();
     for op in invocations(&history) {
-        let thread = of_thread(op, 12);
+        let thread = thread_of(op, 12);
         if op.f == "read" {
             assert!(thread < 2, "thread {thread} reads");
         } else {
@@ -56,8 +56,8 @@ fn the_first_group_reads_half_of_the_time_and_the_others_only_write() {
 }
 
 #[test]
-fn values_are_0_to_4_beside_their_key() {
-    let history = run(&LinKv, settings(1, 2, 500.0), 20, yes);
+fn values_are_0_to_4_and_paired_with_their_key() {
+    let history = run(&LinKv, settings(1, 2, 500.0), 20, reply_ok);
     let shown: BTreeSet<_> = invocations(&history)
         .map(|op| op.value.to_string())
         .collect();
@@ -70,10 +70,10 @@ fn values_are_0_to_4_beside_their_key() {
 }
 
 #[test]
-fn without_timeouts_each_group_keeps_one_key_for_ever() {
-    let history = run(&LinKv, settings(1, 6, 500.0), 20, yes);
+fn without_timeouts_each_group_keeps_its_key() {
+    let history = run(&LinKv, settings(1, 6, 500.0), 20, reply_ok);
     let keys: BTreeSet<_> = invocations(&history)
-        .map(|op| (of_thread(op, 6) / 2, key(op)))
+        .map(|op| (thread_of(op, 6) / 2, key(op)))
         .collect();
     let groups: BTreeSet<_> = keys.iter().map(|(group, _)| *group).collect();
     assert_eq!((keys.len(), groups.len()), (3, 3));
@@ -84,7 +84,9 @@ fn a_key_is_given_up_before_a_21st_process_uses_it() {
     let mut calls = 0;
     let silent_now_and_then = move |thread, request: &Json| {
         calls += 1;
-        (calls % 10 != 0).then(|| yes(thread, request)).flatten()
+        (calls % 10 != 0)
+            .then(|| reply_ok(thread, request))
+            .flatten()
     };
     let history = run(&LinKv, settings(3, 12, 200.0), 60, silent_now_and_then);
     let mut processes = BTreeMap::<i64, BTreeSet<Process>>::new();
@@ -112,8 +114,8 @@ fn a_key_is_given_up_before_a_21st_process_uses_it() {
 }
 
 #[test]
-fn more_nodes_than_the_limit_of_processes_allows_for_do_not_hang_it() {
-    let history = run(&LinKv, settings(13, 52, 100.0), 5, yes);
+fn group_larger_than_the_process_limit_does_not_hang() {
+    let history = run(&LinKv, settings(13, 52, 100.0), 5, reply_ok);
     let keys: BTreeSet<_> = invocations(&history).map(key).collect();
     assert_eq!(keys.len(), 2);
 }
@@ -131,7 +133,7 @@ fn clients_wait_ten_times_the_mean_latency_and_at_least_a_second() {
 }
 
 #[test]
-fn nodes_are_sent_key_and_value_apart_and_reads_are_recorded_with_their_key() {
+fn requests_have_separate_key_and_value_fields_and_reads_record_their_key() {
     let mut client = LinKv.client(&settings(1, 2, 1.0));
     let mut exchange = |f, value: Value, reply: Json| {
         let invocation = Invocation::new(f, Value::Vector([7.into(), value].into()));

@@ -23,7 +23,7 @@ const CALL: Duration = Duration::from_millis(1);
 
 /// A harness without a network. Calls go directly to `node`, which takes the calling thread and the request body, and
 /// returns `None` to simulate a timeout.
-struct Bench<'a, N> {
+struct Harness<'a, N> {
     workload: &'a dyn Workload,
     settings: Settings,
     node: N,
@@ -57,7 +57,7 @@ fn run(
         ..settings
     };
     let Phases { mut main, last } = workload.phases(&settings);
-    let mut bench = Bench {
+    let mut harness = Harness {
         workload,
         node,
         rng: Seed(0).stream("generator"),
@@ -68,16 +68,16 @@ fn run(
         now: Duration::ZERO,
         settings,
     };
-    bench.phase(main.as_mut(), Duration::from_secs(seconds));
+    harness.phase(main.as_mut(), Duration::from_secs(seconds));
     if let Some(mut phase) = last {
-        bench.now += Duration::from_secs(10);
-        let end = bench.now + phase.limit.unwrap_or(Duration::from_secs(3600));
-        bench.phase(phase.generator.as_mut(), end);
+        harness.now += Duration::from_secs(10);
+        let end = harness.now + phase.limit.unwrap_or(Duration::from_secs(3600));
+        harness.phase(phase.generator.as_mut(), end);
     }
-    bench.history
+    harness.history
 }
 
-impl<N: FnMut(usize, &Json) -> Option<Json>> Bench<'_, N> {
+impl<N: FnMut(usize, &Json) -> Option<Json>> Harness<'_, N> {
     fn phase(&mut self, generator: &mut dyn Generator, end: Duration) {
         loop {
             let mut turn = Turn {
@@ -192,7 +192,7 @@ fn named(name: &str) -> AnyWorkload {
 }
 
 /// A node that answers every request with a minimal reply of the right type.
-fn yes(_: usize, request: &Json) -> Option<Json> {
+fn reply_ok(_: usize, request: &Json) -> Option<Json> {
     let kind = request["type"].as_str().expect("a request has a type");
     let mut reply = json!({ "type": format!("{kind}_ok"), "in_reply_to": 1 });
     match kind {
@@ -208,7 +208,7 @@ fn invocations(history: &History) -> impl Iterator<Item = &Operation> {
 }
 
 /// Returns the thread that performed an operation.
-fn of_thread(op: &Operation, concurrency: usize) -> usize {
+fn thread_of(op: &Operation, concurrency: usize) -> usize {
     match op.process {
         Process::Client(process) => process as usize % concurrency,
         Process::Nemesis => panic!("no nemesis takes part"),
@@ -282,7 +282,7 @@ fn at_a_rate_of_zero_there_are_no_operations() {
 #[test]
 fn two_runs_from_one_seed_are_the_same() {
     for workload in built_in() {
-        let history = || run(&*workload, settings(1, 2, 100.0), 5, yes);
+        let history = || run(&*workload, settings(1, 2, 100.0), 5, reply_ok);
         assert_eq!(history(), history(), "{workload:?}");
     }
 }

@@ -89,7 +89,7 @@ fn every_page_names_its_workload_and_lists_anomalies() {
 }
 
 #[test]
-fn requests_as_data_are_those_of_the_page_and_their_fields_are_explained() {
+fn request_specs_match_the_page_and_describe_every_field() {
     for workload in built_in() {
         let name = workload.name();
         let requests = workload.requests();
@@ -119,7 +119,7 @@ fn requests_as_data_are_those_of_the_page_and_their_fields_are_explained() {
 
 /// A manual request is checked like a client's request, so the operation derived from it must send the same request.
 #[test]
-fn request_by_hand_becomes_the_operation_that_sends_it() {
+fn manual_request_becomes_the_operation_that_sends_it() {
     // Polls and offset requests depend on the client's earlier reads, and `executed` on the jobs that ran.
     let others = [
         "poll",

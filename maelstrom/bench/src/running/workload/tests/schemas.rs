@@ -4,7 +4,7 @@ use super::*;
 
 /// Passes `reply` to a workload's client. Returns the value that the history records, or `None` if the reply is
 /// malformed.
-fn judge(workload: &str, invocation: &Invocation, reply: Json) -> Option<String> {
+fn parse_reply(workload: &str, invocation: &Invocation, reply: Json) -> Option<String> {
     let workload = named(workload);
     let mut client = workload.client(&settings(1, 2, 1.0));
     match client.invoke(invocation) {
@@ -22,7 +22,7 @@ fn operation(f: &'static str, value: &str) -> Invocation {
 }
 
 /// Returns cases of a workload, an operation, a valid reply, and the recorded value.
-fn good() -> Vec<(&'static str, Invocation, Json, &'static str)> {
+fn valid_replies() -> Vec<(&'static str, Invocation, Json, &'static str)> {
     let txn = json!([["r", 1, [5]], ["append", 1, 6]]);
     let txn_shown = "[[:r 1 [5]] [:append 1 6]]";
     let registers = json!([["r", 1, 5], ["w", 1, 6]]);
@@ -129,14 +129,14 @@ fn good() -> Vec<(&'static str, Invocation, Json, &'static str)> {
 
 #[test]
 fn a_good_reply_is_recorded_whether_or_not_it_has_a_msg_id() {
-    for (workload, operation, mut reply, expected) in good() {
-        let shown = judge(workload, &operation, reply.clone());
+    for (workload, operation, mut reply, expected) in valid_replies() {
+        let shown = parse_reply(workload, &operation, reply.clone());
         assert_eq!(shown.as_deref(), Some(expected), "{workload}");
         // Echo's outcome is the reply itself.
         if workload != "echo" {
             reply["msg_id"] = json!(17);
             assert_eq!(
-                judge(workload, &operation, reply).as_deref(),
+                parse_reply(workload, &operation, reply).as_deref(),
                 Some(expected),
                 "{workload}"
             );
@@ -145,21 +145,21 @@ fn a_good_reply_is_recorded_whether_or_not_it_has_a_msg_id() {
 }
 
 #[test]
-fn a_reply_with_a_field_too_many_is_malformed() {
-    for (workload, operation, mut reply, _) in good() {
+fn reply_with_an_extra_field_is_malformed() {
+    for (workload, operation, mut reply, _) in valid_replies() {
         reply["extra"] = json!(null);
-        assert_eq!(judge(workload, &operation, reply), None, "{workload}");
+        assert_eq!(parse_reply(workload, &operation, reply), None, "{workload}");
     }
 }
 
 #[test]
 fn a_reply_without_one_of_its_fields_is_malformed() {
-    for (workload, operation, reply, _) in good() {
+    for (workload, operation, reply, _) in valid_replies() {
         for field in reply.as_object().expect("an object").keys() {
             let mut reply = reply.clone();
             reply.as_object_mut().expect("an object").remove(field);
             assert_eq!(
-                judge(workload, &operation, reply),
+                parse_reply(workload, &operation, reply),
                 None,
                 "{workload} without {field}"
             );
@@ -168,13 +168,13 @@ fn a_reply_without_one_of_its_fields_is_malformed() {
 }
 
 #[test]
-fn a_reply_of_another_type_or_with_a_msg_id_that_is_no_integer_is_malformed() {
-    for (workload, operation, reply, _) in good() {
+fn reply_with_the_wrong_type_or_a_non_integer_msg_id_is_malformed() {
+    for (workload, operation, reply, _) in valid_replies() {
         for (field, value) in [("type", json!("topology_ok")), ("msg_id", json!("7"))] {
             let mut reply = reply.clone();
             reply[field] = value;
             assert_eq!(
-                judge(workload, &operation, reply),
+                parse_reply(workload, &operation, reply),
                 None,
                 "{workload} with {field}"
             );
@@ -187,16 +187,16 @@ fn a_list_may_be_null_but_an_object_and_a_number_may_not() {
     let read = operation("read", "nil");
     let reply = |field: &str| json!({ "type": "read_ok", field: null });
     assert_eq!(
-        judge("broadcast", &read, reply("messages")).as_deref(),
+        parse_reply("broadcast", &read, reply("messages")).as_deref(),
         Some("nil")
     );
     assert_eq!(
-        judge("g-set", &read, reply("value")).as_deref(),
+        parse_reply("g-set", &read, reply("value")).as_deref(),
         Some("nil")
     );
-    assert_eq!(judge("g-counter", &read, reply("value")), None);
+    assert_eq!(parse_reply("g-counter", &read, reply("value")), None);
     assert_eq!(
-        judge(
+        parse_reply(
             "g-counter",
             &read,
             json!({ "type": "read_ok", "value": 1.0 })
@@ -206,7 +206,7 @@ fn a_list_may_be_null_but_an_object_and_a_number_may_not() {
 
     let txn = operation("txn", "[[:r 1 nil]]");
     let reply = |value: Json| json!({ "type": "txn_ok", "txn": [["r", 1, value]] });
-    let shown = |workload, value| judge(workload, &txn, reply(value));
+    let shown = |workload, value| parse_reply(workload, &txn, reply(value));
     assert_eq!(
         shown("txn-list-append", json!(null)).as_deref(),
         Some("[[:r 1 nil]]")
@@ -222,7 +222,8 @@ fn a_list_may_be_null_but_an_object_and_a_number_may_not() {
     );
 
     let poll = operation("poll", "[[:poll]]");
-    let shown = |msgs: Json| judge("kafka", &poll, json!({ "type": "poll_ok", "msgs": msgs }));
+    let shown =
+        |msgs: Json| parse_reply("kafka", &poll, json!({ "type": "poll_ok", "msgs": msgs }));
     assert_eq!(
         shown(json!({ "9": null })).as_deref(),
         Some("[[:poll {\"9\" []}]]")
@@ -231,7 +232,7 @@ fn a_list_may_be_null_but_an_object_and_a_number_may_not() {
 }
 
 #[test]
-fn micro_operations_and_messages_must_have_their_form() {
+fn malformed_micro_operations_and_messages_are_rejected() {
     let txn = operation("txn", "[[:r 1 nil]]");
     let bad = [
         json!(["r", 1]),
@@ -243,7 +244,11 @@ fn micro_operations_and_messages_must_have_their_form() {
     ];
     for micro_op in bad {
         let reply = json!({ "type": "txn_ok", "txn": [micro_op] });
-        assert_eq!(judge("txn-list-append", &txn, reply), None, "{micro_op}");
+        assert_eq!(
+            parse_reply("txn-list-append", &txn, reply),
+            None,
+            "{micro_op}"
+        );
     }
     let poll = operation("poll", "[[:poll]]");
     for log in [
@@ -255,14 +260,14 @@ fn micro_operations_and_messages_must_have_their_form() {
         json!(7),
     ] {
         let reply = json!({ "type": "poll_ok", "msgs": { "9": log } });
-        assert_eq!(judge("kafka", &poll, reply), None, "{log}");
+        assert_eq!(parse_reply("kafka", &poll, reply), None, "{log}");
     }
     let send = operation("send", "[[:send \"9\" 1]]");
     for offset in [json!(1.0), json!("1"), json!(null)] {
         let reply = json!({ "type": "send_ok", "offset": offset });
-        assert_eq!(judge("kafka", &send, reply), None, "{offset}");
+        assert_eq!(parse_reply("kafka", &send, reply), None, "{offset}");
     }
     let assign = operation("assign", "[\"9\"]");
     let reply = json!({ "type": "list_committed_offsets_ok", "offsets": { "9": "1" } });
-    assert_eq!(judge("kafka", &assign, reply), None);
+    assert_eq!(parse_reply("kafka", &assign, reply), None);
 }

@@ -6,7 +6,7 @@ use super::*;
 
 /// Returns the micro-operations (function, key and value) of each transaction in a long run.
 fn transactions(workload: &dyn Workload) -> Vec<Vec<(String, i64, Value)>> {
-    let history = run(workload, settings(1, 4, 1000.0), 10, yes);
+    let history = run(workload, settings(1, 4, 1000.0), 10, reply_ok);
     let parts = |micro_op: &Value| match micro_op.as_seq() {
         Some([f, key, value]) => (
             f.as_keyword().expect("a keyword").to_owned(),

@@ -210,7 +210,7 @@ mod tests {
     }
 
     #[test]
-    fn an_id_handed_out_twice_is_caught_and_the_next_one_is_not() {
+    fn duplicate_id_is_invalid_and_distinct_ids_are_valid() {
         let valid = given(&["7", "8", "9"]);
         assert_eq!(valid.verdict(), Verdict::Valid);
         assert_eq!(valid.explanation(), None);
@@ -224,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn ids_without_an_order_leave_it_undecided() {
+    fn incomparable_ids_make_the_verdict_unknown() {
         for ids in [
             &["1", "\"1\""][..],
             &["{\"a\" 1}"],

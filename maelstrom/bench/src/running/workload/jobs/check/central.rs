@@ -21,7 +21,7 @@ const LONG_UNITS: u64 = 10;
 const LONG_SHARE: f64 = 0.4;
 
 /// The weight of a job's work, relative to its arrival time, in the queue order.
-const AGEING: f64 = 32.0;
+const AGING: f64 = 32.0;
 
 /// The order in which waiting jobs start.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -37,7 +37,7 @@ impl Rule {
         match self {
             Rule::FirstComeFirstServed => job.arrival,
             Rule::ShortestFirst => job.work,
-            Rule::Aged => job.arrival + AGEING * job.work,
+            Rule::Aged => job.arrival + AGING * job.work,
         }
     }
 
@@ -81,7 +81,7 @@ fn simulate(jobs: &[Job], mut pool: Pool, rule: Rule) -> Vec<f64> {
         let Some(now) = first(ends.chain([arrival, change])) else {
             return slowdowns;
         };
-        pool.pass(now);
+        pool.advance_to(now);
         running.retain(|run| run.end > now);
         while let Some(&job) = jobs.get(next).filter(|job| job.arrival <= now) {
             waiting.insert(rule.key(job), job);

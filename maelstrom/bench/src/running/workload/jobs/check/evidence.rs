@@ -39,7 +39,7 @@ pub(super) struct Record<'a> {
     /// The number of completed executions, by job and worker.
     pub executed: BTreeMap<&'a str, BTreeMap<&'a str, u64>>,
     /// The final report of each worker that sent one.
-    pub accounts: BTreeMap<&'a str, &'a Operation>,
+    pub final_reports: BTreeMap<&'a str, &'a Operation>,
 }
 
 impl<'a> Record<'a> {
@@ -63,7 +63,7 @@ impl<'a> Record<'a> {
                 }
                 "executed" => {
                     if let Some(answer) = completion.filter(|done| done.kind == Kind::Ok) {
-                        record.account(text(value, "node"), answer);
+                        record.add_final_report(text(value, "node"), answer);
                     }
                 }
                 _ => {}
@@ -78,8 +78,8 @@ impl<'a> Record<'a> {
         by.is_some_and(|by| job.worker().is_some_and(|worker| by.contains_key(worker)))
     }
 
-    fn account(&mut self, node: &'a str, answer: &'a Operation) {
-        self.accounts.insert(node, answer);
+    fn add_final_report(&mut self, node: &'a str, answer: &'a Operation) {
+        self.final_reports.insert(node, answer);
         let jobs = answer.value.get("jobs").and_then(Value::as_seq);
         for entry in jobs.unwrap_or_default() {
             if let Some([job, count]) = entry.as_seq()
@@ -168,10 +168,10 @@ pub(super) fn lost(found: &mut Findings, record: &Record<'_>, faults: &Faults) {
         let (Some(worker), Some(done)) = (job.worker(), job.completion) else {
             continue;
         };
-        let knows = record.accounts.contains_key(worker)
+        let is_verifiable = record.final_reports.contains_key(worker)
             && !faults.killed_since(worker, job.invocation.time);
         let by = record.executed.get(job.id);
-        if !knows || by.is_some_and(|by| by.contains_key(worker)) {
+        if !is_verifiable || by.is_some_and(|by| by.contains_key(worker)) {
             continue;
         }
         let (id, units, place) = (job.id, job.units, place(done));
@@ -190,7 +190,7 @@ pub(super) fn lost(found: &mut Findings, record: &Record<'_>, faults: &Faults) {
                 )
             }
         };
-        let operations = [done.index, record.accounts[worker].index];
+        let operations = [done.index, record.final_reports[worker].index];
         list.push(Example::new(text, operations));
     }
     MEANINGS.add(found, "lost", lost);

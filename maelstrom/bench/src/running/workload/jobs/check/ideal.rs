@@ -51,7 +51,7 @@ fn simulate(jobs: &[Job], mut pool: Pool) -> Vec<f64> {
             run.left -= (event - now) / slot.slowness;
         }
         now = event;
-        pool.pass(now);
+        pool.advance_to(now);
         active.retain(|run| {
             let has_ended = run.left <= NO_WORK.max(now * f64::EPSILON);
             if has_ended {
@@ -99,14 +99,14 @@ mod tests {
     }
 
     #[test]
-    fn jobs_that_wait_run_in_the_order_of_what_is_left() {
+    fn waiting_jobs_run_in_order_of_remaining_work() {
         let jobs = jobs([(0.0, 10.0), (1.0, 30.0), (2.0, 20.0)]);
         let slowdowns = simulate(&jobs, Pool::at_full_speed(1));
         assert_eq!(slowdowns, [1.0, 28.0 / 20.0, 59.0 / 30.0]);
     }
 
     #[test]
-    fn slow_slot_takes_the_job_that_has_most_left() {
+    fn slow_slot_runs_the_job_with_the_most_remaining_work() {
         let pool = Pool::at_full_speed(2)
             .with_change(0.0, 5.0)
             .with_change(10.0, 1.0);

@@ -91,7 +91,7 @@ pub(super) fn check(history: &History, settings: &Settings) -> JobsAnalysis {
     });
     let arrivals = pool::arrivals(&record, &capacities);
     let pool = Pool::new(&capacities, &faults);
-    let mut judged = JobsAnalysis {
+    let mut analysis = JobsAnalysis {
         report: Report::new(&found, untested, charts(&runs, &slowdowns)),
         central: central::slowdown_p99(&arrivals, &pool),
         ideal: ideal::slowdowns(&arrivals, pool),
@@ -100,28 +100,28 @@ pub(super) fn check(history: &History, settings: &Settings) -> JobsAnalysis {
         slowdowns,
         answered_slowdowns,
     };
-    let used = judged.used.iter();
+    let used = analysis.used.iter();
     let used = used.map(|(node, used)| (Value::from(node.as_str()), Value::from(*used)));
-    judged.report.further = vec![(Value::keyword("used"), Value::Map(used.collect()))];
+    analysis.report.further = vec![(Value::keyword("used"), Value::Map(used.collect()))];
     let repeated = record
         .executed
         .values()
         .filter(|workers| workers.values().sum::<u64>() > 1)
         .count();
-    judged.report.figures = vec![
-        Figure::new("jobs", judged.slowdowns.len() as f64),
-        Figure::new("unanswered", judged.unanswered() as f64),
+    analysis.report.figures = vec![
+        Figure::new("jobs", analysis.slowdowns.len() as f64),
+        Figure::new("unanswered", analysis.unanswered() as f64),
         Figure::new("repeated-jobs", repeated as f64),
-        optional("slowdown-median", judged.slowdown(0.5)),
-        optional("slowdown-p95", judged.slowdown(0.95)),
-        optional("slowdown-p99", judged.slowdown(0.99)),
-        optional("answered-slowdown-p99", judged.answered_slowdown(0.99)),
-        optional("ideal-slowdown-p99", judged.ideal_slowdown(0.99)),
-        optional("ratio-to-ideal", judged.ratio_to_ideal()),
-        optional("central-slowdown-p99", judged.central_slowdown()),
-        optional("ratio-to-central", judged.ratio_to_central()),
+        optional("slowdown-median", analysis.slowdown(0.5)),
+        optional("slowdown-p95", analysis.slowdown(0.95)),
+        optional("slowdown-p99", analysis.slowdown(0.99)),
+        optional("answered-slowdown-p99", analysis.answered_slowdown(0.99)),
+        optional("ideal-slowdown-p99", analysis.ideal_slowdown(0.99)),
+        optional("ratio-to-ideal", analysis.ratio_to_ideal()),
+        optional("central-slowdown-p99", analysis.central_slowdown()),
+        optional("ratio-to-central", analysis.ratio_to_central()),
     ];
-    judged
+    analysis
 }
 
 /// Returns the capacity of each node, by name.
@@ -160,8 +160,8 @@ fn used(runs: &[Execution<'_>], capacities: &BTreeMap<String, Capacity>) -> BTre
     let unused = capacities.keys().map(|node| (node.clone(), 0.0));
     let mut used: BTreeMap<String, f64> = unused.collect();
     for run in runs {
-        let able = run.slots as f64 * end.as_secs_f64();
-        *used.entry(run.worker.to_owned()).or_default() += run.service.as_secs_f64() / able;
+        let available = run.slots as f64 * end.as_secs_f64();
+        *used.entry(run.worker.to_owned()).or_default() += run.service.as_secs_f64() / available;
     }
     used
 }

@@ -71,7 +71,7 @@ impl Pool {
     }
 
     /// Applies the speed changes that are due.
-    pub fn pass(&mut self, now: f64) {
+    pub fn advance_to(&mut self, now: f64) {
         while let Some(change) = self.changes.pop_if(|change| change.at <= now) {
             let changed = self.slots.iter_mut();
             let changed = changed.filter(|slot| slot.worker == change.worker);

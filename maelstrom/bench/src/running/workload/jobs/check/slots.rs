@@ -40,8 +40,8 @@ pub(super) fn too_fast(found: &mut Findings, runs: &[Execution<'_>]) {
     }
     for (worker, runs) in &by_worker {
         let slots = runs[0].slots;
-        examples.extend(crowded(worker, runs, slots));
-        examples.extend(overworked(worker, runs, slots));
+        examples.extend(too_many_concurrent_jobs(worker, runs, slots));
+        examples.extend(too_much_work(worker, runs, slots));
     }
     MEANINGS.add(found, "too-fast", examples);
 }
@@ -81,7 +81,7 @@ impl<'a> Execution<'a> {
 }
 
 /// Finds a moment at which more jobs must have been running than the worker has slots.
-fn crowded(worker: &str, runs: &[&Execution<'_>], slots: u64) -> Option<Example> {
+fn too_many_concurrent_jobs(worker: &str, runs: &[&Execution<'_>], slots: u64) -> Option<Example> {
     let mut changes: Vec<(Duration, bool, usize)> = Vec::new();
     for (i, run) in runs.iter().enumerate() {
         if let Some((begun, ended)) = run.certain() {
@@ -112,7 +112,7 @@ fn crowded(worker: &str, runs: &[&Execution<'_>], slots: u64) -> Option<Example>
 }
 
 /// Finds a window in which the worker did more work than its slots allow.
-fn overworked(worker: &str, runs: &[&Execution<'_>], slots: u64) -> Option<Example> {
+fn too_much_work(worker: &str, runs: &[&Execution<'_>], slots: u64) -> Option<Example> {
     for window in WINDOWS {
         let step = window / 2;
         let mut work: BTreeMap<u128, Duration> = BTreeMap::new();
@@ -129,8 +129,8 @@ fn overworked(worker: &str, runs: &[&Execution<'_>], slots: u64) -> Option<Examp
             }
         }
         for (k, work) in work {
-            let able = window.saturating_mul(u32::try_from(slots).unwrap_or(u32::MAX));
-            if work > able + TOLERANCE.saturating_mul(slots as u32) {
+            let available = window.saturating_mul(u32::try_from(slots).unwrap_or(u32::MAX));
+            if work > available + TOLERANCE.saturating_mul(slots as u32) {
                 let from = step.as_secs_f64() * k as f64;
                 return Some(Example::new(
                     format!(
@@ -138,7 +138,7 @@ fn overworked(worker: &str, runs: &[&Execution<'_>], slots: u64) -> Option<Examp
                          slots can do {} ms",
                         from + window.as_secs_f64(),
                         work.as_millis(),
-                        able.as_millis()
+                        available.as_millis()
                     ),
                     [],
                 ));

@@ -7,19 +7,19 @@ use eddy_judge::notation::history;
 
 /// Checks a history of three nodes with one slot each, in which a unit takes 5 ms. Entries are 10 ms apart unless they
 /// have a `:time`, in nanoseconds.
-fn judge(text: &str) -> JobsAnalysis {
+fn analyze(text: &str) -> JobsAnalysis {
     let mut settings = Settings::new(&Jobs, ["n0", "n1", "n2"].map(str::to_owned).to_vec());
     settings.options.set("capacities", "1");
     check(&history(text), &settings)
 }
 
 fn anomalies(text: &str) -> Vec<String> {
-    let findings = judge(text).findings();
+    let findings = analyze(text).findings();
     findings.into_iter().map(|found| found.anomaly).collect()
 }
 
-fn assert_fine(text: &str) {
-    let analysis = judge(text);
+fn assert_valid(text: &str) {
+    let analysis = analyze(text);
     assert_eq!(analysis.verdict(), Verdict::Valid, "{analysis:#?}");
 }
 
@@ -33,7 +33,7 @@ fn job(process: u32, id: &str, units: u32, worker: &str, from: u32, to: u32) -> 
 }
 
 /// Returns the entries of a node's final report of its executed jobs.
-fn account(node: &str, jobs: &str) -> String {
+fn final_report(node: &str, jobs: &str) -> String {
     let process = &node[1..];
     format!(
         "{process} invoke executed {{:node \"{node}\"}} :final? true :time 60000000000\n\
@@ -44,41 +44,46 @@ fn account(node: &str, jobs: &str) -> String {
 #[test]
 fn acknowledged_job_must_have_been_executed() {
     let run = job(0, "j1", 2, "n1", 0, 12);
-    assert_fine(&(run.clone() + &account("n1", "[\"j1\" 1]")));
-    assert_eq!(anomalies(&(run.clone() + &account("n1", ""))), ["lost"]);
+    assert_valid(&(run.clone() + &final_report("n1", "[\"j1\" 1]")));
+    assert_eq!(
+        anomalies(&(run.clone() + &final_report("n1", ""))),
+        ["lost"]
+    );
     // A job does not count as lost if its worker sent no final report.
     let elsewhere = job(1, "j2", 2, "n2", 20, 32);
-    let silent = run.clone() + &elsewhere + &account("n2", "[\"j2\" 1]");
-    assert_fine(&silent);
+    let silent = run.clone() + &elsewhere + &final_report("n2", "[\"j2\" 1]");
+    assert_valid(&silent);
     // A killed worker forgets which jobs it ran.
     let kill = "nemesis info kill :one :time 20000000\n\
                 nemesis info kill {\"n1\" :killed} :time 20000000\n";
-    assert_fine(&(run + kill + &elsewhere + &account("n1", "") + &account("n2", "[\"j2\" 1]")));
+    assert_valid(
+        &(run + kill + &elsewhere + &final_report("n1", "") + &final_report("n2", "[\"j2\" 1]")),
+    );
 }
 
 #[test]
 fn jobs_that_no_worker_confirms_leave_the_run_undecided() {
     let run = job(0, "j1", 2, "n1", 0, 12);
-    let analysis = judge(&run);
+    let analysis = analyze(&run);
     assert_eq!(analysis.verdict(), Verdict::Unknown);
     let text = analysis.explanation().unwrap();
     assert!(text.starts_with("1 jobs were answered"), "{text}");
-    assert_fine(&(run + &account("n1", "[\"j1\" 1]")));
+    assert_valid(&(run + &final_report("n1", "[\"j1\" 1]")));
 }
 
 #[test]
 fn named_worker_must_be_the_one_that_ran_the_job() {
     let run = job(0, "j1", 2, "n1", 0, 12);
-    let accounts = account("n1", "") + &account("n2", "[\"j1\" 1]");
-    assert_eq!(anomalies(&(run + &accounts)), ["wrong-worker"]);
+    let final_reports = final_report("n1", "") + &final_report("n2", "[\"j1\" 1]");
+    assert_eq!(anomalies(&(run + &final_reports)), ["wrong-worker"]);
 }
 
 #[test]
-fn job_takes_its_time() {
-    let accounts = account("n1", "[\"j1\" 1]");
-    assert_fine(&(job(0, "j1", 4, "n1", 0, 20) + &accounts));
+fn job_faster_than_its_service_time_is_too_fast() {
+    let final_reports = final_report("n1", "[\"j1\" 1]");
+    assert_valid(&(job(0, "j1", 4, "n1", 0, 20) + &final_reports));
     assert_eq!(
-        anomalies(&(job(0, "j1", 4, "n1", 0, 12) + &accounts)),
+        anomalies(&(job(0, "j1", 4, "n1", 0, 12) + &final_reports)),
         ["too-fast"]
     );
 }
@@ -90,9 +95,9 @@ fn worker_with_one_slot_runs_one_job_at_a_time() {
             job(0, "j1", 20, "n1", 0, first_end),
             job(1, "j2", 20, "n1", 0, second_end),
         ];
-        a + &b + &account("n1", "[\"j1\" 1] [\"j2\" 1]")
+        a + &b + &final_report("n1", "[\"j1\" 1] [\"j2\" 1]")
     };
-    assert_fine(&both(100, 200));
+    assert_valid(&both(100, 200));
     assert_eq!(anomalies(&both(110, 120)), ["too-fast"]);
 }
 
@@ -105,18 +110,18 @@ fn more_work_than_fits_into_an_interval_is_too_fast() {
             .collect()
     };
     let ids: Vec<String> = (0..10).map(|i| format!("[\"j{i}\" 1]")).collect();
-    let accounts = account("n1", &ids.join(" "));
-    assert_eq!(anomalies(&(jobs(499) + &accounts)), ["too-fast"]);
-    assert_fine(&(jobs(1001) + &accounts));
+    let final_reports = final_report("n1", &ids.join(" "));
+    assert_eq!(anomalies(&(jobs(499) + &final_reports)), ["too-fast"]);
+    assert_valid(&(jobs(1001) + &final_reports));
 }
 
 #[test]
 fn job_runs_once_unless_a_fault_hit_its_worker() {
     let run = job(0, "j1", 2, "n1", 0, 12);
-    let accounts = account("n1", "[\"j1\" 1]") + &account("n2", "[\"j1\" 1]");
-    assert_eq!(anomalies(&(run.clone() + &accounts)), ["repeated"]);
+    let final_reports = final_report("n1", "[\"j1\" 1]") + &final_report("n2", "[\"j1\" 1]");
+    assert_eq!(anomalies(&(run.clone() + &final_reports)), ["repeated"]);
     assert_eq!(
-        anomalies(&(run.clone() + &account("n1", "[\"j1\" 2]"))),
+        anomalies(&(run.clone() + &final_report("n1", "[\"j1\" 2]"))),
         ["repeated"]
     );
     let pause = |node: &str| {
@@ -125,26 +130,32 @@ fn job_runs_once_unless_a_fault_hit_its_worker() {
              nemesis info pause {{\"{node}\" :paused}} :time 1000000\n"
         )
     };
-    assert_fine(&(pause("n2") + &run + &accounts));
+    assert_valid(&(pause("n2") + &run + &final_reports));
     let cut = "nemesis info start-partition :one-way :time 1000000\n\
                nemesis info start-partition [:isolated {\"n0\" #{\"n2\"}}] :time 1000000\n";
-    assert_fine(&(cut.to_owned() + &run + &accounts));
-    assert_eq!(anomalies(&(pause("n0") + &run + &accounts)), ["repeated"]);
+    assert_valid(&(cut.to_owned() + &run + &final_reports));
+    assert_eq!(
+        anomalies(&(pause("n0") + &run + &final_reports)),
+        ["repeated"]
+    );
     // One of two overlapping partitions ends. The remaining partition may be the one that affects the worker.
     let healed = "nemesis info stop-partition nil :time 2000000\n\
                   nemesis info stop-partition :network-healed :time 2000000\n";
     let run = job(0, "j1", 2, "n1", 10, 22);
-    assert_fine(&(cut.repeat(2) + healed + &run + &accounts));
+    assert_valid(&(cut.repeat(2) + healed + &run + &final_reports));
     let both_ended = cut.repeat(2) + &healed.repeat(2);
-    assert_eq!(anomalies(&(both_ended + &run + &accounts)), ["repeated"]);
+    assert_eq!(
+        anomalies(&(both_ended + &run + &final_reports)),
+        ["repeated"]
+    );
     // A delayed message may arrive after the end of the fault.
     let delays = "nemesis info start-delays 0.1 :time 0\n\
                   nemesis info start-delays :done :time 0\n\
                   nemesis info stop-delays nil :time 5000000\n\
                   nemesis info stop-delays :done :time 5000000\n";
-    assert_fine(&(delays.to_owned() + &run + &accounts));
+    assert_valid(&(delays.to_owned() + &run + &final_reports));
     let late = job(0, "j1", 2, "n1", 2_010, 2_022);
-    let found = anomalies(&(delays.to_owned() + &late + &accounts));
+    let found = anomalies(&(delays.to_owned() + &late + &final_reports));
     assert_eq!(found, ["repeated"]);
 }
 
@@ -153,14 +164,14 @@ fn refused_job_does_not_run() {
     let refused = "0 invoke job {:job \"j1\" :units 2 :node \"n0\"}\n\
                    0 fail job {:job \"j1\" :units 2 :node \"n0\"} :error [:temporarily-unavailable \"\"]\n";
     let other = job(0, "j2", 2, "n1", 30, 42);
-    let accounts = |jobs| account("n1", jobs);
-    assert_fine(&(refused.to_owned() + &other + &accounts("[\"j2\" 1]")));
-    let found = anomalies(&(refused.to_owned() + &other + &accounts("[\"j1\" 1] [\"j2\" 1]")));
+    let final_reports = |jobs| final_report("n1", jobs);
+    assert_valid(&(refused.to_owned() + &other + &final_reports("[\"j2\" 1]")));
+    let found = anomalies(&(refused.to_owned() + &other + &final_reports("[\"j1\" 1] [\"j2\" 1]")));
     assert_eq!(found, ["refused-but-run"]);
 }
 
 #[test]
-fn node_that_gives_no_account_is_a_finding() {
+fn missing_final_report_is_an_anomaly() {
     let silent = "1 invoke executed {:node \"n1\"} :final? true\n\
                   1 fail executed {:node \"n1\"} :final? true :error :net-timeout\n";
     let run = job(0, "j1", 2, "n1", 0, 12);
@@ -169,11 +180,11 @@ fn node_that_gives_no_account_is_a_finding() {
 
 #[test]
 fn slowdown_is_measured_at_the_speed_that_the_worker_had() {
-    let run = job(0, "j1", 4, "n1", 0, 40) + &account("n1", "[\"j1\" 1]");
-    assert_eq!(judge(&run).slowdown(0.5), Some(2.0));
+    let run = job(0, "j1", 4, "n1", 0, 40) + &final_report("n1", "[\"j1\" 1]");
+    assert_eq!(analyze(&run).slowdown(0.5), Some(2.0));
     let slow = "nemesis info slow :one :time 0\nnemesis info slow {\"n1\" 5} :time 0\n";
-    let run = job(0, "j1", 4, "n1", 0, 200) + &account("n1", "[\"j1\" 1]");
-    assert_eq!(judge(&(slow.to_owned() + &run)).slowdown(0.5), Some(2.0));
+    let run = job(0, "j1", 4, "n1", 0, 200) + &final_report("n1", "[\"j1\" 1]");
+    assert_eq!(analyze(&(slow.to_owned() + &run)).slowdown(0.5), Some(2.0));
 }
 
 #[test]
@@ -181,21 +192,21 @@ fn job_that_began_slowly_and_ended_after_the_recovery_is_measured_at_the_slow_sp
     let slow = "nemesis info slow :one :time 0\nnemesis info slow {\"n1\" 5} :time 0\n";
     let recovery = "nemesis info recover-speed :all :time 150000000\n\
                     nemesis info recover-speed {\"n1\" 1} :time 150000000\n";
-    let accounts = account("n1", "[\"j1\" 1]");
+    let final_reports = final_report("n1", "[\"j1\" 1]");
     // The job holds its slot for 100 ms, from 100 to 200 ms.
-    let run = slow.to_owned() + &job(0, "j1", 4, "n1", 0, 200) + recovery + &accounts;
-    assert_eq!(judge(&run).slowdown(0.5), Some(2.0));
+    let run = slow.to_owned() + &job(0, "j1", 4, "n1", 0, 200) + recovery + &final_reports;
+    assert_eq!(analyze(&run).slowdown(0.5), Some(2.0));
     // This job ends too late to have started before the recovery.
-    let run = slow.to_owned() + &job(0, "j1", 4, "n1", 0, 260) + recovery + &accounts;
-    assert_eq!(judge(&run).slowdown(0.5), Some(13.0));
+    let run = slow.to_owned() + &job(0, "j1", 4, "n1", 0, 260) + recovery + &final_reports;
+    assert_eq!(analyze(&run).slowdown(0.5), Some(13.0));
 }
 
 #[test]
 fn job_without_an_answer_has_waited_until_the_end_of_the_run() {
     let lost = "0 invoke job {:job \"j1\" :units 2 :node \"n0\"} :time 0\n\
                 0 info job {:job \"j1\" :units 2 :node \"n0\"} :time 1000000\n";
-    let other = job(1, "j2", 2, "n1", 400, 410) + &account("n1", "[\"j2\" 1]");
-    let analysis = judge(&(lost.to_owned() + &other));
+    let other = job(1, "j2", 2, "n1", 400, 410) + &final_report("n1", "[\"j2\" 1]");
+    let analysis = analyze(&(lost.to_owned() + &other));
     assert_eq!(analysis.unanswered(), 1);
     assert_eq!(analysis.slowdowns, [1.0, 41.0]);
 }
@@ -203,19 +214,19 @@ fn job_without_an_answer_has_waited_until_the_end_of_the_run() {
 #[test]
 fn job_that_is_sent_again_may_be_answered_at_once() {
     let twice = job(0, "j1", 2, "n1", 0, 12) + &job(0, "j1", 2, "n1", 20, 21);
-    assert_fine(&(twice + &account("n1", "[\"j1\" 1]")));
+    assert_valid(&(twice + &final_report("n1", "[\"j1\" 1]")));
 }
 
 #[test]
 fn job_that_was_refused_may_run_when_it_is_sent_again() {
     let refused = job(0, "j1", 2, "n1", 0, 1).replace(" ok ", " fail ");
-    assert_fine(&(refused + &job(0, "j1", 2, "n1", 20, 32) + &account("n1", "[\"j1\" 1]")));
+    assert_valid(&(refused + &job(0, "j1", 2, "n1", 20, 32) + &final_report("n1", "[\"j1\" 1]")));
 }
 
 #[test]
 fn job_without_work_has_no_slowdown() {
     let jobs = job(0, "j1", 2, "n1", 0, 12) + &job(0, "j2", 0, "n1", 20, 21);
-    let analysis = judge(&(jobs + &account("n1", "[\"j1\" 1 \"j2\" 1]")));
+    let analysis = analyze(&(jobs + &final_report("n1", "[\"j1\" 1 \"j2\" 1]")));
     let results = analysis.to_edn().to_string();
     assert!(
         results.contains("1.2") && !results.contains("Inf"),

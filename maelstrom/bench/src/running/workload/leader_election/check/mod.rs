@@ -69,27 +69,27 @@ pub(super) fn check(history: &History, settings: &Settings) -> LeaderElectionAna
     // A history without any leader does not test for split brain.
     let untested = "no node ever reported itself as the leader, so nothing was tested";
     let untested = tenures.is_empty().then(|| untested.to_owned());
-    let mut judged = LeaderElectionAnalysis {
+    let mut analysis = LeaderElectionAnalysis {
         report: Report::new(&found, untested, vec![chart(&tenures)]),
         split_brain,
         leaderless: tenures::time_without_leader(&tenures, history),
         failovers: failover::times(history, &replies, settings),
         tenures,
     };
-    for found in &mut judged.report.contradictions {
+    for found in &mut analysis.report.contradictions {
         if ["two-leaders-in-a-term", "split-brain"].contains(&&*found.anomaly) {
             found.flaw = Flaw::TwoLeaders;
         }
     }
-    judged.report.figures = vec![
+    analysis.report.figures = vec![
         Figure::new("split-brain-ms", ms(split_brain)),
-        Figure::new("leaderless-ms", ms(judged.leaderless())),
-        Figure::new("tenures", judged.tenures().len() as f64),
-        Figure::new("failovers", judged.failovers().len() as f64),
-        optional("failover-median-ms", judged.failover(0.5)),
-        optional("failover-max-ms", judged.failover(1.0)),
+        Figure::new("leaderless-ms", ms(analysis.leaderless())),
+        Figure::new("tenures", analysis.tenures().len() as f64),
+        Figure::new("failovers", analysis.failovers().len() as f64),
+        optional("failover-median-ms", analysis.failover(0.5)),
+        optional("failover-max-ms", analysis.failover(1.0)),
     ];
-    judged
+    analysis
 }
 
 fn reply<'a>(

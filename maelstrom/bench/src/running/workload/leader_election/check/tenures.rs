@@ -69,14 +69,14 @@ pub(super) fn time_with_two_leaders(tenures: &[Tenure]) -> Duration {
 
 /// Returns the total time without a proven leader, between the first and the last query of the main phase.
 pub(super) fn time_without_leader(tenures: &[Tenure], history: &History) -> Duration {
-    let questions = history
+    let queries = history
         .clients()
         .filter(|op| op.kind == Kind::Invoke && !op.is_final());
-    let mut questions = questions.map(|op| op.time);
-    let Some(begin) = questions.next() else {
+    let mut queries = queries.map(|op| op.time);
+    let Some(begin) = queries.next() else {
         return Duration::ZERO;
     };
-    let end = questions.next_back().unwrap_or(begin);
+    let end = queries.next_back().unwrap_or(begin);
     let led = tenures
         .iter()
         .map(|tenure| (tenure.from.clamp(begin, end), tenure.to.clamp(begin, end)));

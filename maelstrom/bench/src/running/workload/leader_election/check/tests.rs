@@ -18,7 +18,7 @@ fn check_with(text: &str, allow_split_brain: bool) -> LeaderElectionAnalysis {
 }
 
 /// Returns a sequential history with one query per `NODE LEADER TERM` line.
-fn dialogue(lines: &[&str]) -> String {
+fn queries(lines: &[&str]) -> String {
     lines.iter().map(|line| exchange(line, "")).collect()
 }
 
@@ -47,21 +47,21 @@ fn anomalies(analysis: &LeaderElectionAnalysis) -> Vec<String> {
 
 #[test]
 fn tenures_that_overlap_are_split_brain_and_tenures_that_follow_are_not() {
-    let overlapping = dialogue(&["n0 n0 1", "n1 n1 2", "n0 n0 1", "n1 n1 2"]);
+    let overlapping = queries(&["n0 n0 1", "n1 n1 2", "n0 n0 1", "n1 n1 2"]);
     let analysis = check(&overlapping);
     assert_eq!(anomalies(&analysis), ["split-brain"]);
     // n0 leads from entry 1 to 4 and n1 from entry 3 to 6. They overlap for 10 ms, from entry 3 to 4.
     assert_eq!(analysis.split_brain(), Duration::from_millis(10));
     assert_eq!(analysis.findings()[0].operations, [1, 5, 3, 7]);
 
-    let following = dialogue(&["n0 n0 1", "n0 n0 1", "n1 n1 2", "n1 n1 2"]);
+    let following = queries(&["n0 n0 1", "n0 n0 1", "n1 n1 2", "n1 n1 2"]);
     let analysis = check(&following);
     assert_eq!(analysis.verdict(), Verdict::Valid, "{analysis:?}");
     assert_eq!(analysis.split_brain(), Duration::ZERO);
 }
 
 #[test]
-fn overlap_that_is_only_possible_is_no_split_brain() {
+fn possible_but_unproven_overlap_is_not_split_brain() {
     // The second claim of n0 was invoked before n1's first claim was completed.
     let text = "0 invoke leader \"n0\"\n\
                 0 ok leader {:node \"n0\" :leader \"n0\" :term 1}\n\
@@ -73,8 +73,8 @@ fn overlap_that_is_only_possible_is_no_split_brain() {
 }
 
 #[test]
-fn split_brain_that_is_allowed_is_a_figure() {
-    let overlapping = dialogue(&["n0 n0 1", "n1 n1 2", "n0 n0 1", "n1 n1 2"]);
+fn allowed_split_brain_is_only_a_metric() {
+    let overlapping = queries(&["n0 n0 1", "n1 n1 2", "n0 n0 1", "n1 n1 2"]);
     let analysis = check_with(&overlapping, true);
     assert_eq!(analysis.verdict(), Verdict::Valid);
     assert_eq!(analysis.figures()[0], Figure::new("split-brain-ms", 10.0));
@@ -82,18 +82,18 @@ fn split_brain_that_is_allowed_is_a_figure() {
 
 #[test]
 fn one_term_has_one_leader() {
-    let two = dialogue(&["n0 n0 1", "n2 n1 1"]);
+    let two = queries(&["n0 n0 1", "n2 n1 1"]);
     assert_eq!(anomalies(&check(&two)), ["two-leaders-in-a-term"]);
-    let one = dialogue(&["n0 n0 1", "n2 n1 2"]);
+    let one = queries(&["n0 n0 1", "n2 n1 2"]);
     assert_eq!(check(&one).verdict(), Verdict::Valid);
 }
 
 #[test]
-fn term_of_a_node_never_falls() {
-    let back = dialogue(&["n0 n1 2", "n0 n0 1"]);
+fn term_of_a_node_never_decreases() {
+    let back = queries(&["n0 n1 2", "n0 n0 1"]);
     assert_eq!(anomalies(&check(&back)), ["term-went-back"]);
     // Another node may still be behind.
-    let behind = dialogue(&["n1 n1 2", "n0 n1 2", "n2 n0 1"]);
+    let behind = queries(&["n1 n1 2", "n0 n1 2", "n2 n0 1"]);
     assert_eq!(check(&behind).verdict(), Verdict::Valid);
 }
 
@@ -104,7 +104,7 @@ fn concurrent_answers_of_a_node_may_have_their_terms_in_any_order() {
                 3 invoke leader \"n0\"\n\
                 0 ok leader {:node \"n0\" :leader \"n1\" :term 2}\n\
                 3 ok leader {:node \"n0\" :leader \"n2\" :term 1}\n";
-    let claim = dialogue(&["n1 n1 2"]);
+    let claim = queries(&["n1 n1 2"]);
     assert_eq!(check(&(text.to_owned() + &claim)).verdict(), Verdict::Valid);
 }
 
@@ -129,7 +129,7 @@ fn final_answers_must_agree() {
 }
 
 #[test]
-fn node_that_all_name_must_claim_to_lead() {
+fn leader_named_by_others_must_name_itself() {
     let denied = finals(&["n0 n1 1", "n2 n1 1", "n1 n2 1"]);
     let found = check(&denied);
     assert!(
@@ -139,7 +139,7 @@ fn node_that_all_name_must_claim_to_lead() {
 }
 
 #[test]
-fn malformed_reply_is_a_finding_that_shows_it() {
+fn malformed_reply_is_reported_with_its_problem() {
     let text = "0 invoke leader \"n0\"\n\
                 0 info leader \"n0\" :error \"indeterminate: field term is missing in {}\" \
                 :exception {:via [{:type clojure.lang.ExceptionInfo}]}";
@@ -161,38 +161,38 @@ fn history_without_answers_is_undecided() {
 
 #[test]
 fn history_in_which_no_node_claims_to_lead_is_undecided() {
-    let hearsay = dialogue(&["n0 n1 1", "n2 n1 1"]);
+    let hearsay = queries(&["n0 n1 1", "n2 n1 1"]);
     assert_eq!(check(&hearsay).verdict(), Verdict::Unknown);
-    let claimed = hearsay + &dialogue(&["n1 n1 1"]);
+    let claimed = hearsay + &queries(&["n1 n1 1"]);
     assert_eq!(check(&claimed).verdict(), Verdict::Valid);
 }
 
 #[test]
 fn failover_is_measured_from_the_kill_of_the_leader_to_the_next_claim() {
     let kill = "nemesis info kill {\"n0\" :killed}\n";
-    let text = dialogue(&["n0 n0 1"]) + kill + &dialogue(&["n2 n0 1", "n1 n1 2"]);
+    let text = queries(&["n0 n0 1"]) + kill + &queries(&["n2 n0 1", "n1 n1 2"]);
     assert_eq!(check(&text).failovers(), [Duration::from_millis(40)]);
     // Killing a follower is not a failover.
     let other = "nemesis info kill {\"n2\" :killed}\n";
-    let text = dialogue(&["n0 n0 1"]) + other + &dialogue(&["n1 n0 1", "n1 n1 2"]);
+    let text = queries(&["n0 n0 1"]) + other + &queries(&["n1 n0 1", "n1 n1 2"]);
     assert_eq!(check(&text).failovers(), []);
 }
 
 #[test]
-fn leader_that_survives_a_fault_is_no_failover() {
+fn leader_that_survives_a_fault_is_not_a_failover() {
     let pause = "nemesis info pause {\"n0\" :paused}\n";
     let resume = "nemesis info resume {\"n0\" :resumed}\n";
-    let elected = dialogue(&["n1 n1 2"]);
-    let survived = dialogue(&["n0 n0 1"]) + pause + resume + &dialogue(&["n0 n0 1"]) + &elected;
+    let elected = queries(&["n1 n1 2"]);
+    let survived = queries(&["n0 n0 1"]) + pause + resume + &queries(&["n0 n0 1"]) + &elected;
     assert_eq!(check(&survived).failovers(), []);
-    let replaced = dialogue(&["n0 n0 1"]) + pause + resume + &elected;
+    let replaced = queries(&["n0 n0 1"]) + pause + resume + &elected;
     assert_eq!(check(&replaced).failovers().len(), 1);
 }
 
 #[test]
-fn claim_in_the_final_phase_ends_no_failover() {
+fn claim_in_the_final_phase_does_not_end_a_failover() {
     let kill = "nemesis info kill {\"n0\" :killed}\n";
-    let text = dialogue(&["n0 n0 1"]) + kill + &finals(&["n0 n1 2", "n1 n1 2", "n2 n1 2"]);
+    let text = queries(&["n0 n0 1"]) + kill + &finals(&["n0 n1 2", "n1 n1 2", "n2 n1 2"]);
     let analysis = check(&text);
     assert_eq!(analysis.verdict(), Verdict::Valid);
     assert_eq!(analysis.failovers(), []);
@@ -202,7 +202,7 @@ fn claim_in_the_final_phase_ends_no_failover() {
 fn failover_counts_once_from_the_first_of_several_faults() {
     let pause = "nemesis info pause {\"n0\" :paused}\n";
     let kill = "nemesis info kill {\"n0\" :killed}\n";
-    let text = dialogue(&["n0 n0 1"]) + pause + kill + &dialogue(&["n1 n1 2"]);
+    let text = queries(&["n0 n0 1"]) + pause + kill + &queries(&["n1 n1 2"]);
     assert_eq!(check(&text).failovers(), [Duration::from_millis(30)]);
 }
 
@@ -210,13 +210,13 @@ fn failover_counts_once_from_the_first_of_several_faults() {
 fn leader_that_cannot_hear_a_majority_is_cut_off() {
     let cut =
         "nemesis info start-partition [:isolated {\"n0\" #{\"n1\" \"n2\"} \"n1\" #{\"n0\"}}]\n";
-    let text = dialogue(&["n0 n0 1"]) + cut + &dialogue(&["n1 n1 2"]);
+    let text = queries(&["n0 n0 1"]) + cut + &queries(&["n1 n1 2"]);
     assert_eq!(check(&text).failovers(), [Duration::from_millis(20)]);
 }
 
 #[test]
 fn time_between_tenures_is_leaderless() {
     // Queries start at 0, 20, 40 and 60 ms. n0 leads from 10 to 20 ms, and n1 from 50 to 60 ms.
-    let text = dialogue(&["n0 n0 1", "n0 n0 1", "n1 n1 2", "n1 n1 2"]);
+    let text = queries(&["n0 n0 1", "n0 n0 1", "n1 n1 2", "n1 n1 2"]);
     assert_eq!(check(&text).leaderless(), Duration::from_millis(40));
 }

@@ -35,12 +35,12 @@ pub(super) fn check(found: &mut Findings, history: &History, ledger: &Ledger<'_>
         let finals = order.statuses.iter();
         let finals = finals.filter(|read| read.invocation.is_final());
         let answers: Vec<&Operation> = finals.map(|read| read.completion).collect();
-        let says = |answer: &Operation| {
+        let outcome = |answer: &Operation| {
             let payment = text(&answer.value, "payment").to_owned();
             (status(answer).to_owned(), payment)
         };
         let mut others = answers.iter();
-        if let Some(other) = others.find(|answer| says(answer) != says(answers[0])) {
+        if let Some(other) = others.find(|answer| outcome(answer) != outcome(answers[0])) {
             let [a, b] = [answers[0], other].map(status_of);
             examples.push(Example::new(
                 format!("the status of order {id}: {a}, but {b}"),
@@ -55,12 +55,12 @@ pub(super) fn check(found: &mut Findings, history: &History, ledger: &Ledger<'_>
 /// Reports final reads for which no attempt succeeded.
 fn unanswered(found: &mut Findings, history: &History) {
     let asked = history.pairs().filter(|(op, _)| op.is_final());
-    let examples = findings::unanswered(asked).map(|question| {
-        let (f, value) = (&question.f, &question.value);
+    let examples = findings::unanswered(asked).map(|read| {
+        let (f, value) = (&read.f, &read.value);
         let [node, order, product] = ["node", "order", "product"].map(|name| text(value, name));
         // Exactly one of `order` and `product` is nonempty.
         let text = format!("{node} did not answer the final {f} request for {order}{product}");
-        example_at(question, &text)
+        example_at(read, &text)
     });
     MEANINGS.add(found, "no-final-answer", examples.collect());
 }

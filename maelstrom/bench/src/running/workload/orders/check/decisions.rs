@@ -94,8 +94,8 @@ impl Contradictions {
         for reading in &order.statuses {
             let (asked, answer) = (reading.invocation.index, reading.completion);
             let shows = status(answer);
-            let missing = |in_the_end| match reading.invocation.is_final() {
-                true => in_the_end,
+            let missing = |final_anomaly| match reading.invocation.is_final() {
+                true => final_anomaly,
                 false => "stale-status",
             };
             let earlier = order.evidence.first().map(|first| first.completion);

@@ -102,9 +102,9 @@ fn calls() -> impl Strategy<Value = Vec<Call>> {
     let moments = (0..40_u32, 0..12_u32, 0..12_u32);
     let call = (request(), moments);
     let wrong = prop::collection::vec((any::<prop::sample::Index>(), 0..6_i64), 0..=2);
-    (prop::collection::vec(call, 1..8), wrong).prop_map(|(drawn, wrong)| {
+    (prop::collection::vec(call, 1..8), wrong).prop_map(|(sampled, wrong)| {
         let mut events: Vec<(u32, usize, u32)> = Vec::new();
-        for (call, (_, (at, until_effect, until_return))) in drawn.iter().enumerate() {
+        for (call, (_, (at, until_effect, until_return))) in sampled.iter().enumerate() {
             let effect = at + until_effect;
             events.extend([
                 (*at, call, 0),
@@ -121,7 +121,7 @@ fn calls() -> impl Strategy<Value = Vec<Call>> {
             invoked: 0,
             returned: 0,
         };
-        let mut calls: Vec<Call> = drawn.iter().map(unset).collect();
+        let mut calls: Vec<Call> = sampled.iter().map(unset).collect();
         for (place, (_, call, event)) in events.into_iter().enumerate() {
             let call = &mut calls[call];
             match event {
@@ -177,7 +177,7 @@ fn text(calls: &[Call]) -> String {
 }
 
 #[test]
-fn verdict_is_that_of_an_exhaustive_search() {
+fn verdict_matches_an_exhaustive_search() {
     let config = Config {
         cases: 2000,
         rng_seed: RngSeed::Fixed(7319),

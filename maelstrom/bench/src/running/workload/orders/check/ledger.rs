@@ -175,7 +175,7 @@ impl<'a> Ledger<'a> {
     pub fn of(history: &'a History) -> Ledger<'a> {
         let mut ledger = Ledger::default();
         for (invocation, completion) in history.pairs() {
-            ledger.book(Attempt {
+            ledger.record(Attempt {
                 invocation,
                 completion,
             });
@@ -186,7 +186,7 @@ impl<'a> Ledger<'a> {
         ledger
     }
 
-    fn book(&mut self, attempt: Attempt<'a>) {
+    fn record(&mut self, attempt: Attempt<'a>) {
         let value = &attempt.invocation.value;
         let reading = attempt.answer().map(|completion| Reading {
             invocation: attempt.invocation,
@@ -200,8 +200,8 @@ impl<'a> Ledger<'a> {
                     requests: Requests::default(),
                 };
                 let id = text(value, "restock");
-                let booked = self.restocks.entry(id).or_insert(restock);
-                booked.requests.0.push(attempt);
+                let recorded = self.restocks.entry(id).or_insert(restock);
+                recorded.requests.0.push(attempt);
             }
             "order" => {
                 let order = self.orders.entry(text(value, "order")).or_default();
@@ -209,13 +209,13 @@ impl<'a> Ledger<'a> {
                     order.lines = lines(value);
                 }
                 order.requests.0.push(attempt);
-                order.prove(attempt);
+                order.record_evidence(attempt);
             }
-            "pay" => self.book_payment(attempt),
+            "pay" => self.record_payment(attempt),
             "status" => {
                 let order = self.orders.entry(text(value, "order")).or_default();
                 order.statuses.extend(reading);
-                order.prove(attempt);
+                order.record_evidence(attempt);
             }
             "stock" => {
                 let readings = self.stocks.entry(text(value, "product")).or_default();
@@ -229,7 +229,7 @@ impl<'a> Ledger<'a> {
         }
     }
 
-    fn book_payment(&mut self, attempt: Attempt<'a>) {
+    fn record_payment(&mut self, attempt: Attempt<'a>) {
         let value = &attempt.invocation.value;
         let (id, order_id) = (text(value, "payment"), text(value, "order"));
         let payment = self.payments.entry(id).or_insert_with(|| Payment {
@@ -241,7 +241,7 @@ impl<'a> Ledger<'a> {
         if !order.payments.contains(&id) {
             order.payments.push(id);
         }
-        order.prove(attempt);
+        order.record_evidence(attempt);
     }
 
     /// Returns every product that appears in the history.
@@ -259,7 +259,7 @@ impl<'a> Ledger<'a> {
 
 impl<'a> Order<'a> {
     /// Records the decision that the attempt's reply shows, if any.
-    fn prove(&mut self, attempt: Attempt<'a>) {
+    fn record_evidence(&mut self, attempt: Attempt<'a>) {
         let shown = attempt.answer().and_then(|completion| {
             let decision = match status(completion) {
                 "accepted" | "paid" => Decision::Accepted,

@@ -8,7 +8,7 @@ use eddy_judge::notation::history;
 /// Checks a sequential history of lines in the form `PROCESS F ARGUMENTS [=> ANSWER]`. A line without an answer has an
 /// unknown outcome, and `=> refused` is a definite failure. Process *i* uses node *i* modulo 3. The prefix `final`
 /// marks a final read.
-fn judge(lines: &[&str]) -> OrdersAnalysis {
+fn analyze(lines: &[&str]) -> OrdersAnalysis {
     let text: String = lines.iter().map(|line| operation(line)).collect();
     let settings = Settings::new(&Orders, ["n0", "n1", "n2"].map(str::to_owned).to_vec());
     check(&history(&text), &settings)
@@ -76,14 +76,14 @@ fn operation(line: &str) -> String {
 }
 
 fn anomalies(lines: &[&str]) -> Vec<String> {
-    let findings = judge(lines).findings();
+    let findings = analyze(lines).findings();
     findings.into_iter().map(|found| found.anomaly).collect()
 }
 
 /// Asserts that the history is valid. Adds an unrelated sale first, because a history without sales is undecided.
-fn assert_fine(lines: &[&str]) {
+fn assert_valid(lines: &[&str]) {
     let sale = ["0 restock r0 p9 1 => ok", "0 order o0 p9:1 => accepted"];
-    let analysis = judge(&[&sale, lines].concat());
+    let analysis = analyze(&[&sale, lines].concat());
     assert_eq!(analysis.verdict(), Verdict::Valid, "{analysis:#?}");
 }
 
@@ -92,9 +92,9 @@ fn selling_more_than_was_restocked_is_oversold() {
     let shop = ["0 restock r1 p0 5 => ok", "0 order o1 p0:3 => accepted"];
     let second = "1 order o2 p0:3 => accepted";
     assert_eq!(anomalies(&[shop[0], shop[1], second]), ["oversold"]);
-    assert_fine(&[shop[0], shop[1], "1 order o2 p0:2 => accepted"]);
+    assert_valid(&[shop[0], shop[1], "1 order o2 p0:2 => accepted"]);
     // A restock whose outcome is unknown may have happened.
-    assert_fine(&[shop[0], shop[1], "0 restock r2 p0 5", second]);
+    assert_valid(&[shop[0], shop[1], "0 restock r2 p0 5", second]);
     let refused = "0 restock r2 p0 5 => refused";
     assert_eq!(
         anomalies(&[shop[0], shop[1], refused, second]),
@@ -105,7 +105,7 @@ fn selling_more_than_was_restocked_is_oversold() {
 #[test]
 fn repeated_order_counts_once() {
     let shop = ["0 restock r1 p0 5 => ok", "0 order o1 p0:5 => accepted"];
-    assert_fine(&[
+    assert_valid(&[
         shop[0],
         shop[1],
         "1 order o1 p0:5 => accepted",
@@ -116,7 +116,7 @@ fn repeated_order_counts_once() {
 #[test]
 fn reading_below_or_above_what_is_possible_is_out_of_bounds() {
     let shop = ["0 restock r1 p0 5 => ok", "0 order o1 p0:2 => accepted"];
-    assert_fine(&[shop[0], shop[1], "1 stock p0 => 3"]);
+    assert_valid(&[shop[0], shop[1], "1 stock p0 => 3"]);
     for stock in ["2", "5", "-1"] {
         let reading = format!("1 stock p0 => {stock}");
         assert_eq!(
@@ -128,7 +128,7 @@ fn reading_below_or_above_what_is_possible_is_out_of_bounds() {
     let unknown = "0 order o2 p0:2";
     for stock in ["1", "3"] {
         let reading = format!("1 stock p0 => {stock}");
-        assert_fine(&[shop[0], shop[1], unknown, &reading]);
+        assert_valid(&[shop[0], shop[1], unknown, &reading]);
     }
     assert_eq!(
         anomalies(&[shop[0], shop[1], unknown, "1 stock p0 => 0"]),
@@ -137,11 +137,11 @@ fn reading_below_or_above_what_is_possible_is_out_of_bounds() {
 }
 
 #[test]
-fn readings_that_fit_alone_may_contradict_each_other() {
+fn individually_valid_reads_may_contradict_each_other() {
     // The restock is concurrent with both reads. If the first read sees it, the second must too.
     let node = |n: u32, f: &str| format!("{{:product \"p0\" :node \"n{n}\" {f}}}");
     let restock = "{:restock \"r1\" :product \"p0\" :quantity 5 :node \"n0\"}";
-    let judged = |first: u32, second: u32| {
+    let checked = |first: u32, second: u32| {
         let text = [
             "2 invoke order {:order \"o9\" :lines [[\"p1\" 1]] :node \"n2\"}".to_owned(),
             "2 ok order {:order \"o9\" :lines [[\"p1\" 1]] :status \"rejected\" :node \"n2\"}"
@@ -156,24 +156,24 @@ fn readings_that_fit_alone_may_contradict_each_other() {
         let settings = Settings::new(&Orders, vec!["n0".to_owned()]);
         check(&history(&text.join("\n")), &settings)
     };
-    assert!(judged(0, 5).findings().is_empty());
-    let findings = judged(5, 0).findings();
+    assert!(checked(0, 5).findings().is_empty());
+    let findings = checked(5, 0).findings();
     assert_eq!(findings[0].anomaly, "stock-out-of-bounds");
 }
 
 #[test]
 fn decision_is_final() {
     let order = "0 order o1 p0:3 => rejected";
-    assert_fine(&[order, "1 order o1 p0:3 => rejected"]);
+    assert_valid(&[order, "1 order o1 p0:3 => rejected"]);
     let restock = "0 restock r1 p0 5 => ok";
     let found = anomalies(&[order, restock, "1 order o1 p0:3 => accepted"]);
     assert!(found.contains(&"decision-changed".to_owned()), "{found:?}");
 }
 
 #[test]
-fn acknowledged_order_shows_at_once_and_in_the_end() {
+fn acknowledged_order_is_visible_to_later_and_final_reads() {
     let shop = ["0 restock r1 p0 5 => ok", "0 order o1 p0:3 => accepted"];
-    assert_fine(&[shop[0], shop[1], "1 status o1 => accepted"]);
+    assert_valid(&[shop[0], shop[1], "1 status o1 => accepted"]);
     assert_eq!(
         anomalies(&[shop[0], shop[1], "1 status o1 => unknown"]),
         ["stale-status"]
@@ -181,7 +181,7 @@ fn acknowledged_order_shows_at_once_and_in_the_end() {
     let found = anomalies(&[shop[0], shop[1], "final 1 status o1 => unknown"]);
     assert!(found.contains(&"lost-order".to_owned()), "{found:?}");
     // An order of unknown outcome may stay unknown.
-    assert_fine(&[
+    assert_valid(&[
         shop[0],
         shop[1],
         "0 order o2 p0:1",
@@ -190,13 +190,13 @@ fn acknowledged_order_shows_at_once_and_in_the_end() {
 }
 
 #[test]
-fn payment_that_was_taken_shows() {
+fn taken_payment_is_visible() {
     let shop = [
         "0 restock r1 p0 5 => ok",
         "0 order o1 p0:3 => accepted",
         "0 pay o1 y1 => paid",
     ];
-    assert_fine(&[shop[0], shop[1], shop[2], "1 status o1 => paid y1"]);
+    assert_valid(&[shop[0], shop[1], shop[2], "1 status o1 => paid y1"]);
     let [a, b, c] = shop;
     assert_eq!(
         anomalies(&[a, b, c, "1 status o1 => accepted"]),
@@ -212,7 +212,7 @@ fn payment_that_was_taken_shows() {
 fn held_payment_takes_effect_with_its_order() {
     let begin = ["0 restock r1 p0 5 => ok", "0 pay o1 y1 => held"];
     let order = "0 order o1 p0:3 => accepted";
-    assert_fine(&[
+    assert_valid(&[
         begin[0],
         begin[1],
         order,
@@ -224,7 +224,7 @@ fn held_payment_takes_effect_with_its_order() {
         ["lost-payment"]
     );
     let rejected = "0 order o1 p0:6 => rejected";
-    assert_fine(&[begin[0], begin[1], rejected, "1 pay o1 y1 => refunded"]);
+    assert_valid(&[begin[0], begin[1], rejected, "1 pay o1 y1 => refunded"]);
 }
 
 /// Payment y1 is invoked before the order and completes after it. Payment y2 is also held, but does not take effect.
@@ -235,14 +235,14 @@ fn payment_may_be_held_until_its_answer() {
     let payment = operation("0 pay o1 y1 => paid");
     let (invoked, paid) = payment.split_once('\n').expect("two entries");
     let [restock, other] = &before;
-    let judge = |text: &str| {
+    let analyze = |text: &str| {
         let settings = Settings::new(&Orders, ["n0", "n1", "n2"].map(str::to_owned).to_vec());
         check(&history(text), &settings).verdict()
     };
     let early = format!("{restock}{invoked}\n{other}{order}{paid}");
-    assert_ne!(judge(&early), Verdict::Invalid);
+    assert_ne!(analyze(&early), Verdict::Invalid);
     let late = format!("{restock}{other}{order}{invoked}\n{paid}");
-    assert_eq!(judge(&late), Verdict::Invalid);
+    assert_eq!(analyze(&late), Verdict::Invalid);
 }
 
 #[test]
@@ -252,7 +252,7 @@ fn payment_is_not_held_once_its_order_is_known() {
         anomalies(&[shop[0], shop[1], "1 pay o1 y1 => held"]),
         ["stale-status"]
     );
-    assert_fine(&[
+    assert_valid(&[
         "0 restock r1 p0 5 => ok",
         "0 order o1 p0:3",
         "1 pay o1 y1 => held",
@@ -268,7 +268,7 @@ fn order_is_paid_once() {
         "0 pay o1 y1 => paid",
     ];
     let [a, b, c] = shop;
-    assert_fine(&[a, b, c, "1 pay o1 y2 => refunded"]);
+    assert_valid(&[a, b, c, "1 pay o1 y2 => refunded"]);
     let found = anomalies(&[a, b, c, "1 pay o1 y2 => paid"]);
     assert!(found.contains(&"double-payment".to_owned()), "{found:?}");
 }
@@ -281,7 +281,7 @@ fn refund_needs_a_reason() {
         ["lost-payment"]
     );
     // Another payment whose outcome is unknown may have come first.
-    assert_fine(&[shop[0], shop[1], "1 pay o1 y2", "0 pay o1 y1 => refunded"]);
+    assert_valid(&[shop[0], shop[1], "1 pay o1 y2", "0 pay o1 y1 => refunded"]);
 }
 
 #[test]
@@ -297,21 +297,21 @@ fn payment_answers_do_not_change_once_final() {
 }
 
 #[test]
-fn order_that_could_be_met_in_any_case_must_not_be_rejected() {
+fn order_with_enough_stock_must_not_be_rejected() {
     let restock = "0 restock r1 p0 5 => ok";
     assert_eq!(
         anomalies(&[restock, "0 order o1 p0:3 => rejected"]),
         ["unjustified-rejection"]
     );
-    assert_fine(&[restock, "0 order o1 p0:6 => rejected"]);
+    assert_valid(&[restock, "0 order o1 p0:6 => rejected"]);
     // An order of unknown outcome may have taken the rest.
-    assert_fine(&[restock, "1 order o2 p0:3", "0 order o1 p0:3 => rejected"]);
+    assert_valid(&[restock, "1 order o2 p0:3", "0 order o1 p0:3 => rejected"]);
     // One line with insufficient stock justifies the rejection.
-    assert_fine(&[restock, "0 order o1 p0:3 p1:1 => rejected"]);
+    assert_valid(&[restock, "0 order o1 p0:3 p1:1 => rejected"]);
 }
 
 #[test]
-fn final_stock_tells_what_was_lost_or_counted_twice() {
+fn wrong_final_stock_is_classified_by_likely_cause() {
     let shop = [
         "0 restock r1 p0 5 => ok",
         "0 restock r2 p0 7 => ok",
@@ -319,7 +319,7 @@ fn final_stock_tells_what_was_lost_or_counted_twice() {
         "1 order o1 p0:3 => accepted",
     ];
     let [a, b, c, d] = shop;
-    assert_fine(&[a, b, c, d, "final 0 stock p0 => 9"]);
+    assert_valid(&[a, b, c, d, "final 0 stock p0 => 9"]);
     for (stock, anomaly) in [
         ("2", "lost-restock"),
         ("6", "counted-twice"),
@@ -340,7 +340,7 @@ fn final_stock_tells_what_was_lost_or_counted_twice() {
 fn final_answers_of_all_nodes_are_the_same() {
     let shop = ["0 restock r1 p0 5 => ok", "0 order o1 p0:3 => accepted"];
     let [a, b] = shop;
-    assert_fine(&[
+    assert_valid(&[
         a,
         b,
         "final 0 statistics p0 => 1 3",
@@ -354,15 +354,15 @@ fn final_answers_of_all_nodes_are_the_same() {
     ]);
     assert_eq!(found, ["nodes-disagree", "wrong-statistics"]);
     assert_eq!(anomalies(&[a, b, "final 1 stock p0"]), ["no-final-answer"]);
-    assert_fine(&[a, b, "final 1 stock p0 => refused", "final 1 stock p0 => 2"]);
+    assert_valid(&[a, b, "final 1 stock p0 => refused", "final 1 stock p0 => 2"]);
 }
 
 #[test]
-fn statistics_count_the_accepted_orders_in_the_end() {
+fn final_statistics_count_the_accepted_orders() {
     let shop = ["0 restock r1 p0 5 => ok", "0 order o1 p0:3 => accepted"];
     let [a, b] = shop;
     // Statistics may be stale before the final phase.
-    assert_fine(&[a, b, "0 statistics p0 => 0 0"]);
+    assert_valid(&[a, b, "0 statistics p0 => 0 0"]);
     assert_eq!(
         anomalies(&[a, b, "final 0 statistics p0 => 2 6"]),
         ["wrong-statistics"]
@@ -383,8 +383,8 @@ fn answers_never_show_what_cannot_have_happened() {
 
 #[test]
 fn shop_that_sold_nothing_is_undecided() {
-    assert_eq!(judge(&["0 stock p0 => 0"]).verdict(), Verdict::Unknown);
-    let rejected = judge(&["0 order o1 p0:3 => rejected", "1 order o2 p1:1 => rejected"]);
+    assert_eq!(analyze(&["0 stock p0 => 0"]).verdict(), Verdict::Unknown);
+    let rejected = analyze(&["0 order o1 p0:3 => rejected", "1 order o2 p1:1 => rejected"]);
     assert_eq!(rejected.verdict(), Verdict::Unknown);
     let text = rejected.explanation().unwrap();
     assert!(
@@ -394,9 +394,9 @@ fn shop_that_sold_nothing_is_undecided() {
 }
 
 #[test]
-fn reply_of_another_form_is_malformed() {
+fn reply_that_violates_the_schema_is_malformed() {
     let exception = ":exception {:via [{:type clojure.lang.ExceptionInfo}]}";
-    let judged = |exception: &str| {
+    let checked = |exception: &str| {
         let text = format!(
             "1 invoke order {{:order \"o1\" :lines [[\"p0\" 1]] :node \"n1\"}}\n\
              1 ok order {{:order \"o1\" :lines [[\"p0\" 1]] :status \"rejected\" :node \"n1\"}}\n\
@@ -408,6 +408,6 @@ fn reply_of_another_form_is_malformed() {
         let names = findings.into_iter().map(|found| found.anomaly);
         names.collect::<Vec<_>>()
     };
-    assert_eq!(judged(exception), ["malformed-reply"]);
-    assert_eq!(judged(""), [""; 0]);
+    assert_eq!(checked(exception), ["malformed-reply"]);
+    assert_eq!(checked(""), [""; 0]);
 }
