@@ -67,7 +67,7 @@ impl Recording {
     /// Returns the `:workload` section of Maelstrom's results.
     fn workload_results(&self) -> &Value {
         let results = self.results.get("workload");
-        results.expect("upstream gives results of the :workload")
+        results.expect("Maelstrom's results have a :workload")
     }
 }
 

@@ -71,7 +71,7 @@ fn golden(workload: &str) {
 
 fn differ<T: std::fmt::Debug>(path: &str, expected: &T, actual: &T, found: &mut Vec<String>) {
     found.push(format!(
-        "{path}: upstream has {expected:?}, here it is {actual:?}"
+        "{path}: Maelstrom has {expected:?}, Eddy has {actual:?}"
     ));
 }
 
@@ -85,8 +85,8 @@ fn diff(path: &str, expected: &Value, actual: &Value, found: &mut Vec<String>) {
             let path = format!("{path} {key}");
             match (expected.get(key), actual.get(key)) {
                 (Some(expected), Some(actual)) => diff(&path, expected, actual, found),
-                (Some(value), None) => found.push(format!("{path}: upstream has {value}")),
-                (None, Some(value)) => found.push(format!("{path}: upstream has no {value}")),
+                (Some(value), None) => found.push(format!("{path}: Maelstrom has {value}")),
+                (None, Some(value)) => found.push(format!("{path}: Maelstrom has no {value}")),
                 (None, None) => unreachable!("the key is one of either map"),
             }
         }
@@ -94,7 +94,7 @@ fn diff(path: &str, expected: &Value, actual: &Value, found: &mut Vec<String>) {
         if expected.len() != actual.len() {
             let (expected, actual) = (expected.len(), actual.len());
             found.push(format!(
-                "{path}: upstream has {expected} items, here are {actual}"
+                "{path}: Maelstrom has {expected} items, Eddy has {actual}"
             ));
         }
         for (i, (expected, actual)) in expected.iter().zip(actual).enumerate() {
@@ -102,7 +102,7 @@ fn diff(path: &str, expected: &Value, actual: &Value, found: &mut Vec<String>) {
         }
     } else if expected != actual {
         found.push(format!(
-            "{path}: upstream has {expected}, here it is {actual}"
+            "{path}: Maelstrom has {expected}, Eddy has {actual}"
         ));
     }
 }
@@ -114,7 +114,7 @@ fn exactly(_: &Recording, expected: &Value, actual: &Value, found: &mut Vec<Stri
 /// Compares exactly, except for the flags that [`check_as_maelstrom`] removed from the operations.
 fn sets(run: &Recording, expected: &Value, actual: &Value, found: &mut Vec<String>) {
     exactly(run, expected, actual, found);
-    found.retain(|difference| !difference.ends_with(":final?: upstream has true"));
+    found.retain(|difference| !difference.ends_with(":final?: Maelstrom has true"));
 }
 
 /// Compares exactly, except for the order of the errors, which is arbitrary in Maelstrom.
@@ -210,7 +210,7 @@ fn statistics_availability_and_exceptions_match_maelstrom() {
         let actual = check(&run).to_edn();
         for key in ["stats", "availability", "exceptions"] {
             let mut found = Vec::new();
-            let expected = run.results.get(key).expect("upstream has every section");
+            let expected = run.results.get(key).expect("Maelstrom has every section");
             let actual = actual.get(key).expect("every section is there");
             diff(&format!(":{key}"), expected, actual, &mut found);
             differences.extend(found.into_iter().map(|line| format!("{} {line}", run.name)));
@@ -241,12 +241,12 @@ fn difference_is_reported_with_its_path() {
     assert_eq!(
         found,
         [
-            " :a: upstream has 3 items, here are 4",
-            " :a 1: upstream has 2, here it is 3",
-            " :a 2 :b: upstream has nil, here it is 2",
-            " :c :d: upstream has 1.0, here it is 1",
-            " :e: upstream has 1",
-            " :f: upstream has no 1",
+            " :a: Maelstrom has 3 items, Eddy has 4",
+            " :a 1: Maelstrom has 2, Eddy has 3",
+            " :a 2 :b: Maelstrom has nil, Eddy has 2",
+            " :c :d: Maelstrom has 1.0, Eddy has 1",
+            " :e: Maelstrom has 1",
+            " :f: Maelstrom has no 1",
         ]
     );
 }

@@ -19,7 +19,7 @@ use crate::witness::witness;
 /// The default number of seeds. `EDDY_SEEDS` overrides it.
 const SEEDS: u64 = 300;
 
-const UNPOISONED: &str = "nothing panics with the lock";
+const UNPOISONED: &str = "no thread panics while holding the lock";
 
 /// The outcomes of a mutant's runs.
 #[derive(Default)]
@@ -108,7 +108,7 @@ fn mutant_is_accepted_only_where_clients_saw_nothing_wrong() {
     let escaped = escaped.into_inner().expect(UNPOISONED);
     assert!(
         escaped.is_empty(),
-        "accepted, and wrong:\n{}",
+        "accepted despite an anomaly:\n{}",
         escaped.join("\n")
     );
 }

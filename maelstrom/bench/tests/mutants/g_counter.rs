@@ -48,7 +48,7 @@ pub static SPECIMENS: Specimens = Specimens::new(
             run: |world, seed| run_step(Strategy::OneKey, world, seed),
         },
         Mutant {
-            flaw: "repeat an add that may have succeeded",
+            flaw: "retry an add that may have succeeded",
             world: World::HighLatency,
             anomaly: "impossible sum",
             run: run::<AddsTwice>,

@@ -69,7 +69,7 @@ pub static SPECIMENS: Specimens = Specimens::new(
             run: |world, seed| run(Flaw::RefusesLate, world, seed),
         },
         Mutant {
-            flaw: "do not say what they have run",
+            flaw: "do not report which jobs they ran",
             world: World::Calm,
             anomaly: "no-final-answer",
             run: |world, seed| run(Flaw::NeverReportsJobs, world, seed),

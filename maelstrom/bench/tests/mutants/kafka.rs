@@ -47,7 +47,7 @@ pub static SPECIMENS: Specimens = Specimens::new(
             run: |world, seed| run_step(Strategy::Leader, world, seed),
         },
         Mutant {
-            flaw: "repeat a send that may have succeeded",
+            flaw: "retry a send that may have succeeded",
             world: World::HighLatency,
             anomaly: "duplicate",
             run: run::<RepeatsSends>,

@@ -67,7 +67,7 @@ pub static SPECIMENS: Specimens = Specimens::new(
             run: |world, seed| run(Bug::DirtyRead, world, seed),
         },
         Mutant {
-            flaw: "repeat a write that may have succeeded",
+            flaw: "retry a write that may have succeeded",
             world: World::LossAndReordering,
             anomaly: "not linearizable",
             run: |world, seed| run(Bug::RetriedWrite, world, seed),

@@ -61,13 +61,13 @@ pub static SPECIMENS: Specimens = Specimens::new(
             run: |world, seed| run(Scheme::NodeClockCount, world, seed),
         },
         Mutant {
-            flaw: "draw 20 bits",
+            flaw: "use 20 random bits",
             world: World::Calm,
             anomaly: "duplicated",
             run: |world, seed| run(Scheme::FewBits, world, seed),
         },
         Mutant {
-            flaw: "draw 64 bits from the same seed in each incarnation",
+            flaw: "generate 64 bits from the same seed in each incarnation",
             world: World::Kills,
             anomaly: "duplicated",
             run: |world, seed| run(Scheme::SameSeed, world, seed),

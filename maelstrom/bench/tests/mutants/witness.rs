@@ -13,8 +13,8 @@ pub fn witness(run: &Run) -> Result<&'static str, String> {
         "broadcast" => elements(run, "broadcast"),
         "g-set" => elements(run, "add"),
         "g-counter" | "pn-counter" => sums(run),
-        "lin-kv" => Ok("what clients saw is linearizable"),
-        _ => Ok("no anomaly in what clients saw"),
+        "lin-kv" => Ok("the history is linearizable"),
+        _ => Ok("the history has no anomaly"),
     }
 }
 
@@ -34,13 +34,13 @@ fn final_reads(run: &Run) -> Option<Vec<&Operation>> {
     (nodes.len() == run.settings().nodes.len()).then_some(reads)
 }
 
-const NOT_READ: &str = "a node did not answer in the end";
+const NOT_READ: &str = "a node has no final read";
 
 fn ids(run: &Run) -> Result<&'static str, String> {
     let mut seen = BTreeSet::new();
     match answers(run, "generate").find(|op| !seen.insert(&op.value)) {
-        Some(twice) => Err(format!("{} was given twice", twice.value)),
-        None => Ok("no id was given twice"),
+        Some(twice) => Err(format!("{} was generated twice", twice.value)),
+        None => Ok("no id was generated twice"),
     }
 }
 
@@ -54,7 +54,7 @@ fn elements(run: &Run, add: &str) -> Result<&'static str, String> {
             return Err(format!("{} is missing in a final read", lost.value));
         }
     }
-    Ok("in the end every node had every element")
+    Ok("every final read had every element")
 }
 
 fn sums(run: &Run) -> Result<&'static str, String> {
@@ -72,7 +72,7 @@ fn sums(run: &Run) -> Result<&'static str, String> {
     }
     let wrong = reads.iter().find(|read| read.value.as_int() != Some(sum));
     match wrong {
-        None => Ok("in the end every node read the right sum"),
+        None => Ok("every final read had the correct sum"),
         Some(_) if !is_certain => Ok("every final read is a sum that uncertain adds allow"),
         Some(read) => Err(format!("{} was read instead of {sum}", read.value)),
     }

@@ -35,7 +35,7 @@ impl Mix {
     ///
     /// Panics if the weight is 0.
     pub fn add(mut self, weight: u32, stream: impl Stream + 'static) -> Mix {
-        assert!(weight > 0, "a stream of weight 0 is never drawn");
+        assert!(weight > 0, "a stream's weight must be positive");
         self.total += weight;
         self.streams.push((weight, Box::new(stream)));
         self

@@ -233,7 +233,11 @@ fn lww_kv_key_is_readable_only_on_the_replica_that_wrote_it() {
                 json!(20)
             };
             assert_eq!(kv.read("n0", "k"), expected);
-            assert_eq!(peek.next_u32(), kv.rng.next_u32(), "three draws a request");
+            assert_eq!(
+                peek.next_u32(),
+                kv.rng.next_u32(),
+                "three samples per request"
+            );
         }
     }
 }

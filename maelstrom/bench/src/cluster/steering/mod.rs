@@ -186,7 +186,7 @@ impl Command {
                 let count = groups.iter().filter(|group| !group.is_empty()).count();
                 require(
                     count > 1,
-                    "a cut needs two groups of nodes or more".to_owned(),
+                    "a cut needs at least two groups of nodes".to_owned(),
                 )
             }
             Command::Lose { share } | Command::Duplicate { share } => fraction("share", *share),

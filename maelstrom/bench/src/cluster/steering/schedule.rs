@@ -106,7 +106,7 @@ impl Schedule {
         };
         if let Some(scheduled) = self.commands.iter().find(acts_on_messages) {
             let line = scheduled.to_line();
-            return Err(format!("Maelstrom's network cannot follow {line}"));
+            return Err(format!("Maelstrom's network does not support {line}"));
         }
         Ok(Schedule {
             is_on_maelstrom_network: true,

@@ -50,6 +50,6 @@ impl RequestSpec {
     ///
     /// Panics if the text is not such a list. The text is expected to be compiled into the program.
     pub fn parse_all(text: &str) -> Vec<RequestSpec> {
-        serde_json::from_str(text).unwrap_or_else(|error| panic!("a protocol as data: {error}"))
+        serde_json::from_str(text).unwrap_or_else(|error| panic!("invalid request specs: {error}"))
     }
 }

@@ -190,8 +190,9 @@ impl Options {
     /// Panics if the workload does not declare the option, or if its value does not parse as `T`.
     pub fn get<T: FromStr>(&self, name: &str) -> T {
         let text = self.text(name);
-        text.parse()
-            .unwrap_or_else(|_| panic!("option {name} is declared with other values than {text}"))
+        text.parse().unwrap_or_else(|_| {
+            panic!("option {name} has the value {text}, which is not of the requested type")
+        })
     }
 
     /// Returns the unparsed value of an option.

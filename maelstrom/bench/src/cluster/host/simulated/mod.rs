@@ -292,7 +292,7 @@ impl Host for SimulatedHost {
         self.now
     }
 
-    #[expect(clippy::print_stderr, reason = "the harness of tests captures it")]
+    #[expect(clippy::print_stderr, reason = "the test harness captures it")]
     fn start(&mut self, node: usize) -> Result<()> {
         // The incarnation number does not depend on the order in which nodes restart.
         let number = node as u64 + self.starts[node] * self.names.len() as u64;

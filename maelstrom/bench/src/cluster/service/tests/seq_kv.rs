@@ -82,7 +82,7 @@ fn change_that_the_newest_state_refuses_still_appends_a_state() {
             assert_eq!(kv.read("n1", "k"), json!(2));
         }
     }
-    assert!(refused > 10, "state 1 was drawn {refused} times of 100");
+    assert!(refused > 10, "state 1 was chosen in {refused} of 100 runs");
 }
 
 #[test]

@@ -120,7 +120,7 @@ fn interrupted_run_is_invalid_only_with_a_proven_anomaly() {
     assert_eq!(missing.verdict(), Verdict::Unknown);
     let text = missing.explanation().unwrap();
     assert!(text.starts_with("interrupted after 1.5 s: "), "{text}");
-    assert_eq!(text.lines().count(), 1, "nothing else is said");
+    assert_eq!(text.lines().count(), 1, "there is no other text");
     assert!(missing.failures().is_empty() && missing.findings().is_empty());
     let edn = missing.to_edn();
     let unknown = Verdict::Unknown.to_edn();

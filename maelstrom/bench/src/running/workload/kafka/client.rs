@@ -149,10 +149,7 @@ fn sent(invocation: &Invocation) -> (&str, &Value) {
     let step = invocation.value.as_seq().and_then(|steps| steps.first());
     match step.and_then(Value::as_seq) {
         Some([_, Value::Str(key), message]) => (key, message),
-        _ => panic!(
-            "a send has a key and a message, unlike {}",
-            invocation.value
-        ),
+        _ => panic!("a send must have a key and a message: {}", invocation.value),
     }
 }
 

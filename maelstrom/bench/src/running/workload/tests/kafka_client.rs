@@ -13,7 +13,7 @@ impl TestClient {
     fn poll(&mut self) -> Json {
         match self.0.invoke(&poll()) {
             Step::Call(request) => request["offsets"].clone(),
-            other => panic!("a poll calls, it does not {other:?}"),
+            other => panic!("expected a call, not {other:?}"),
         }
     }
 

@@ -142,7 +142,7 @@ fn requests_have_separate_key_and_value_fields_and_reads_record_their_key() {
         };
         match client.reply(&invocation, &reply) {
             Ok(Step::Ok(value)) => (request, value.to_string()),
-            other => panic!("expected an end, not {other:?}"),
+            other => panic!("expected a completion, not {other:?}"),
         }
     };
     let read = exchange("read", Value::Nil, json!({ "type": "read_ok", "value": 3 }));

@@ -211,7 +211,7 @@ fn invocations(history: &History) -> impl Iterator<Item = &Operation> {
 fn thread_of(op: &Operation, concurrency: usize) -> usize {
     match op.process {
         Process::Client(process) => process as usize % concurrency,
-        Process::Nemesis => panic!("no nemesis takes part"),
+        Process::Nemesis => panic!("these tests have no nemesis"),
     }
 }
 

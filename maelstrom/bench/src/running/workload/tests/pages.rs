@@ -71,7 +71,7 @@ fn every_page_shows_the_requests_that_clients_send_and_replies_that_they_accept(
             .collect();
         assert_eq!(
             shown, sent,
-            "{name}: the page shows other requests than clients send"
+            "{name}: the page's requests differ from those that clients send"
         );
     }
 }

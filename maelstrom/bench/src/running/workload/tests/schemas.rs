@@ -13,7 +13,7 @@ fn parse_reply(workload: &str, invocation: &Invocation, reply: Json) -> Option<S
     }
     match client.reply(invocation, &reply).ok()? {
         Step::Ok(value) => Some(value.to_string()),
-        other => panic!("expected an end, not {other:?}"),
+        other => panic!("expected a completion, not {other:?}"),
     }
 }
 

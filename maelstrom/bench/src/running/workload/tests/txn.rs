@@ -13,7 +13,7 @@ fn transactions(workload: &dyn Workload) -> Vec<Vec<(String, i64, Value)>> {
             key.as_int().expect("an integer"),
             value.clone(),
         ),
-        _ => panic!("no micro-operation: {micro_op}"),
+        _ => panic!("not a micro-operation: {micro_op}"),
     };
     let transactions = invocations(&history).map(|op| {
         assert_eq!(op.f, "txn");
@@ -82,6 +82,6 @@ fn nodes_are_sent_json_and_their_answer_is_recorded_with_keywords() {
     let reply = json!({ "type": "txn_ok", "txn": txn, "in_reply_to": 1 });
     match client.reply(&invocation, &reply) {
         Ok(Step::Ok(value)) => assert_eq!(value.to_string(), "[[:r 9 [1 2]] [:append 9 3]]"),
-        other => panic!("expected an end, not {other:?}"),
+        other => panic!("expected a completion, not {other:?}"),
     }
 }
