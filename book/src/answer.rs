@@ -1,4 +1,4 @@
-//! The recorded run, its verdict, and the figures that a lesson speaks about.
+//! Simulates a requested run and builds the response: the recording, the verdict and the metrics that lessons quote.
 
 use std::borrow::Cow;
 use std::time::Duration;
@@ -21,10 +21,10 @@ use crate::catalog::Setting;
 use crate::network::Network;
 use crate::question::Complete;
 
-/// The mean time from the beginning of a fault to its end, and to the next one: the default of `eddy test`.
+/// The mean duration of a fault, and the mean gap between faults. This is the default of `eddy test`.
 const FAULT_INTERVAL: Duration = secs(10);
 
-/// What happened.
+/// The response to a [`Question`]: the outcome of one simulated run.
 #[derive(Debug, Serialize)]
 pub struct Answer {
     /// The name of the challenge.
@@ -37,26 +37,26 @@ pub struct Answer {
     pub setting: Setting,
     /// `valid`, `invalid` or `unknown`.
     pub verdict: &'static str,
-    /// Why the run is not valid, as the judge explains it.
+    /// The checker's explanation of why the run is not valid.
     pub explanation: Option<String>,
-    /// What went wrong first, if the records tell it.
+    /// The first anomaly, if the recorded data is enough to explain it.
     pub story: Option<Story>,
-    /// What the run reached.
+    /// The run's metrics.
     pub figures: Vec<Figure>,
-    /// The run as the player reads it, without the bodies of its messages.
+    /// The recording in the player's format, without message bodies.
     pub run: Json,
-    /// The bodies of its messages.
+    /// The message bodies.
     pub bodies: Vec<String>,
 }
 
-/// What went wrong.
+/// The explanation of an anomaly.
 #[derive(Debug, Serialize)]
 pub struct Story {
     /// The name of the anomaly, such as `lost`.
     pub anomaly: String,
-    /// What is wrong, and how it came about.
+    /// A summary of the anomaly and its cause.
     pub headline: String,
-    /// What happened, in the order of time.
+    /// The events that led to the anomaly, in chronological order.
     pub events: Vec<Event>,
     /// The picture for wide screens, as SVG without a style sheet.
     pub wide: String,
@@ -64,29 +64,31 @@ pub struct Story {
     pub narrow: String,
 }
 
-/// An event of a story.
+/// An event in the explanation of an anomaly.
 #[derive(Debug, Serialize)]
 pub struct Event {
     /// The time since the history began, in microseconds.
     pub time: u64,
-    /// A sentence.
+    /// A one-sentence description.
     pub text: String,
 }
 
-/// A number that a run reached.
+/// A metric of a run.
 #[derive(Debug, Serialize)]
 pub struct Figure {
     /// The name, which ends in its unit if there is one: `messages-per-op`, `stable-latency-median-ms`.
     pub name: String,
-    /// The number.
+    /// The measured value.
     pub value: f64,
 }
 
-/// Answers a question. Each message is delivered independently, so that commands can hold, drop and deliver it.
+/// Simulates the requested run. Each message is delivered independently, so that commands can hold, drop and deliver
+/// it.
 ///
 /// # Errors
 ///
-/// The question names something that does not exist, or the workload cannot run so. The text says what was expected.
+/// Returns an error if the request names something that does not exist, or if its options are invalid for the workload.
+/// The message describes what was expected.
 pub fn answer(question: &Question) -> Result<Answer, String> {
     if question.own {
         return Err("only a conversation can run nodes of one's own".to_owned());
@@ -94,14 +96,14 @@ pub fn answer(question: &Question) -> Result<Answer, String> {
     answer_complete(question.complete(Network::Independent)?)
 }
 
-/// Answers a question of which nothing is open.
+/// Simulates a request whose defaults have been resolved.
 pub(crate) fn answer_complete(complete: Complete) -> Result<Answer, String> {
     let run = perform(&complete)?;
     Ok(Answer::of(&run, complete))
 }
 
 impl Answer {
-    /// Says what happened in the run of a question.
+    /// Builds the response for a finished run.
     pub(crate) fn of(run: &Run, question: Complete) -> Answer {
         let table = run.message_table();
         let story = Explanation::of(run.results(), run.history(), Some(&table));
@@ -129,7 +131,7 @@ impl Answer {
     }
 }
 
-/// Performs the run of a question.
+/// Runs the simulation for a resolved request.
 pub(crate) fn perform(question: &Complete) -> Result<Run, String> {
     let make = question.step.nodes();
     let (simulation, mut load) = prepare(question);
@@ -141,7 +143,7 @@ pub(crate) fn perform(question: &Complete) -> Result<Run, String> {
     Ok(simulation.run_once(load))
 }
 
-/// Returns the simulation of a question, without its nodes, and what the clients do.
+/// Returns the simulation for a request, without its nodes, and the client load.
 pub(crate) fn prepare(question: &Complete) -> (Simulation, Load) {
     let Complete { setting, .. } = question;
     let load = Load::of_any(question.challenge.workload.clone());
@@ -158,7 +160,7 @@ pub(crate) fn prepare(question: &Complete) -> (Simulation, Load) {
         .latency(Latency::constant(ms(setting.latency_ms)))
         .record_all_messages()
         .watch_states();
-    // An adversary that is the only source of requests numbers its keys and values from 0, so they fit into pictures.
+    // If the adversary is the only source of requests, it numbers its keys and values from 0, so they fit in pictures.
     let commands = &question.commands;
     if setting.rate > 0.0 || !commands.is_empty() || commands.controls_messages() {
         simulation = simulation.commands(commands.clone());

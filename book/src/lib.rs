@@ -1,8 +1,9 @@
-//! The challenges as clusters that run where they are read: one question, one answer.
+//! The simulator behind the book. It takes a request ([`Question`]), runs a challenge's cluster in virtual time, and
+//! returns a response ([`Answer`]).
 //!
-//! A simulated run is a function of its seed and its commands. So a page that shows a cluster keeps nothing alive: a command
-//! at some moment is one line more in the question, and the answer is computed anew. Everything before that moment stays
-//! as it was.
+//! A simulated run is a function of its seed and its commands, so a page does not need to keep a cluster running. To
+//! inject a command, the page adds a line to the request and repeats the simulation. Everything before the command's
+//! time stays the same.
 //!
 //! ```
 //! let question = book::Question {
@@ -18,14 +19,14 @@
 //! assert_eq!(answer.verdict, "invalid", "flooding loses values in a partition");
 //! ```
 //!
-//! The program `glomers-book` answers a question on each line of its input, natively and as a WebAssembly module, which
-//! the pages of the book run in the browser. Both give the same run, message for message.
+//! The `glomers-book` program handles one request per input line. It runs natively, and in the browser as a WebAssembly
+//! module. Both builds produce the same run, message for message.
 //!
 //! # Reading order
 //!
-//! `question.rs` and `answer.rs`, what goes in and what comes out; `catalog/`, the challenges with their steps;
-//! `own/`, clusters whose nodes are programs of the reader;
-//! `pictures/`, what the READMEs of lessons show of their runs.
+//! Start with `question.rs` and `answer.rs`, which define the request and the response. `catalog/` lists the challenges
+//! and their steps. `own/` runs nodes that the reader has written. `pictures/` generates the pictures and numbers in
+//! the lessons.
 
 mod answer;
 pub mod catalog;

@@ -1,4 +1,4 @@
-//! `glomers-book`: answers questions about clusters, one on each line of its input.
+//! `glomers-book`: reads one simulation request per line, and prints one response per line.
 
 use std::io::{self, BufRead, Write};
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -36,8 +36,8 @@ fn main() -> ExitCode {
     }
 }
 
-/// Answers one line of the input: the entry for pages, which cannot let a program wait for more input. They call it
-/// once [`main`] has ended.
+/// Handles one line of input. This is the entry point for web pages, which cannot let a program block on input. Pages
+/// call it after [`main`] has returned.
 #[cfg(target_family = "wasm")]
 #[expect(unsafe_code, reason = "a page finds the function by its name")]
 #[unsafe(no_mangle)]
@@ -50,7 +50,7 @@ pub extern "C" fn turn() {
         Ok(_) => CONVERSATION.with_borrow_mut(|conversation| conversation.turn(&line)),
         Err(error) => json!({ "error": error.to_string() }).to_string(),
     };
-    // The page sees an empty answer.
+    // If the write fails, the page sees an empty response.
     let _ = io::stdout().write_all(answer.as_bytes());
 }
 
@@ -62,7 +62,7 @@ fn answer_all() -> io::Result<()> {
         if line.trim().is_empty() {
             continue;
         }
-        // Nodes are programs that may panic, and the next question is another one.
+        // A node may panic, which must not affect later requests.
         let answer = catch_unwind(AssertUnwindSafe(|| conversation.turn(&line)));
         let answer = answer.unwrap_or_else(|_| {
             json!({ "error": "the simulation panicked; its message is on standard error" })

@@ -1,4 +1,4 @@
-//! The two networks on which a run can take place.
+//! The two network models that a run can use.
 
 use eddy_bench::steering::Schedule;
 use serde::Deserialize;

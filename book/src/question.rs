@@ -1,4 +1,4 @@
-//! What happens if this program runs with this seed and these commands?
+//! The request for a simulated run, with its validation and defaults.
 
 use std::collections::BTreeMap;
 
@@ -11,22 +11,22 @@ use serde::{Deserialize, Serialize};
 use crate::catalog::{self, Challenge, Setting, Step};
 use crate::network::Network;
 
-/// The greatest number of nodes: a run with more takes longer than a reader waits.
+/// The maximum number of nodes. A larger run would keep the reader waiting too long.
 const MAX_NODES: usize = 50;
 
-/// The greatest rate, in operations per second.
+/// The maximum rate, in operations per second.
 const MAX_RATE: f64 = 1000.0;
 
-/// The greatest latency, in milliseconds.
+/// The maximum latency, in milliseconds.
 const MAX_LATENCY_MS: u64 = 10_000;
 
-/// The greatest length of the main phase, in seconds.
+/// The maximum duration of the main phase, in seconds.
 const MAX_SECONDS: u64 = 120;
 
-/// The greatest number of client threads.
+/// The maximum number of client threads.
 const MAX_CLIENTS: usize = 1000;
 
-/// A question about a run. What it leaves open is as the challenge's lesson has it.
+/// A request for a simulated run. Omitted fields take their defaults from the catalog.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Question {
@@ -35,7 +35,7 @@ pub struct Question {
     /// The name of the step; by default the last one.
     #[serde(default)]
     pub step: Option<String>,
-    /// The seed of all random draws; 1 by default.
+    /// The random seed; 1 by default.
     #[serde(default)]
     pub seed: Option<u64>,
     /// The number of nodes.
@@ -44,37 +44,37 @@ pub struct Question {
     /// Operations per second, over all clients. With 0, only the commands and the adversary send requests.
     #[serde(default)]
     pub rate: Option<f64>,
-    /// The time that a message between two nodes takes, in milliseconds.
+    /// The one-way latency between nodes, in milliseconds.
     #[serde(default)]
     pub latency_ms: Option<u64>,
     /// The length of the main phase, in seconds.
     #[serde(default)]
     pub seconds: Option<u64>,
-    /// What is done to the cluster: the lines of a [schedule](eddy_bench::steering).
+    /// The commands to apply to the cluster, as lines of a [schedule](eddy_bench::steering).
     #[serde(default)]
     pub commands: String,
-    /// Faults at random times, by the names that `eddy test --nemesis` takes, such as `partition`.
+    /// Randomly timed faults, named as in `eddy test --nemesis`, such as `partition`.
     #[serde(default)]
     pub faults: Vec<String>,
-    /// The number of client threads; by default that of the workload.
+    /// The number of client threads. The workload determines the default.
     #[serde(default)]
     pub concurrency: Option<usize>,
-    /// The share of operations that must succeed: `total`, or a number from 0 to 1.
+    /// The fraction of operations that must succeed: `total`, or a number from 0 to 1.
     #[serde(default)]
     pub availability: Option<String>,
     /// Options of the workload, such as `consistency-models`.
     #[serde(default)]
     pub options: BTreeMap<String, String>,
-    /// Whether the nodes are programs of the asking side, which a [`Conversation`](crate::Conversation) runs. The step
-    /// then only says what the rest of the question leaves open.
+    /// Whether the caller executes the nodes itself, through a [`Conversation`](crate::Conversation). If so, the step
+    /// only supplies defaults for the other fields.
     #[serde(default)]
     pub own: bool,
-    /// Whether the answer is to leave out the recorded run.
+    /// Whether to omit the recording from the response.
     #[serde(default)]
     pub brief: bool,
 }
 
-/// A question of which nothing is open.
+/// A validated [`Question`] with all defaults filled in.
 pub(crate) struct Complete {
     pub challenge: Challenge,
     pub step: Step,
@@ -92,7 +92,7 @@ pub(crate) struct Complete {
 }
 
 impl Complete {
-    /// Keeps the part of the run that a token of the shrinker names, if there is one.
+    /// Applies the reduction that a shrinker token describes, if a token is given.
     pub fn shrunk_to(self, token: Option<&str>) -> Result<Complete, String> {
         let shrunk = token.map(str::parse).transpose();
         Ok(Complete {
@@ -103,7 +103,7 @@ impl Complete {
 }
 
 impl Question {
-    /// Asks about the last step of a challenge as its lesson has it.
+    /// Creates a request for the last step of a challenge, with default settings.
     pub fn about(challenge: &str) -> Question {
         Question {
             challenge: challenge.to_owned(),
@@ -156,7 +156,7 @@ impl Question {
         })
     }
 
-    /// Returns the options of the challenge and those of the question, which come last.
+    /// Returns the challenge's workload options, followed by the request's.
     fn options_of(&self, challenge: &Challenge) -> Result<Vec<(String, String)>, String> {
         let specs = challenge.workload.options();
         for (name, value) in &self.options {

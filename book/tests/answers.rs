@@ -1,4 +1,4 @@
-//! Questions and their answers, without a browser.
+//! Tests the simulator's requests and responses natively, without a browser.
 
 use book::{Answer, Conversation, Question, answer, catalog};
 use eddy_bench::net::Latency;
@@ -6,7 +6,7 @@ use eddy_bench::simulation::{Load, Simulation, ms, secs};
 use eddy_bench::workload::Broadcast;
 use serde_json::{Value as Json, json};
 
-/// The middle of the run without a link between the halves.
+/// A schedule that splits the cluster in two from 3 s to 6 s.
 const SPLIT: &str = r#"
 {"at":3,"do":"cut","groups":[["n0","n1","n2"],["n3","n4"]]}
 {"at":6,"do":"heal"}
@@ -33,7 +33,7 @@ fn every_correct_step_is_valid_and_every_solution_says_its_state() {
                 "{} {}: {why}",
                 challenge.name, step.name
             );
-            // A node of echo keeps nothing.
+            // An echo node has no state.
             let is_solution = Some(&step.name) == challenge.steps.last().map(|last| &last.name);
             if is_solution && challenge.name != "echo" {
                 let states = answer.run["states"].as_array();

@@ -1,6 +1,6 @@
-//! The pictures, metrics, output and code of the lessons are those of the programs.
+//! Checks that the pictures, metrics, output and code in the lessons match the programs.
 //!
-//! `make pictures` brings them up to date, and `make pictures LESSON=broadcast` those of one lesson.
+//! `make pictures` updates all lessons, and `make pictures LESSON=broadcast` updates one.
 
 use std::collections::BTreeMap;
 use std::fs::{self, read_to_string};
@@ -52,7 +52,7 @@ fn lines(text: &str) -> Vec<&str> {
     text.lines().map(str::trim).collect()
 }
 
-/// Returns the Rust files in a folder, as lines.
+/// Returns the contents of all Rust files under a directory.
 fn sources(folder: &Path) -> Vec<String> {
     let mut found = Vec::new();
     for entry in folder.read_dir().expect("a challenge has sources") {
@@ -66,7 +66,7 @@ fn sources(folder: &Path) -> Vec<String> {
     found
 }
 
-/// A line with `// …` stands for code that the lesson leaves out.
+/// A line with `// …` marks code that the lesson omits.
 #[test]
 fn code_in_lessons_is_that_of_the_sources() {
     for folder in challenges() {
@@ -90,7 +90,7 @@ fn code_in_lessons_is_that_of_the_sources() {
     }
 }
 
-/// Returns the generated README of an echo lesson with this text and these further lines in its only run.
+/// Generates the README of a one-run echo lesson from `readme`. `claims` is appended to the run's TOML table.
 fn generate(case: &str, readme: &str, claims: &str) -> Result<String, String> {
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("lessons/{case}/echo"));
     let script = format!("[[run]]\nstep = 'runtime'\nseconds = 1\n{claims}");
@@ -162,7 +162,7 @@ fn replay_prints_responses_metrics_and_the_verdict() {
     assert!(unknown.contains("it has copies, "), "{unknown}");
 }
 
-/// Returns the lin-kv lesson's run with the adversary, as `lesson.toml` has it.
+/// Returns the adversary run from the lin-kv lesson's `lesson.toml`.
 fn figure_8() -> toml::Table {
     let script = include_str!("../../challenges/lin-kv/lesson.toml");
     let script: toml::Table = script.parse().unwrap();

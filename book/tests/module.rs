@@ -1,4 +1,4 @@
-//! The WebAssembly module gives the same answers as the native program.
+//! Checks that the WebAssembly module gives the same responses as the native program.
 
 #[path = "rig/module.rs"]
 mod module;
@@ -11,7 +11,7 @@ use book::{Question, answer};
 use module::skipped;
 use serde_json::Value as Json;
 
-/// Runs the module as the pages do, with questions on standard input.
+/// Runs the module as the pages do, with requests on standard input.
 const SCRIPT: &str = "
 import { readFileSync } from 'node:fs';
 const [script, module] = process.argv.slice(1);
@@ -52,7 +52,7 @@ fn in_node(module: &Path) -> Option<String> {
     Some(String::from_utf8(ended.stdout).expect("answers are text"))
 }
 
-/// Returns the first place at which two answers differ, with what each has there.
+/// Describes the first difference between two responses, with its path and both values.
 fn difference(native: &Json, of_module: &Json, place: &str) -> Option<String> {
     let differ = |key: &str, a: &Json, b: &Json| difference(a, b, &format!("{place} {key}"));
     match (native, of_module) {

@@ -1,4 +1,4 @@
-//! What all pages load: the style sheet, the scripts, and the clusters as a packed module.
+//! Writes the assets that all pages share: the style sheet, the scripts and the compressed WebAssembly simulator.
 
 use std::fs;
 use std::io::Write;
@@ -14,7 +14,7 @@ use serde_json::json;
 
 use crate::page::PREVIEW;
 
-/// The style sheets: those of `eddy`'s pages, and the book's own, which comes last.
+/// The style sheets of Eddy's pages, followed by the book's own.
 const STYLES: [&str; 4] = [
     "maelstrom/src/report/assets/page.css",
     "maelstrom/src/report/assets/cluster/cluster.css",
@@ -22,13 +22,13 @@ const STYLES: [&str; 4] = [
     "book/site/assets/book.css",
 ];
 
-/// The program that unpacks the clusters, which is beside them.
+/// The file name of the WebAssembly decompressor, which is built in the same directory as the simulator.
 const UNPACKER: &str = "book-unpack.wasm";
 
-/// The part of the module that repetitions are looked for in, in bytes: all of it. Unpacking takes that much memory.
+/// The size of the LZMA dictionary in bytes. It covers the whole module, and decompression needs this much memory.
 const DICTIONARY: u32 = 8 << 20;
 
-/// Writes them into the root of the site. A draft is compressed faster, and less.
+/// Writes the assets to the root of the site. A draft build uses faster, weaker compression.
 pub fn write(repository: &Path, module: &Path, out: &Path, is_draft: bool) -> Result<()> {
     let styles = STYLES
         .iter()
@@ -40,7 +40,7 @@ pub fn write(repository: &Path, module: &Path, out: &Path, is_draft: bool) -> Re
     let clusters = lzma(&read(module)?, if is_draft { 0 } else { 9 })?;
     fs::write(out.join("unpack.wasm.gz"), &unpacker)?;
     fs::write(out.join("clusters.wasm.lzma"), &clusters)?;
-    // The same for pages that are opened from a file.
+    // Pages opened from a `file:` URL load the same two files from a script instead.
     let both = [unpacker, clusters].map(|packed| BASE64_STANDARD.encode(packed));
     let script = format!("globalThis.CLUSTERS = {};\n", json!(both));
     fs::write(out.join("clusters.js"), script)?;
@@ -49,7 +49,7 @@ pub fn write(repository: &Path, module: &Path, out: &Path, is_draft: bool) -> Re
     bundle(repository, out)
 }
 
-/// Writes the scripts, the editor's style sheet and the licences of the bundled libraries.
+/// Writes the scripts, the editor's style sheet and the licenses of the bundled libraries.
 fn bundle(repository: &Path, out: &Path) -> Result<()> {
     ensure!(
         repository.join("book/node_modules").is_dir(),

@@ -1,19 +1,19 @@
-//! Finds the code of a lesson in the sources, so that it is always that of the program.
+//! Locates a lesson's code excerpts in the source files, so that the page can link to them.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::Result;
 
-/// The line of a lesson that stands for lines which it leaves out. What follows may stand elsewhere.
+/// Marks omitted lines in an excerpt. The code after the marker may come from anywhere else.
 const LEFT_OUT: &str = "// …";
 
-/// A place in the sources.
+/// A location in a source file.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Place {
-    /// The file.
+    /// The path of the file.
     pub file: PathBuf,
-    /// The number of the first line, from 1.
+    /// The 1-based number of the first line.
     pub line: usize,
 }
 
@@ -21,7 +21,7 @@ pub struct Place {
 pub struct Sources(Vec<(PathBuf, String)>);
 
 impl Sources {
-    /// Reads all Rust files in a folder, in order of their paths.
+    /// Reads all Rust files under a directory, sorted by path.
     pub fn read(folder: &Path) -> Result<Sources> {
         let mut sources = Vec::new();
         let mut folders = vec![folder.to_owned()];
@@ -40,7 +40,7 @@ impl Sources {
         Ok(Sources(sources))
     }
 
-    /// Returns where code begins. Indentation does not matter.
+    /// Returns the location at which `code` starts, ignoring indentation.
     pub fn find(&self, code: &str) -> Option<Place> {
         let begin = code.split(LEFT_OUT).next()?;
         self.0
@@ -48,7 +48,7 @@ impl Sources {
             .find_map(|(file, text)| place_in(file, text, begin))
     }
 
-    /// Returns where the first of several items of a file begins. They need not be adjacent in the file.
+    /// Returns the location of the first of `items` in `file`. The items need not be adjacent in the file.
     pub fn find_items(&self, file: &Path, items: &str) -> Option<Place> {
         let (file, text) = self.0.iter().find(|(path, _)| path.ends_with(file))?;
         place_in(file, text, items.split("\n\n").next()?)

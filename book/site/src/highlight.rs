@@ -1,4 +1,4 @@
-//! Highlights Rust and JSON, with a class for keywords, comments and strings.
+//! Highlights Rust and JSON, with CSS classes for keywords, comments and strings.
 
 use maud::{Markup, PreEscaped, html};
 
@@ -8,7 +8,7 @@ const KEYWORDS: [&str; 32] = [
     "return", "self", "Self", "struct", "trait", "true", "use", "where", "while",
 ];
 
-/// The class and the length of a token.
+/// A token's CSS class and its length in bytes.
 type Token = (Option<&'static str>, usize);
 
 /// Returns Rust code as HTML.
@@ -41,7 +41,7 @@ fn highlighted(code: &str, token: impl Fn(&str) -> Token) -> Markup {
     PreEscaped(out)
 }
 
-/// Returns the class and the length of what the code begins with.
+/// Returns the first token of `code`.
 fn token(code: &str) -> Token {
     let word = |text: &str| {
         text.find(|c: char| !(c.is_alphanumeric() || c == '_'))

@@ -1,4 +1,5 @@
-//! Renders a Markdown file: links lead to the site, code to its place in the sources, and commands become buttons.
+//! Renders Markdown as HTML. Links are rewritten for the site, code excerpts link to their source, and commands become
+//! buttons.
 
 mod script;
 
@@ -15,24 +16,25 @@ pub use self::script::Script;
 use crate::excerpt::Place;
 use crate::highlight;
 
-/// What a rendered file needs to know of its surroundings.
+/// Resolves the links and code excerpts of the file that is being rendered.
 pub trait Surroundings {
-    /// Returns the address of what a relative link leads to.
+    /// Returns the site URL for a relative link.
     fn link(&mut self, link: &str) -> String;
 
-    /// Returns the place of code in the sources, and the address of its page. `file` is where its block says it is.
+    /// Returns the source location of `code` and the URL of that source file's page. `file` is the path in the code
+    /// block's info string.
     fn place(&mut self, file: Option<&str>, code: &str) -> Option<(Place, String)>;
 }
 
 /// A rendered file.
 pub struct Rendered {
-    /// The content.
+    /// The rendered HTML.
     pub html: String,
     /// The text of the first heading.
     pub title: String,
     /// The text of the first paragraph.
     pub question: String,
-    /// The link of the first picture, as the file has it.
+    /// The path of the first image, as written in the Markdown.
     pub picture: Option<String>,
 }
 
@@ -57,14 +59,14 @@ pub fn render_lesson(
     Ok(writer.finish())
 }
 
-/// Renders a part of a lesson for another page in the lesson's directory. Its commands become links to the lesson.
+/// Renders part of a lesson for another page in the lesson's directory. Commands become links to the lesson.
 pub fn render_hint(text: &str, script: &Script, around: &mut dyn Surroundings) -> String {
     Writer::read(text, Commands::Links(script), around)
         .finish()
         .html
 }
 
-/// What becomes of the commands that replay a scenario.
+/// How to render the commands that replay a scenario.
 #[derive(Clone, Copy)]
 enum Commands<'a> {
     Text,
@@ -82,11 +84,11 @@ struct Writer<'a, 't> {
     question: Option<String>,
     picture: Option<String>,
     events: Vec<Event<'t>>,
-    /// The text of the paragraph or heading so far, without markup.
+    /// The text of the current paragraph or heading, without markup.
     plain: String,
-    /// How often each identifier of a heading was used.
+    /// How many times each heading ID has been used.
     ids: BTreeMap<String, usize>,
-    /// The language and the text of the code block so far.
+    /// The info string and the text of the current code block.
     code: Option<(String, String)>,
 }
 
@@ -207,7 +209,7 @@ impl<'a, 't> Writer<'a, 't> {
         self.events.push(Event::Html(CowStr::from(text)));
     }
 
-    /// Gives the heading the identifier that GitHub gives it, so that links to it work.
+    /// Gives the heading the same ID as GitHub does, so that existing links work.
     fn end_heading(&mut self, level: HeadingLevel) {
         let slug = slug(&self.plain);
         let count = self.ids.entry(slug.clone()).or_default();
@@ -247,7 +249,8 @@ impl<'a, 't> Writer<'a, 't> {
         }
     }
 
-    /// Returns the button or link for a command that replays a scenario, and notes an error if the script lacks it.
+    /// Returns the button or link for a command that replays a scenario. Records an error if the script cannot resolve
+    /// the command.
     fn command(&mut self, code: &str, starts_sentence: bool) -> Option<Markup> {
         let markup = match self.commands {
             Commands::Text => Ok(None),
@@ -266,7 +269,7 @@ impl<'a, 't> Writer<'a, 't> {
             })
     }
 
-    /// Renders a fenced block. Its info string is a language, which a source file and its items may follow.
+    /// Renders a fenced block. The info string is a language, optionally followed by a source file and item names.
     fn code_block(&mut self, info: &str, code: &str) -> String {
         let mut words = info.split_whitespace();
         let markup = match words.next() {
@@ -289,7 +292,7 @@ impl<'a, 't> Writer<'a, 't> {
         }
     }
 
-    /// Renders a command with its output. If the command replays a scenario, its button follows.
+    /// Renders a command and its output, followed by a button if the command replays a scenario.
     fn output_block(&mut self, code: &str) -> Markup {
         let prompt = code.lines().next().unwrap_or_default();
         let command = self.command(prompt.trim_start_matches("$ "), true);
@@ -302,7 +305,7 @@ impl<'a, 't> Writer<'a, 't> {
     }
 }
 
-/// Renders each line as a row that wraps below its own indentation. The text column is narrower than the code.
+/// Renders each line as a row with a hanging indent, because long lines of code wrap in the narrow text column.
 fn rows(code: &str, render: impl Fn(&str) -> Markup) -> Markup {
     html! {
         @for line in code.split_inclusive('\n') {
@@ -312,7 +315,7 @@ fn rows(code: &str, render: impl Fn(&str) -> Markup) -> Markup {
     }
 }
 
-/// Returns the identifier of a heading as GitHub makes it.
+/// Returns the ID that GitHub generates for a heading.
 fn slug(text: &str) -> String {
     let kept = text
         .chars()

@@ -1,14 +1,14 @@
-//! `book-site`: builds the static site of the book, and serves it on this machine.
+//! `book-site`: builds the book's static site and serves it locally.
 //!
-//! The lessons are the READMEs of `challenges/`; there is no second text. A page is written for each of them, and for
-//! every file of the repository that a page links to, so all links work without a network.
+//! The lessons are the READMEs in `challenges/`. The site has a page for each lesson and for every repository file that
+//! a page links to, so all links work offline.
 //!
 //! - `site.rs` follows the links from file to file;
-//! - `lesson.rs` renders a README, `excerpt.rs` finds its code in the sources, `highlight.rs` colours it;
+//! - `lesson.rs` renders a README, `excerpt.rs` finds its code in the sources, `highlight.rs` highlights it;
 //! - `claims.rs` checks the lessons' steps and verdicts against the simulator;
-//! - `own.rs` has the pages on which readers write a node;
-//! - `page.rs` has what pages share;
-//! - `assets.rs` packs what all pages load, and runs `bundle.mjs` to bundle the scripts;
+//! - `own.rs` builds the pages on which readers write a node;
+//! - `page.rs` has the shared page layout;
+//! - `assets.rs` writes the shared assets, and runs `bundle.mjs` to bundle the scripts;
 //! - `serve.rs` serves the site.
 
 mod assets;

@@ -1,5 +1,5 @@
-//! The pages on which readers write a node of their own: the task, an editor, the official tests, and the steps of the
-//! lesson as hints.
+//! Builds the pages on which readers write their own node. Each page has the task, an editor, the official tests, and
+//! the lesson's steps as hints.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -9,7 +9,7 @@ use anyhow::{Context, Result, bail};
 use maud::{Markup, html};
 use serde::{Deserialize, Serialize};
 
-/// The challenges with their protocols, in the order of Gossip Glomers.
+/// The challenges and the paths of their protocol descriptions, in Gossip Glomers order.
 pub const TASKS: [(&str, &str); 6] = [
     (
         "echo",
@@ -37,7 +37,7 @@ pub const TASKS: [(&str, &str); 6] = [
     ),
 ];
 
-/// What a node in JavaScript can do.
+/// The path of the reference for the JavaScript node API.
 pub const API: &str = "book/own/api.md";
 
 /// The directory with the task text of each official challenge, such as `3c.md`.
@@ -60,9 +60,9 @@ async function handle(request, cx) {
 pub struct Test {
     /// The number of the challenge, such as `3d`.
     pub name: String,
-    /// The cluster and its load, as a question has them.
+    /// The cluster and load parameters, as fields of a simulator request.
     question: BTreeMap<&'static str, serde_json::Value>,
-    /// What Fly.io's challenge asks for, by the names of `suites.toml`.
+    /// The performance targets of Fly.io's challenge, keyed by their names in `suites.toml`.
     targets: BTreeMap<String, f64>,
 }
 
@@ -100,10 +100,10 @@ pub fn tests(repository: &Path, workload: &str) -> Result<Vec<Test>> {
     tests.collect()
 }
 
-/// Returns the fields of a question that say the same as options of `eddy test`.
+/// Converts `eddy test` options to the equivalent fields of a simulator request.
 fn question(options: &str) -> Result<BTreeMap<&'static str, serde_json::Value>> {
     let words: Vec<&str> = options.split_whitespace().collect();
-    // The defaults of `eddy test`, which are those of Maelstrom.
+    // These are the defaults of both `eddy test` and Maelstrom.
     let mut question = BTreeMap::from([("latency_ms", 0.into()), ("rate", 5.into())]);
     let (mut own, mut clients) = (BTreeMap::new(), None);
     for pair in words.chunks(2) {
@@ -140,8 +140,8 @@ fn question(options: &str) -> Result<BTreeMap<&'static str, serde_json::Value>> 
     Ok(question)
 }
 
-/// Returns what a challenge asks for, and what its checker requires: the parts of its protocol that are not about the
-/// command line.
+/// Returns two sections of a protocol description: the task and the checker's requirements. The sections about the
+/// command line are omitted.
 pub fn task(repository: &Path, protocol: &str) -> Result<[String; 2]> {
     let text =
         fs::read_to_string(repository.join(protocol)).with_context(|| protocol.to_owned())?;
@@ -152,7 +152,7 @@ pub fn task(repository: &Path, protocol: &str) -> Result<[String; 2]> {
     Ok([task, demands.to_owned()])
 }
 
-/// Returns the steps of a lesson as hints: the name of each, and its text up to the code.
+/// Returns a hint for each step of a lesson: the step's name and its text up to the first code block.
 pub fn hints(lesson: &str) -> Vec<(String, String)> {
     let sections = lesson.split("\n## ").skip(1);
     let steps = sections.filter_map(|section| {
@@ -160,7 +160,7 @@ pub fn hints(lesson: &str) -> Vec<(String, String)> {
         let (number, name) = heading.split_once(". ")?;
         number.parse::<u32>().ok()?;
         let text = text.split("\n```").next().unwrap_or_default();
-        // The code that would follow is in Rust.
+        // The Rust code block is omitted, so the text must not end with a colon.
         let text = match text.trim().strip_suffix(':') {
             Some(announcement) => format!("{announcement}."),
             None => text.trim().to_owned(),
@@ -184,7 +184,7 @@ pub struct Texts<'a> {
     pub hints: Vec<(&'a String, Markup)>,
 }
 
-/// Returns the content of a page beside the cluster. `next` is the address of the next workload's page.
+/// Returns the content that appears next to the cluster view. `next` is the URL of the next workload's page.
 pub fn content(texts: &Texts, next: Option<&str>) -> Markup {
     html! {
         div #parts role="group" aria-label="Parts of the challenge" data-next=[next] {

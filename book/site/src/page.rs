@@ -1,4 +1,4 @@
-//! What pages share: the head, the bar at the top, and the running cluster beside a lesson.
+//! The layout that all pages share: the HTML head, the navigation bar and the cluster view next to a lesson.
 
 use std::path::Path;
 use std::str::FromStr;
@@ -6,13 +6,13 @@ use std::str::FromStr;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use serde_json::Value as Json;
 
-/// The elements of the running cluster, which the scripts fill.
+/// The HTML skeleton of the cluster view, which the scripts populate.
 const STAGE: &str = include_str!("../assets/stage.html");
 
 /// The image of link previews, in the root of the site. `preview.mjs` draws it.
 pub const PREVIEW: &str = "preview.png";
 
-/// The absolute address of the site's root, with a final slash.
+/// The absolute URL of the site's root, with a trailing slash.
 #[derive(Clone)]
 pub struct SiteUrl(String);
 
@@ -32,24 +32,24 @@ impl FromStr for SiteUrl {
 
 /// A page under construction.
 pub struct Page<'a> {
-    /// The title, which the tab of the browser shows.
+    /// The title shown in the browser tab.
     pub title: &'a str,
     /// A sentence or two for search results and link previews.
     pub description: &'a str,
-    /// The way from the page to the root of the site, such as `../../`.
+    /// The relative path from the page to the root of the site, such as `../../`.
     pub root: &'a str,
-    /// The links at the end of the bar at the top.
+    /// The page-specific links in the navigation bar.
     pub nav: Markup,
     /// The content.
     pub content: Markup,
-    /// What the scripts know of the page: its challenge, and the runs that its text speaks about.
+    /// The data for the page's scripts: the challenge and the runs that the text cites.
     pub cluster: Option<Json>,
 }
 
 impl Page<'_> {
-    /// Returns the text of the page, which will be at `address` within the site.
+    /// Returns the HTML of the page. `address` is the page's path within the site.
     ///
-    /// Without the site's `url`, the address of the preview image is relative, which most crawlers ignore.
+    /// Without the site's `url`, the preview image has a relative URL, which most crawlers ignore.
     pub fn render(self, address: &Path, url: Option<&SiteUrl>) -> String {
         let Page {
             title,

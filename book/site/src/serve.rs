@@ -1,4 +1,4 @@
-//! Serves the site on this machine: files, and nothing else.
+//! A minimal static file server for previewing the site locally.
 
 use std::fs::File;
 use std::io::{BufRead, BufReader, Read, Write};
@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 
-/// The types of the files of a site.
+/// The content type for each file extension.
 const TYPES: [(&str, &str); 7] = [
     ("txt", "text/plain; charset=utf-8"),
     ("html", "text/html; charset=utf-8"),
@@ -20,13 +20,13 @@ const TYPES: [(&str, &str); 7] = [
     ("gz", "application/gzip"),
 ];
 
-/// The longest request, in bytes.
+/// The maximum size of a request, in bytes.
 const MAX_REQUEST_BYTES: u64 = 16 << 10;
 
-/// The longest time that a request may take to arrive.
+/// How long to wait for the next bytes of a request.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Serves a directory to this machine only, and prints the address.
+/// Serves a directory on the loopback interface, and prints the URL.
 pub fn serve(root: &Path, port: u16) -> Result<()> {
     let listener =
         TcpListener::bind(("127.0.0.1", port)).with_context(|| format!("port {port}"))?;
@@ -37,7 +37,7 @@ pub fn serve(root: &Path, port: u16) -> Result<()> {
     )?;
     for stream in listener.incoming().flatten() {
         let root = root.to_owned();
-        // A browser that goes away is no failure.
+        // Errors are ignored, because a browser may disconnect at any time.
         thread::spawn(move || drop(answer(&root, stream)));
     }
     Ok(())
@@ -47,7 +47,7 @@ fn answer(root: &Path, mut stream: TcpStream) -> std::io::Result<()> {
     stream.set_read_timeout(Some(REQUEST_TIMEOUT))?;
     let mut lines = BufReader::new((&stream).take(MAX_REQUEST_BYTES)).lines();
     let request = lines.next().transpose()?.unwrap_or_default();
-    // The headers are read, since a closed connection with unread bytes loses the answer.
+    // Drain the headers. Closing a socket with unread data resets the connection, which can discard the response.
     for line in lines {
         if line?.is_empty() {
             break;
@@ -79,7 +79,7 @@ fn answer(root: &Path, mut stream: TcpStream) -> std::io::Result<()> {
     Ok(())
 }
 
-/// Returns the file of an address, which must be within the root.
+/// Returns the file for a URL, or `None` if the file is missing or outside `root`.
 fn path(root: &Path, url: &str) -> Option<PathBuf> {
     let url = url.split(['?', '#']).next()?;
     let relative = Path::new(url.trim_start_matches('/'));

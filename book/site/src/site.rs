@@ -1,4 +1,4 @@
-//! The pages of the site: the lessons, and every file of the repository that a page links to.
+//! Generates the site's pages: one for each lesson, and one for every repository file that a page links to.
 
 mod course;
 
@@ -16,10 +16,10 @@ use crate::lesson::{self, Script, Surroundings};
 use crate::page::{Page, SiteUrl};
 use crate::{assets, claims, highlight, own};
 
-/// Files that are shown as they are.
+/// The extensions of image files, which are copied unchanged.
 const PICTURES: [&str; 4] = ["svg", "png", "jpg", "gif"];
 
-/// How the site is built. The command line's help describes each field.
+/// The build options. The command's `--help` describes each field.
 pub struct Options<'a> {
     pub module: &'a Path,
     pub out: &'a Path,
@@ -50,7 +50,7 @@ pub fn build(repository: &Path, options: &Options) -> Result<usize> {
         seen: BTreeSet::new(),
         waiting: Vec::new(),
     };
-    // A lesson that links to another one must not ask for a second page of it.
+    // Mark the lessons as seen, so that links between lessons do not queue duplicate pages.
     let file = |name: &str| Path::new("challenges").join(name).join("README.md");
     site.seen
         .extend(LESSONS.iter().map(|entry| file(entry.name)));
@@ -73,7 +73,7 @@ pub fn build(repository: &Path, options: &Options) -> Result<usize> {
     Ok(site.seen.len() + 1)
 }
 
-/// Makes an empty directory. An earlier site in it is removed, and anything else stays.
+/// Ensures that `out` is an empty directory. Deletes a previously built site, but fails if `out` has other contents.
 fn clear(out: &Path) -> Result<()> {
     let is_empty = fs::read_dir(out).map_or(true, |mut entries| entries.next().is_none());
     if !is_empty {
@@ -91,16 +91,16 @@ struct Site<'a> {
     url: Option<&'a SiteUrl>,
     /// The files that have a page, relative to the repository.
     seen: BTreeSet<PathBuf>,
-    /// Those of them whose page is not written yet.
+    /// The files in `seen` whose pages have not been written yet.
     waiting: Vec<PathBuf>,
 }
 
-/// The surroundings of one file.
+/// Resolves the links and code excerpts of one file.
 struct Around<'a, 'b> {
     site: &'a mut Site<'b>,
-    /// The file in which the text stands, which its links begin from.
+    /// The file that contains the text. Links are relative to this file.
     file: &'a Path,
-    /// The file or page in whose place the text is shown.
+    /// The page on which the text appears, or the file from which that page is generated.
     page: &'a Path,
     sources: Option<Sources>,
 }
@@ -237,7 +237,7 @@ impl Site<'_> {
         self.write(&page, content)
     }
 
-    /// Renders a text of `file` for another page.
+    /// Renders text from `file` for display on `page`.
     fn prose(&mut self, text: &str, file: &Path, page: &Path) -> PreEscaped<String> {
         let mut around = Around {
             site: self,
@@ -248,7 +248,7 @@ impl Site<'_> {
         PreEscaped(lesson::render(text, &mut around).html)
     }
 
-    /// Writes the first page, which lists the lessons.
+    /// Writes the index page, which lists the lessons.
     fn index(&mut self, lessons: &[Card]) -> Result<()> {
         let links = self.links(Path::new("index"));
         let page = Page {
@@ -272,7 +272,7 @@ impl Site<'_> {
         }
     }
 
-    /// Returns the address of what a link in a file leads to, from a page that shows it. The other page is written later.
+    /// Converts a link in `file` to a URL relative to `page`, and queues the target so that its page is written later.
     fn link(&mut self, file: &Path, page: &Path, link: &str) -> String {
         if link.contains("://") || link.starts_with('#') || link.starts_with("mailto:") {
             return link.to_owned();
@@ -296,7 +296,7 @@ impl Site<'_> {
         format!("{up}{}{anchor}", self.address(&target).display())
     }
 
-    /// Returns the file of the site that shows a file or folder of the repository.
+    /// Returns the site path for a file or directory of the repository.
     fn address(&self, target: &Path) -> PathBuf {
         let extension = target
             .extension()
@@ -334,7 +334,7 @@ impl Site<'_> {
         } else {
             let text = String::from_utf8_lossy(&fs::read(&full)?).into_owned();
             match extension {
-                // A template is not a text yet.
+                // Templates contain placeholders, so they are shown as source.
                 "md" if !text.contains("@CRATE@") => {
                     let mut around = Around {
                         site: self,
@@ -396,7 +396,7 @@ impl Site<'_> {
     }
 }
 
-/// Shows a source file with the numbers of its lines, to which links lead.
+/// Renders a source file with line numbers that links can target.
 fn code(file: &Path, text: &str) -> Markup {
     let is_rust = file.extension().is_some_and(|extension| extension == "rs");
     html! {

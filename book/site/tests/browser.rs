@@ -67,7 +67,7 @@ fn pages_work_in_browsers() {
     let Some(module) = module::module() else {
         return;
     };
-    // The smoke tests look for the same programs, and leave out a browser that is missing.
+    // The smoke tests look for the same programs, and skip any browser that is missing.
     if !["firefox-esr", "firefox"].into_iter().any(is_on_path) {
         skipped("the smoke test in Firefox needs firefox-esr or firefox on the PATH");
     }

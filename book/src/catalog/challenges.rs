@@ -1,4 +1,4 @@
-//! The list of challenges. A new one needs an entry here.
+//! The list of challenges. Add an entry here for each new challenge.
 
 use std::rc::Rc;
 use std::sync::Arc;
@@ -15,7 +15,7 @@ use super::{Challenge, MakeNode, Setting, Step, steps};
 /// The time that a simulated disk takes to make a write durable.
 const SYNC: Duration = ms(1);
 
-/// Five nodes and a few operations a second, so that each message can be followed.
+/// Five nodes and a few operations per second, so that a reader can follow each message.
 const CALM: Setting = Setting {
     nodes: 5,
     rate: 3.0,
@@ -23,7 +23,7 @@ const CALM: Setting = Setting {
     seconds: 12,
 };
 
-/// Three nodes, as a group that decides by majority has.
+/// Three nodes, the smallest cluster in which a majority survives a failure.
 const THREE: Setting = Setting {
     nodes: 3,
     rate: 5.0,
@@ -31,13 +31,13 @@ const THREE: Setting = Setting {
     ..CALM
 };
 
-/// Returns all challenges, in the order in which they are read.
+/// Returns all challenges in reading order.
 pub fn all() -> Vec<Challenge> {
     vec![
         challenge(
             "echo",
             workload::Echo,
-            // The step by hand is a whole program, which cannot run in here.
+            // The `by_hand` step is a standalone program, so it cannot run in the simulator.
             vec![Step::new(
                 "runtime",
                 "The runtime, which calls the node",
@@ -100,7 +100,7 @@ pub fn all() -> Vec<Challenge> {
                 any(jobs::Jobs::new(cx, policy))
             }),
         )
-        // Jobs of half a second, so that there are few.
+        // Jobs take about half a second, so that there are few of them.
         .with_options(&[("ms-per-unit", "100")]),
     ]
 }
@@ -127,7 +127,7 @@ fn any(node: impl IntoNode) -> Result<AnyNode> {
     node.into_node().map(AnyNode::new)
 }
 
-/// A step whose nodes have disks, which survive them.
+/// Creates a step whose nodes have disks that survive restarts.
 fn on_disks(
     name: &str,
     summary: &str,
@@ -144,7 +144,7 @@ fn on_disks(
     })
 }
 
-/// The steps that an option of a challenge's program names, whose nodes have disks.
+/// Creates a step for each variant of the command-line enum `S`. The nodes have disks.
 fn steps_on_disks<S: ValueEnum + Copy + 'static>(
     setting: Setting,
     node: impl Fn(S, &Context, MemoryDisk) -> Result<AnyNode> + Copy + 'static,
@@ -182,8 +182,8 @@ fn registers() -> Vec<Step> {
         let options = Options::with_request_timeout(REQUEST_TIMEOUT);
         step.node(cx, || Ok(disk), options)
     });
-    // It opens a disk like the other steps, so it gets the same random numbers as `simple` and runs alike up to
-    // the wrong commit.
+    // This step opens a disk like the others, so it gets the same random numbers as `simple` and behaves identically
+    // until the incorrect commit.
     let flawed = on_disks(
         "no-term-check",
         "The one-file Raft without the term check. Wrong: a committed entry can be overwritten",

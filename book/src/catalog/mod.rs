@@ -1,4 +1,4 @@
-//! The challenges with their steps, and the runs that their lessons speak about.
+//! The catalog of challenges, with the steps and default settings of their lessons.
 
 mod challenges;
 
@@ -12,15 +12,15 @@ use serde::Serialize;
 
 pub use challenges::all;
 
-/// Makes a node of a cluster.
+/// A factory for the nodes of one cluster.
 pub(crate) type MakeNode = Rc<dyn Fn(&Context) -> Result<AnyNode>>;
 
 /// A challenge.
 #[derive(Clone, Serialize)]
 pub struct Challenge {
-    /// The name, which is that of its folder in `challenges/`.
+    /// The name of the challenge's directory in `challenges/`.
     pub name: &'static str,
-    /// The workload that tests it.
+    /// The workload that tests the challenge.
     #[serde(serialize_with = "workload_name")]
     pub workload: AnyWorkload,
     /// The requests that clients send.
@@ -32,21 +32,21 @@ pub struct Challenge {
     pub steps: Vec<Step>,
 }
 
-/// A program of a lesson.
+/// One of the successive implementations in a lesson.
 #[derive(Clone, Serialize)]
 pub struct Step {
-    /// The name, as `--strategy` takes it.
+    /// The name, as passed to `--strategy`.
     pub name: String,
-    /// The other names that `--strategy` takes for it.
+    /// The other names that `--strategy` accepts for this step.
     #[serde(skip)]
     aliases: Vec<String>,
-    /// What the program does, in a line.
+    /// A one-line description.
     pub summary: String,
-    /// The run in which the lesson shows it.
+    /// The default cluster and load for this step.
     pub setting: Setting,
-    /// What happens to the cluster in that run, as lines of a [schedule](eddy_bench::steering).
+    /// The default commands for this step, as lines of a [schedule](eddy_bench::steering).
     pub commands: String,
-    /// Prepares a cluster: what its nodes keep when they restart belongs to one run.
+    /// Creates the node factory for one run, so that runs do not share durable state.
     #[serde(skip)]
     cluster: Rc<dyn Fn() -> MakeNode>,
 }
@@ -58,17 +58,17 @@ pub struct Setting {
     pub nodes: usize,
     /// Operations per second, over all clients.
     pub rate: f64,
-    /// The time that a message between two nodes takes, in milliseconds.
+    /// The one-way latency between nodes, in milliseconds.
     pub latency_ms: u64,
     /// The length of the main phase, in seconds.
     pub seconds: u64,
 }
 
-/// Returns a challenge by its name.
+/// Returns the challenge with this name.
 ///
 /// # Errors
 ///
-/// There is none; the text names all.
+/// Returns an error that lists all challenges if none has this name.
 pub fn challenge(name: &str) -> Result<Challenge, String> {
     let mut all = all();
     match all.iter().position(|challenge| challenge.name == name) {
@@ -84,7 +84,7 @@ pub fn challenge(name: &str) -> Result<Challenge, String> {
 }
 
 impl Challenge {
-    /// Takes a step by its name, or the last one.
+    /// Removes and returns the named step, or the last step if `name` is `None`.
     pub(crate) fn take_step(&mut self, name: Option<&str>) -> Result<Step, String> {
         let place = match name {
             None => self.steps.len().checked_sub(1),
@@ -105,7 +105,7 @@ impl Challenge {
 }
 
 impl Step {
-    /// Creates a step whose nodes keep nothing when they restart.
+    /// Creates a step whose nodes lose all state when they restart.
     fn new(
         name: &str,
         summary: &str,
@@ -116,7 +116,7 @@ impl Step {
         Step::with_cluster(name, summary, setting, move || Rc::clone(&node))
     }
 
-    /// Creates a step whose nodes share something, such as disks that survive them.
+    /// Creates a step whose nodes have per-cluster resources, such as disks that survive restarts.
     fn with_cluster(
         name: &str,
         summary: &str,
@@ -133,7 +133,7 @@ impl Step {
         }
     }
 
-    /// Adds the other names of a value of `--strategy`.
+    /// Adds the aliases of a `--strategy` value.
     fn with_aliases_of(self, strategy: impl ValueEnum) -> Step {
         let value = strategy.to_possible_value();
         let names = value.iter().flat_map(PossibleValue::get_name_and_aliases);
@@ -147,13 +147,13 @@ impl Step {
         self.name == name || self.aliases.iter().any(|alias| alias == name)
     }
 
-    /// Returns what makes the nodes of a new cluster.
+    /// Returns the node factory for a new cluster.
     pub(crate) fn nodes(&self) -> MakeNode {
         (self.cluster)()
     }
 }
 
-/// Returns the steps that an option of a challenge's program names, with the texts of its `--help`.
+/// Creates a step for each variant of the command-line enum `S`, with its `--help` text as the summary.
 fn steps<S: ValueEnum + Copy + 'static>(
     setting: Setting,
     node: impl Fn(S, &Context) -> Result<AnyNode> + Copy + 'static,
@@ -164,7 +164,7 @@ fn steps<S: ValueEnum + Copy + 'static>(
     steps.collect()
 }
 
-/// Returns the values of an option with their names and the texts of its `--help`.
+/// Returns each variant of `S` with its name and `--help` text.
 fn named<S: ValueEnum + Copy + 'static>() -> impl Iterator<Item = (S, String, String)> {
     S::value_variants().iter().filter_map(|&strategy| {
         let value = strategy.to_possible_value()?;

@@ -1,4 +1,4 @@
-//! Questions and answers as lines of text, which may take several turns.
+//! The simulator's line-based protocol, in which one request may take several round trips.
 
 use std::cell::RefCell;
 use std::pin::Pin;
@@ -16,36 +16,36 @@ use crate::catalog;
 use crate::network::Network;
 use crate::question::{Complete, Question};
 
-/// The line that asks for all challenges.
+/// The request for the list of challenges.
 const CATALOG: &str = r#""catalog""#;
 
-/// Answers questions, one line each. The line `"catalog"` asks for the [challenges](catalog::all).
+/// Handles requests, one per line. The line `"catalog"` requests the [challenges](catalog::all).
 ///
-/// With `"network":"maelstrom"`, a question's run uses the network of the official tests. The default is `independent`.
-/// With `"shrunk":TOKEN`, it is the smaller run that a token of the shrinker names.
+/// With `"network":"maelstrom"`, the run uses the network model of the official tests. The default is `independent`.
+/// With `"shrunk":TOKEN`, the run is reduced as the shrinker's token specifies.
 ///
-/// The answer to a question about [own nodes](Question::own) begins with a [`Happening`](super::Happening). The next
-/// line is then what the nodes did, an [`Acted`](super::Acted), and so on, until the [`Answer`] comes, with an
-/// additional list of `warnings`. A new question instead ends the run.
+/// A request for [the reader's own nodes](Question::own) first returns a [`Happening`](super::Happening). The caller
+/// replies with the nodes' output, an [`Acted`](super::Acted). This repeats until the simulator returns the [`Answer`],
+/// which has an additional list of `warnings`. Sending a new request instead abandons the run.
 #[derive(Default)]
 pub struct Conversation {
     suspended: Option<Suspended>,
 }
 
-/// A question, with the fields that only a conversation takes.
+/// A [`Question`] plus the fields that only a [`Conversation`] accepts.
 struct Request {
     question: Question,
     network: Network,
     shrunk: Option<String>,
 }
 
-/// A run whose nodes act on the other side.
+/// A run that is waiting for the caller to execute its nodes.
 struct Suspended {
     run: Pin<Box<dyn Future<Output = OwnAnswer>>>,
     exchange: Rc<RefCell<Exchange>>,
 }
 
-/// The answer about own nodes. Their author also needs the warnings, some of which fail a challenge.
+/// The response for the reader's own nodes. It includes the warnings, because some of them fail a challenge.
 #[derive(Serialize)]
 struct OwnAnswer {
     #[serde(flatten)]
@@ -57,14 +57,14 @@ struct OwnAnswer {
 #[derive(Serialize)]
 struct OwnWarning {
     kind: &'static str,
-    /// The first occurrence, as a sentence without a full stop.
+    /// The first occurrence, as a sentence without a period.
     text: String,
     disproves_solution: bool,
 }
 
 impl Conversation {
-    /// Takes a line, and returns the answer in one line. Where something is wrong with it, the answer is an object whose
-    /// `error` says what was expected.
+    /// Handles one line and returns a one-line response. If the input is invalid, the response is an object whose
+    /// `error` field describes what was expected.
     pub fn turn(&mut self, line: &str) -> String {
         self.try_turn(line)
             .unwrap_or_else(|error| json!({ "error": error }).to_string())
@@ -77,7 +77,7 @@ impl Conversation {
                     suspended.exchange.borrow_mut().acted = Some(acted);
                     return self.go_on(suspended);
                 }
-                // Anything else is another question, or wrong.
+                // Any other line is either a new request or an error.
                 Err(problem) => Request::parse(line).map_err(|_| problem)?,
             };
         }
@@ -92,7 +92,7 @@ impl Conversation {
         }
     }
 
-    /// Runs until the nodes have to act, or the run is over.
+    /// Resumes the run until the caller must execute the nodes, or until the run ends.
     fn go_on(&mut self, mut suspended: Suspended) -> Result<String, String> {
         let mut cx = Context::from_waker(Waker::noop());
         if let Poll::Ready(answer) = suspended.run.as_mut().poll(&mut cx) {

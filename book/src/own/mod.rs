@@ -1,7 +1,7 @@
-//! Clusters whose nodes are programs of the asking side, such as JavaScript in a page.
+//! Runs clusters whose nodes are executed by the caller, such as JavaScript nodes in a web page.
 //!
-//! The simulation stands still while its nodes act. So a question about such a cluster has no answer at once: a
-//! [`Conversation`] first returns what happens to the nodes, goes on with what they did, and has the answer in the end.
+//! The simulation is suspended while the nodes execute, so a request takes several round trips. A [`Conversation`]
+//! returns events for the nodes, resumes with the nodes' output, and finally returns the result of the run.
 
 mod conversation;
 mod remote_host;

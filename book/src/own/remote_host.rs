@@ -1,4 +1,4 @@
-//! A host of nodes that run on the other side of a conversation.
+//! A host that delegates the execution of nodes to the caller of a `Conversation`.
 
 use std::cell::RefCell;
 use std::collections::VecDeque;
@@ -11,47 +11,48 @@ use eddy_bench::host::{Event, Host, StderrLine};
 use eddy_bench::seed::Seed;
 use serde::{Deserialize, Serialize};
 
-/// How often nodes may act without letting time pass. Nodes that need more answer each other endlessly.
+/// The maximum number of turns at one instant of virtual time. Nodes that need more are assumed to be in a message
+/// loop.
 const MAX_TURNS_AT_ONCE: u32 = 10_000;
 
-/// What happens to the nodes at one moment.
+/// The events for the nodes at one instant.
 #[derive(Debug, Serialize)]
 pub struct Happening {
     /// The time since the cluster started, in microseconds.
     pub at: u64,
-    /// The events, each with the number of its node. Timers that are due come after them.
+    /// The events, each with its node's index. Timers that are due fire after these events.
     pub nodes: Vec<(usize, NodeEvent)>,
 }
 
-/// Something that happens to a node.
+/// An event for one node.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum NodeEvent {
-    /// It starts, with a seed for its random numbers and without memory.
+    /// The node starts with empty memory and this random seed.
     Start(u64),
-    /// It receives a message.
+    /// The node receives a message.
     Line(String),
-    /// It ends.
+    /// The node is killed.
     Kill,
-    /// It stops until it is resumed.
+    /// The node is paused.
     Pause,
-    /// It goes on.
+    /// The node resumes.
     Resume,
-    /// Its wall clock is wrong by so many milliseconds.
+    /// The node's wall clock is now offset by this many milliseconds.
     Clock(i64),
 }
 
-/// What the nodes did at that moment.
+/// The nodes' output in response to a [`Happening`].
 #[derive(Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Acted {
-    /// The messages that they wrote, each with the number of its node.
+    /// The messages that the nodes sent, each with its node's index.
     #[serde(default)]
     pub lines: Vec<(usize, String)>,
-    /// What they logged.
+    /// The lines that the nodes logged, each with its node's index.
     #[serde(default)]
     pub log: Vec<(usize, String)>,
-    /// The nodes that ended by themselves, and why.
+    /// The nodes that exited on their own, each with the reason.
     #[serde(default)]
     pub ended: Vec<(usize, String)>,
     /// When the next timer is due, in microseconds.
@@ -59,28 +60,28 @@ pub struct Acted {
     pub wake: Option<u64>,
 }
 
-/// What passes between the host and the other side.
+/// The mailbox between the host and the caller.
 #[derive(Default)]
 pub(super) struct Exchange {
     pub happening: Option<Happening>,
     pub acted: Option<Acted>,
 }
 
-/// Runs nodes on the other side of an exchange.
+/// A host whose nodes are executed by the caller, through an [`Exchange`].
 pub(super) struct RemoteHost {
     exchange: Rc<RefCell<Exchange>>,
     seed: Seed,
-    /// How often nodes were started. Each start has a seed of its own.
+    /// The number of node starts so far. Each start gets its own seed.
     starts: u64,
     now: Duration,
-    /// What the other side does not know yet.
+    /// The events that have not been sent to the caller yet.
     news: Vec<(usize, NodeEvent)>,
-    /// Whether the other side has to act before time passes.
+    /// Whether the host is waiting for the nodes' output. Time does not advance until it arrives.
     is_asking: bool,
     events: VecDeque<Event>,
     wake: Option<Duration>,
     stderr: Vec<StderrLine>,
-    /// How often nodes acted at this moment.
+    /// The number of turns at the current instant.
     turns: u32,
 }
 
@@ -105,7 +106,7 @@ impl RemoteHost {
         Ok(())
     }
 
-    /// Asks the other side to act.
+    /// Sends the pending events to the caller.
     fn ask(&mut self) -> Result<()> {
         self.turns += 1;
         if self.turns > MAX_TURNS_AT_ONCE {
@@ -150,7 +151,7 @@ impl Host for RemoteHost {
 
     fn start(&mut self, node: usize) -> Result<()> {
         self.starts += 1;
-        // A number of JavaScript holds 53 bits.
+        // A JavaScript number holds integers of up to 53 bits.
         let seed = self.seed.derive(&self.starts.to_string()).0 >> 11;
         self.tell(node, NodeEvent::Start(seed))
     }

@@ -1,7 +1,7 @@
-//! Searches for a small attack of the adversary that overwrites a committed entry.
+//! Searches for a small adversary attack that overwrites a committed entry.
 //!
-//! A lesson pins its attack, so that a replay is one run and every step can face the same attack. This search finds the
-//! next one when a change to the adversary or to the nodes has spoiled it.
+//! A lesson pins its attack, so that a replay takes a single run and every step faces the same attack. This search
+//! finds a replacement when a change to the adversary or the nodes breaks the pinned attack.
 
 use anyhow::{Error, ensure};
 use eddy_bench::simulation::{Reduction, Run, shrink_replays};
@@ -12,13 +12,13 @@ use super::spec::LessonRun;
 use crate::answer::perform;
 use crate::question::Complete;
 
-/// The most seeds that are tried.
+/// The maximum number of seeds to try.
 const SEEDS_MAX: u64 = 2000;
 
-/// The number of shrunk attacks of which the smallest is chosen. More take longer, and fewer give a longer story.
+/// How many shrunk attacks to compare. More take longer to find, and fewer tend to yield a longer attack.
 const CANDIDATES: usize = 5;
 
-/// The cost of shrinking one attack, in multiples of the cost of its run. The shrinker gives up before it is spent.
+/// The budget for shrinking one attack, as a multiple of the cost of its run. The shrinker stops before exceeding it.
 const SHRINK_BUDGET: u64 = 1000;
 
 /// A shrunk run that overwrites a committed entry.
@@ -29,11 +29,11 @@ struct Attack {
     size: usize,
 }
 
-/// Returns the advice to put another attack into `lesson.toml`, which ends with the lines to put there.
+/// Finds a new attack, and returns a message that ends with the lines to put into `lesson.toml`.
 ///
 /// # Errors
 ///
-/// The run cannot be simulated, or no seed gives an attack that fits the claims of the lesson.
+/// Returns an error if the run cannot be simulated, or if no seed gives an attack that matches the lesson's claims.
 pub(super) fn replacement(challenge: &str, run: &LessonRun) -> Result<String, String> {
     let candidates: Vec<Attack> = (1..=SEEDS_MAX)
         .filter_map(|seed| attack_of(challenge, run, seed).transpose())

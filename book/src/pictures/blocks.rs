@@ -7,7 +7,7 @@ const COMMAND: &str = "make lesson-";
 #[derive(Debug, PartialEq)]
 pub(super) struct Command<'a> {
     pub run: &'a str,
-    /// The step that replaces the run's own.
+    /// The value of `STEP=`, which overrides the run's step.
     pub step: Option<&'a str>,
 }
 

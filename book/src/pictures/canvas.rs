@@ -12,7 +12,7 @@ const WIDTH: f64 = 960.0;
 pub(super) const LEFT: f64 = 118.0;
 /// Where the lanes end.
 pub(super) const END: f64 = WIDTH - 36.0;
-/// The room below the last lane, for times and the legend.
+/// The space below the last lane, for time labels and the legend.
 const BOTTOM: f64 = 92.0;
 /// Half the height of the bar that shows a node's state.
 pub(super) const BAR: f64 = 14.0;
@@ -28,12 +28,12 @@ pub(super) struct Canvas {
     pub svg: Svg,
     /// The time that the picture covers.
     span: RangeInclusive<i64>,
-    /// The height of the time axis.
+    /// The y coordinate of the time axis.
     pub bottom: f64,
 }
 
 impl Canvas {
-    /// Creates a card, which is legible on light and dark pages.
+    /// Creates a canvas with a card as its background, so that it is legible on light and dark pages.
     pub fn new(lanes: usize, span: RangeInclusive<i64>, title: &str) -> Canvas {
         let height = LANES.across(lanes - 1) + BOTTOM;
         let attributes = [("role", "img".to_owned()), ("aria-label", title.to_owned())];
@@ -46,7 +46,7 @@ impl Canvas {
         }
     }
 
-    /// Returns the position of a time, which need not be within the picture.
+    /// Returns the x coordinate of a time, which may be outside the picture.
     pub fn x(&self, at: i64) -> f64 {
         let (start, end) = (*self.span.start(), *self.span.end());
         LEFT + (at - start) as f64 / (end - start) as f64 * (END - LEFT)
@@ -58,7 +58,7 @@ impl Canvas {
         OnLane { lane, along }
     }
 
-    /// Draws a tick at every 10 ms, or at fewer in a longer picture.
+    /// Draws labeled time ticks, 10 ms apart or further apart in a longer picture.
     pub fn times(&mut self) {
         let (start, end) = (*self.span.start(), *self.span.end());
         let steps = [
@@ -85,8 +85,8 @@ impl Canvas {
         self.svg.text("small", (16.0, y + 19.0), note);
     }
 
-    /// Draws a message that was not delivered to the lane `to`, and a cross if it `is_crossed`. Returns the end of
-    /// its line.
+    /// Draws a message that never reached lane `to`, with a cross at its end if `is_crossed` is set. Returns the end of
+    /// the line.
     pub fn lost(&mut self, class: &str, sent: OnLane, to: usize, is_crossed: bool) -> (f64, f64) {
         let destination = OnLane {
             lane: to,

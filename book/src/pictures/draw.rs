@@ -1,4 +1,4 @@
-//! Draws how a value travels.
+//! Draws how a value propagates through the cluster.
 
 use super::canvas::{BAR, Canvas, END, LANES, LEFT};
 use super::scene::{Lane, Message, Role, Scene};
@@ -10,7 +10,7 @@ const BOLD_LETTER: f64 = 9.8;
 /// The shortest wait that is shown, in microseconds.
 const MIN_WAIT: i64 = 20_000;
 
-/// Returns the picture as a file of its own.
+/// Returns the picture as a standalone SVG document.
 pub(super) fn draw(scene: &Scene, title: &str) -> String {
     let mut drawing = Drawing {
         scene,
@@ -57,7 +57,7 @@ impl Drawing<'_> {
         }
     }
 
-    /// Writes what happens on a lane, above the messages.
+    /// Draws a lane's labels on top of the messages.
     fn labels(&mut self, place: usize, lane: &Lane) {
         let (canvas, y) = (&mut self.canvas, LANES.across(place));
         let value = &self.scene.value;
@@ -99,7 +99,7 @@ impl Drawing<'_> {
         }
     }
 
-    /// Explains the bars, and the kinds of messages that the picture has.
+    /// Draws the legend for the bars and for the kinds of messages in the picture.
     fn legend(&mut self) {
         let canvas = &mut self.canvas;
         let y = canvas.bottom + 42.0;
@@ -129,7 +129,7 @@ impl Drawing<'_> {
     }
 }
 
-/// Returns until when a node kept the value to itself, if it did.
+/// Returns when the node forwarded the value, if it waited at least [`MIN_WAIT`] before doing so.
 fn wait(lane: &Lane) -> Option<i64> {
     let (got, until) = (lane.got?, lane.passed_on?);
     (until - got >= MIN_WAIT).then_some(until)

@@ -1,4 +1,4 @@
-//! A picture of what nodes, services and clients say to each other in a short time.
+//! Draws the messages that nodes, services and clients exchange during a short interval.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -11,29 +11,31 @@ use serde_json::Value as Json;
 use super::canvas::{BAR, Canvas, END, LANES, LEFT};
 use super::fault::Fault;
 
-/// What to show, as a lesson says it.
+/// The picture's specification in `lesson.toml`.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub(super) struct Exchange {
     pub file: String,
-    /// What the picture shows, for those who do not see it.
+    /// The picture's alt text.
     pub title: String,
-    /// Nodes and services from top to bottom. What follows a name is a note below it: `n0 the leader`.
+    /// The nodes and services, from top to bottom. Text after a name becomes a note below it: `n0 the leader`.
     lanes: Vec<String>,
     /// When the picture begins, in seconds since the history began.
     from: f64,
     until_ms: u32,
-    /// What messages say: the first text counts whose condition holds. A condition is the type of a message, a
-    /// [pointer](Json::pointer) to a field that it has, or a field with its text or number: `/key=a`. Pointers in braces
-    /// stand for fields: `["write", "write {/value}"]`. A message without a text is drawn faintly.
+    /// The message labels, as pairs of a condition and a template. The first matching pair applies, and a message
+    /// without a label is drawn faintly.
+    ///
+    /// A condition is a message type, a [pointer](Json::pointer) to a field that must exist, or a pointer and a value:
+    /// `/key=a`. In a template, a pointer in braces is replaced by the field: `["write", "write {/value}"]`.
     texts: Vec<(String, String)>,
-    /// What a state says while it holds: a pointer into what nodes [show](glomers::Context::show), the value that is
-    /// looked for (`{}` stands for the name of the node), and the text, with pointers as in messages.
+    /// A node state to draw as a bar. The elements are a pointer into the state that nodes
+    /// [show](glomers::Context::show), the value to match (`{}` is replaced by the node's name), and a label template.
     state: Option<(String, String, String)>,
 }
 
 impl Exchange {
-    /// Draws the picture as a file of its own.
+    /// Returns the picture as a standalone SVG document.
     pub fn draw(&self, run: &Run) -> Result<String, String> {
         let table = run.message_table();
         let begin = (self.from * 1e6) as i64;
@@ -62,7 +64,7 @@ impl Exchange {
         }
         drawing.states(run);
         drawing.faults(run);
-        // Texts are above all arrows.
+        // Labels are drawn last, on top of all arrows.
         let mut texts = Vec::new();
         for is_said in [false, true] {
             for row in &table.rows {
@@ -81,7 +83,7 @@ impl Exchange {
         Ok(drawing.canvas.svg.finish())
     }
 
-    /// Returns what a message says.
+    /// Returns a message's label.
     fn text(&self, table: &MessageTable, row: &MessageRow) -> Option<String> {
         let body: Json = serde_json::from_str(table.body(row)).ok()?;
         let mut texts = self.texts.iter();
@@ -90,7 +92,7 @@ impl Exchange {
     }
 }
 
-/// Replaces the pointers in a text by the fields that they stand for.
+/// Replaces each `{pointer}` in a template with that field of `body`.
 fn filled(text: &str, body: &Json) -> String {
     let mut said = String::new();
     let mut rest = text;
@@ -100,7 +102,7 @@ fn filled(text: &str, body: &Json) -> String {
     {
         let field = match body.pointer(pointer) {
             Some(Json::String(text)) => text.clone(),
-            // Quotes would be the largest part of most lists.
+            // Remove the quotes, which would take up most of a typical list.
             Some(field) => field.to_string().replace('"', ""),
             None => "nothing".to_owned(),
         };
@@ -111,7 +113,7 @@ fn filled(text: &str, body: &Json) -> String {
     said + rest
 }
 
-/// A text with its class and its place.
+/// A label's CSS class, position and text.
 type Text = (&'static str, (f64, f64), String);
 
 struct Drawing<'a> {
@@ -126,7 +128,7 @@ struct Drawing<'a> {
 }
 
 impl Drawing<'_> {
-    /// Draws a message between two lanes, or between a client and a lane. Returns its text, if it has one.
+    /// Draws a message between two lanes, or between a client and a lane. Returns its label, if any.
     fn message(&mut self, row: &MessageRow, text: Option<String>) -> Option<Text> {
         let sent = row.sent_us - self.begin;
         let received = row.received_us.map(|at| at - self.begin);
@@ -162,7 +164,8 @@ impl Drawing<'_> {
                 let class = if text.is_some() { "carries" } else { "other" };
                 let ends = [self.canvas.on(from, sent), self.canvas.on(to, received)];
                 LANES.message(&mut self.canvas.svg, class, ends, LEFT..END);
-                // The middle of an arrow over two lanes lies on a lane, and between the only two lanes arrows cross there.
+                // Move the label off the arrow's midpoint if that point lies on a lane, or if there are only two lanes,
+                // where arrows cross in the middle.
                 let is_crossed = from.abs_diff(to) % 2 == 0 || self.places.len() == 2;
                 let part = if is_crossed { 0.3 } else { 0.5 };
                 let (x, y) = LANES.between(ends[0], ends[1], part);
@@ -172,7 +175,7 @@ impl Drawing<'_> {
         }
     }
 
-    /// Returns where a text about a lane stands: above it, or below the last one, whose messages are above.
+    /// Returns the position of a label above a lane. The last lane's labels go below it, away from its messages.
     fn beside(&self, lane: usize, x: f64) -> (f64, f64) {
         let is_last = lane + 1 == self.places.len();
         let distance = if is_last { BAR + 12.0 } else { -BAR - 8.0 };
@@ -203,7 +206,7 @@ impl Drawing<'_> {
             return;
         };
         let faults = fault_intervals(run.history());
-        // When each node was down, and whether it still had its state afterwards.
+        // The node, name, start and end of each fault. The name determines whether the node keeps its state.
         let downs = faults.iter().flat_map(|fault| {
             let [from, to] = [fault.from, fault.to].map(|at| at.as_micros() as i64);
             let nodes = fault.nodes.iter();
@@ -259,12 +262,12 @@ impl Drawing<'_> {
     }
 }
 
-/// Returns whether a message has this type, this field, or this value of a field.
+/// Returns whether a message body matches a condition: a type, a pointer, or `pointer=value`.
 fn holds(condition: &str, body: &Json) -> bool {
     match condition.split_once('=') {
         Some((pointer, value)) => body.pointer(pointer).is_some_and(|field| match field {
             Json::String(text) => text == value,
-            // Numbers and the like stand in the condition as in the message.
+            // Compare values other than strings as JSON.
             field => serde_json::from_str(value).is_ok_and(|value: Json| value == *field),
         }),
         None => body["type"] == *condition || body.pointer(condition).is_some(),

@@ -1,4 +1,4 @@
-//! Faults in pictures with a lane for each node, and the links that they cut.
+//! Draws faults, and the links that they cut, in space-time diagrams.
 
 use std::ops::RangeInclusive;
 
@@ -12,12 +12,12 @@ pub(super) struct Fault {
     name: String,
     from: i64,
     to: i64,
-    /// The lanes that are cut off from the next one, and what that is called.
+    /// The index of each lane that is cut off from the next lane, with a label for the cut.
     walls: Vec<(usize, &'static str)>,
 }
 
 impl Fault {
-    /// Returns the faults that a picture shows. Its origin is `start` microseconds after the history began.
+    /// Returns the faults that overlap `span`. The picture's origin is `start` microseconds into the history.
     pub fn all(run: &Run, lanes: &[&str], start: i64, span: &RangeInclusive<i64>) -> Vec<Fault> {
         let faults = fault_intervals(run.history()).into_iter().map(|fault| {
             let [from, to] = [fault.from, fault.to].map(|at| at.as_micros() as i64 - start);
@@ -44,12 +44,12 @@ impl Fault {
             .collect()
     }
 
-    /// Whether the fault cuts links, so that it is not about single nodes.
+    /// Returns whether the fault is a network partition.
     pub fn is_partition(&self) -> bool {
         self.name == "partition"
     }
 
-    /// Draws the time of the fault, and a wall between lanes that do not reach each other.
+    /// Shades the fault's interval, and draws a wall between adjacent lanes that are cut off from each other.
     pub fn draw(&self, canvas: &mut Canvas) {
         let from = canvas.x(self.from).max(LEFT);
         let to = canvas.x(self.to).min(END);

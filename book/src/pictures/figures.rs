@@ -1,4 +1,4 @@
-//! The figures of a run, and the sentences of a README that quote them.
+//! Computes a run's metrics, and updates the README sentences that quote them.
 
 use std::ops::Range;
 
@@ -8,7 +8,7 @@ use eddy_bench::simulation::Run;
 /// Metrics with their names, such as `msgs/op` or `lost-count`, in the order of Eddy's tables.
 type Figures = [(String, f64)];
 
-/// Returns the figures that a suite could set targets for.
+/// Returns the metrics for which a suite can set targets.
 pub(super) fn of(run: &Run) -> Vec<(String, f64)> {
     let metrics = Metrics::read(&run.results().to_edn(), run.history());
     let figures = metrics.values.into_iter();
@@ -17,7 +17,7 @@ pub(super) fn of(run: &Run) -> Vec<(String, f64)> {
         .collect()
 }
 
-/// Lists the figures of a step in one line.
+/// Formats the metrics of a step as one line.
 pub(super) fn line(step: &str, figures: &Figures) -> String {
     let figures = figures
         .iter()
@@ -25,12 +25,14 @@ pub(super) fn line(step: &str, figures: &Figures) -> String {
     format!("{step}: {}", figures.collect::<Vec<_>>().join(", "))
 }
 
-/// Writes figures into the sentence of a text that quotes them. In `sentence` their names stand in braces; the text may
-/// break its lines anywhere. A name that begins with `~` is rounded to one decimal.
+/// Finds the sentence in `text` that matches the template `sentence`, and updates its numbers.
+///
+/// The template has metric names in braces. A metric whose name is prefixed with `~` is rounded to one decimal place.
+/// Any space in the template also matches a line break.
 ///
 /// # Errors
 ///
-/// The text lacks the sentence, or the run lacks a figure.
+/// Returns an error if `text` does not contain the sentence, or if the run lacks one of the metrics.
 pub(super) fn fill(text: &str, sentence: &str, figures: &Figures) -> Result<String, String> {
     let (words, names) = parts(sentence)?;
     let mut starts = text.char_indices().map(|(at, _)| at);
@@ -58,7 +60,7 @@ pub(super) fn fill(text: &str, sentence: &str, figures: &Figures) -> Result<Stri
     Ok(filled)
 }
 
-/// Returns the words around the names of figures, and the names.
+/// Splits a template into its literal parts and its metric names.
 fn parts(sentence: &str) -> Result<(Vec<&str>, Vec<&str>), String> {
     let (mut words, mut names) = (Vec::new(), Vec::new());
     let mut rest = sentence;
@@ -79,7 +81,7 @@ fn parts(sentence: &str) -> Result<(Vec<&str>, Vec<&str>), String> {
     }
 }
 
-/// Returns where the numbers between these words are, if the text has them from `start` on.
+/// Matches `words`, separated by numbers, at offset `start` of `text`. Returns the byte ranges of the numbers.
 fn numbers(text: &str, start: usize, words: &[&str]) -> Option<Vec<Range<usize>>> {
     let mut at = start + length_of(words[0], &text[start..])?;
     let mut found = Vec::new();
@@ -95,7 +97,7 @@ fn numbers(text: &str, start: usize, words: &[&str]) -> Option<Vec<Range<usize>>
     found.iter().all(|range| !range.is_empty()).then_some(found)
 }
 
-/// Returns the length of these words at the beginning of a text, where a line break counts as a space.
+/// Returns the length of `words` if `text` starts with them. A line break in `text` matches a space.
 fn length_of(words: &str, text: &str) -> Option<usize> {
     let text = text.as_bytes().get(..words.len())?;
     let mut pairs = words.bytes().zip(text);
@@ -104,7 +106,7 @@ fn length_of(words: &str, text: &str) -> Option<usize> {
         .then_some(words.len())
 }
 
-/// Rounds to three digits, or to a whole number if that has more.
+/// Rounds to two decimal places below 10, to one below 100, and to an integer otherwise.
 pub(super) fn rounded(value: f64) -> String {
     let decimals = match value.abs() {
         _ if value.fract() == 0.0 => 0,

@@ -2,7 +2,8 @@
 
 use std::ops::Range;
 
-/// `type` is left out, because a node has `type Request = Request;` beside its `enum Request`.
+/// The keywords that declare an item. `type` is omitted, because a node has both `type Request = Request;` and `enum
+/// Request`.
 const KEYWORDS: [&str; 5] = ["fn", "struct", "enum", "trait", "const"];
 
 /// Returns the item called `name`, with its doc comment and attributes, and without its outer indentation.

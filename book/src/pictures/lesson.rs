@@ -1,4 +1,4 @@
-//! Runs the scenarios of a lesson, checks its claims, and generates the parts of its files that come from the programs.
+//! Runs a lesson's scenarios, checks its claims, and generates its pictures and the generated parts of its README.
 
 use std::collections::BTreeMap;
 use std::convert::identity;
@@ -14,12 +14,12 @@ use super::spec::{Claim, LessonRun, Spec};
 use super::{attack, draw, figures, items};
 use crate::network::Network;
 
-/// The words with which a README says that a run is not on the network of the official tests.
+/// The phrase that a README must contain if one of its runs does not use the network model of the official tests.
 const INDEPENDENT: &str = "delivered independently";
 
-/// What a lesson's files should hold.
+/// The expected contents of a lesson's files.
 pub struct Lesson {
-    /// The README, with the metrics and output of the runs and the code of the sources.
+    /// The README, with current metrics, output and code excerpts.
     pub readme: String,
     /// The name and the content of each picture.
     pub pictures: Vec<(String, String)>,
@@ -27,7 +27,7 @@ pub struct Lesson {
     pub figures: Vec<String>,
 }
 
-/// The reports of all checked runs, by the names of the run and the step.
+/// The reports of all checked runs, keyed by run name and step name.
 type Reports = BTreeMap<(String, String), Report>;
 
 impl Lesson {
@@ -35,8 +35,8 @@ impl Lesson {
     ///
     /// # Errors
     ///
-    /// A run cannot be simulated or contradicts a claim, or the README has a command without a claim or names code
-    /// that does not exist. The text has a paragraph for each problem.
+    /// Returns an error if a run cannot be simulated or contradicts a claim, or if the README has a command without a
+    /// claim or names code that does not exist. The message has one paragraph per problem.
     pub fn of(folder: &Path) -> Result<Option<Lesson>, String> {
         if !folder.join("lesson.toml").exists() {
             return Ok(None);
@@ -90,7 +90,7 @@ impl Lesson {
         self.readme.replace('\n', " ").contains(words)
     }
 
-    /// Simulates one step in a scenario, checks what the lesson claims about it, and takes its metrics and pictures.
+    /// Simulates one step in a scenario, checks the lesson's claims about it, and records its metrics and pictures.
     fn check(&mut self, challenge: &str, run: &LessonRun, claim: &Claim) -> Result<Report, String> {
         let done = run.simulate(challenge, &claim.step)?;
         let report = Report::of(challenge, run, &claim.step, &done);
@@ -140,7 +140,7 @@ impl Lesson {
         Ok(())
     }
 
-    /// Generates the blocks of code and output, and requires a checked run for every command.
+    /// Regenerates the README's code and output blocks. Fails if a command in the README has no checked run.
     fn fill_blocks<'r>(
         &mut self,
         folder: &Path,

@@ -1,4 +1,5 @@
-//! A picture of a request and its reply as the lines that a node reads and writes, with the values that both share.
+//! Draws a request and its reply as the JSON lines that a node reads and writes, and connects the values that appear in
+//! both.
 
 use std::ops::Range;
 
@@ -18,23 +19,23 @@ const STYLE: &str = concat!(
 const WIDTH: f64 = 960.0;
 const HEIGHT: f64 = 208.0;
 const LEFT: f64 = 24.0;
-/// The width of a character, to which the text is stretched.
+/// The width of one character. The text is stretched to match it.
 const LETTER: f64 = 9.0;
 /// The baselines of the request and the reply.
 const BASELINES: [f64; 2] = [62.0, 162.0];
 
-/// What to show, as a lesson says it: the first request of this type, and its reply.
+/// The picture's specification in `lesson.toml`. The picture shows the first request of type `request` and its reply.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub(super) struct Lines {
     pub file: String,
-    /// What the picture shows, for those who do not see it.
+    /// The picture's alt text.
     pub title: String,
     request: String,
 }
 
 impl Lines {
-    /// Draws the picture as a file of its own.
+    /// Returns the picture as a standalone SVG document.
     pub fn draw(&self, run: &Run) -> Result<String, String> {
         let table = run.message_table();
         let bodies = table.rows.iter().map(|row| (row, body(&table, row)));
@@ -61,7 +62,8 @@ fn body(table: &MessageTable, row: &MessageRow) -> Json {
     serde_json::from_str(table.body(row)).unwrap_or_default()
 }
 
-/// Returns the places of the values in a line, without objects.
+/// Returns the byte ranges of the field values in a JSON line. Nested objects are searched, but not returned
+/// themselves.
 fn values(line: &str) -> Vec<Range<usize>> {
     let mut values = Vec::new();
     let mut read = 0;
@@ -84,7 +86,7 @@ fn draw(title: &str, lines: &[String; 2]) -> String {
     let mut svg = Svg::new(WIDTH, HEIGHT, &attributes, STYLE);
     rect(&mut svg, "card", (0.5, 0.5), (WIDTH - 1.0, HEIGHT - 1.0));
     let [request, reply] = lines.each_ref().map(|line| values(line));
-    // Where the text at this byte begins.
+    // The x coordinate of a byte offset in a line.
     let x = |line: &str, at: usize| LEFT + LETTER * line[..at].chars().count() as f64;
     let [above, below] = BASELINES;
     for from in &request {

@@ -1,5 +1,5 @@
-//! A picture of the logs or values of a few nodes at some moments. An entry is drawn as an outline until its node knows that
-//! it is committed.
+//! Draws the logs or values of several nodes at selected times. A log entry is drawn as an outline until its node has
+//! marked it committed.
 
 use eddy_bench::simulation::Run;
 use eddy_bench::svg::{Svg, px};
@@ -16,39 +16,39 @@ const STYLE: &str = concat!(
 );
 
 const WIDTH: f64 = 960.0;
-/// The room for the names of nodes.
+/// The width of the column of node names.
 const LEFT: f64 = 74.0;
-/// The room above the first node, for two lines on what happens at each moment.
+/// The space above the first node, which fits a two-line caption for each moment.
 const TOP: f64 = 70.0;
 /// The height of a line of text.
 const LINE: f64 = 21.0;
-/// The distance of two nodes.
+/// The vertical distance between two nodes.
 const PITCH: f64 = 74.0;
-/// The room below the last node, for the legend.
+/// The space below the last node, for the legend.
 const BOTTOM: f64 = 44.0;
 /// The size of an entry with a short text.
 const ENTRY: (f64, f64) = (56.0, 32.0);
 const GAP: f64 = 6.0;
-/// The width of a character, with its share of the room around a text.
+/// The width of one character, including its share of the padding.
 const CHARACTER: f64 = 12.0;
 
-/// What to show, as a lesson says it.
+/// The picture's specification in `lesson.toml`.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub(super) struct Logs {
     pub file: String,
-    /// What the picture shows, for those who do not see it.
+    /// The picture's alt text.
     pub title: String,
     /// The nodes from top to bottom.
     pub lanes: Vec<String>,
-    /// The times in seconds since the history began, and what has happened then.
+    /// The moments to show, each as a time in seconds since the history began and a caption.
     pub moments: Vec<(f64, String)>,
-    /// If it is given, each log is drawn from this index on, with the term of each entry. By default its end is drawn.
+    /// If set, each log is drawn starting at this index, with the term of each entry. Otherwise its tail is drawn.
     pub from_index: Option<usize>,
 }
 
 impl Logs {
-    /// Draws the picture as a file of its own.
+    /// Returns the picture as a standalone SVG document.
     pub fn draw(&self, run: &Run) -> Result<String, String> {
         let lines = self.moments.iter().map(|(_, text)| text.lines().count());
         let top = TOP + LINE * lines.max().unwrap_or(0).saturating_sub(2) as f64;
@@ -91,7 +91,7 @@ impl Logs {
         Ok(svg.finish())
     }
 
-    /// Draws a node's role, and the entries that fit into a room of this width.
+    /// Draws a node's role, and as many entries as fit in the available width.
     fn draw_state(&self, svg: &mut Svg, state: &State, (x, y): (f64, f64), room: f64) {
         let leads = ["leader", "primary"].contains(&&*state.role);
         let class = if leads { "small leads" } else { "small" };
@@ -126,7 +126,7 @@ impl Logs {
     }
 }
 
-/// Explains the two forms of an entry.
+/// Draws the legend for committed and uncommitted entries.
 fn legend(svg: &mut Svg, y: f64) {
     let entries = [
         ("entry", LEFT, "log entry"),
@@ -138,7 +138,7 @@ fn legend(svg: &mut Svg, y: f64) {
     }
 }
 
-/// Returns what a node showed last before a time; `None` if it is dead.
+/// Returns a node's latest reported state at a time in seconds, or `None` if the node is down then.
 fn state(run: &Run, node: &str, at: f64) -> Result<Option<State>, String> {
     let at = (at * 1e6).round() as i64;
     let is_dead = fault_intervals(run.history()).iter().any(|fault| {

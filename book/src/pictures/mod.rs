@@ -1,10 +1,10 @@
-//! The pictures, metrics, code and output of a lesson, which come from the programs and their seeded runs.
+//! Generates the pictures, metrics, code excerpts and output in a lesson from the source files and from seeded runs.
 //!
-//! A lesson names its runs in `lesson.toml`, beside its README:
+//! A lesson defines its runs in `lesson.toml`, next to its README:
 //!
 //! ```toml
 //! [[run]]
-//! # `make lesson-broadcast RUN=flood` replays the run. The name defaults to that of the step.
+//! # `make lesson-broadcast RUN=flood` replays the run. The name defaults to the step's name.
 //! name = "flood"
 //! step = "flood"
 //! # The verdict of the run, and a step that is valid in the same scenario. A test checks both.
@@ -18,9 +18,9 @@
 //! {"at": 5, "do": "cut", "groups": [["n0", "n1"], ["n2", "n3", "n4"]]}
 //! {"at": 10, "do": "heal"}
 //! '''
-//! # Sentences of the README. The names stand for metrics of the run, and `{~msgs/op}` rounds one to a decimal.
+//! # Sentences of the README. Names in braces are metrics of the run. `{~msgs/op}` rounds to one decimal place.
 //! says = ["lose {lost-count} of {attempt-count} values"]
-//! # Texts that the replay must print, in this order, such as the responses that the README quotes.
+//! # Strings that the replay must print, in this order, such as the responses that the README quotes.
 //! prints = ["heal"]
 //! # The default is "maelstrom", the network of the official tests. A schedule that drops or holds one message needs
 //! # "independent", and the README must then contain the words "delivered independently".
@@ -34,13 +34,14 @@
 //! [run.picture]
 //! file = "flood.svg"
 //! title = "A value stays on its side of a partition"
-//! # The first value that a client sends to this node from this time on, in seconds.
+//! # The first value that a client sends to this node at or after this time, in seconds.
 //! follow = { node = "n1", from = 6 }
 //! lanes = ["n0", "n1", "n2"]
 //! until-ms = 400
 //! ```
 //!
-//! Instead of following a value, a picture can show all that is said in a short time, with requests among the commands:
+//! Instead of following one value, a picture can show all messages in a short interval. The schedule then usually
+//! contains the client requests:
 //!
 //! ```toml
 //! commands = '''
@@ -56,8 +57,8 @@
 //! texts = [["write", "write {/value}"], ["write_ok", "done"]]
 //! ```
 //!
-//! A run can be a shrunk attack of the adversary, in which a committed log entry is overwritten. The moments of its
-//! picture and their captions come from the run:
+//! A run can be a shrunk adversary attack in which a committed log entry is overwritten. The moments in its picture and
+//! their captions are derived from the run:
 //!
 //! ```toml
 //! rate = 0
@@ -72,8 +73,8 @@
 //! title = "A later leader overwrites a committed entry"
 //! ```
 //!
-//! Each step names its heading and the run that makes its point. The book runs that scenario when a reader selects the
-//! step, and the site does not build if a name does not match:
+//! Each step names its heading and the run that demonstrates it. The book runs that scenario when a reader selects the
+//! step. The site build fails if a name does not match:
 //!
 //! ```toml
 //! [[step]]
@@ -85,11 +86,11 @@
 //! note = "Watch n2."
 //! ```
 //!
-//! The README takes code and output from the programs, too. The info string of a fenced block says what it holds:
+//! The README's code and output are generated, too. The info string of a fenced block determines its content:
 //!
 //! | info string | content |
 //! |---|---|
-//! | `rust src/node.rs learn Node::handle` | These items of the file, whole and with their doc comments. |
+//! | `rust src/node.rs learn Node::handle` | The named items of the file, with their doc comments. |
 //! | `console` | A first line such as `$ make lesson-broadcast RUN=flood`, then the adversary's moves, verdict and explanation that it prints. |
 //! | `console all` | The same, with the whole output. |
 //! | `rust` | An excerpt, typed by hand, that must occur in the challenge's sources. `// …` marks a gap. |
@@ -98,10 +99,13 @@
 //! `make pictures` draws the pictures, and writes the metrics, code and output into the README. A test fails if one of
 //! them is out of date, if a claim is false, or if the README has a `make lesson-NAME` command without a claim.
 //!
-//! `spec` reads the file and `lesson` checks it. `figures`, `blocks` and `items` fill in the README, and `replay` prints a
-//! run. `overwrite` finds an overwritten entry in the nodes' `state`, and `attack` searches for a run that has one.
-//! The other modules draw: `scene` and `draw` the path of a value, `exchange` messages, `logs` the state of nodes,
-//! `slots` the work of workers, and `lines` one request and its reply. They share `canvas` and `fault`.
+//! `spec` parses the file and `lesson` checks it. `figures`, `blocks` and `items` fill in the README, and `replay`
+//! prints a run. `overwrite` finds an overwritten entry in the nodes' `state`, and `attack` searches for a run that has
+//! one.
+//!
+//! The other modules draw pictures. `scene` and `draw` show the path of a value, `exchange` shows messages, `logs`
+//! shows node states, `slots` shows jobs on workers, and `lines` shows one request and its reply. They share `canvas`
+//! and `fault`.
 
 mod attack;
 mod blocks;

@@ -7,19 +7,20 @@ use serde::Deserialize;
 use super::logs::Logs;
 use super::state::{Entry, State};
 
-/// A picture of the logs at the moments of an [`Overwrite`].
+/// A picture of the logs at each stage of an [`Overwrite`].
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct OverwritePicture {
     pub file: String,
-    /// What the picture shows, for those who do not see it.
+    /// The picture's alt text.
     title: String,
 }
 
-/// An acknowledged write whose entry is replaced by that of another write, on the node that committed it.
+/// An acknowledged write whose log entry is replaced by another write's entry, on the node that committed it.
 pub(super) struct Overwrite {
     index: usize,
-    /// The entry is appended, a rival is appended at its index, the entry is committed, and the rival replaces it.
+    /// The four stages: the entry is appended, a conflicting entry is appended at the same index, the first entry is
+    /// committed, and the conflicting entry replaces it.
     moments: [Moment; 4],
 }
 
@@ -30,7 +31,7 @@ struct Moment {
     caption: String,
 }
 
-/// A state, with the node that showed it and the time.
+/// A state, with the node that reported it and the time of the report.
 struct Shown<'a> {
     at_us: i64,
     node: &'a str,
@@ -38,7 +39,7 @@ struct Shown<'a> {
 }
 
 impl OverwritePicture {
-    /// Draws the picture as a file of its own. Fails if the run has no overwrite.
+    /// Returns the picture as a standalone SVG document. Fails if the run has no overwrite.
     pub fn draw(&self, run: &Run) -> Result<String, String> {
         let overwrite = Overwrite::find(run).ok_or("no committed entry is overwritten")?;
         let moments = overwrite.moments.iter().map(|moment| {
@@ -58,7 +59,7 @@ impl OverwritePicture {
 }
 
 impl Overwrite {
-    /// Returns the overwrite at the lowest index of a run, if there is one.
+    /// Returns the run's overwrite with the lowest log index, if there is one.
     pub fn find(run: &Run) -> Option<Overwrite> {
         let states: Vec<Shown<'_>> = run
             .states()
@@ -152,8 +153,9 @@ impl Moment {
     }
 }
 
-/// Returns the invocation of the write whose entry a node has just appended, or `None` if that is another operation.
-/// States do not say which operation an entry belongs to, so this takes the last one that began before.
+/// Returns the invocation that caused a node to append an entry, or `None` if that invocation is not a write.
+///
+/// States do not link entries to operations, so this assumes that the most recent invocation is the cause.
 fn write_of<'a>(run: &'a Run, appended: &Shown<'_>) -> Option<&'a Operation> {
     run.history()
         .iter()

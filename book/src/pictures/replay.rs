@@ -14,7 +14,8 @@ use super::spec::{LessonRun, Spec};
 use crate::catalog;
 use crate::network::Network;
 
-/// The width of an explanation, in characters. Lessons quote it, and rustfmt gives their code the same width.
+/// The line width of an explanation, in characters. It matches rustfmt's width, because lessons show both explanations
+/// and code.
 const WIDTH: usize = 100;
 
 /// The width of the time in front of each event of an explanation.
@@ -52,7 +53,7 @@ pub fn replay(folder: &Path, name: &str, step: Option<&str>) -> Result<String, S
     Ok(Report::of(&challenge, lesson_run, step, &run).to_string())
 }
 
-/// What the replay of a run prints.
+/// The text that a replay prints.
 pub(super) struct Report {
     /// The scenario, the schedule with its responses, the metrics, and the logs around an overwritten entry.
     details: String,
@@ -117,7 +118,7 @@ fn scenario(run: &LessonRun, step: &str) -> String {
             1 => "1 node".to_owned(),
             _ => format!("{count} nodes"),
         }),
-        // A lesson sets a tiny rate to send only the requests of its schedule.
+        // A lesson sets a tiny rate so that only its scheduled requests are sent. Such a rate is not worth printing.
         run.rate
             .filter(|rate| *rate >= 1.0)
             .map(|rate| format!("{rate} ops/s")),
@@ -172,7 +173,7 @@ fn response(table: &MessageTable, seconds: f64, node: &str, body: &Json) -> Opti
     Some(Json::Object(response).to_string())
 }
 
-/// Returns the moves of the adversary under a title and before an empty line, or nothing if it made none.
+/// Returns a titled section with the adversary's moves and a trailing blank line, or no lines if there were no moves.
 fn moves(run: &Run) -> Vec<String> {
     let mut lines: Vec<String> = adversary_moves(run.history())
         .iter()

@@ -1,4 +1,4 @@
-//! What a picture shows of a run: a few nodes, a value, and its way between them.
+//! Extracts from a run the data for a picture of how one value propagates between a few nodes.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -12,7 +12,7 @@ use serde::Deserialize;
 use super::fault::Fault;
 use super::spec::{Follow, Picture};
 
-/// Nodes, and how a value travels between them. All times are microseconds since the client's request arrived.
+/// The path of a value through the nodes. All times are in microseconds since the client's request arrived.
 pub(super) struct Scene {
     /// The value.
     pub value: String,
@@ -23,16 +23,16 @@ pub(super) struct Scene {
     pub span: RangeInclusive<i64>,
 }
 
-/// A node.
+/// One node's lane.
 pub(super) struct Lane {
     pub name: String,
-    /// What the reader should know of the node.
+    /// A note that appears below the name.
     pub note: String,
-    /// When it got the value; `None` if it never did.
+    /// When the node received the value, or `None` if it never did.
     pub got: Option<i64>,
-    /// When it first passed the value on.
+    /// When the node first forwarded the value.
     pub passed_on: Option<i64>,
-    /// Whether a client sent it the value.
+    /// Whether the node received the value directly from a client.
     pub is_first: bool,
 }
 
@@ -41,19 +41,19 @@ pub(super) struct Message {
     pub from: usize,
     pub to: usize,
     pub sent: i64,
-    /// When it arrived; `None` if it did not.
+    /// When the message arrived, or `None` if it never did.
     pub received: Option<i64>,
     pub role: Role,
 }
 
-/// What a message means for the value.
+/// How a message relates to the followed value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Role {
-    /// It is about other values.
+    /// The message is unrelated to the value.
     Other,
-    /// It acknowledges a message with the value.
+    /// The message acknowledges a message that carried the value.
     Acknowledges,
-    /// It carries the value.
+    /// The message carries the value.
     Carries,
 }
 
@@ -131,12 +131,12 @@ impl Scene {
                 role,
             });
         }
-        // What matters is drawn last.
+        // Draw the most relevant messages last, so that they are on top.
         self.messages.sort_by_key(|message| message.role);
     }
 }
 
-/// Returns when the followed value arrived at its first node, what kind of value it is, and its text.
+/// Returns the followed value's arrival time at its first node, its kind and its text.
 fn followed(
     run: &Run,
     table: &MessageTable,
@@ -158,7 +158,7 @@ fn followed(
         .ok_or_else(|| format!("no client sends {} a value", follow.node))
 }
 
-/// Returns the element of a set, or a key with its value.
+/// Interprets an operation's value as a key-value pair or as a set element.
 fn value_of(value: &Value) -> Option<(Facts, String)> {
     match value.as_seq() {
         Some([key, value]) => Some((Facts::Entries, entry(key, value)?)),
@@ -187,7 +187,7 @@ fn lane(
     }
 }
 
-/// The fields of a message that tell which one it answers.
+/// The fields that match a reply to its request.
 #[derive(Default, Deserialize)]
 struct Head {
     msg_id: Option<u64>,

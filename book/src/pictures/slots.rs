@@ -1,4 +1,5 @@
-//! A picture of what workers do: their slots as lanes, each job as a bar for as long as it runs, and below them the jobs that wait.
+//! Draws the jobs on each worker. Each slot is a row, each running job is a bar, and waiting jobs are lines below the
+//! slots.
 
 use std::collections::BTreeMap;
 
@@ -7,38 +8,38 @@ use serde::Deserialize;
 
 use super::canvas::{Canvas, END, LANES, LEFT};
 
-/// The room for the slots of a node, in pixels.
+/// The total height of a node's slots, in pixels.
 const SLOTS: f64 = 34.0;
-/// The room for the jobs that wait for a node.
+/// The total height of a node's waiting jobs, in pixels.
 const WAITING: f64 = 36.0;
-/// The greatest distance of two lines that stand for waiting jobs.
+/// The maximum spacing between the lines for waiting jobs, in pixels.
 const LINE: f64 = 5.0;
-/// Messages take some time, in microseconds, which is no wait.
+/// Delays up to this many microseconds count as network latency, not as waiting.
 const ON_THE_WAY: i64 = 5_000;
 
-/// What to show, as a lesson says it.
+/// The picture's specification in `lesson.toml`.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub(super) struct Slots {
     pub file: String,
-    /// What the picture shows, for those who do not see it.
+    /// The picture's alt text.
     pub title: String,
     /// The nodes from top to bottom.
     lanes: Vec<String>,
     /// When the picture begins, in seconds since the history began.
     from: f64,
-    /// How long it is.
+    /// The duration that the picture covers.
     until_ms: u32,
 }
 
-/// The request that tells a node its capacity.
+/// The request that sets a node's capacity.
 #[derive(Clone, Copy, Deserialize)]
 struct Capacity {
     slots: usize,
     ms_per_unit: i64,
 }
 
-/// A job that has run. Its times are microseconds since the picture's begin.
+/// A completed job. Times are in microseconds since the start of the picture.
 struct Job {
     arrived: i64,
     began: i64,
@@ -46,7 +47,7 @@ struct Job {
 }
 
 impl Slots {
-    /// Draws the picture as a file of its own.
+    /// Returns the picture as a standalone SVG document.
     pub fn draw(&self, run: &Run) -> Result<String, String> {
         let span = 0..=i64::from(self.until_ms) * 1000;
         let mut canvas = Canvas::new(self.lanes.len(), span, &self.title);
@@ -86,7 +87,7 @@ impl Slots {
     }
 }
 
-/// Returns what the nodes were told first.
+/// Returns the first capacity that was sent to each node.
 fn capacities(run: &Run) -> BTreeMap<String, Capacity> {
     let table = run.message_table();
     let mut capacities = BTreeMap::new();
@@ -145,7 +146,7 @@ fn draw_waiting(canvas: &mut Canvas, y: f64, jobs: &[Job]) {
     }
 }
 
-/// Returns the part of a time that the picture shows.
+/// Returns the x coordinates of the visible part of an interval, if any.
 fn visible(canvas: &Canvas, from: i64, to: i64) -> Option<(f64, f64)> {
     let (from, to) = (canvas.x(from).max(LEFT), canvas.x(to).min(END));
     (from < to).then_some((from, to))

@@ -1,4 +1,4 @@
-//! The runs that a lesson names.
+//! Parses `lesson.toml`, which defines a lesson's runs and its claims about them.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -29,11 +29,11 @@ pub(super) struct Spec {
     _steps: IgnoredAny,
 }
 
-/// A run. What it leaves open is as the catalog has it.
+/// One run of a lesson. Omitted fields take their defaults from the catalog.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub(super) struct LessonRun {
-    /// The name by which `make lesson-NAME RUN=…` selects the run; by default that of its step.
+    /// The name by which `make lesson-NAME RUN=…` selects the run. It defaults to the step's name.
     name: Option<String>,
     pub step: String,
     /// The verdict that the lesson claims: `valid`, `invalid` or `unknown`.
@@ -55,12 +55,12 @@ pub(super) struct LessonRun {
     /// The lines of a [schedule](eddy_bench::steering).
     #[serde(default)]
     pub commands: String,
-    /// Faults at random times, by the names that `eddy test --nemesis` takes.
+    /// Randomly timed faults, named as in `eddy test --nemesis`.
     #[serde(default)]
     pub faults: Vec<String>,
     /// The fraction of operations that must succeed: `total`, or a number from 0 to 1.
     pub availability: Option<String>,
-    /// By default that of the official tests.
+    /// The network model. It defaults to the model of the official tests.
     network: Option<Network>,
     /// See [`Claim::says`].
     #[serde(default)]
@@ -89,7 +89,7 @@ pub(super) struct Claim {
     /// Sentences of the README, with names of metrics in braces.
     #[serde(default)]
     pub says: Vec<String>,
-    /// Texts that the replay prints, in this order.
+    /// Strings that the replay must print, in this order.
     #[serde(default)]
     pub prints: Vec<String>,
 }
@@ -99,19 +99,19 @@ pub(super) struct Claim {
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub(super) struct Picture {
     pub file: String,
-    /// What the picture shows, for those who do not see it.
+    /// The picture's alt text.
     pub title: String,
     pub follow: Follow,
-    /// The nodes from top to bottom. What follows the name of a node is a note below it: `n0 the hub`.
+    /// The nodes, from top to bottom. Text after a name becomes a note below it: `n0 the hub`.
     pub lanes: Vec<String>,
-    /// How long before the request of the client the picture begins.
+    /// How long before the client's request the picture begins.
     #[serde(default)]
     pub before_ms: u32,
-    /// How long after that request it ends.
+    /// How long after the client's request the picture ends.
     pub until_ms: u32,
 }
 
-/// The value that a picture follows: the first one that a client sends to a node from a time on.
+/// Selects the value that a picture follows: the first value that a client sends to `node` at or after `from`.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Follow {
@@ -181,7 +181,7 @@ impl LessonRun {
         perform(&question.shrunk_to(self.shrunk.as_deref())?)
     }
 
-    /// Returns the question that asks for this scenario with the nodes of `step`, before it is shrunk.
+    /// Returns the resolved request for this scenario with the nodes of `step`, without shrinking applied.
     pub fn question(&self, challenge: &str, step: &str) -> Result<Complete, String> {
         let question = Question {
             challenge: challenge.to_owned(),

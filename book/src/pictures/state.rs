@@ -1,9 +1,9 @@
-//! What a node [shows](glomers::Context::show) of its log, or of its values.
+//! Parses the log or values that a node reports through [`show`](glomers::Context::show).
 
 use eddy_bench::simulation::Run;
 use serde::Deserialize;
 
-/// One report of a node. Indexes start at 1.
+/// One state report from a node. Log indexes start at 1.
 #[derive(Deserialize)]
 pub(super) struct State {
     pub role: String,
@@ -13,11 +13,11 @@ pub(super) struct State {
     /// The number of entries before those in `log`.
     #[serde(default)]
     before: usize,
-    /// The number of committed entries. Values without a log have none.
+    /// The number of committed entries, or `None` for a node that stores values without a log.
     pub committed: Option<usize>,
 }
 
-/// An entry or a value, alone or with the term of the entry.
+/// A log entry or a value, optionally with a term.
 #[derive(Clone, PartialEq, Deserialize)]
 #[serde(untagged)]
 pub(super) enum Entry {
@@ -26,7 +26,7 @@ pub(super) enum Entry {
 }
 
 impl State {
-    /// Returns what a node showed last up to a time, in microseconds since the history began.
+    /// Returns the node's latest report at or before `at_us`, which is in microseconds since the history began.
     pub fn of(run: &Run, node: &str, at_us: i64) -> Result<State, String> {
         let last = run
             .states()
@@ -45,26 +45,26 @@ impl State {
         }
     }
 
-    /// Returns the shown entries from an index on, with their indexes.
+    /// Returns the reported entries with their indexes, starting at index `first`.
     pub fn entries_from(&self, first: usize) -> impl Iterator<Item = (usize, &Entry)> {
         (self.before + 1..)
             .zip(&self.log)
             .filter(move |(index, _)| *index >= first)
     }
 
-    /// Returns the entry at an index, if it is among those shown.
+    /// Returns the entry at `index`, if the report includes it.
     pub fn entry(&self, index: usize) -> Option<&Entry> {
         self.log.get(index.checked_sub(self.before + 1)?)
     }
 
-    /// Returns whether the node takes the entry at an index for committed.
+    /// Returns whether the node considers the entry at `index` committed.
     pub fn is_committed(&self, index: usize) -> bool {
         self.committed.is_some_and(|committed| index <= committed)
     }
 }
 
 impl Entry {
-    /// Returns the text of the entry. Keys are JSON; people read them without quotes.
+    /// Returns the entry's text. Keys are JSON, so their quotes are removed for readability.
     pub fn text(&self) -> String {
         let (Self::Alone(text) | Self::InTerm { entry: text, .. }) = self;
         text.replace('"', "")

@@ -1,4 +1,4 @@
-//! The compiled module, for the tests that run it.
+//! Builds the WebAssembly module for the tests that run it.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -7,8 +7,8 @@ pub use eddy_bench::skip::skipped;
 
 const TARGET: &str = "wasm32-wasip1";
 
-/// Returns the module: the one in `BOOK_MODULE`, or one that is compiled now. Without the target there is none, and the
-/// test is skipped.
+/// Returns the path in `BOOK_MODULE` if it is set, and otherwise builds the module. If the WebAssembly target is not
+/// installed, reports a skip and returns `None`.
 pub fn module() -> Option<PathBuf> {
     if let Some(module) = std::env::var_os("BOOK_MODULE") {
         return Some(module.into());
@@ -27,7 +27,7 @@ pub fn module() -> Option<PathBuf> {
         .ancestors()
         .find(|folder| folder.join("Cargo.lock").is_file());
     let root = root.expect("the package is in a workspace");
-    // Cargo holds a lock on the directory of the tests, so this is another one.
+    // Cargo holds a lock on the tests' target directory, so build in a separate one.
     let built = root.join("target/wasm");
     let mut command = Command::new(env!("CARGO"));
     command

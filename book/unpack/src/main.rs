@@ -1,11 +1,11 @@
-//! `book-unpack`: unpacks LZMA from its input to its output.
+//! `book-unpack`: decompresses LZMA from stdin to stdout.
 //!
-//! Browsers unpack gzip only, with which the clusters of the book would take two thirds more. This program comes before them:
-//! it has 31 KB.
+//! Browsers support gzip but not LZMA, and the simulator would be two thirds larger with gzip. Pages therefore load
+//! this 31 KB program first.
 
 use std::io::{self, Read, Write};
 
-/// The memory that unpacking may take, in KiB.
+/// The memory limit for decompression, in KiB.
 const MAX_MEMORY_KIB: u32 = 64 << 10;
 
 fn main() -> io::Result<()> {

@@ -17,7 +17,7 @@ struct Args {
     ignored: Vec<String>,
 }
 
-/// The steps of the lesson, in its order.
+/// The steps of the lesson, in order.
 #[derive(Clone, Copy, ValueEnum)]
 enum Strategy {
     /// Read and write JSON lines by hand. Wrong: requests of other types get no reply.

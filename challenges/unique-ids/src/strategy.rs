@@ -1,4 +1,4 @@
-//! The steps of the lesson by name.
+//! The values of `--strategy`, in the order of the lesson.
 
 use clap::ValueEnum;
 use glomers::{AnyNode, Context, Result};
@@ -27,7 +27,7 @@ pub enum Strategy {
 }
 
 impl Strategy {
-    /// Another name of [`Simple`](Self::Simple).
+    /// An alias for [`Simple`](Self::Simple).
     #[allow(non_upper_case_globals, reason = "it stands in for a variant")]
     pub const NodeCount: Self = Self::Simple;
 
@@ -35,7 +35,7 @@ impl Strategy {
     ///
     /// # Errors
     ///
-    /// [`Incarnation`](Self::Incarnation) has the errors of [`UniqueIds::new`].
+    /// For [`Incarnation`](Self::Incarnation), returns any error from [`UniqueIds::new`].
     pub fn node(self, cx: &Context) -> Result<AnyNode> {
         Ok(match self {
             Self::Count => AnyNode::new(StepNode(Count::default())),

@@ -9,10 +9,10 @@ use maud::{Markup, html};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
-/// How every command that replays a scenario begins.
+/// The prefix of every command that replays a scenario.
 const COMMAND: &str = "make lesson-";
 
-/// The steps and scenarios of one lesson. Every name in it refers to something that exists.
+/// The steps and scenarios of one lesson. All references between them are validated during parsing.
 #[derive(Default, Deserialize)]
 pub struct Script {
     #[serde(skip)]
@@ -30,7 +30,7 @@ struct Step {
     /// The heading of the step's section. A step that appears only in an exercise has none.
     #[serde(skip_serializing)]
     heading: Option<String>,
-    /// The scenario that makes the step's point.
+    /// The scenario that demonstrates the step.
     run: String,
     /// What to look for in that scenario, if the verdict does not show it.
     note: Option<String>,
@@ -178,7 +178,7 @@ impl Script {
         self.steps.len()
     }
 
-    /// Returns what the page's scripts need, as `About` in `lesson.js` describes it.
+    /// Returns the data for the page's scripts, in the shape of `About` in `lesson.js`.
     pub fn about(&self) -> Json {
         let runs: BTreeMap<&str, Json> = self
             .runs

@@ -12,8 +12,8 @@ use serde_json::{Value as Json, json};
 
 use super::*;
 
-/// The longest main phase of a test. At the rate of some challenges, the official length takes a minute without
-/// optimisation.
+/// The maximum number of operations in a test. At the rates of some challenges, the official duration takes a minute in
+/// an unoptimized build.
 const MAX_OPERATIONS: u64 = 1000;
 
 fn repository() -> &'static Path {
@@ -57,7 +57,7 @@ fn every_challenge_has_a_task_and_hints() {
     }
 }
 
-/// Returns a command that plays the nodes of a solution, or `None` without Node.js and the npm packages.
+/// Returns a command that runs the nodes of a solution, or `None` if Node.js or the npm packages are missing.
 fn act(name: &str, options: &[&str]) -> Option<Command> {
     let folder = repository().join("book/own");
     let is_there = Command::new("node").arg("--version").output().is_ok();
@@ -74,7 +74,7 @@ fn act(name: &str, options: &[&str]) -> Option<Command> {
     Some(command)
 }
 
-/// Runs a solution in the simulation, as its page does, and returns the answer.
+/// Runs a solution in the simulator, as its page does, and returns the response.
 fn simulate(name: &str, question: &Json) -> Option<Json> {
     let mut node = act(name, &[])?
         .stdin(Stdio::piped())
@@ -142,7 +142,7 @@ fn run_of_own_nodes_repeats_exactly() {
     }
 }
 
-/// Writes the program that the page saves, which runs without it.
+/// Writes the standalone program that the page offers for download.
 fn saved(folder: &Path, name: &str) -> Option<PathBuf> {
     let program = act(name, &["--program"])?.output().unwrap().stdout;
     let path = folder.join(name).with_extension("js");

@@ -17,7 +17,7 @@ enum Part {
     /// Fly.io's challenges with these numbers.
     Official(&'static [&'static str]),
     Maelstrom,
-    /// An unnumbered companion of the Maelstrom lesson before it.
+    /// An unnumbered companion to the preceding Maelstrom lesson.
     FurtherReading,
     Eddy,
 }
@@ -33,7 +33,7 @@ const fn entry(name: &'static str, part: Part) -> Entry {
     Entry { name, part }
 }
 
-/// The lessons in reading order, which is that of the table in the README.
+/// The lessons in reading order, as in the README's table.
 pub const LESSONS: [Entry; 14] = [
     entry("echo", Part::Official(&["1"])),
     entry("unique-ids", Part::Official(&["2"])),
@@ -51,7 +51,7 @@ pub const LESSONS: [Entry; 14] = [
     entry("jobs", Part::Eddy),
 ];
 
-/// What the index shows of a lesson.
+/// A lesson's card on the index page.
 pub struct Card {
     pub entry: &'static Entry,
     pub text: Rendered,
@@ -65,7 +65,7 @@ pub struct Links {
     pub readme: String,
 }
 
-/// Returns the links at the top of lesson 0. `root` leads from that page to the root of the site.
+/// Returns the navigation links of lesson 0. `root` is the relative path from that page to the site's root.
 pub fn basics_nav(root: &str, links: &Links) -> Markup {
     let first = LESSONS[0].name;
     html! {

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 ///
 /// # Errors
 ///
-/// A line is not JSON, or stdin or stdout fails.
+/// Returns an error if a line is not JSON, or if reading stdin or writing stdout fails.
 pub fn run() -> io::Result<()> {
     for line in stdin().lines() {
         let request: Value = serde_json::from_str(&line?)?;

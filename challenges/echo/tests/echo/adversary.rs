@@ -1,4 +1,4 @@
-//! The solution against the adversary.
+//! Tests the solution against the adversary.
 
 use eddy_bench::simulation::secs;
 

@@ -1,4 +1,4 @@
-//! The shell command of the lesson prints what the lesson shows.
+//! Checks that the lesson's shell command prints the output that the lesson shows.
 
 use std::process::Command;
 

@@ -1,4 +1,4 @@
-//! The specification of echo, in simulation.
+//! Tests echo in simulation.
 
 mod adversary;
 #[path = "../../../../tests/support/attack.rs"]
@@ -43,7 +43,7 @@ fn partition_does_not_affect_replies() {
     });
 }
 
-/// Every order of two requests to each of two nodes.
+/// Explores every interleaving of two requests to each of two nodes.
 #[test]
 fn replies_fit_their_requests_in_every_order() {
     let explored = explore(&Scope::new(), |order| {
@@ -95,7 +95,7 @@ fn paused_node_answers_after_resuming() {
         assert_eq!(run.pauses(), 1);
         assert_eq!(run.ok_fraction(), 1.0);
         let longest = run.latency_of("echo", 1.0);
-        // A request from the beginning of the pause is answered at its end.
+        // A request sent at the start of the pause is answered when the pause ends.
         assert!(longest > ms(1500) && longest <= ms(2001), "{longest:?}");
     });
 }

@@ -1,4 +1,4 @@
-//! Echo as a real process on real pipes.
+//! Tests echo as a real process with real pipes.
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::process::{Child, Command, Stdio};
@@ -87,7 +87,7 @@ fn line_longer_than_a_pipe_is_answered() {
     assert!(lines[1..] == [reply(1, &text), reply(2, "short")]);
 }
 
-/// A bench that writes all requests before it reads replies must not deadlock.
+/// A harness that writes all requests before it reads any replies must not deadlock.
 #[test]
 fn requests_are_read_while_replies_are_not() {
     let count = 20_000;
@@ -121,8 +121,8 @@ fn exits_cleanly_on_broken_pipe() {
     let mut stdin = child.stdin.take().unwrap();
     drop(child.stdout.take());
     writeln!(stdin, "{INIT}").unwrap();
-    // The pipe breaks later than it is closed here if another test starts a process at this moment, which
-    // holds a copy of it. So the node is asked until it ends.
+    // If another test spawns a process right now, that process briefly inherits the read end and keeps the pipe open.
+    // So keep sending requests until the node exits.
     let status = loop {
         if let Some(status) = child.try_wait().unwrap() {
             break status;
@@ -155,7 +155,7 @@ fn seed_is_logged_and_differs_between_processes() {
     assert_ne!(seed(), seed());
 }
 
-/// The step by hand answers what the workload sends, and leaves other requests without a reply.
+/// The `by-hand` step answers the workload's requests and ignores all others.
 #[test]
 fn node_by_hand_answers_init_and_echo_only() {
     let lines = [

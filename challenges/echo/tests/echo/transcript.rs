@@ -1,9 +1,9 @@
-//! Echo on a link in memory, line by line.
+//! Tests echo line by line over an in-memory link.
 
 use echo::Echo;
 use glomers::{Link, Seams};
 
-/// Input lines after `>`, output lines after `<`.
+/// Input lines start with `>`, and expected output lines with `<`.
 const TRANSCRIPT: &str = r#"
 > {"id":0,"src":"c0","dest":"n1","body":{"type":"init","node_id":"n1","node_ids":["n1"],"msg_id":1}}
 < {"src":"n1","dest":"c0","body":{"type":"init_ok","in_reply_to":1}}

@@ -1,7 +1,7 @@
 //! The hardened solution: one versioned key per node, group commit, and refreshes on demand.
 //!
 //! Each node stores the total of its own clients' adds under its own key. This is its [`share`], and
-//! the counter is the sum of all shares. Three techniques keep messages few and reads fresh:
+//! the counter is the sum of all shares. Three techniques keep the message count low and reads fresh:
 //!
 //! - **Group commit.** One request to seq-kv is in flight at a time, and it stores all waiting adds.
 //! - **Cached reads.** A node refreshes the other shares once per period, together with a request that
@@ -23,18 +23,18 @@ use tokio::time::sleep_until;
 use crate::hardened::share::Share;
 use crate::steps::node::{Reply, Request};
 
-/// The moment at which an add is acknowledged.
+/// When an add is acknowledged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Ack {
-    /// After seq-kv has stored it, which is requested at once. It survives a kill of the node.
+    /// After seq-kv has stored the add. The write starts immediately, and an acknowledged add survives a crash.
     SeqKv,
-    /// At once. It is stored within a period: a node that is killed loses adds not stored yet.
+    /// Immediately. The add is stored within one period, so a crash loses the adds that are not stored yet.
     Local,
 }
 
 impl Ack {
-    /// Returns the period that keeps challenge 4 within its limit of messages per operation.
-    /// DESIGN.md derives it: a shorter one exceeds the limit, a longer one makes reads older.
+    /// Returns the refresh period that keeps challenge 4 within its limit on messages per operation. A shorter period
+    /// exceeds the limit, and a longer one makes reads staler. DESIGN.md derives the values.
     pub fn period(self) -> Duration {
         match self {
             Ack::SeqKv => Duration::from_millis(1500),
@@ -43,15 +43,14 @@ impl Ack {
     }
 }
 
-/// A node that counts.
+/// A node of the hardened grow-only counter.
 ///
-/// A read includes everything that was in seq-kv two periods before, and everything that was
-/// acknowledged on this node. With a period of zero it includes everything that was in seq-kv when
-/// it was requested.
+/// A read includes every add that was in seq-kv two periods earlier, and every add that this node has acknowledged.
+/// With a period of zero, a read includes every add that was in seq-kv when the read arrived.
 pub struct GCounter {
     ack: Ack,
-    /// Age of the other shares after which they are refreshed together with the next write. At
-    /// twice this age reads wait for a refresh.
+    /// The age at which the cached shares are refreshed along with the next write. At twice this age, reads wait for a
+    /// refresh.
     period: Duration,
     /// Sum of the adds of this incarnation, stored or not.
     added: Cell<u128>,
@@ -65,8 +64,8 @@ pub struct GCounter {
     /// Wakes the background loop for a waiting client.
     demand: Notify,
     progress: Cell<Progress>,
-    /// Notifies waiting clients of progress. `Notify` wakes them in the order in which they came, as
-    /// deterministic simulation requires; a `watch` would wake them in random order.
+    /// Notifies waiting clients of progress. `Notify` wakes them in FIFO order, as deterministic simulation requires. A
+    /// `watch` channel would wake them in random order.
     progressed: Notify,
 }
 
@@ -79,14 +78,14 @@ struct ShownState {
     shares: BTreeMap<NodeId, u128>,
 }
 
-/// What determines whether a refresh is needed.
+/// The state that determines whether a refresh is needed.
 #[derive(Default)]
 struct Reads {
     /// Whether a client has read since the last refresh began.
     seen: Cell<bool>,
     /// Whether a client waits for a refresh that has not begun.
     waiting: Cell<bool>,
-    /// The refresh that began last.
+    /// The most recently started refresh.
     begun: Cell<Refresh>,
 }
 
@@ -102,7 +101,7 @@ struct Refresh {
 struct Progress {
     /// The part of `added` that is stored.
     stored: u128,
-    /// The refresh that was finished last.
+    /// The most recently completed refresh.
     refresh: Refresh,
 }
 
@@ -141,7 +140,7 @@ impl GCounter {
         if self.age(last) >= 2 * self.period {
             let begun = self.reads.begun.get();
             let next = if self.age(begun) < 2 * self.period {
-                begun.number // It is in flight.
+                begun.number // A recent enough refresh is in flight.
             } else {
                 self.reads.waiting.set(true);
                 self.demand.notify_one();
@@ -203,7 +202,7 @@ impl GCounter {
         self.progressed.notify_waiters();
     }
 
-    /// Waits until a client needs a round. With local acknowledgement adds wait until `store_at`.
+    /// Waits until a client needs a round. With [`Ack::Local`], adds are held back until `store_at`.
     async fn demand(&self, store_at: Instant) {
         while !self.reads.waiting.get() {
             let adds = self.added.get() > self.progress.get().stored;
@@ -218,8 +217,8 @@ impl GCounter {
         }
     }
 
-    /// Stores all adds. Refreshes the other shares as well, if clients read and the last refresh is
-    /// a period old.
+    /// Stores all pending adds. Also refreshes the other shares if a read is waiting, or if clients are reading and the
+    /// last refresh is at least one period old.
     async fn round(&self, cx: &Context) {
         let begun = self.reads.begun.get();
         let due = self.reads.seen.get() && self.age(begun) >= self.period;

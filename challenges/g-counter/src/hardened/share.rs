@@ -19,7 +19,7 @@ pub struct Share {
 }
 
 impl Share {
-    /// Returns the next version, with another total.
+    /// Returns the next version of the share, with the given total.
     pub fn followed_by(self, total: u128) -> Share {
         let version = self.version + 1;
         Share { version, total }
@@ -33,7 +33,7 @@ impl Share {
 ///
 /// # Panics
 ///
-/// If seq-kv rejects the request.
+/// Panics if seq-kv rejects the request.
 pub async fn take_over(cx: &Context) -> Share {
     let increment = |stored: Option<Box<RawValue>>| {
         let share = parse(cx.id(), stored.as_deref(), cx);
@@ -49,7 +49,7 @@ pub async fn take_over(cx: &Context) -> Share {
 ///
 /// # Panics
 ///
-/// If a later incarnation of this node has taken the share over.
+/// Panics if a later incarnation of this node has taken over the share.
 pub async fn replace(old: Share, new: Share, cx: &Context) {
     let attempt = async |cx: &Context| cx.seq_kv().compare_and_set(cx.id(), old, new).await;
     match retried(cx, attempt).await {
@@ -69,7 +69,7 @@ pub async fn replace(old: Share, new: Share, cx: &Context) {
 ///
 /// # Panics
 ///
-/// If seq-kv rejects the request.
+/// Panics if seq-kv rejects the request.
 pub async fn of(node: &str, cx: &Context) -> Share {
     let stored: Option<Box<RawValue>> = retried(cx, async |cx| cx.seq_kv().read(node).await)
         .await
@@ -79,8 +79,8 @@ pub async fn of(node: &str, cx: &Context) -> Share {
 
 /// Parses the value of a node's key, and stops this node if it is not a share.
 ///
-/// The client of seq-kv would report such a value as a transient error, and it would be retried
-/// forever. A stopped node sends no more messages, so the zero returned in that case has no effect.
+/// The seq-kv client would report such a value as a transient error, so the read would be retried forever. A stopped
+/// node sends no more messages, so the zero returned in that case has no effect.
 fn parse(node: &str, stored: Option<&RawValue>, cx: &Context) -> Share {
     let Some(json) = stored else {
         return Share::default();

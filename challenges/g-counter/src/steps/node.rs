@@ -1,8 +1,8 @@
-//! The requests of clients, and the node that steps 1 to 5 share.
+//! The client protocol, and the node that steps 1 to 5 share.
 
 use glomers::prelude::*;
 
-/// A request of a client.
+/// A request from a client.
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Request {

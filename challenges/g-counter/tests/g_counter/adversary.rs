@@ -1,4 +1,4 @@
-//! The solutions and the steps of the lesson against the adversary.
+//! Tests the solutions and the lesson's steps against the adversary.
 
 use eddy_bench::simulation::{Configuration, FaultKind, Run, Swarm, secs};
 use g_counter::Variant;
@@ -39,7 +39,7 @@ fn change_first_keeps_the_sum_despite_kills() {
     assert_step_survives(Variant::ChangeFirst);
 }
 
-/// A burst of adds sends several writes at once, and an older total can reach the store last. The step `memory` writes
+/// A burst of adds sends several writes at once, and an older total can reach the store last. The `memory` step writes
 /// in the same way.
 #[test]
 fn delayed_write_of_own_key_is_found() {

@@ -1,4 +1,4 @@
-//! Every order of a few events: all schedules of a small cluster.
+//! Exhaustively explores the schedules of a small cluster.
 
 use eddy_bench::simulation::Load;
 use eddy_bench::simulation::explore::{Scope, explore};
@@ -7,7 +7,7 @@ use g_counter::Ack;
 
 use crate::counter;
 
-/// After each schedule the nodes run on, and then every node must return the sum.
+/// After each schedule, the nodes keep running, and then every node must return the sum.
 #[test]
 fn adds_count_once_after_every_order() {
     let explored = explore(&Scope::new(), |order| {

@@ -1,4 +1,4 @@
-//! What nodes do when another program has written to their keys in seq-kv.
+//! Tests how nodes react when another program has written to their keys in seq-kv.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! The specification of the grow-only counter, in simulation.
+//! Tests the grow-only counter in simulation.
 
 mod adversary;
 #[path = "../../../../tests/support/attack.rs"]
@@ -79,7 +79,7 @@ fn partition_does_not_affect_the_counter() {
     });
 }
 
-/// Challenge 4 with local acknowledgement, where a killed node may lose the adds of its last seconds.
+/// Challenge 4 with local acknowledgement, where a killed node may lose its most recent adds.
 #[test]
 fn local_acknowledgement_costs_a_tenth_of_a_message() {
     for_each_seed(|seed| {
@@ -91,7 +91,7 @@ fn local_acknowledgement_costs_a_tenth_of_a_message() {
         run.assert_valid();
         assert_eq!(run.ok_fraction(), 1.0);
         assert!(run.messages_per_op() <= 0.10, "{}", run.messages_per_op());
-        // An add waits a period until it is stored.
+        // An add may wait up to one more period before it is stored.
         assert_reads_are_fresh(&run, 3 * Ack::Local.period());
     });
 }
@@ -113,8 +113,8 @@ fn acknowledged_adds_survive_kills() {
     });
 }
 
-/// Nodes restart faster than a message travels, so that writes of killed processes arrive after those
-/// of their successors.
+/// Nodes restart faster than the network delivers messages, so writes from a killed process can arrive after writes
+/// from its successor.
 #[test]
 fn late_writes_of_killed_process_are_rejected() {
     for_seeds(100, |seed| {
@@ -148,8 +148,8 @@ fn local_acknowledgement_loses_adds_not_stored_yet() {
     assert!((0..5).any(loses));
 }
 
-/// With a period of zero no read is answered from memory. On every node it includes all adds that
-/// were acknowledged before, and shows no less than a read that was answered before.
+/// With a period of zero, no read is served from the cache. A read on any node includes all previously acknowledged
+/// adds, and is at least as large as every earlier read.
 #[test]
 fn reads_with_zero_period_are_up_to_date() {
     for_each_seed(|seed| {
@@ -210,7 +210,7 @@ fn repeated_write_counts_once() {
     });
 }
 
-/// Without requests the only messages are those of the start and of the final reads.
+/// Without client requests, only startup and the final reads send messages.
 #[test]
 fn unused_counter_sends_no_messages() {
     for_each_seed(|seed| {

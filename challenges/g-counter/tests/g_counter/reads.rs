@@ -1,11 +1,11 @@
-//! Checks of all reads. The workload's checker looks at the final ones only.
+//! Assertions on all reads in a history. The workload's checker examines only the final reads.
 
 use std::time::Duration;
 
 use eddy_bench::history::{Kind, Operation};
 use eddy_bench::simulation::Run;
 
-/// Returns the operations of one kind that have a completion, with it.
+/// Returns the invocation and completion of each completed operation with function `f`.
 fn completed<'a>(run: &'a Run, f: &'a str) -> impl Iterator<Item = (&'a Operation, &'a Operation)> {
     let pairs = run.history().pairs().filter(move |(op, _)| op.f == f);
     pairs.filter_map(|(op, completion)| Some((op, completion?)))
@@ -40,7 +40,7 @@ pub fn assert_reads_are_fresh(run: &Run, lag: Duration) {
     }
 }
 
-/// Asserts that no read shows less than one that completed before its invocation.
+/// Asserts that reads are monotonic: each is at least as large as every read that completed before its invocation.
 pub fn assert_reads_grow(run: &Run) {
     let reads: Vec<_> = succeeded(run, "read").collect();
     for (read, answer) in &reads {

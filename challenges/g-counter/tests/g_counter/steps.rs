@@ -1,4 +1,4 @@
-//! The steps of the lesson: what each achieves, and how it fails.
+//! Tests what each step of the lesson achieves, and how it fails.
 
 use eddy_bench::check::Verdict;
 use eddy_bench::check::counter::CounterAnalysis;
@@ -27,7 +27,7 @@ fn run(seed: Seed, strategy: Variant) -> Run {
     cluster(seed, strategy).run(load().time_limit(secs(10)))
 }
 
-/// Returns the greatest value that a node has in the end, and the sum of all adds.
+/// Returns the largest final read and the sum of all adds.
 fn greatest_and_sum(run: &Run) -> (i128, i128) {
     let counter = run.results().workload_as::<CounterAnalysis>();
     let counter = counter.expect("the workload is a counter");
@@ -38,7 +38,7 @@ fn greatest_and_sum(run: &Run) -> (i128, i128) {
     (greatest.into(), counter.certain)
 }
 
-/// The picture of the README.
+/// This is the scenario in the README's picture.
 #[test]
 fn one_key_loses_one_of_two_adds_at_the_same_time() {
     let commands = r#"
@@ -56,7 +56,7 @@ fn one_key_loses_one_of_two_adds_at_the_same_time() {
     });
 }
 
-/// The node that changed the sum last reads its own change.
+/// No add is lost, because the node that updated the sum last reads the correct total.
 #[test]
 fn compare_and_set_loses_no_add_but_reads_are_old() {
     let is_old = |seed| {

@@ -1,11 +1,11 @@
-//! The grow-only counter with clusters, loads and faults generated from a seed.
+//! Tests the grow-only counter with clusters, loads and faults generated from a seed.
 
 use eddy_bench::simulation::{Configuration, FaultKind, Run, Swarm};
 use eddy_bench::workload;
 use g_counter::{Ack, GCounter};
 use glomers::Context;
 
-/// Generates no faults of links, since the nodes do not communicate.
+/// Returns a swarm without link faults, because the nodes do not communicate with each other.
 pub fn swarm() -> Swarm {
     Swarm::of(workload::GCounter).without(&FaultKind::OF_LINKS)
 }

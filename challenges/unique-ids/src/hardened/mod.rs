@@ -9,8 +9,8 @@ use glomers::prelude::*;
 
 use crate::steps::node::{Reply, Request};
 
-/// Bits for the count within a millisecond, for the node, and for its incarnation. With 48 bits of
-/// milliseconds, which last until the year 10889, an ID has 128 bits.
+/// The widths of the per-millisecond counter, the node index and the incarnation. With 48 bits of milliseconds, which
+/// last until the year 10889, an ID has 128 bits.
 const COUNT_BITS: u32 = 16;
 const NODE_BITS: u32 = 16;
 const INCARNATION_BITS: u32 = 48;
@@ -19,7 +19,7 @@ const INCARNATION_BITS: u32 = 48;
 pub struct UniqueIds {
     /// The node's index and the random number of its incarnation.
     issuer: u64,
-    /// The timestamp of the last ID: milliseconds since the Unix epoch, and a count within them.
+    /// The timestamp of the last ID: milliseconds since the Unix epoch, followed by a per-millisecond counter.
     last: Cell<u64>,
 }
 
@@ -28,7 +28,7 @@ impl UniqueIds {
     ///
     /// # Errors
     ///
-    /// If the cluster has more than 65,536 nodes or does not contain this one.
+    /// Returns an error if this node is not among the first 65,536 nodes of the cluster.
     pub fn new(cx: &Context) -> Result<Self> {
         let number = cx.nodes().iter().position(|node| **node == *cx.id());
         let number = number

@@ -1,4 +1,4 @@
-//! The requests of clients, and the node of all steps but the last.
+//! The client protocol, and the node that the early steps share.
 
 use glomers::prelude::*;
 

@@ -1,4 +1,4 @@
-//! Ids are unique and sort by time under any clock and any number of restarts.
+//! Tests that IDs are unique and sort by time, under any clock and any number of restarts.
 
 use std::cell::Cell;
 use std::collections::BTreeSet;
@@ -24,7 +24,7 @@ struct Running {
 }
 
 impl Running {
-    /// Starts a node of a cluster of three.
+    /// Starts one node of a three-node cluster.
     async fn start(node: &str, seed: u64) -> Self {
         let (link, to_node, from_node) = Link::in_memory();
         let clock = Rc::new(Cell::new(Duration::ZERO));
@@ -57,7 +57,7 @@ impl Running {
         reply["body"].clone()
     }
 
-    /// Sets the clock and returns a new id.
+    /// Sets the clock and returns a new ID.
     async fn generate(&mut self, clock_ms: u64) -> String {
         self.clock.set(Duration::from_millis(clock_ms));
         let reply = self.ask(json!({"type": "generate", "msg_id": 2})).await;
@@ -162,8 +162,8 @@ fn schedules() -> impl Strategy<Value = Vec<(usize, Step)>> {
 proptest! {
     #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::with_cases(64) })]
 
-    /// All clocks are within fifty milliseconds, so timestamps are reused by several nodes and by
-    /// several incarnations of one.
+    /// All clock readings fall within 50 ms, so the same timestamps occur on several nodes and in several incarnations
+    /// of the same node.
     #[test]
     fn random_clocks_and_restarts_yield_no_id_twice(schedule in schedules(), seed in 0..1000_u64) {
         in_virtual_time(async || {

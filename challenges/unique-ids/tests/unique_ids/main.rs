@@ -1,5 +1,4 @@
-//! The specification of unique ids, in simulation: the challenge's options, wrong clocks, and killed
-//! and paused nodes.
+//! Tests unique IDs in simulation: with the challenge's options, with clock skew, and with killed and paused nodes.
 
 mod adversary;
 #[path = "../../../../tests/support/attack.rs"]
@@ -38,7 +37,7 @@ fn assert_began(run: &Run, fault: &str) {
     assert!(faults.any(|f| f == fault), "{fault} never happened");
 }
 
-/// An id with the times of its request and its reply.
+/// An ID with the times of its request and its reply.
 struct Issued<'a> {
     invoked: Duration,
     completed: Duration,
@@ -58,8 +57,8 @@ fn issued(run: &Run) -> Vec<Issued<'_>> {
     issued.collect()
 }
 
-/// Asserts that an id is greater than all ids that any node returned before it was requested, up to
-/// the resolution of the clocks, a millisecond each.
+/// Asserts that each ID is greater than every ID that any node returned at least 2 ms before it was requested. The
+/// margin allows for the 1 ms resolution of both clocks.
 fn assert_sorted_by_time(run: &Run) {
     let by_invocation = issued(run);
     let mut by_completion: Vec<&Issued> = by_invocation.iter().collect();
@@ -81,7 +80,7 @@ fn assert_sorted_by_time(run: &Run) {
     assert!(compared > 1000, "only {compared} ids were compared");
 }
 
-/// Challenge 2, with its own options.
+/// Runs challenge 2 with its official options.
 #[test]
 fn partition_does_not_affect_availability_or_order() {
     for_seeds(2, |seed| {
@@ -104,7 +103,7 @@ fn nodes_send_no_messages_to_each_other() {
     });
 }
 
-/// Clocks are off by seconds and change often, backwards as often as forwards.
+/// Clocks are skewed by up to 3 s and jump often, both backward and forward.
 #[test]
 fn ids_are_unique_while_clocks_step_back() {
     for_each_seed(|seed| {
@@ -123,7 +122,7 @@ fn ids_are_unique_while_clocks_step_back() {
     });
 }
 
-/// Restarted nodes do not know which ids they issued, and their clocks show the same times again.
+/// A restarted node has forgotten which IDs it issued, and its clock may repeat earlier readings.
 #[test]
 fn node_restarted_at_an_earlier_time_repeats_no_id() {
     for_each_seed(|seed| {
@@ -147,7 +146,7 @@ fn restarted_node_issues_ids_that_sort_by_time() {
     });
 }
 
-/// A resumed node answers the requests that arrived during the pause with the present time.
+/// A resumed node uses the current time for the requests that arrived during the pause.
 #[test]
 fn paused_node_answers_in_order_after_resuming() {
     for_each_seed(|seed| {
@@ -161,7 +160,7 @@ fn paused_node_answers_in_order_after_resuming() {
     });
 }
 
-/// Every order of four requests to two nodes, of which one is killed at any point.
+/// Explores every interleaving of four requests to two nodes, with a crash at any point.
 #[test]
 fn ids_are_unique_in_every_order() {
     let scope = Scope::new().crashes(1);

@@ -1,4 +1,4 @@
-//! The steps of the lesson: what each achieves, and how it fails.
+//! Tests what each step of the lesson achieves, and how it fails.
 
 use eddy_bench::check::Verdict;
 use eddy_bench::nemesis::{ClockSkew, Fault};
@@ -10,7 +10,7 @@ use unique_ids::Strategy;
 
 use crate::load;
 
-/// What happens to the nodes.
+/// A function that adds faults to a simulation.
 type Circumstances = fn(Simulation) -> Simulation;
 
 fn nothing(nodes: Simulation) -> Simulation {
@@ -36,7 +36,7 @@ fn restart_and_wrong_clocks(nodes: Simulation) -> Simulation {
 
 fn run(strategy: Strategy, circumstances: Circumstances, seed: Seed) -> Run {
     let nodes = Simulation::new(seed).nodes(3, move |cx: &Context| strategy.node(cx));
-    // A client waits for a dead node, so there are many.
+    // Clients block on a crashed node, so many are needed to sustain the rate.
     circumstances(nodes).run(load().rate(1000.0).concurrency(300))
 }
 

@@ -1,11 +1,12 @@
-//! A cycle of transactions: each arrow says that one comes before another, and the last one leads back.
+//! Draws a dependency cycle of transactions. Each arrow orders one transaction before the next, and the last arrow
+//! closes the cycle.
 
 use crate::explanation::{Tone, Transaction};
 
 use super::Layout;
 use super::pen::{self, Pen, Point, width, wrap};
 
-/// The height of the head of a transaction, in pixels.
+/// The height of a transaction card's header, in pixels.
 const HEAD: f64 = 46.0;
 
 /// Draws a cycle.
@@ -23,7 +24,7 @@ pub(super) fn draw(transactions: &[Transaction], title: &str, layout: Layout) ->
     })
 }
 
-/// The place of a transaction.
+/// The bounding box of a transaction.
 struct Card {
     from: Point,
     to: Point,
@@ -115,7 +116,8 @@ impl<'a> Plan<'a> {
         }
     }
 
-    /// Returns the height at which the arrow of an event leaves or reaches a transaction: that of the part that proves it.
+    /// Returns the y coordinate at which an event's arrow attaches to a transaction. This is the row of the
+    /// micro-operation that proves the dependency.
     fn height_of(&self, transaction: usize, event: usize) -> f64 {
         let top = self.cards[transaction].from.y;
         let mut parts = self.transactions[transaction].parts.iter();
@@ -125,7 +127,7 @@ impl<'a> Plan<'a> {
         })
     }
 
-    /// Draws why a transaction comes before the next one.
+    /// Draws the arrow from a transaction to the next one, labeled with the reason for that order.
     fn arrow(&self, pen: &mut Pen<'_>, number: usize) {
         let next = (number + 1) % self.cards.len();
         let [a, b] = [number, next].map(|number| &self.cards[number]);

@@ -1,4 +1,4 @@
-//! A chart of messages per operation against latency, on which programs are points and limits are boxes.
+//! Plots latency against messages per operation. Programs appear as points, and a challenge's limits as boxes.
 
 use crate::svg::{Svg, px};
 use crate::text::rounded;
@@ -22,15 +22,15 @@ const HEIGHT: f64 = 480.0;
 const TOP: f64 = 92.0;
 const BOTTOM: f64 = 404.0;
 
-/// The room to the left of a panel for the values of its axis, and the margin of the chart.
+/// The space for axis labels to the left of a panel, and the margin of the chart.
 const AXIS_WIDTH: f64 = 44.0;
 const MARGIN: f64 = 16.0;
 
-/// A generous mean width of a character and the height of a line, since the reader's font is unknown.
+/// Generous estimates of the character width and the line height, since the reader's font is unknown.
 const CHAR_WIDTH: f64 = 7.0;
 const LINE_HEIGHT: f64 = 13.0;
 
-/// The distance from a point at which its label is tried first, and the further distances, which get a leader line.
+/// The distances from a point at which to try its label, in order. All but the first get a leader line.
 const LABEL_DISTANCES: [f64; 4] = [8.0, 20.0, 34.0, 50.0];
 
 /// A chart with one panel for each kind of latency.
@@ -47,7 +47,7 @@ pub struct Frontier {
     pub limits: Vec<Limit>,
 }
 
-/// Whose program a point is, which decides its shape and its colour.
+/// The origin of a program, which determines the shape and color of its marker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
     /// The user's program.
@@ -60,24 +60,24 @@ pub enum Kind {
     Published,
 }
 
-/// The values of a metric in several runs.
+/// The range of a metric over several runs.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Span {
-    /// The least value.
+    /// The minimum.
     pub low: f64,
     /// The median.
     pub median: f64,
-    /// The greatest value.
+    /// The maximum.
     pub high: f64,
 }
 
-/// A program.
+/// One program's measurements.
 pub struct Point {
-    /// Its label.
+    /// The label.
     pub name: String,
-    /// Whose it is.
+    /// The origin of the program.
     pub kind: Kind,
-    /// Whether it passes the checker. If not, its mark is hollow.
+    /// Whether the program passes the checker. If not, its marker is hollow.
     pub is_correct: bool,
     /// Messages per operation.
     pub msgs_per_op: Span,
@@ -89,9 +89,9 @@ pub struct Point {
 pub struct Limit {
     /// The label.
     pub name: String,
-    /// The greatest number of messages per operation.
+    /// The maximum number of messages per operation.
     pub msgs_per_op: f64,
-    /// The greatest latency for each panel, in milliseconds.
+    /// The maximum latency for each panel, in milliseconds.
     pub latencies: Vec<f64>,
 }
 
@@ -181,7 +181,7 @@ impl Frontier {
         for limit in limits {
             let corner = (x.place(limit.msgs_per_op), y.place(limit.latencies[panel]));
             svg.rect("limit", (left, BOTTOM), corner).empty();
-            // Programs gather near the corner of a box, so its label goes to the other end of the edge.
+            // Points cluster near the box's top right corner, so its label goes at the top left.
             let area = Area::of_text(&limit.name, (left + 4.0, corner.1 - 3.0), (1.0, -1.0));
             svg.text("limit", (area.left, area.baseline()), &limit.name);
             labels.taken.push(area);
@@ -225,7 +225,7 @@ impl Frontier {
     }
 }
 
-/// Draws a diamond, a square or a circle, so that kinds differ by more than their colour.
+/// Draws a diamond, a square or a circle, so that kinds differ by more than their color.
 fn draw_mark(svg: &mut Svg, kind: Kind, is_correct: bool, (x, y): (f64, f64)) {
     let wrong = if is_correct { "" } else { " wrong" };
     let shape = match kind {
@@ -249,7 +249,7 @@ struct Axis {
 }
 
 impl Axis {
-    /// Creates an axis with some room around these values.
+    /// Creates an axis that covers these values with some padding.
     fn around(values: impl Iterator<Item = f64>, from: f64, to: f64) -> Axis {
         let (least, greatest) = values.fold((f64::INFINITY, 0.0f64), |(least, greatest), value| {
             (least.min(value), greatest.max(value))
@@ -319,7 +319,8 @@ impl Area {
         }
     }
 
-    /// Returns the area of a text that extends from a point in a direction whose components are -1, 0 or 1.
+    /// Returns the bounding box of a text that extends from `(x, y)` in the direction `(dx, dy)`. Each component of the
+    /// direction is -1, 0 or 1.
     fn of_text(text: &str, (x, y): (f64, f64), (dx, dy): (f64, f64)) -> Area {
         let width = CHAR_WIDTH * text.chars().count() as f64;
         let left = x + (dx - 1.0) * width / 2.0;

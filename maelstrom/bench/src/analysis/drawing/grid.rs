@@ -1,4 +1,4 @@
-//! A log, offset by offset: a row for each operation, a column for each offset.
+//! Draws a log as a grid, with a row for each operation and a column for each offset.
 
 use crate::explanation::{Grid, Tone};
 
@@ -9,7 +9,7 @@ use super::pen::{self, Pen, Point, width, wrap};
 pub(super) fn draw(grid: &Grid, title: &str, layout: Layout) -> String {
     let wide = layout == Layout::Wide;
     let names = grid.rows.iter().map(|row| width(&row.name, 17.0));
-    // Narrow screens have the name of an operation above its cells.
+    // The narrow layout puts an operation's name above its cells.
     let left = layout.pick(names.fold(150.0, f64::max) + 30.0, 6.0);
     let cells = grid.rows.iter().flat_map(|row| &row.cells);
     let texts = cells.map(|cell| &cell.text);

@@ -1,7 +1,7 @@
-//! The picture of what went wrong, as SVG.
+//! Draws the explanation of an anomaly as SVG.
 //!
-//! Its style sheet is `explanation.css` of the pages: shapes have classes for what they mean, and `data-event` names the event
-//! that they belong to.
+//! The pictures rely on the pages' `explanation.css`. Each shape has a CSS class for its meaning, and a `data-event`
+//! attribute identifies the event that it belongs to.
 
 mod cycle;
 pub mod frontier;
@@ -13,17 +13,17 @@ mod timeline;
 
 use crate::explanation::{Explanation, Picture};
 
-/// How a picture lies on the page: time runs to the right on wide screens, and down on narrow ones.
+/// The orientation of a picture. Time runs to the right on wide screens, and down on narrow ones.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Layout {
-    /// At least 46 rem.
+    /// For screens that are at least 46 rem wide.
     Wide,
-    /// A phone.
+    /// For phones.
     Narrow,
 }
 
 impl Layout {
-    /// Returns what one of the two layouts has.
+    /// Returns `wide` or `narrow`, depending on the layout.
     fn pick<T>(self, wide: T, narrow: T) -> T {
         match self {
             Layout::Wide => wide,

@@ -17,7 +17,7 @@ impl Point {
         Point { x, y }
     }
 
-    /// Returns the point between two, at a share of the way.
+    /// Returns the point at the fraction `share` of the way to `other`.
     pub fn towards(self, other: Point, share: f64) -> Point {
         Point {
             x: self.x + (other.x - self.x) * share,
@@ -35,11 +35,11 @@ impl From<(f64, f64)> for Point {
 /// Draws into a picture.
 pub(super) struct Pen<'a> {
     pub svg: &'a mut Svg,
-    /// The size of ordinary text.
+    /// The default font size.
     pub size: f64,
 }
 
-/// Returns the approximate width of a text, which the page draws in whatever font the system has.
+/// Estimates the width of a text. The exact width depends on the reader's system font.
 pub(super) fn width(text: &str, size: f64) -> f64 {
     let width = |c: char| match c {
         'i' | 'j' | 'l' | '.' | ',' | ':' | '\'' | '|' | ' ' => 0.36,
@@ -51,7 +51,7 @@ pub(super) fn width(text: &str, size: f64) -> f64 {
     text.chars().map(width).sum::<f64>() * size
 }
 
-/// Breaks a text into lines of at most this width, where it has spaces.
+/// Breaks a text at spaces into lines of at most `width_max` pixels.
 pub(super) fn wrap(text: &str, size: f64, width_max: f64) -> Vec<String> {
     let mut lines: Vec<String> = Vec::new();
     for word in text.split(' ') {
@@ -93,7 +93,7 @@ pub(super) fn draw(
 }
 
 impl Pen<'_> {
-    /// Draws what belongs to an event, which the page can highlight.
+    /// Draws an event's shapes as a group, so that the page can highlight them together.
     pub fn event(&mut self, event: usize, tone: Tone, draw: impl FnOnce(&mut Pen<'_>)) {
         let (size, class) = (self.size, format!("mark {}", class(tone)));
         let group = self.svg.element("g").with("class", class);
@@ -101,7 +101,8 @@ impl Pen<'_> {
         group.holding(|svg| draw(&mut Pen { svg, size }));
     }
 
-    /// Draws a text in the middle of a point; the classes `start` and `end` begin or end it there.
+    /// Draws a text centered on a point. The CSS classes `start` and `end` align its start or end with the point
+    /// instead.
     pub fn text(&mut self, class: &str, at: impl Into<Point>, text: &str) {
         let at = at.into();
         self.svg.text(class, (at.x, at.y + self.size * 0.35), text);
@@ -131,7 +132,7 @@ impl Pen<'_> {
         }
     }
 
-    /// Draws what a message carries, or a value that is not there.
+    /// Draws a small label for a message's payload or for a missing value.
     pub fn token(&mut self, at: Point, label: &str) {
         self.pill("token", at, &[label.to_owned()]);
     }
@@ -143,7 +144,7 @@ impl Pen<'_> {
         (width, lines.len() as f64 * (self.size + 3.0) + 10.0)
     }
 
-    /// Draws an arrow around corners.
+    /// Draws a polyline through `points` that ends in an arrowhead.
     pub fn path(&mut self, points: &[(f64, f64)]) {
         for pair in points.windows(2) {
             if pair[1] == points[points.len() - 1] {
@@ -154,7 +155,7 @@ impl Pen<'_> {
         }
     }
 
-    /// Draws the sign of a contradiction.
+    /// Draws the "≠" symbol that marks a contradiction.
     pub fn clash(&mut self, at: Point) {
         let radius = self.size * 0.85;
         let corner = |sign: f64| Point::new(at.x + sign * radius, at.y + sign * radius);

@@ -1,7 +1,7 @@
-//! Where the marks of a timeline lie: its moments along the time axis, and its lanes across it.
+//! Computes the layout of a timeline: the positions of its moments along the time axis, and of its lanes across it.
 //!
-//! Moments keep their order, and their distance grows with the logarithm of time, so that 0.3 ms and 17 s
-//! fit into one picture.
+//! Moments keep their order, but their spacing grows with the logarithm of the time between them, so that gaps of 0.3
+//! ms and 17 s fit in one picture.
 
 use std::time::Duration;
 
@@ -14,7 +14,7 @@ use super::space_time::{Lanes, TimeAxis};
 /// Moments closer than this share a column.
 const SAME_MOMENT: Duration = Duration::from_micros(500);
 
-/// The least length of a message along the time axis, in pixels.
+/// The minimum length of a message along the time axis, in pixels.
 pub(super) const MESSAGE_LENGTH: f64 = 62.0;
 
 /// A mark with the columns of its beginning and its end.
@@ -24,7 +24,7 @@ pub(super) struct Placed<'a> {
     pub to: Option<usize>,
 }
 
-/// Where everything lies.
+/// The layout of a timeline.
 pub(super) struct Plan<'a> {
     pub timeline: &'a Timeline,
     pub layout: Layout,
@@ -39,7 +39,7 @@ pub(super) struct Plan<'a> {
 }
 
 impl<'a> Plan<'a> {
-    /// Places everything.
+    /// Lays out a timeline.
     pub fn new(timeline: &'a Timeline, layout: Layout) -> Plan<'a> {
         let count = timeline.lanes.len().max(1) as f64;
         let pitch = layout.pick(88.0, (300.0 / count).max(84.0));
@@ -113,7 +113,7 @@ impl<'a> Plan<'a> {
         let gaps = self.times.windows(2).map(|pair| 1.0 + 0.5 * gap(pair));
         let gaps: Vec<f64> = gaps.collect();
         let name = |name: &String| self.layout.pick(14.0 + width(name, 20.0), 30.0);
-        // The end of the last operation on each lane; at first that of its name.
+        // Where the free space on each lane starts: after the lane's name at first, and then after its last operation.
         let mut free: Vec<f64> = self.timeline.lanes.iter().map(name).collect();
         let at = free.iter().copied();
         let mut at = at.fold(self.layout.pick(54.0, 30.0), f64::max);
@@ -154,7 +154,7 @@ impl<'a> Plan<'a> {
     /// Returns half the length of an operation along the time axis.
     pub fn half(&self, mark: &Mark) -> f64 {
         let lines = self.lines(&mark.label);
-        // Narrow screens have the client and the state above or below it.
+        // The narrow layout puts the client and the state above or below the operation.
         let beside = if mark.beside.len() > 1 { 32.0 } else { 18.0 };
         self.layout.pick(
             width(&lines[0], 17.0) / 2.0 + 10.0,
@@ -170,14 +170,14 @@ impl<'a> Plan<'a> {
         }
     }
 
-    /// Returns the point at a position along the time axis, and at a distance from a lane.
+    /// Returns the point at position `along` on the time axis, offset from `lane` by `across` pixels.
     pub fn point(&self, along: f64, lane: usize, across: f64) -> Point {
         self.lanes
             .point(along, self.lanes.across(lane) + across)
             .into()
     }
 
-    /// Returns the position of a column along the time axis, or that of the end of the lanes.
+    /// Returns the position of a column along the time axis, or the end of the lanes for `None`.
     pub fn at(&self, column: Option<usize>) -> f64 {
         column.map_or(self.end - 8.0, |column| self.along[column])
     }

@@ -26,7 +26,7 @@ pub(super) fn draw(timeline: &Timeline, title: &str, layout: Layout) -> String {
     })
 }
 
-/// Returns the place of a shape among those that cover each other.
+/// Returns a shape's z-order. Higher layers are drawn on top.
 fn layer_of(shape: Shape) -> usize {
     match shape {
         Shape::Band | Shape::Cut => 0,
@@ -93,7 +93,7 @@ impl Plan<'_> {
                 self.lanes.bar(pen.svg, "span", from, begin..end, width);
                 self.span_label(pen, mark, begin, end);
             }
-            // What did not happen stands beside the lane.
+            // A note describes something that did not happen, and is drawn next to the lane.
             Shape::Note if self.layout == Layout::Wide => {
                 let (class, side) = match width(&mark.label, 17.0) < self.end - begin - 20.0 {
                     true => ("note-text start halo", 8.0),
@@ -122,7 +122,7 @@ impl Plan<'_> {
         }
     }
 
-    /// Writes what a state is, where no operation on its lane covers it.
+    /// Labels a state's bar, if the label fits between the operations on its lane.
     fn span_label(&self, pen: &mut Pen<'_>, mark: &Mark, begin: f64, end: f64) {
         let lane = mark.lanes[0];
         let marks = self
@@ -186,7 +186,7 @@ impl Plan<'_> {
             return;
         };
         pen.event(wrong, Tone::Wrong, |pen| {
-            // On one lane the line runs beside it.
+            // If both operations are on the same lane, route the line alongside that lane.
             let beside = if a == b { self.lanes.pitch * 0.4 } else { 0.0 };
             let [begin, end] = [self.point(from, a, beside), self.point(to, b, beside)];
             if a == b {

@@ -1,4 +1,4 @@
-//! Messages and operations as columns, which compress well.
+//! Serializes messages and operations in a columnar format, which compresses well.
 
 use std::collections::BTreeSet;
 use std::fmt::{self, Display, Formatter};
@@ -16,15 +16,16 @@ use crate::trace::MessageRow;
 /// The maximum length of an operation's value, in characters.
 const MAX_VALUE_CHARS: usize = 160;
 
-/// The same for an operation that proves something wrong, where a reader looks for a single value.
+/// The limit for an operation that is evidence of an anomaly. It is higher because the reader needs to find one
+/// particular value.
 const MAX_CITED_CHARS: usize = 20_000;
 
-/// The messages as columns of numbers, which are computed while they are written.
+/// The messages as columns of numbers, which are computed lazily during serialization.
 pub struct MessageColumns<'a> {
     pub rows: &'a [MessageRow],
-    /// The place of each endpoint on the page.
+    /// The display position of each endpoint.
     pub place: Vec<usize>,
-    /// The index of the invocation in each row of the operations.
+    /// The history index of the invocation for each row of the operation columns.
     pub invocations: Vec<usize>,
 }
 
@@ -35,7 +36,7 @@ impl Serialize for MessageColumns<'_> {
             let name = row.fate.map_or("unknown", Fate::name);
             names.iter().position(|known| *known == name).unwrap_or(0)
         };
-        // How long each was in flight, and the row of the operation that caused it; -1 if that is not known.
+        // Each message's time in flight, and the row of the operation that caused it. Both are -1 if unknown.
         let took = rows().map(|row| row.ended_us.map_or(-1, |at| at - row.sent_us));
         let causes = rows().map(|row| self.invocations.binary_search(&row.operation?).ok());
         let causes = causes.map(|row| row.map_or(-1, |row| row as i64));
@@ -56,18 +57,19 @@ impl Serialize for MessageColumns<'_> {
 /// An operation: its invocation, and its completion if there is one.
 type Pair<'a> = (&'a Operation, Option<&'a Operation>);
 
-/// The operations of a history as columns. Each is computed while it is written, since a large run has millions of values.
+/// The operations of a history as columns. They are computed lazily during serialization, because a large run has
+/// millions of values.
 pub struct OperationColumns<'a> {
     workload: &'a str,
     pairs: Vec<Pair<'a>>,
     functions: Vec<&'a str>,
     clients: Vec<i64>,
-    /// The operations whose values are whole.
+    /// The history indexes of the operations that are evidence of an anomaly.
     cited: BTreeSet<usize>,
 }
 
-/// Returns the operations of a history as columns, and the functions to which they refer. The values
-/// of `cited` operations are whole.
+/// Returns the operations of a history as columns, and the function names that the columns index into. The values of
+/// `cited` operations get a much higher length limit.
 pub fn operation_columns<'a>(
     workload: &'a str,
     history: &'a History,
@@ -116,7 +118,7 @@ impl Serialize for OperationColumns<'_> {
         let mut columns = serializer.serialize_map(None)?;
         columns.serialize_entry("i", &Column(differences(indices)))?;
         columns.serialize_entry("t", &Column(differences(times)))?;
-        // How long each took, and the number of entries until it ended; -1 if it did not end.
+        // Each operation's duration, in microseconds and in history entries. Both are -1 if it never completed.
         columns.serialize_entry("l", &until_end(took))?;
         columns.serialize_entry(
             "e",
@@ -131,7 +133,7 @@ impl Serialize for OperationColumns<'_> {
     }
 }
 
-/// A list that is computed while it is written.
+/// Serializes an iterator as a list, without collecting it.
 struct Column<I>(I);
 
 impl<I: Iterator<Item: Serialize> + Clone> Serialize for Column<I> {
@@ -140,7 +142,7 @@ impl<I: Iterator<Item: Serialize> + Clone> Serialize for Column<I> {
     }
 }
 
-/// Something that becomes a string only when it is written.
+/// Serializes a value as a string through its `Display` implementation.
 struct Shown<T>(T);
 
 impl<T: Display> Serialize for Shown<T> {
@@ -162,12 +164,12 @@ fn outcome(completion: Option<&Operation>) -> u8 {
     }
 }
 
-/// An operation, shown as its result, or its argument if there is no result, with its error.
+/// Displays an operation's result, or its argument if it has no result, followed by any error.
 struct Answered<'a> {
     workload: &'a str,
     invocation: &'a Operation,
     completion: Option<&'a Operation>,
-    /// Whether it proves something wrong.
+    /// Whether the operation is evidence of an anomaly.
     is_cited: bool,
 }
 
@@ -195,7 +197,7 @@ impl Display for Answered<'_> {
     }
 }
 
-/// Returns the names of the fates, to which a column refers.
+/// Returns the names of the message fates, which the `f` column indexes into.
 pub fn fates() -> Vec<&'static str> {
     let known = Fate::ALL.iter().filter(|fate| **fate != Fate::Duplicated);
     ["unknown"]
@@ -204,7 +206,7 @@ pub fn fates() -> Vec<&'static str> {
         .collect()
 }
 
-/// Encodes an ascending list as differences, which compress well.
+/// Delta-encodes an ascending list, so that it compresses well.
 fn differences(values: impl Iterator<Item = i64> + Clone) -> impl Iterator<Item = i64> + Clone {
     values.scan(0, |last, value| {
         Some(value - std::mem::replace(last, value))

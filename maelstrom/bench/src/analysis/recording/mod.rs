@@ -1,6 +1,6 @@
-//! A recorded run as the player reads it: columns of numbers as JSON, and the bodies of the messages.
+//! Converts a run to the player's format: JSON columns of numbers, plus the message bodies.
 //!
-//! The pages of `eddy` hold it compressed, and the book computes it while it is read.
+//! Eddy's reports embed the recording in compressed form. The book computes it in the browser.
 
 mod columns;
 mod pack;
@@ -27,25 +27,25 @@ use columns::{MessageColumns, fates};
 pub use columns::{OperationColumns, operation_columns};
 pub use pack::base64;
 
-/// The maximum number of messages on the page, which a browser opens in about a second.
+/// The maximum number of messages on the page. A browser opens a page of this size in about a second.
 const MAX_MESSAGES: usize = 400_000;
 
 /// The maximum size of all bodies together, in bytes before compression.
 const MAX_BODIES_BYTES: usize = 40 << 20;
 
-/// The maximum size of one body, in bytes. Bodies are shorter if there are very many.
+/// The maximum size of one body, in bytes. The limit is lower in a run with very many messages.
 const MAX_BODY_BYTES: usize = 4000;
 
-/// The maximum number of log lines on the page. An official broadcast test of a Go node that floods logs about as many.
+/// The maximum number of log lines on the page. A flooding Go node logs about this many in an official broadcast test.
 const MAX_LOG_LINES: usize = 200_000;
 
-/// The maximum size of those lines together, in bytes before compression.
+/// The maximum total size of the log lines, in bytes before compression.
 const MAX_LOG_BYTES: usize = 20 << 20;
 
-/// The size of the first bodies in which the fields with values are looked for. The book does this after every command.
+/// How many bytes of message bodies to search for value fields. The book repeats this search after every command.
 const MAX_SEARCHED_BYTES: usize = 512 << 10;
 
-/// What a recording is made of.
+/// The inputs of a recording.
 pub struct Sources<'a, 'm> {
     /// The name of the workload.
     pub workload: &'a str,
@@ -55,27 +55,27 @@ pub struct Sources<'a, 'm> {
     pub table: &'a MessageTable,
     /// The intervals of faults.
     pub faults: &'m [FaultInterval],
-    /// What is wrong, the most important first.
+    /// The anomalies, with the most important first.
     pub contradictions: &'m [Contradiction],
-    /// The nodes whose logs are beside the page.
+    /// The nodes whose log files are stored next to the page.
     pub logs: &'m [String],
 }
 
-/// Operations that cannot all be right.
+/// A set of operations that together show an anomaly.
 #[derive(Debug)]
 pub struct Contradiction {
     /// The name, such as `lost elements` or `G0`.
     pub name: String,
-    /// The sentences about it.
+    /// The description of the anomaly.
     pub text: String,
     /// The operations, as indices of the history.
     pub operations: Vec<usize>,
-    /// What happened, if the records tell it.
+    /// The events that led to the anomaly, if they could be reconstructed.
     pub events: Vec<Event>,
 }
 
 impl Contradiction {
-    /// Returns what a checker found, without the events.
+    /// Creates a contradiction from a checker's finding, without events.
     pub fn new(name: String, text: String, operations: Vec<usize>) -> Contradiction {
         Contradiction {
             name,
@@ -85,7 +85,7 @@ impl Contradiction {
         }
     }
 
-    /// Returns what an explanation tells.
+    /// Creates a contradiction from an explanation, including its events.
     pub fn of_explanation(explanation: &Explanation) -> Contradiction {
         Contradiction {
             events: explanation.events.clone(),
@@ -115,7 +115,7 @@ pub struct Recording<'a> {
     pub bodies: Vec<Cow<'a, str>>,
 }
 
-/// A recorded run as JSON. A large run has millions of numbers and values: they are written one by one.
+/// A run's recording without the message bodies. Serialization is streamed, because a large run has millions of values.
 #[derive(Serialize)]
 pub struct Columns<'a> {
     workload: &'a str,
@@ -142,13 +142,13 @@ pub struct Columns<'a> {
     /// The log lines: time, next message, node and text.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     lines: Vec<Json>,
-    /// Whether there are log lines that the page does not hold.
+    /// Whether some log lines were omitted from the page.
     #[serde(rename = "hasMoreLines", skip_serializing_if = "std::ops::Not::not")]
     has_more_lines: bool,
 }
 
 impl<'a> Recording<'a> {
-    /// Writes the recording of a run.
+    /// Builds the recording of a run.
     pub fn new(sources: &Sources<'a, '_>) -> Recording<'a> {
         let &Sources {
             workload,
@@ -170,7 +170,7 @@ impl<'a> Recording<'a> {
         for (to, &from) in order.iter().enumerate() {
             place[from] = to;
         }
-        // The first message of an operation is that of its client.
+        // The first message of an operation is sent by its client.
         let sender = |row: &MessageRow| Some((row.operation?, place[row.src] as i64));
         let clients: foldhash::HashMap<usize, i64> = rows.iter().rev().filter_map(sender).collect();
         let client = |invocation: &Operation| *clients.get(&invocation.index).unwrap_or(&-1);
@@ -219,8 +219,8 @@ impl<'a> Recording<'a> {
         }
     }
 
-    /// Writes the recording of a checked run that has no files. The explanation, if there is one, is its first
-    /// contradiction.
+    /// Builds the recording of a checked run that was not stored on disk. The explanation, if there is one, becomes the
+    /// first contradiction.
     pub(crate) fn of_results(
         workload: &'a str,
         results: &Results,
@@ -243,12 +243,12 @@ impl<'a> Recording<'a> {
         })
     }
 
-    /// Returns the columns and the bodies in the form in which a page holds them.
+    /// Returns the columns and the bodies, compressed and base64-encoded for embedding in a page.
     pub fn packed(&self) -> [String; 2] {
         [pack::json(&self.columns), pack::lines(&self.bodies)]
     }
 
-    /// Adds the log lines from the first message on the page onwards, as far as they fit.
+    /// Adds the log lines, starting at the first message on the page, up to the size limits.
     pub fn with_log(mut self, log: &Log) -> Recording<'a> {
         let first = self.columns.messages.rows.first().map_or(0, |row| row.id);
         let mut bytes = 0;
@@ -267,7 +267,7 @@ impl<'a> Recording<'a> {
         self
     }
 
-    /// Adds the state reports as the rows of `states.jsonl`, up to the same size as the bodies.
+    /// Adds the state reports in the row format of `states.jsonl`, with the same total size limit as the bodies.
     pub fn with_states(mut self, states: &StateLog) -> Recording<'a> {
         let mut bytes = 0;
         let fits = |report: &&StateReport| {
@@ -303,7 +303,8 @@ fn value_fields(workload: &str, table: &MessageTable) -> BTreeSet<String> {
     })
 }
 
-/// Returns the rows that the page shows: all, or those around a time, or the last ones.
+/// Returns the range of rows to show. If there are too many, it is centered on the time `focus`, or covers the end of
+/// the run if there is no focus.
 fn shown(rows: &[MessageRow], focus: Option<i64>) -> Range<usize> {
     if rows.len() <= MAX_MESSAGES {
         return 0..rows.len();
@@ -327,13 +328,13 @@ pub fn shown_fault(fault: &FaultInterval) -> Json {
     })
 }
 
-/// Returns the fields of an event of an explanation.
+/// Returns an explanation's event as JSON for the page.
 fn shown_event(event: &Event) -> Json {
     let (name, number) = event.record.named();
     json!({ "time": event.at.as_micros() as i64, "text": event.text, (name): number })
 }
 
-/// Returns the fields of a fault, and for a partition which senders each receiver does not hear.
+/// Returns a fault as JSON for the page. For a partition, this includes the blocked senders of each receiver.
 fn fault_with_cuts(fault: &FaultInterval) -> Json {
     let mut shown = shown_fault(fault);
     if !fault.blocked.is_empty() {
@@ -342,10 +343,10 @@ fn fault_with_cuts(fault: &FaultInterval) -> Json {
     shown
 }
 
-/// What the timeline of a run shows, under the names by which its scripts know it.
+/// The data for a run's timeline page, serialized with the field names that its scripts expect.
 #[derive(Serialize)]
 pub struct Timeline<'a> {
-    /// The operations, and the functions to which they refer.
+    /// The operations.
     #[serde(rename = "ops")]
     pub operations: OperationColumns<'a>,
     /// The names of the functions.
@@ -353,7 +354,7 @@ pub struct Timeline<'a> {
     pub functions: Vec<&'a str>,
     /// The faults, each with the fields that pages show.
     pub faults: Vec<Json>,
-    /// The operations that show something wrong.
+    /// The history indexes of the operations that are involved in anomalies.
     pub anomalies: &'a [usize],
     /// The name of each outcome.
     pub outcomes: [&'static str; 4],
@@ -366,7 +367,7 @@ pub struct Timeline<'a> {
 }
 
 impl Timeline<'_> {
-    /// Returns the data in the form in which a page holds it.
+    /// Returns the data, compressed and base64-encoded for embedding in a page.
     pub fn packed(&self) -> String {
         pack::json(self)
     }

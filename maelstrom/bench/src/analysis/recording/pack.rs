@@ -1,4 +1,4 @@
-//! Texts in the form in which a page can hold them: compressed, as base64.
+//! Compresses and base64-encodes data for embedding in an HTML page.
 
 use std::borrow::Cow;
 use std::io::{self, BufWriter, Write};
@@ -8,7 +8,7 @@ use flate2::Compression;
 use flate2::write::GzEncoder;
 use serde::Serialize;
 
-/// Compresses what is written and encodes it as base64, which a page can hold.
+/// Compresses the output of `write` with gzip, and encodes it as base64.
 fn packed(write: impl FnOnce(&mut BufWriter<GzEncoder<Vec<u8>>>) -> io::Result<()>) -> String {
     let mut packer = BufWriter::new(GzEncoder::new(Vec::new(), Compression::fast()));
     let written = write(&mut packer);
@@ -16,7 +16,7 @@ fn packed(write: impl FnOnce(&mut BufWriter<GzEncoder<Vec<u8>>>) -> io::Result<(
     base64(&packed.expect("writing to memory cannot fail"))
 }
 
-/// Compresses and encodes data as JSON.
+/// Serializes data as JSON, then compresses and encodes it.
 pub fn json(data: &impl Serialize) -> String {
     packed(|out| Ok(serde_json::to_writer(out, data)?))
 }
@@ -32,7 +32,7 @@ pub fn lines(lines: &[Cow<'_, str>]) -> String {
     })
 }
 
-/// Encodes bytes as a text that a page can hold.
+/// Encodes bytes as standard base64.
 pub fn base64(bytes: &[u8]) -> String {
     BASE64_STANDARD.encode(bytes)
 }

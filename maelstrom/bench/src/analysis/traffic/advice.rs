@@ -1,33 +1,34 @@
-//! The step of a lesson that addresses the largest cost in a run's traffic.
+//! Recommends the lesson step that addresses the largest cost in a run's traffic.
 
 use serde::Serialize;
 
 use super::{Path, Traffic, ValueStats};
 
-/// The share of the messages from which a cost is worth a step. Our final broadcast solution stays below it, and every
-/// earlier step is above it.
+/// The fraction of all messages at which a cost becomes worth reporting. Our final broadcast solution stays below it,
+/// and every earlier step is above it.
 const NOTABLE_SHARE: f64 = 0.25;
 
 /// The mean number of values per message below which messages count as not batched.
 const BATCHED_VALUES_MIN: f64 = 2.0;
 
-/// The values per second below which batching does not pay: a batch every 200 ms would hold fewer than two.
+/// The rate, in values per second, below which batching does not pay off. A batch every 200 ms would hold fewer than
+/// two values.
 const BATCHABLE_RATE_MIN: f64 = 10.0;
 
-/// The share of a path's time from which a wait at one node is more than a scheduling delay.
+/// The fraction of a path's total time above which a wait at one node is more than a scheduling delay.
 const NOTABLE_WAIT: f64 = 0.1;
 
-/// The hops of the longest path through a star.
+/// The number of hops in the longest path through a star.
 const STAR_HOPS: usize = 2;
 
 /// A step of a lesson, and why it is the next one to take.
 #[derive(Debug, Serialize)]
 pub struct Advice {
-    /// What the run shows.
+    /// The problem that the run shows.
     pub finding: String,
     /// What to do about it.
     pub remedy: String,
-    /// The step, by the name that `--strategy` takes.
+    /// The step's name, as passed to `--strategy`.
     pub step: &'static str,
 }
 
@@ -58,11 +59,12 @@ fn percent(share: f64) -> String {
     format!("{:.0}%", 100.0 * share)
 }
 
-/// Correctness comes first, then a limit that no tuning can meet, then the number of messages, then latency.
+/// Returns advice for a broadcast run. The priorities are correctness, then a latency limit that the topology cannot
+/// meet, then the number of messages, and finally latency.
 fn broadcast(traffic: &Traffic, max_latency_ms: Option<f64>) -> Option<Advice> {
     if traffic.dropped > 0 {
-        // Retries, probes and detours around a partition say nothing about the design. And a node that retries and
-        // still loses values has a bug that no step is about.
+        // With dropped messages, retries, probes and detours distort the costs, so only lost values get advice. If a
+        // node retries and still loses values, it has a bug that no step addresses.
         let spread = traffic.values.as_ref()?;
         return (spread.incomplete > 0 && !spread.has_retries)
             .then(|| lost_values(traffic, spread));
@@ -145,7 +147,7 @@ fn largest_waste(traffic: &Traffic, spread: &ValueStats) -> Option<Advice> {
     let mut candidates = Vec::from_iter(is_busy.then_some((costs.empty, empty)));
     let is_batched = spread.per_message() >= BATCHED_VALUES_MIN;
     if is_batched && traffic.share(traffic.needless_retries) < NOTABLE_SHARE / 2.0 {
-        // Periodic gossip has no timeout to tune, and its old values cost no message while a new one travels with them.
+        // Periodic gossip has no timeout to tune, and old values cost no extra messages if they travel with a new one.
         let finding = spent_on(
             costs.repeated,
             "batches whose values the same sender has all delivered before",
@@ -156,7 +158,7 @@ fn largest_waste(traffic: &Traffic, spread: &ValueStats) -> Option<Advice> {
         candidates.push((costs.resent, resent));
     }
     if is_batched {
-        // A batch is sent with or without the values that its receiver knows. Only fewer links save messages.
+        // A batch is sent whether or not the receiver already has some of its values. Only fewer links save messages.
         candidates.push((costs.spare_links, many_links(spread)));
     } else {
         let finding = spent_on(
@@ -210,7 +212,7 @@ fn unbatched(spread: &ValueStats) -> Advice {
         spread.per_second
     );
     let mut remedy = "Collect values for a short time and send them in one batch.".to_owned();
-    // Each value has to reach every other node, which is half the links of a tree.
+    // Each value must reach every other node, which takes half of a tree's directed links.
     let per_link = spread.per_second * (spread.tree_links / 2) as f64 / spread.links.max(1) as f64;
     if spread.links > spread.tree_links && per_link < BATCHABLE_RATE_MIN {
         remedy += &format!(
@@ -256,7 +258,7 @@ fn double_wait(path: &Path) -> Option<Advice> {
     })
 }
 
-/// Returns a finding if the average operation makes a request to a service, which is two messages.
+/// Returns a finding if operations average at least one service request, which is two messages.
 fn service_per_operation(traffic: &Traffic) -> Option<String> {
     let per_op = traffic.per_op(traffic.with_services);
     let share = traffic.share(traffic.with_services);
@@ -295,7 +297,7 @@ fn kafka(traffic: &Traffic) -> Option<Advice> {
 
 fn registers(traffic: &Traffic) -> Option<Advice> {
     let per_op = traffic.per_op(traffic.messages - traffic.with_services);
-    // Most transactions write, so sending each write set at once costs more than this even without replies.
+    // Most transactions write, so sending each write set immediately exceeds this threshold even without replies.
     (per_op >= 0.5).then(|| {
         Advice::new(
             "rounds",

@@ -1,4 +1,4 @@
-//! Where the messages between servers go: what can be measured without knowing the protocol of the nodes.
+//! Breaks down the messages between servers, using only what can be measured without knowing the nodes' protocol.
 
 mod advice;
 mod net_journal;
@@ -23,44 +23,44 @@ pub use spread::{Hop, Path, Untraceable, ValueStats};
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct Traffic {
-    /// The number of operations that clients began.
+    /// The number of operations that clients invoked.
     pub operations: usize,
     /// The number of messages.
     pub messages: usize,
-    /// The size of their bodies.
+    /// The total size of the message bodies, in bytes.
     pub bytes: usize,
-    /// The number of bodies that were too long to read in full. `bytes` counts only their beginning.
+    /// The number of bodies that were too long to read in full. `bytes` counts only the part that was read.
     pub truncated: usize,
     /// The messages by type, the most frequent first.
     pub types: Vec<TypeCount>,
-    /// The messages that answer another one.
+    /// The number of replies.
     pub replies: usize,
-    /// The replies that report an error, such as a failed compare-and-set.
+    /// The number of error replies, such as for a failed compare-and-set.
     pub errors: usize,
-    /// The messages that repeat an unanswered one.
+    /// The number of messages that repeat an unanswered request.
     pub retries: usize,
-    /// Those retries whose earlier attempt arrived and whose reply, if there was one, arrived too.
+    /// The number of retries for which neither the earlier attempt nor its reply was dropped.
     pub needless_retries: usize,
-    /// The messages that the network dropped.
+    /// The number of messages that the network dropped.
     pub dropped: usize,
-    /// The messages to or from a service.
+    /// The number of messages to or from a service.
     pub with_services: usize,
     /// The node that sent and received the most messages.
     pub busiest: Option<NodeCount>,
     /// How the clients' values spread, in the workloads that add values to a set.
     pub values: Option<ValueStats>,
-    /// Why the values of such a workload could not be followed.
+    /// Why the values could not be traced, if this is a set workload and tracing failed.
     pub untraceable: Option<Untraceable>,
 }
 
 /// The messages of one type.
 #[derive(Debug, Serialize)]
 pub struct TypeCount {
-    /// The type, followed by the service if one takes part: `read (seq-kv)`.
+    /// The message type, followed by the service if one is involved: `read (seq-kv)`.
     pub name: String,
     /// The number of messages.
     pub messages: usize,
-    /// The size of their bodies.
+    /// The total size of the message bodies, in bytes.
     pub bytes: usize,
 }
 
@@ -69,7 +69,7 @@ pub struct TypeCount {
 pub struct NodeCount {
     /// The name of the node.
     pub node: String,
-    /// The number of messages that it sent or received.
+    /// The number of messages that the node sent or received.
     pub messages: usize,
     /// The mean of that number over all nodes.
     pub mean: f64,
@@ -85,7 +85,7 @@ struct Message<'a> {
 }
 
 impl Traffic {
-    /// Measures the messages of a run of `workload` in which clients began this many operations.
+    /// Measures the traffic of a run of `workload`. `operations` is the number of operations that clients invoked.
     pub fn of(table: &MessageTable, workload: &str, operations: usize) -> Traffic {
         let roles: Vec<EndpointRole> = table.endpoints.iter().map(|name| role(name)).collect();
         let messages: Vec<Message<'_>> = table
@@ -134,7 +134,7 @@ impl Traffic {
         }
     }
 
-    /// Returns the fraction of all messages that `count` of them are.
+    /// Returns `count` as a fraction of all messages.
     pub fn share(&self, count: usize) -> f64 {
         count as f64 / self.messages.max(1) as f64
     }
@@ -187,8 +187,8 @@ fn by_type(table: &MessageTable, messages: &[Message<'_>]) -> Vec<TypeCount> {
 /// Returns the earlier attempt of each retry. A retry has the same sender, receiver and content as a request whose
 /// reply has not arrived yet.
 ///
-/// Types that never get a reply are left out, because a heartbeat is not a retry. So are requests to services, because
-/// two operations often read the same key at once.
+/// Message types that never get a reply are excluded, because a heartbeat is not a retry. Requests to services are also
+/// excluded, because two operations often read the same key at once.
 fn retried<'a>(table: &MessageTable, messages: &[Message<'a>]) -> Vec<&'a MessageRow> {
     let mut is_answered = vec![false; table.kinds.len()];
     for Message { row, .. } in messages {

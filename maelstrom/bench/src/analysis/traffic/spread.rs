@@ -1,4 +1,4 @@
-//! How the clients' values spread from node to node.
+//! Measures how the clients' values spread from node to node.
 
 use foldhash::{HashMap, HashSet};
 use serde::Serialize;
@@ -18,7 +18,7 @@ pub enum Untraceable {
     NotInMessages,
 }
 
-/// How the values spread.
+/// Statistics on how the clients' values spread.
 #[derive(Debug, Default, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct ValueStats {
@@ -26,15 +26,15 @@ pub struct ValueStats {
     pub values: usize,
     /// The number of values that clients added per second.
     pub per_second: f64,
-    /// The number of values that some node neither received in a message nor showed in a read.
+    /// The number of values that are missing from at least one node, judging by its received messages and its reads.
     pub incomplete: usize,
     /// The number of messages that arrived with at least one value.
     pub carriers: usize,
-    /// How often a value arrived at a node.
+    /// The number of times that a value arrived at a node.
     pub deliveries: usize,
-    /// How often a value arrived that the node already had, from a sender that had not delivered it before.
+    /// The number of deliveries of a value that the node already had, from a sender that had not delivered it before.
     pub duplicates: usize,
-    /// How often a value arrived that the same sender had already delivered to the node.
+    /// The number of deliveries of a value that the same sender had already delivered to the node.
     pub resent: usize,
     /// The number of links over which values arrived. Each direction between two nodes is a link.
     pub links: usize,
@@ -42,7 +42,7 @@ pub struct ValueStats {
     pub tree_links: usize,
     /// The path of the value that took longest to reach its last node.
     pub slowest: Option<Path>,
-    /// Whether a node sent a value over a link again after a message with it was dropped there.
+    /// Whether a node resent a value over a link that had dropped it.
     #[serde(skip)]
     pub(super) has_retries: bool,
     /// What the messages were spent on.
@@ -50,36 +50,37 @@ pub struct ValueStats {
     pub(super) costs: Costs,
 }
 
-/// The messages that arrived, by what they achieved. A message with several values is divided among them, and a reply
-/// counts with its request unless the request brought something new.
+/// The delivered messages, broken down by purpose. A message with several values is split evenly among them. A reply
+/// counts toward its request's category, unless the request delivered something new.
 #[derive(Debug, Default)]
 pub(super) struct Costs {
     /// Messages with values that were new to the receiver.
     pub useful: f64,
     /// All replies without a value.
     pub bare_replies: f64,
-    /// Those among them that answer useful messages.
+    /// The bare replies to useful messages.
     pub acknowledgements: f64,
-    /// Those that answer duplicates, and that `duplicates` includes.
+    /// The bare replies to duplicates. `duplicates` includes them.
     pub replies_to_duplicates: f64,
     /// Messages with values that had already come from another node.
     pub duplicates: f64,
     /// Messages with values that had already come from the same node.
     pub resent: f64,
-    /// Messages whose values had all come from the same node already. `resent` includes them.
+    /// Messages in which every value had already come from the same node. `resent` includes them.
     pub repeated: f64,
     /// Messages without any value.
     pub empty: f64,
-    /// Messages with any values on the links that a spanning tree would save, which are all but the busiest.
+    /// Messages with values on links that a spanning tree would not need. The tree is assumed to keep the busiest
+    /// links.
     pub spare_links: f64,
 }
 
-/// The path of a value from the node that a client gave it to.
+/// The path of a value, starting at the node that received it from a client.
 #[derive(Debug, Serialize)]
 pub struct Path {
     /// The value.
     pub value: i64,
-    /// The messages that carried it.
+    /// The messages that carried the value.
     pub hops: Vec<Hop>,
 }
 
@@ -109,7 +110,7 @@ impl Path {
     }
 }
 
-/// When a node first had a value, and the message that brought it unless a client did.
+/// When a node first received a value, and in which message. `by` is `None` if the value came from a client.
 #[derive(Clone, Copy)]
 struct Receipt<'a> {
     at_us: i64,
@@ -164,7 +165,7 @@ impl ValueStats {
         Ok(Some(spread))
     }
 
-    /// Delivers the messages in the order of their arrival, and counts what each achieves.
+    /// Replays the messages in arrival order, and classifies each one.
     fn deliver<'a>(
         messages: &[Message<'a>],
         values: &[Vec<i64>],
@@ -225,14 +226,14 @@ impl ValueStats {
         spread
     }
 
-    /// Returns the mean number of values in a message that has any.
+    /// Returns the mean number of values per message, among messages with at least one value.
     pub fn per_message(&self) -> f64 {
         self.deliveries as f64 / self.carriers.max(1) as f64
     }
 }
 
 impl Costs {
-    /// Divides replies evenly among the other messages. Many replies do not name their request.
+    /// Distributes replies evenly over the other messages, because many replies do not identify their request.
     fn add_replies(&mut self, replies: f64) {
         let requests = self.useful + self.duplicates + self.resent + self.empty;
         let per_request = replies / requests.max(1.0);
@@ -266,8 +267,8 @@ fn has_retries(messages: &[Message<'_>], carried: &[Vec<i64>]) -> bool {
         })
 }
 
-/// Follows a value back from a node to its origin. Returns `None` if a node sent the value before any message shows
-/// that it had it.
+/// Traces a value back from a node to its origin. Returns `None` if some node sent the value before any recorded
+/// message delivered it to that node.
 fn path(table: &MessageTable, receipts: &Receipts<'_>, value: i64, node: usize) -> Option<Path> {
     let milliseconds = |micros: i64| micros as f64 / 1000.0;
     let mut hops = Vec::new();

@@ -9,7 +9,7 @@ use super::*;
 const HOP_MS: i64 = 100;
 const VALUES: i64 = 40;
 
-/// Writes the log of a run.
+/// Builds the message log of a synthetic run.
 #[derive(Default)]
 struct Log {
     lines: Vec<String>,
@@ -54,7 +54,7 @@ impl Log {
     }
 }
 
-/// Gives n0 a value every 20 ms. Each node passes a new value on at once over its other links, in this body.
+/// Gives n0 a value every 20 ms. Each node immediately forwards a new value over its other links, encoded by `body`.
 fn flood(links: &[(usize, usize)], body: impl Fn(i64) -> Json) -> Log {
     let mut log = Log::default();
     let name = |node: usize| format!("n{node}");
@@ -141,7 +141,8 @@ fn encoded_values_are_reported_as_untraceable() {
     assert!(traffic.values.is_none());
 }
 
-/// Gives n1 a value every 20 ms, which travels to n2 through n0 in batches. `first` is the first value of a batch.
+/// Gives n1 a value every 20 ms. The values travel in batches through n0 to n2. `first` maps a batch's index to its
+/// first value.
 fn batches(first: impl Fn(i64) -> i64, is_acknowledged: bool) -> Traffic {
     let mut log = Log::default();
     for batch in 0..VALUES / 10 {

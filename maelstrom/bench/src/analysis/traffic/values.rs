@@ -1,4 +1,4 @@
-//! The values of a set that clients added, and the messages that carry them.
+//! Finds the values that clients added to a set, and the messages that carry them.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,8 @@ use super::spread::Untraceable;
 use crate::trace::MessageTable;
 use crate::values::{Sightings, ValueFields};
 
-/// The fraction of sightings that messages must explain. Below it, values also travel in another form, such as ranges.
+/// The fraction of sightings that messages must account for. A sighting is a value that a node returned in a read but
+/// did not get from a client. Below this fraction, values must also be traveling in another form, such as ranges.
 const EXPLAINED_MIN: f64 = 0.99;
 
 /// Where and when a client gave a value to the cluster.
@@ -19,13 +20,13 @@ pub(super) struct Origin {
     pub at_us: i64,
 }
 
-/// What clients added and saw, and what the messages carried.
+/// The values that clients added and read, and the values that each message carried.
 pub(super) struct Values {
     /// The origin of each value.
     pub origins: BTreeMap<i64, Origin>,
     /// The values in each message, in ascending order.
     pub carried: Vec<Vec<i64>>,
-    /// When a node first showed a value that a client had given to another node.
+    /// When a read on a node first returned a value that a client had sent to another node, keyed by node and value.
     sightings: HashMap<(usize, i64), i64>,
 }
 
@@ -70,7 +71,7 @@ impl Values {
         Ok(Some(values))
     }
 
-    /// Returns whether a read on a node showed a value that a client had given to another node.
+    /// Returns whether a read on `node` returned `value`, although a client had sent it to another node.
     pub fn was_seen(&self, node: usize, value: i64) -> bool {
         self.sightings.contains_key(&(node, value))
     }

@@ -1,4 +1,4 @@
-//! Lists everything in a message that may be a value, with the path of its field.
+//! Lists the candidate values in a message, each with the path of its field.
 
 use serde_json::Value as Json;
 
@@ -8,11 +8,12 @@ use super::{Facts, Field, ValueFields};
 /// The maximum length of an array that may be an entry of a store, such as `["w", 3, 7]`.
 const TUPLE_MAX: usize = 5;
 
-/// Receives the path of a field and a value in it. Messages hold millions of values, so both are only borrowed.
+/// A callback that takes a field's path and a value in that field. Both are borrowed, because a run's messages hold
+/// millions of values.
 type Found<'a> = &'a mut dyn FnMut(&str, &str);
 
 impl ValueFields<'_> {
-    /// Returns what a message's data holds that may be a value and is wanted, with the fields.
+    /// Returns the candidate values in a message that satisfy `is_wanted`, each with its field.
     pub(super) fn values(
         &self,
         row: usize,
@@ -39,7 +40,7 @@ impl ValueFields<'_> {
                     if is_element {
                         found(&format!("{path}{{}}"), name);
                     }
-                    // The entries of a map from values or nodes to something are one field.
+                    // If a map's keys are values or node names, all its entries count as one field.
                     let is_key =
                         self.given.contains_key(name) || self.table.endpoints.contains(name);
                     let step = if is_key { "*" } else { name };
@@ -69,7 +70,7 @@ impl ValueFields<'_> {
     }
 }
 
-/// Finds each two parts of a value that may be a key and its value, with their field.
+/// Reports every pair of children of `value` that could be a key and its value, with the pair's field path.
 fn collect_entries(value: &Json, path: &str, found: Found<'_>) {
     let parts: Vec<(String, &Json)> = match value {
         Json::Object(entries) => entries.keys().cloned().zip(entries.values()).collect(),
@@ -86,7 +87,7 @@ fn collect_entries(value: &Json, path: &str, found: Found<'_>) {
         let named = value
             .is_object()
             .then(|| (format!("{path}{{}}"), name.clone()));
-        // A list stands for each of its elements.
+        // Treat each element of a list as a separate value.
         let values = part
             .as_array()
             .map_or(std::slice::from_ref(*part), Vec::as_slice);

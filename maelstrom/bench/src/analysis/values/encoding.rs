@@ -1,4 +1,4 @@
-//! Values as strings, so that they compare equal wherever they occur in a message.
+//! Encodes values as strings, so that they compare equal wherever they occur in a message.
 
 use serde_json::Value as Json;
 
@@ -7,18 +7,20 @@ use crate::edn::Value;
 /// Separates the key of an entry from its value.
 pub(super) const BETWEEN: char = '\n';
 
-/// Returns an entry of a store as [`ValueFields`](super::ValueFields) follows it; `None` if its key or value is no number or text.
+/// Encodes a key-value entry for [`ValueFields`](super::ValueFields). Returns `None` unless both the key and the value
+/// are numbers or strings.
 pub fn entry(key: &Value, value: &Value) -> Option<String> {
     let [key, value] = [key, value].map(|part| text(&part.to_plain_json()));
     Some(format!("{}{BETWEEN}{}", key?, value?))
 }
 
-/// Returns an element of a set as [`ValueFields`](super::ValueFields) follows it; `None` if it is no number or text.
+/// Encodes a set element for [`ValueFields`](super::ValueFields). Returns `None` unless it is a number or a string.
 pub fn element(value: &Value) -> Option<String> {
     text(&value.to_plain_json())
 }
 
-/// Returns a number or a text as text: as the name of an entry both look the same.
+/// Converts a number or a string to text. The two are not distinguished, because they look the same as JSON object
+/// keys.
 pub(super) fn text(value: &Json) -> Option<String> {
     let mut text = String::new();
     append_text(value, &mut text).then_some(text)

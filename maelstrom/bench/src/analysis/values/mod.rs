@@ -1,9 +1,11 @@
 //! Finds the clients' values in the messages of an unknown protocol, for explanations, `eddy traffic` and the player.
 //!
-//! The same number may be a value in one field and a counter or a duration in another. So each field is tested against
-//! the record. It can hold values if no node ever sent one in it that neither a client nor another message had brought
-//! to that node before. Explanations use all such fields, because they must not overlook a message. Counting needs
-//! certainty, so [`reads`] narrows them down to the fields that the clients' reads confirm.
+//! The same number may be a value in one field and a counter or a duration in another, so each field is tested against
+//! the recorded messages. A field is **trusted** to hold values if every node that sent a value in it had already
+//! received that value, from a client or in another message.
+//!
+//! Explanations use all trusted fields, because they must not overlook a message. Traffic counts must not include false
+//! positives, so [`reads`] keeps only the fields that the clients' reads confirm.
 
 mod candidates;
 mod encoding;
@@ -22,32 +24,32 @@ use requests::{Origins, given};
 /// The number of messages of each type from which the contents of a field are sampled.
 const SAMPLED_MESSAGES: usize = 40;
 
-/// The number of other values that show in which fields values travel, if those in question do not.
+/// The number of extra values to trace, in case the requested values do not reveal which fields hold values.
 const REFERENCE_VALUES: usize = 6;
 
-/// The number of values that are followed to find all fields of a set. A field with 5% of the values is found 96% of
-/// the time.
+/// The number of values to trace to find all the value fields in a set workload. A field that carries 5% of the values
+/// is found 96% of the time.
 const SET_SAMPLE: usize = 64;
 
-/// The maximum number of values whose way is followed to test the fields.
+/// The maximum number of sampled values to trace in order to test the fields.
 const PROBES_MAX: usize = 24;
 
-/// What is followed through the messages.
+/// The kind of value to trace through the messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Facts {
-    /// The elements of a set: a number or a text in any field.
+    /// The elements of a set: a number or a string in any field.
     Elements,
     /// The entries of a store: a key and its value side by side.
     Entries,
 }
 
-/// A field of one type of messages: the index of the type, and the way to the field, such as `.seen[]`.
+/// A field of a message type: the index of the type, and the path to the field, such as `.seen[]`.
 type Field = (usize, String);
 
-/// The rows and fields in which values occur, in the order of sending.
+/// For each value, the rows and fields in which it occurs, in send order.
 type Occurrences = BTreeMap<String, Vec<(usize, Field)>>;
 
-/// The fields that hold values, and where in the messages between servers some values occur.
+/// The message fields that hold values, and the occurrences of selected values in the messages between servers.
 pub struct ValueFields<'a> {
     facts: Facts,
     pub(super) table: &'a MessageTable,
@@ -55,7 +57,7 @@ pub struct ValueFields<'a> {
     given: BTreeMap<String, Origins>,
     /// The rows and fields in which the followed values occur, in the order of sending.
     occurrences: Occurrences,
-    /// The values whose occurrences are complete.
+    /// The values for which all occurrences have been recorded.
     followed: BTreeSet<String>,
     trusted: BTreeSet<Field>,
     /// Whether servers sent each other no messages.
@@ -63,8 +65,8 @@ pub struct ValueFields<'a> {
 }
 
 impl<'a> ValueFields<'a> {
-    /// Finds the fields that hold values, and where these values occur; `None` if a body was too long to
-    /// be kept as a whole, because it may hold any of them.
+    /// Finds the fields that hold values, and the occurrences of `values` in them. Returns `None` if a message body was
+    /// truncated, because the missing part could contain any value.
     pub fn learn(
         history: &History,
         table: &'a MessageTable,
@@ -75,8 +77,8 @@ impl<'a> ValueFields<'a> {
         ValueFields::learn_until(table, table.rows.len(), facts, given, values)
     }
 
-    /// Finds the fields that hold the elements of a set, in the rows before `end`; `None` as for
-    /// [`learn`](ValueFields::learn). It needs no history.
+    /// Finds the fields that hold set elements in the rows before `end`, without using a history. Returns `None` in the
+    /// same case as [`learn`](ValueFields::learn).
     pub(super) fn of_set(table: &'a MessageTable, end: usize) -> Option<ValueFields<'a>> {
         let given = given(&History::default(), table, Facts::Elements, end);
         let step = given.len().div_ceil(SET_SAMPLE).max(1);
@@ -121,13 +123,13 @@ impl<'a> ValueFields<'a> {
         Some(fields)
     }
 
-    /// Returns whether any field is known to hold values, so that a message without a value in it is known
-    /// not to carry that value; or whether there are no messages at all.
+    /// Returns whether a value's absence from the messages is meaningful. That is the case if at least one field is
+    /// known to hold values, or if the servers exchanged no messages.
     pub fn are_known(&self) -> bool {
         !self.trusted.is_empty() || self.is_silent
     }
 
-    /// Returns the values that were asked for, and those that were followed to test the fields.
+    /// Returns the requested values, and the values that were traced to test the fields.
     pub(super) fn followed(&self) -> impl Iterator<Item = &String> {
         self.followed.iter()
     }
@@ -167,8 +169,8 @@ impl<'a> ValueFields<'a> {
         names
     }
 
-    /// Returns the rows of the messages between servers that carry one of these values, in the order of
-    /// sending.
+    /// Returns the rows of the messages between servers that carry `value`, in send order. The value must be one of
+    /// those that were traced.
     pub fn rows_with(&self, value: &str) -> Vec<usize> {
         let mut rows: Vec<usize> = self.carried(value).map(|(row, _)| row).collect();
         rows.dedup();
@@ -181,7 +183,7 @@ impl<'a> ValueFields<'a> {
         trusted.map(|(row, field)| (*row, field))
     }
 
-    /// Returns the messages and fields in which texts occur, for each text.
+    /// Returns the rows and fields in which each of `texts` occurs.
     fn occurring(&self, traffic: &[usize], texts: &BTreeSet<String>) -> Occurrences {
         let wanted: foldhash::HashSet<&str> = texts.iter().map(String::as_str).collect();
         let mut found = Occurrences::new();
@@ -197,8 +199,8 @@ impl<'a> ValueFields<'a> {
         found
     }
 
-    /// Samples what else the fields hold. Returns some of it, and the fields that hold something that no
-    /// client ever sent.
+    /// Samples the contents of `fields`. Returns some of the sampled values to use as probes, and the fields that hold
+    /// a value that no client sent.
     fn sample(
         &self,
         traffic: &[usize],
@@ -224,7 +226,7 @@ impl<'a> ValueFields<'a> {
         (probes, refuted)
     }
 
-    /// Returns a trusted field in which a node sent a value that it could not know.
+    /// Returns a trusted field in which a node sent a value that it had not yet received.
     fn refuted(&self) -> Option<Field> {
         let rows = &self.table.rows;
         for text in self.occurrences.keys() {
@@ -267,7 +269,7 @@ mod tests {
         "[3000,1]",
     ];
 
-    /// Returns the fields that hold values, and the rows with the wanted one.
+    /// Returns the paths of the trusted fields, and the rows that carry `wanted`.
     fn learned(
         operations: &str,
         log: &[&str],

@@ -1,7 +1,8 @@
-//! Confirms fields by the clients' reads of a set.
+//! Uses the clients' reads of a set to confirm which fields carry values.
 //!
-//! A counter that lags behind the values passes for one of them. But if a node shows a value that a client gave to
-//! another node, a message must have brought it. The fields that explain those sightings carry values.
+//! A counter that lags behind the values can be mistaken for a value. But if a node's read returns a value that a
+//! client sent to another node, some message must have delivered it. Such a read is a **sighting**, and the fields that
+//! account for the sightings are confirmed.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -12,10 +13,10 @@ use super::encoding::text;
 use super::{Field, ValueFields};
 use crate::trace::{EndpointRole, MessageRow, MessageTable, role};
 
-/// When each node first showed each value that a client had given to another node, by value and endpoint.
+/// When each node's reads first returned a value that a client had sent to another node, keyed by value and endpoint.
 pub(in crate::analysis) type Sightings = BTreeMap<String, BTreeMap<usize, i64>>;
 
-/// Returns whether a message answers another one.
+/// Returns whether a message is a reply.
 pub(in crate::analysis) fn is_reply(table: &MessageTable, row: &MessageRow) -> bool {
     // Many nodes acknowledge without `in_reply_to`, with a type such as `gossip_ok` or `ack`.
     let last_word = table.kinds[row.kind]
@@ -33,7 +34,7 @@ pub(in crate::analysis) fn is_reply(table: &MessageTable, row: &MessageRow) -> b
 }
 
 impl ValueFields<'_> {
-    /// Returns what the reads in the rows before `end` showed.
+    /// Returns the sightings in the rows before `end`.
     pub(in crate::analysis) fn sightings(&self, end: usize) -> Sightings {
         let table = self.table;
         let mut sightings = Sightings::new();
@@ -69,7 +70,8 @@ impl ValueFields<'_> {
         if sightings.is_empty() {
             return;
         }
-        // For each field, the sightings that it explains, with the arrival of the first message that does.
+        // For each field, the sightings that it accounts for, each with the arrival time of the first message that
+        // delivered the value.
         let mut explained: BTreeMap<&Field, BTreeMap<(&str, usize), i64>> = BTreeMap::new();
         let mut held: BTreeMap<&Field, BTreeSet<&str>> = BTreeMap::new();
         for value in &self.followed {
@@ -90,14 +92,15 @@ impl ValueFields<'_> {
                 }
             }
         }
-        // Anti-entropy brings nothing new while nothing is lost, so it may explain no sighting. Unlike a list of
-        // counters, it has most of the values sooner or later. A reply that lists values only acknowledges them.
+        // Anti-entropy delivers nothing new unless messages are lost, so its field may account for no sighting. Such a
+        // field is still confirmed if it eventually holds most of the values, which a list of counters does not.
+        // Replies are excluded, because they list values only to acknowledge them.
         let mut confirmed: BTreeSet<Field> = held
             .into_iter()
             .filter(|(_, values)| 2 * values.len() > self.followed.len())
             .map(|(field, _)| field.clone())
             .collect();
-        // Of two fields that explain equally much, the earlier one brought the values.
+        // Greedily confirm the field that accounts for the most remaining sightings. Earlier arrivals break ties.
         while let Some((&best, _)) = explained
             .iter()
             .max_by_key(|(_, arrivals)| (arrivals.len(), Reverse(arrivals.values().sum::<i64>())))

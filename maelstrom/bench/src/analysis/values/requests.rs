@@ -8,7 +8,7 @@ use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
 use crate::trace::{EndpointRole, MessageRow, MessageTable, role};
 
-/// The nodes that clients sent a value to, with the time at which it arrived, in microseconds.
+/// The nodes that received a value from a client, each with the arrival time in microseconds.
 pub(in crate::analysis) type Origins = BTreeMap<usize, i64>;
 
 /// Returns the elements or entries that a request adds or sets.
@@ -30,7 +30,8 @@ fn added(facts: Facts, request: &Operation) -> Vec<String> {
     one.into_iter().collect()
 }
 
-/// Returns the element that a client's request adds to a set, for messages that name no operation.
+/// Returns the element that a client's request adds to a set. This is the fallback for messages that are not linked to
+/// an operation.
 fn added_by_message(table: &MessageTable, row: &MessageRow) -> Option<String> {
     let field = match &*table.kinds[row.kind] {
         "broadcast" => "message",

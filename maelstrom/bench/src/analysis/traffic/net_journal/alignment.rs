@@ -1,5 +1,5 @@
-//! Relates Maelstrom's journal to its history. The journal has a clock of its own, and does not say which operation a
-//! request belongs to.
+//! Aligns Maelstrom's message journal with its history. The journal uses a different clock, and does not record which
+//! operation a request belongs to.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +7,7 @@ use crate::history::{History, Process};
 
 /// A request that a client sent during the test.
 pub(super) struct Request<'a> {
-    /// The number of the message.
+    /// The message ID.
     pub id: u64,
     pub client: &'a str,
     /// The time on the journal's clock, in microseconds.
@@ -19,7 +19,7 @@ pub(super) struct Request<'a> {
 pub(super) struct Alignment {
     /// The time at which the history began, on the journal's clock.
     pub origin_us: Option<i64>,
-    /// The index of the invocation that caused each request, by the number of the message.
+    /// The index of the invocation that caused each request, keyed by message ID.
     pub operations: BTreeMap<u64, usize>,
 }
 
@@ -31,7 +31,7 @@ struct Span {
 }
 
 impl Alignment {
-    /// Aligns requests, which are in the order of sending, with the operations of a history.
+    /// Matches requests to the operations of a history. The requests must be in send order.
     pub fn of(requests: &[Request<'_>], history: &History) -> Alignment {
         let processes = spans_by_process(history);
         let Some(origin_us) = origin(requests, &processes) else {
@@ -43,8 +43,8 @@ impl Alignment {
         }
         let mut operations = BTreeMap::new();
         for requests in clients.values() {
-            // A client serves one process. That process has an open operation whenever the client sends, and has
-            // usually just invoked it.
+            // Each client serves one process. That process has an open operation whenever the client sends a request,
+            // and has usually just invoked it.
             let fit = |spans: &&Vec<Span>| {
                 let (mut misses, mut delay_us) = (0, 0);
                 for request in requests {
@@ -89,8 +89,9 @@ fn spans_by_process(history: &History) -> BTreeMap<u64, Vec<Span>> {
 
 /// Returns the time on the journal's clock at which the history began.
 ///
-/// A request follows its invocation after a short delay. If each operation has one request, the shortest difference
-/// between the two clocks is therefore the best estimate. Otherwise only the first request has a known invocation.
+/// A request follows its invocation after a short delay. If each operation has exactly one request, the smallest
+/// difference between their timestamps is therefore the best estimate. Otherwise, only the first request can be matched
+/// to an invocation.
 fn origin(requests: &[Request<'_>], processes: &BTreeMap<u64, Vec<Span>>) -> Option<i64> {
     let mut invocations: Vec<i64> = processes
         .values()
@@ -108,7 +109,7 @@ fn origin(requests: &[Request<'_>], processes: &BTreeMap<u64, Vec<Span>>) -> Opt
         .min()
 }
 
-/// Returns the operation of a process that is open at a time.
+/// Returns the operation in `spans` that is open at `at_us`.
 fn open_at(spans: &[Span], at_us: i64) -> Option<&Span> {
     let begun = spans.partition_point(|span| span.invoked_us <= at_us);
     spans[..begun]

@@ -1,15 +1,15 @@
-//! Reads Fressian, the binary format of Maelstrom's message journal, as far as JSON data needs it.
+//! Reads Fressian, the binary format of Maelstrom's message journal. Only the subset needed for JSON data is supported.
 
 use anyhow::{Context, Result, bail};
 use serde_json::Value as Json;
 
-/// The greatest nesting of values, which is that of `serde_json`.
+/// The maximum nesting depth, which is the same as in `serde_json`.
 const DEPTH_MAX: usize = 128;
 
 /// The code that ends a list of unknown length.
 const END_OF_LIST: u8 = 0xfd;
 
-/// The error at the end of the input.
+/// The error for input that ends before a value is complete.
 #[derive(Debug)]
 pub struct Truncated;
 
@@ -21,18 +21,18 @@ impl std::fmt::Display for Truncated {
 
 impl std::error::Error for Truncated {}
 
-/// Reads one value after the other. A keyword becomes a string, and a struct becomes the list of its fields.
+/// Reads a sequence of values. A keyword becomes a string, and a struct becomes the list of its fields.
 pub struct Reader<'a> {
     input: &'a [u8],
-    /// The values that later ones may refer to by their index.
+    /// The cached values, which later values may refer to by index.
     cache: Vec<Json>,
-    /// The number of fields of each type of struct that has occurred.
+    /// The field count of each struct type seen so far.
     structs: Vec<usize>,
     depth: usize,
 }
 
 impl<'a> Reader<'a> {
-    /// Creates a reader of these bytes.
+    /// Creates a reader for `input`.
     pub fn new(input: &'a [u8]) -> Reader<'a> {
         Reader {
             input,
@@ -46,7 +46,8 @@ impl<'a> Reader<'a> {
     ///
     /// # Errors
     ///
-    /// [`Truncated`] if the input ends first, or another error if the input is not Fressian that holds JSON data.
+    /// Returns [`Truncated`] if the input ends before the value does. Returns another error if the input is not
+    /// Fressian or holds data that JSON cannot represent.
     pub fn value(&mut self) -> Result<Json> {
         if self.depth == DEPTH_MAX {
             bail!("values are nested more than {DEPTH_MAX} deep");
@@ -78,7 +79,7 @@ impl<'a> Reader<'a> {
             0xc6 => self.big_integer()?,
             0xda..=0xe1 => self.text(usize::from(code - 0xda))?.into(),
             0xe2 | 0xe3 => self.long_text(code == 0xe2)?.into(),
-            // A keyword is its namespace and its name.
+            // A keyword is encoded as its namespace followed by its name.
             0xca => match [self.value()?, self.value()?] {
                 [Json::String(space), Json::String(name)] => format!("{space}/{name}").into(),
                 [_, name] => name,
@@ -97,7 +98,7 @@ impl<'a> Reader<'a> {
                 self.cached(index)?
             }
             0xcd => {
-                // The value gets its index before the values within it do.
+                // Reserve the cache slot first, because a value is indexed before the values nested in it.
                 let index = self.cache.len();
                 self.cache.push(Json::Null);
                 self.cache[index] = self.value()?;
@@ -131,7 +132,7 @@ impl<'a> Reader<'a> {
         Ok(size.try_into()?)
     }
 
-    /// Reads an integer whose highest bits are the distance of its code from `zero`.
+    /// Reads a packed integer. Its high bits are `code - zero`, and its low bits are the next `length` bytes.
     fn packed_integer(&mut self, code: u8, zero: u8, length: usize) -> Result<Json> {
         let high = i64::from(code) - i64::from(zero);
         let low = self.bytes(length)?.iter();
@@ -140,7 +141,7 @@ impl<'a> Reader<'a> {
             .into())
     }
 
-    /// Reads an integer beyond 64 bits, approximately.
+    /// Reads a big integer, approximated as a float.
     fn big_integer(&mut self) -> Result<Json> {
         let length = match self.bytes(1)?[0] {
             code @ 0xd0..=0xd7 => usize::from(code - 0xd0),
@@ -206,7 +207,7 @@ impl<'a> Reader<'a> {
             .context("a value refers to an unknown one")
     }
 
-    /// Reads the fields of a struct. One with a single field only wraps it, as for a vector.
+    /// Reads the fields of a struct. A struct with a single field, such as a vector, is unwrapped.
     fn fields(&mut self, kind: usize) -> Result<Json> {
         match *self
             .structs

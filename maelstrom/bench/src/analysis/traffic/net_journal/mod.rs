@@ -1,7 +1,8 @@
-//! The messages of a Maelstrom run, from its `net-journal` directory.
+//! Reads the messages of a Maelstrom run from its `net-journal` directory.
 //!
-//! The directory has one file for each thread that sent or received. A file is a sequence of events, each with its
-//! number, its time in nanoseconds, `send` or `recv`, and the message: its number, sender, receiver and body.
+//! The directory has one file for each thread that sent or received messages. A file is a sequence of events. Each
+//! event has an ID, a time in nanoseconds, a type (`send` or `recv`) and a message with its ID, sender, receiver and
+//! body.
 
 mod alignment;
 mod fressian;
@@ -19,11 +20,11 @@ use crate::trace::{EndpointRole, MessageTable, role};
 use alignment::{Alignment, Request};
 use fressian::{Reader, Truncated};
 
-/// The name of the directory in a run.
+/// The name of the journal's directory within a run's directory.
 pub const NET_JOURNAL: &str = "net-journal";
 
-/// Maelstrom does not record drops. In a run with partitions, a message that has not arrived after this time counts as
-/// dropped, and a younger one as still in flight when the run ended.
+/// Maelstrom does not record drops. In a run with partitions, an undelivered message counts as dropped if it is older
+/// than this when the run ends. Otherwise it counts as still in flight.
 const IN_FLIGHT_MAX_US: i64 = 2_000_000;
 
 /// The types of the requests that set up the nodes before the history begins.
@@ -52,14 +53,14 @@ struct Message {
     body: Json,
 }
 
-/// Reads the journal in a directory. An incomplete last event, as a killed run leaves it, is ignored.
+/// Reads the journal in a directory. An incomplete last event, such as a killed run may leave, is ignored.
 ///
-/// Times are relative to the beginning of the run's history, and requests refer to its operations. Both are estimates,
-/// because Maelstrom records neither.
+/// Times are made relative to the start of the history, and requests are linked to their operations. Both are
+/// estimates, because Maelstrom records neither.
 ///
 /// # Errors
 ///
-/// A file cannot be read or has another format. The error names it.
+/// Returns an error that names the file if a file cannot be read or has the wrong format.
 pub fn read_net_journal(
     directory: &Path,
     history: &History,
@@ -130,7 +131,7 @@ fn table_of(
                 ])
             }
             (Kind::Recv, Some(number)) => json!([end_us, number]),
-            // The sender's file was cut off.
+            // The send event is missing because the sender's file was truncated.
             (Kind::Recv, None) => continue,
         };
         table.add(&line.to_string())?;
