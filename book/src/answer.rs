@@ -19,7 +19,7 @@ use serde_json::{Value as Json, json};
 use crate::Question;
 use crate::catalog::Setting;
 use crate::network::Network;
-use crate::question::Complete;
+use crate::question::Resolved;
 
 /// The mean duration of a fault, and the mean gap between faults. This is the default of `eddy test`.
 const FAULT_INTERVAL: Duration = secs(10);
@@ -93,18 +93,18 @@ pub fn answer(question: &Question) -> Result<Answer, String> {
     if question.own {
         return Err("only a conversation can run nodes of one's own".to_owned());
     }
-    answer_complete(question.complete(Network::Independent)?)
+    answer_resolved(question.resolve(Network::Independent)?)
 }
 
 /// Simulates a request whose defaults have been resolved.
-pub(crate) fn answer_complete(complete: Complete) -> Result<Answer, String> {
-    let run = perform(&complete)?;
-    Ok(Answer::of(&run, complete))
+pub(crate) fn answer_resolved(resolved: Resolved) -> Result<Answer, String> {
+    let run = run_simulation(&resolved)?;
+    Ok(Answer::of(&run, resolved))
 }
 
 impl Answer {
     /// Builds the response for a finished run.
-    pub(crate) fn of(run: &Run, question: Complete) -> Answer {
+    pub(crate) fn of(run: &Run, question: Resolved) -> Answer {
         let table = run.message_table();
         let story = Explanation::of(run.results(), run.history(), Some(&table));
         let recording = (!question.brief).then(|| {
@@ -124,7 +124,7 @@ impl Answer {
             verdict: run.verdict().name(),
             explanation: failure.or_else(|| run.results().explanation()),
             story: story.map(Story::from),
-            figures: figures(run, &table),
+            figures: metrics(run, &table),
             run: columns,
             bodies,
         }
@@ -132,10 +132,11 @@ impl Answer {
 }
 
 /// Runs the simulation for a resolved request.
-pub(crate) fn perform(question: &Complete) -> Result<Run, String> {
-    let make = question.step.nodes();
+pub(crate) fn run_simulation(question: &Resolved) -> Result<Run, String> {
+    let make_node = question.step.nodes();
     let (simulation, mut load) = prepare(question);
-    let mut simulation = simulation.nodes(question.setting.nodes, move |cx: &Context| make(cx));
+    let mut simulation =
+        simulation.nodes(question.setting.nodes, move |cx: &Context| make_node(cx));
     if let Some(reduction) = &question.shrunk {
         simulation.reduce(reduction.clone(), &mut load);
     }
@@ -144,8 +145,8 @@ pub(crate) fn perform(question: &Complete) -> Result<Run, String> {
 }
 
 /// Returns the simulation for a request, without its nodes, and the client load.
-pub(crate) fn prepare(question: &Complete) -> (Simulation, Load) {
-    let Complete { setting, .. } = question;
+pub(crate) fn prepare(question: &Resolved) -> (Simulation, Load) {
+    let Resolved { setting, .. } = question;
     let load = Load::of_any(question.challenge.workload.clone());
     let options = question.options.iter();
     let mut load = options.fold(load, |load, (name, value)| load.option(name, value));
@@ -177,43 +178,43 @@ pub(crate) fn validate(simulation: &Simulation, load: &Load) -> Result<(), Strin
         .map_err(|problem| format!("{problem:#}"))
 }
 
-fn figures(run: &Run, table: &MessageTable) -> Vec<Figure> {
+fn metrics(run: &Run, table: &MessageTable) -> Vec<Figure> {
     let results = run.results();
     let milliseconds = |latency: Duration| latency.as_secs_f64() * 1000.0;
-    let mut figures = vec![
+    let mut metrics = vec![
         ("operations", run.operations() as f64),
         ("messages", table.rows.len() as f64),
     ];
     if run.operations() > 0 {
-        figures.push(("messages-per-op", run.messages_per_op()));
-        figures.push(("ok-fraction", run.ok_fraction()));
+        metrics.push(("messages-per-op", run.messages_per_op()));
+        metrics.push(("ok-fraction", run.ok_fraction()));
     }
     let latencies = run.history().ok_latencies(None);
-    for (name, share) in [("latency-median-ms", 0.5), ("latency-max-ms", 1.0)] {
-        figures.extend(
+    for (name, quantile) in [("latency-median-ms", 0.5), ("latency-max-ms", 1.0)] {
+        metrics.extend(
             latencies
-                .quantile(share)
+                .quantile(quantile)
                 .map(|latency| (name, milliseconds(latency))),
         );
     }
     if let Some(set) = results.workload_as::<SetAnalysis>() {
-        for (name, share) in [
+        for (name, quantile) in [
             ("stable-latency-median-ms", 0.5),
             ("stable-latency-max-ms", 1.0),
         ] {
-            figures.extend(
-                set.stable_latency(share)
+            metrics.extend(
+                set.stable_latency(quantile)
                     .map(|latency| (name, milliseconds(latency))),
             );
         }
     }
-    let own = results.workload().figures().into_iter();
-    let own = own.filter_map(|figure| Some((figure.name, figure.value?)));
-    let common = figures
+    let specific = results.workload().figures().into_iter();
+    let specific = specific.filter_map(|metric| Some((metric.name, metric.value?)));
+    let common = metrics
         .into_iter()
         .map(|(name, value)| (name.to_owned(), value));
     common
-        .chain(own)
+        .chain(specific)
         .map(|(name, value)| Figure { name, value })
         .collect()
 }

@@ -75,7 +75,7 @@ pub struct Question {
 }
 
 /// A validated [`Question`] with all defaults filled in.
-pub(crate) struct Complete {
+pub(crate) struct Resolved {
     pub challenge: Challenge,
     pub step: Step,
     pub seed: u64,
@@ -91,11 +91,11 @@ pub(crate) struct Complete {
     pub shrunk: Option<Reduction>,
 }
 
-impl Complete {
+impl Resolved {
     /// Applies the reduction that a shrinker token describes, if a token is given.
-    pub fn shrunk_to(self, token: Option<&str>) -> Result<Complete, String> {
+    pub fn shrunk_to(self, token: Option<&str>) -> Result<Resolved, String> {
         let shrunk = token.map(str::parse).transpose();
-        Ok(Complete {
+        Ok(Resolved {
             shrunk: shrunk.map_err(|problem| format!("shrunk: {problem}"))?,
             ..self
         })
@@ -111,23 +111,23 @@ impl Question {
         }
     }
 
-    pub(crate) fn complete(&self, network: Network) -> Result<Complete, String> {
+    pub(crate) fn resolve(&self, network: Network) -> Result<Resolved, String> {
         let mut challenge = catalog::challenge(&self.challenge)?;
         let step = challenge.take_step(self.step.as_deref())?;
-        let usual = step.setting;
+        let defaults = step.setting;
         let setting = Setting {
-            nodes: within("nodes", self.nodes, usual.nodes, 1..=MAX_NODES)?,
+            nodes: within("nodes", self.nodes, defaults.nodes, 1..=MAX_NODES)?,
             rate: match self.rate {
                 Some(0.0) => 0.0,
-                rate => within("a rate other than 0", rate, usual.rate, 0.01..=MAX_RATE)?,
+                rate => within("a rate other than 0", rate, defaults.rate, 0.01..=MAX_RATE)?,
             },
             latency_ms: within(
                 "latency_ms",
                 self.latency_ms,
-                usual.latency_ms,
+                defaults.latency_ms,
                 0..=MAX_LATENCY_MS,
             )?,
-            seconds: within("seconds", self.seconds, usual.seconds, 1..=MAX_SECONDS)?,
+            seconds: within("seconds", self.seconds, defaults.seconds, 1..=MAX_SECONDS)?,
         };
         let names: Vec<String> = (0..setting.nodes).map(|node| format!("n{node}")).collect();
         let commands = Schedule::parse(&self.commands, &names)
@@ -138,7 +138,7 @@ impl Question {
             known.find(fault)?;
         }
         let availability = self.availability.as_deref().map(str::parse).transpose();
-        Ok(Complete {
+        Ok(Resolved {
             seed: self.seed.unwrap_or(1),
             setting,
             commands: commands.map_err(|problem| format!("commands, {problem}"))?,
@@ -166,19 +166,19 @@ impl Question {
             spec.accept(value)
                 .map_err(|problem| format!("option {name} {problem}, not {value}"))?;
         }
-        let usual = challenge.options.iter();
-        let usual = usual.map(|&(name, value)| (name.to_owned(), value.to_owned()));
-        Ok(usual.chain(self.options.clone()).collect())
+        let defaults = challenge.options.iter();
+        let defaults = defaults.map(|&(name, value)| (name.to_owned(), value.to_owned()));
+        Ok(defaults.chain(self.options.clone()).collect())
     }
 }
 
 fn within<T: PartialOrd + std::fmt::Display>(
     name: &str,
     given: Option<T>,
-    usual: T,
+    default: T,
     range: std::ops::RangeInclusive<T>,
 ) -> Result<T, String> {
-    let value = given.unwrap_or(usual);
+    let value = given.unwrap_or(default);
     match range.contains(&value) {
         true => Ok(value),
         false => Err(format!(

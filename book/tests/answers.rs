@@ -22,7 +22,7 @@ fn ask(challenge: &str, step: &str, commands: &str) -> Answer {
 }
 
 #[test]
-fn every_correct_step_is_valid_and_every_solution_says_its_state() {
+fn every_correct_step_is_valid_and_every_solution_reports_its_state() {
     for challenge in catalog::all() {
         let is_correct = |step: &&catalog::Step| !step.summary.contains("Wrong");
         for step in challenge.steps.iter().filter(is_correct) {
@@ -38,7 +38,7 @@ fn every_correct_step_is_valid_and_every_solution_says_its_state() {
             if is_solution && challenge.name != "echo" {
                 let states = answer.run["states"].as_array();
                 assert!(
-                    states.is_some_and(|said| !said.is_empty()),
+                    states.is_some_and(|states| !states.is_empty()),
                     "{}",
                     challenge.name
                 );
@@ -48,7 +48,7 @@ fn every_correct_step_is_valid_and_every_solution_says_its_state() {
 }
 
 #[test]
-fn flooding_loses_values_in_a_partition_and_repeating_does_not() {
+fn flooding_loses_values_in_a_partition_and_retrying_does_not() {
     let flood = ask("broadcast", "flood", SPLIT);
     assert_eq!(flood.verdict, "invalid");
     let story = flood.story.expect("a lost value has a story");
@@ -99,7 +99,7 @@ fn command_changes_nothing_before_its_time() {
 }
 
 #[test]
-fn question_about_something_unknown_says_what_there_is() {
+fn invalid_request_returns_an_error_with_the_valid_choices() {
     let broadcast = Question::about("broadcast");
     let cases = [
         (

@@ -27,7 +27,7 @@ fn challenges() -> Vec<PathBuf> {
 
 /// This also runs every command of every lesson, and checks what `lesson.toml` claims about it.
 #[test]
-fn pictures_and_figures_of_lessons_are_those_of_their_runs() {
+fn lesson_pictures_and_metrics_match_their_runs() {
     let mut problems = Vec::new();
     for folder in challenges() {
         match Lesson::of(&folder) {
@@ -68,7 +68,7 @@ fn sources(folder: &Path) -> Vec<String> {
 
 /// A line with `// …` marks code that the lesson omits.
 #[test]
-fn code_in_lessons_is_that_of_the_sources() {
+fn lesson_code_matches_the_sources() {
     for folder in challenges() {
         if !folder.join("lesson.toml").exists() {
             continue;
@@ -101,7 +101,7 @@ fn generate(case: &str, readme: &str, claims: &str) -> Result<String, String> {
 }
 
 #[test]
-fn typed_output_is_replaced_by_that_of_the_command() {
+fn handwritten_output_is_replaced_with_the_real_output() {
     let block = |output| format!("```console\n$ make lesson-echo RUN=runtime\n{output}\n```\n");
     assert_eq!(
         generate("output", &block("Verdict: perfect"), "expect = 'valid'"),
@@ -196,7 +196,7 @@ fn page_replays_the_shrunk_attack_against_any_step() {
 
 #[test]
 #[ignore = "shrinks five attacks, which takes half a minute"]
-fn spoiled_attack_fails_with_a_replacement_that_works() {
+fn outdated_attack_fails_and_suggests_a_working_replacement() {
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("lessons/attack/lin-kv");
     fs::create_dir_all(&folder).unwrap();
     fs::write(folder.join("README.md"), "").unwrap();

@@ -27,7 +27,7 @@ const QUESTIONS: [&str; 4] = [
     r#"{"challenge":"raft","seed":5,"seconds":4}"#,
 ];
 
-fn in_node(module: &Path) -> Option<String> {
+fn run_in_nodejs(module: &Path) -> Option<String> {
     let program = Path::new(env!("CARGO_MANIFEST_DIR")).join("site/assets/program.js");
     let node = Command::new("node")
         .args(["--input-type=module", "--eval", SCRIPT])
@@ -53,9 +53,9 @@ fn in_node(module: &Path) -> Option<String> {
 }
 
 /// Describes the first difference between two responses, with its path and both values.
-fn difference(native: &Json, of_module: &Json, place: &str) -> Option<String> {
-    let differ = |key: &str, a: &Json, b: &Json| difference(a, b, &format!("{place} {key}"));
-    match (native, of_module) {
+fn difference(native: &Json, wasm: &Json, location: &str) -> Option<String> {
+    let differ = |key: &str, a: &Json, b: &Json| difference(a, b, &format!("{location} {key}"));
+    match (native, wasm) {
         (Json::Object(a), Json::Object(b)) if a.len() == b.len() => {
             let mut pairs = a.iter();
             pairs.find_map(|(key, value)| differ(key, value, b.get(key).unwrap_or(&Json::Null)))
@@ -64,14 +64,14 @@ fn difference(native: &Json, of_module: &Json, place: &str) -> Option<String> {
             let mut pairs = a.iter().zip(b).enumerate();
             pairs.find_map(|(at, (a, b))| differ(&at.to_string(), a, b))
         }
-        (a, b) => (a != b).then(|| format!("{place}: {a} natively, {b} in the module")),
+        (a, b) => (a != b).then(|| format!("{location}: {a} natively, {b} in the module")),
     }
 }
 
 #[test]
 #[ignore = "needs WebAssembly; `make ci` runs it"]
 fn module_gives_the_same_run_as_the_native_program_message_for_message() {
-    let Some(answers) = module::module().and_then(|module| in_node(&module)) else {
+    let Some(answers) = module::module().and_then(|module| run_in_nodejs(&module)) else {
         return;
     };
     let answers: Vec<Json> = answers
@@ -79,9 +79,9 @@ fn module_gives_the_same_run_as_the_native_program_message_for_message() {
         .map(|line| serde_json::from_str(line).unwrap())
         .collect();
     assert_eq!(answers.len(), QUESTIONS.len());
-    for (text, of_module) in QUESTIONS.iter().zip(answers) {
+    for (text, wasm) in QUESTIONS.iter().zip(answers) {
         let question: Question = serde_json::from_str(text).unwrap();
         let native = serde_json::to_value(answer(&question).unwrap()).unwrap();
-        assert_eq!(difference(&native, &of_module, text), None);
+        assert_eq!(difference(&native, &wasm, text), None);
     }
 }

@@ -26,7 +26,7 @@ const STYLES: [&str; 4] = [
 const UNPACKER: &str = "book-unpack.wasm";
 
 /// The size of the LZMA dictionary in bytes. It covers the whole module, and decompression needs this much memory.
-const DICTIONARY: u32 = 8 << 20;
+const DICTIONARY_SIZE: u32 = 8 << 20;
 
 /// Writes the assets to the root of the site. A draft build uses faster, weaker compression.
 pub fn write(repository: &Path, module: &Path, out: &Path, is_draft: bool) -> Result<()> {
@@ -65,17 +65,17 @@ fn bundle(repository: &Path, out: &Path) -> Result<()> {
 }
 
 fn gzip(bytes: &[u8]) -> Result<Vec<u8>> {
-    let mut packer = GzEncoder::new(Vec::new(), Compression::best());
-    packer.write_all(bytes)?;
-    Ok(packer.finish()?)
+    let mut encoder = GzEncoder::new(Vec::new(), Compression::best());
+    encoder.write_all(bytes)?;
+    Ok(encoder.finish()?)
 }
 
 fn lzma(bytes: &[u8], preset: u32) -> Result<Vec<u8>> {
     let options = LzmaOptions {
-        dict_size: DICTIONARY,
+        dict_size: DICTIONARY_SIZE,
         ..LzmaOptions::with_preset(preset)
     };
-    let mut packer = LzmaWriter::new_use_header(Vec::new(), &options, Some(bytes.len() as u64))?;
-    packer.write_all(bytes)?;
-    Ok(packer.finish()?)
+    let mut encoder = LzmaWriter::new_use_header(Vec::new(), &options, Some(bytes.len() as u64))?;
+    encoder.write_all(bytes)?;
+    Ok(encoder.finish()?)
 }

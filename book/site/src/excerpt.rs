@@ -6,11 +6,11 @@ use std::path::{Path, PathBuf};
 use anyhow::Result;
 
 /// Marks omitted lines in an excerpt. The code after the marker may come from anywhere else.
-const LEFT_OUT: &str = "// …";
+const ELLIPSIS: &str = "// …";
 
 /// A location in a source file.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Place {
+pub struct Location {
     /// The path of the file.
     pub file: PathBuf,
     /// The 1-based number of the first line.
@@ -41,27 +41,27 @@ impl Sources {
     }
 
     /// Returns the location at which `code` starts, ignoring indentation.
-    pub fn find(&self, code: &str) -> Option<Place> {
-        let begin = code.split(LEFT_OUT).next()?;
+    pub fn find(&self, code: &str) -> Option<Location> {
+        let begin = code.split(ELLIPSIS).next()?;
         self.0
             .iter()
-            .find_map(|(file, text)| place_in(file, text, begin))
+            .find_map(|(file, text)| locate_in(file, text, begin))
     }
 
     /// Returns the location of the first of `items` in `file`. The items need not be adjacent in the file.
-    pub fn find_items(&self, file: &Path, items: &str) -> Option<Place> {
+    pub fn find_items(&self, file: &Path, items: &str) -> Option<Location> {
         let (file, text) = self.0.iter().find(|(path, _)| path.ends_with(file))?;
-        place_in(file, text, items.split("\n\n").next()?)
+        locate_in(file, text, items.split("\n\n").next()?)
     }
 }
 
-fn place_in(file: &Path, text: &str, code: &str) -> Option<Place> {
+fn locate_in(file: &Path, text: &str, code: &str) -> Option<Location> {
     let wanted: Vec<&str> = code.trim().lines().map(str::trim).collect();
     let lines: Vec<&str> = text.lines().map(str::trim).collect();
     let at = lines
         .windows(wanted.len().max(1))
         .position(|found| found == wanted)?;
-    Some(Place {
+    Some(Location {
         file: file.to_owned(),
         line: at + 1,
     })
@@ -72,12 +72,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn code_is_found_whatever_its_indentation_and_only_if_it_is_the_same() {
+    fn excerpt_must_match_exactly_except_for_indentation() {
         let file = PathBuf::from("lib.rs");
         let text = "fn a() {\n    b();\n\n    c();\n    d();\n}\n";
         let sources = Sources(vec![(file.clone(), text.to_owned())]);
         let at = |line| {
-            Some(Place {
+            Some(Location {
                 file: file.clone(),
                 line,
             })

@@ -71,7 +71,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn words_within_texts_and_comments_are_no_keywords() {
+    fn keywords_in_strings_and_comments_are_not_highlighted() {
         let code = "let letter = \"for \\\" <you>\"; // if";
         let expected = "<span class=\"keyword\">let</span> letter = <span class=\"text\">&quot;for \\&quot; &lt;you&gt;&quot;</span>; \
                         <span class=\"comment\">// if</span>";

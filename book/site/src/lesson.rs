@@ -13,17 +13,17 @@ use pulldown_cmark::{
 
 use self::script::Command;
 pub use self::script::Script;
-use crate::excerpt::Place;
+use crate::excerpt::Location;
 use crate::highlight;
 
 /// Resolves the links and code excerpts of the file that is being rendered.
-pub trait Surroundings {
+pub trait Resolver {
     /// Returns the site URL for a relative link.
     fn link(&mut self, link: &str) -> String;
 
     /// Returns the source location of `code` and the URL of that source file's page. `file` is the path in the code
     /// block's info string.
-    fn place(&mut self, file: Option<&str>, code: &str) -> Option<(Place, String)>;
+    fn locate(&mut self, file: Option<&str>, code: &str) -> Option<(Location, String)>;
 }
 
 /// A rendered file.
@@ -33,25 +33,21 @@ pub struct Rendered {
     /// The text of the first heading.
     pub title: String,
     /// The text of the first paragraph.
-    pub question: String,
+    pub intro: String,
     /// The path of the first image, as written in the Markdown.
     pub picture: Option<String>,
 }
 
 /// Renders Markdown.
-pub fn render(text: &str, around: &mut dyn Surroundings) -> Rendered {
-    Writer::read(text, Commands::Text, around).finish()
+pub fn render(text: &str, resolver: &mut dyn Resolver) -> Rendered {
+    Writer::read(text, Commands::Text, resolver).finish()
 }
 
 /// Renders a lesson, with a button for each step's heading and for each command that replays a scenario.
 ///
 /// Fails if the text and the script disagree about a heading, a run or a step.
-pub fn render_lesson(
-    text: &str,
-    script: &Script,
-    around: &mut dyn Surroundings,
-) -> Result<Rendered> {
-    let mut writer = Writer::read(text, Commands::Buttons(script), around);
+pub fn render_lesson(text: &str, script: &Script, resolver: &mut dyn Resolver) -> Result<Rendered> {
+    let mut writer = Writer::read(text, Commands::Buttons(script), resolver);
     if let Some(error) = writer.error.take() {
         return Err(error);
     }
@@ -60,8 +56,8 @@ pub fn render_lesson(
 }
 
 /// Renders part of a lesson for another page in the lesson's directory. Commands become links to the lesson.
-pub fn render_hint(text: &str, script: &Script, around: &mut dyn Surroundings) -> String {
-    Writer::read(text, Commands::Links(script), around)
+pub fn render_hint(text: &str, script: &Script, resolver: &mut dyn Resolver) -> String {
+    Writer::read(text, Commands::Links(script), resolver)
         .finish()
         .html
 }
@@ -75,13 +71,13 @@ enum Commands<'a> {
 }
 
 struct Writer<'a, 't> {
-    around: &'a mut dyn Surroundings,
+    resolver: &'a mut dyn Resolver,
     commands: Commands<'a>,
     /// The first command that the script could not resolve.
     error: Option<anyhow::Error>,
     headings: Vec<String>,
     /// The first paragraph after the title.
-    question: Option<String>,
+    intro: Option<String>,
     picture: Option<String>,
     events: Vec<Event<'t>>,
     /// The text of the current paragraph or heading, without markup.
@@ -93,15 +89,15 @@ struct Writer<'a, 't> {
 }
 
 impl<'a, 't> Writer<'a, 't> {
-    fn read(text: &'t str, commands: Commands<'a>, around: &'a mut dyn Surroundings) -> Self {
+    fn read(text: &'t str, commands: Commands<'a>, resolver: &'a mut dyn Resolver) -> Self {
         let options =
             Options::ENABLE_TABLES | Options::ENABLE_STRIKETHROUGH | Options::ENABLE_FOOTNOTES;
         let mut writer = Writer {
-            around,
+            resolver,
             commands,
             error: None,
             headings: Vec::new(),
-            question: None,
+            intro: None,
             picture: None,
             events: Vec::new(),
             plain: String::new(),
@@ -109,7 +105,7 @@ impl<'a, 't> Writer<'a, 't> {
             code: None,
         };
         for event in Parser::new_ext(text, options) {
-            writer.take(event);
+            writer.handle_event(event);
         }
         writer
     }
@@ -120,12 +116,12 @@ impl<'a, 't> Writer<'a, 't> {
         Rendered {
             html,
             title: self.headings.into_iter().next().unwrap_or_default(),
-            question: self.question.unwrap_or_default(),
+            intro: self.intro.unwrap_or_default(),
             picture: self.picture,
         }
     }
 
-    fn take(&mut self, event: Event<'t>) {
+    fn handle_event(&mut self, event: Event<'t>) {
         match event {
             Event::Text(text) if self.code.is_some() => {
                 if let Some((_, code)) = &mut self.code {
@@ -151,7 +147,7 @@ impl<'a, 't> Writer<'a, 't> {
             Event::End(TagEnd::Heading(level)) => self.end_heading(level),
             Event::End(TagEnd::Paragraph) => {
                 if !self.headings.is_empty() {
-                    self.question.get_or_insert_with(|| self.plain.clone());
+                    self.intro.get_or_insert_with(|| self.plain.clone());
                 }
                 self.events.push(event);
             }
@@ -169,7 +165,7 @@ impl<'a, 't> Writer<'a, 't> {
                 title,
                 id,
             }) => {
-                let dest_url = self.around.link(&dest_url).into();
+                let dest_url = self.resolver.link(&dest_url).into();
                 self.events.push(Event::Start(Tag::Link {
                     link_type,
                     dest_url,
@@ -184,7 +180,7 @@ impl<'a, 't> Writer<'a, 't> {
                 id,
             }) => {
                 self.picture.get_or_insert_with(|| dest_url.to_string());
-                let dest_url = self.around.link(&dest_url).into();
+                let dest_url = self.resolver.link(&dest_url).into();
                 self.events.push(Event::Start(Tag::Image {
                     link_type,
                     dest_url,
@@ -219,8 +215,9 @@ impl<'a, 't> Writer<'a, 't> {
             format!("{slug}-{count}")
         };
         *count += 1;
-        let begins = |event: &Event<'_>| matches!(event, Event::Start(Tag::Heading { .. }));
-        if let Some(start) = self.events.iter().rposition(begins) {
+        let is_heading_start =
+            |event: &Event<'_>| matches!(event, Event::Start(Tag::Heading { .. }));
+        if let Some(start) = self.events.iter().rposition(is_heading_start) {
             let (id, classes, attrs) = (Some(slug.into()), Vec::new(), Vec::new());
             self.events[start] = Event::Start(Tag::Heading {
                 level,
@@ -285,8 +282,8 @@ impl<'a, 't> Writer<'a, 't> {
         html! {
             figure.code {
                 pre { code { (rows(code, highlight::rust)) } }
-                @if let Some((place, address)) = self.around.place(file, code) {
-                    figcaption { a href={ (address) "#L" (place.line) } { (place.file.display()) ", line " (place.line) } }
+                @if let Some((location, address)) = self.resolver.locate(file, code) {
+                    figcaption { a href={ (address) "#L" (location.line) } { (location.file.display()) ", line " (location.line) } }
                 }
             }
         }
@@ -327,14 +324,14 @@ fn slug(text: &str) -> String {
 mod tests {
     use super::*;
 
-    struct Nothing;
+    struct StubResolver;
 
-    impl Surroundings for Nothing {
+    impl Resolver for StubResolver {
         fn link(&mut self, link: &str) -> String {
             format!("to/{link}")
         }
 
-        fn place(&mut self, _: Option<&str>, _: &str) -> Option<(Place, String)> {
+        fn locate(&mut self, _: Option<&str>, _: &str) -> Option<(Location, String)> {
             None
         }
     }
@@ -345,12 +342,16 @@ mod tests {
 
     fn lesson(text: &str, script: &str) -> Result<String> {
         let script = Script::parse("broadcast", script)?;
-        Ok(render_lesson(text, &script, &mut Nothing)?.html)
+        Ok(render_lesson(text, &script, &mut StubResolver)?.html)
     }
 
     #[test]
-    fn headings_have_the_identifiers_of_github() {
-        let html = render("## 1. Flood & `retry`\n\n## Why\n\n## Why\n", &mut Nothing).html;
+    fn heading_ids_match_github() {
+        let html = render(
+            "## 1. Flood & `retry`\n\n## Why\n\n## Why\n",
+            &mut StubResolver,
+        )
+        .html;
         for id in ["1-flood--retry", "why", "why-1"] {
             assert!(html.contains(&format!("id=\"{id}\"")), "{html}");
         }

@@ -83,12 +83,12 @@ struct Suite {
 pub fn tests(repository: &Path, workload: &str) -> Result<Vec<Test>> {
     let text = fs::read_to_string(repository.join("maelstrom/suites.toml"))?;
     let suites: Suites = toml::from_str(&text).context("suites.toml")?;
-    let begins = format!("-w {workload} ");
-    let of_workload = suites
+    let prefix = format!("-w {workload} ");
+    let matching = suites
         .suite
         .into_iter()
-        .filter(|suite| suite.options.starts_with(&begins));
-    let tests = of_workload.filter_map(|suite| {
+        .filter(|suite| suite.options.starts_with(&prefix));
+    let tests = matching.filter_map(|suite| {
         let name = suite.challenge?;
         let question = question(&suite.options).with_context(|| format!("challenge {name}"));
         Some(question.map(|question| Test {
@@ -105,7 +105,7 @@ fn question(options: &str) -> Result<BTreeMap<&'static str, serde_json::Value>> 
     let words: Vec<&str> = options.split_whitespace().collect();
     // These are the defaults of both `eddy test` and Maelstrom.
     let mut question = BTreeMap::from([("latency_ms", 0.into()), ("rate", 5.into())]);
-    let (mut own, mut clients) = (BTreeMap::new(), None);
+    let (mut workload_options, mut clients) = (BTreeMap::new(), None);
     for pair in words.chunks(2) {
         let &[name, value] = pair else {
             bail!("the option {} has no value", pair[0]);
@@ -123,19 +123,21 @@ fn question(options: &str) -> Result<BTreeMap<&'static str, serde_json::Value>> 
                 clients = Some(value);
                 None
             }
-            _ => own.insert(name.trim_start_matches('-'), value).and(None),
+            _ => workload_options
+                .insert(name.trim_start_matches('-'), value)
+                .and(None),
         };
     }
     if let Some(clients) = clients {
         let nodes = question.get("nodes").and_then(serde_json::Value::as_u64);
         let count = match clients.strip_suffix('n') {
-            Some(each) => each.parse::<u64>()? * nodes.unwrap_or(1),
+            Some(per_node) => per_node.parse::<u64>()? * nodes.unwrap_or(1),
             None => clients.parse()?,
         };
         question.insert("concurrency", count.into());
     }
-    if !own.is_empty() {
-        question.insert("options", serde_json::to_value(own)?);
+    if !workload_options.is_empty() {
+        question.insert("options", serde_json::to_value(workload_options)?);
     }
     Ok(question)
 }
@@ -147,9 +149,11 @@ pub fn task(repository: &Path, protocol: &str) -> Result<[String; 2]> {
         fs::read_to_string(repository.join(protocol)).with_context(|| protocol.to_owned())?;
     let mut sections = text.split("\n## ");
     let task = sections.next().unwrap_or_default().to_owned();
-    let demands = sections.find_map(|section| section.strip_prefix("What the checker requires\n"));
-    let demands = demands.with_context(|| format!("{protocol} does not say what is demanded"))?;
-    Ok([task, demands.to_owned()])
+    let requirements =
+        sections.find_map(|section| section.strip_prefix("What the checker requires\n"));
+    let requirements =
+        requirements.with_context(|| format!("{protocol} does not say what is demanded"))?;
+    Ok([task, requirements.to_owned()])
 }
 
 /// Returns a hint for each step of a lesson: the step's name and its text up to the first code block.
@@ -162,7 +166,7 @@ pub fn hints(lesson: &str) -> Vec<(String, String)> {
         let text = text.split("\n```").next().unwrap_or_default();
         // The Rust code block is omitted, so the text must not end with a colon.
         let text = match text.trim().strip_suffix(':') {
-            Some(announcement) => format!("{announcement}."),
+            Some(sentence) => format!("{sentence}."),
             None => text.trim().to_owned(),
         };
         Some((name.trim().to_owned(), text))
@@ -177,7 +181,7 @@ pub struct Texts<'a> {
     /// The requests and replies of the workload.
     pub protocol: Markup,
     /// What the checker requires.
-    pub demands: Markup,
+    pub requirements: Markup,
     /// The reference of the JavaScript API.
     pub api: Markup,
     /// The hints, each with its title.
@@ -218,7 +222,7 @@ pub fn content(texts: &Texts, next: Option<&str>) -> Markup {
                 }
             }
             details { summary { "API reference" } (texts.api) }
-            details { summary { "What the checker requires" } (texts.demands) }
+            details { summary { "What the checker requires" } (texts.requirements) }
             p.quiet { "The editor is built with CodeMirror and acorn. See the " a href="../../licences.txt" { "licences" } "." }
         }
     }

@@ -10,7 +10,7 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 
 /// The content type for each file extension.
-const TYPES: [(&str, &str); 7] = [
+const CONTENT_TYPES: [(&str, &str); 7] = [
     ("txt", "text/plain; charset=utf-8"),
     ("html", "text/html; charset=utf-8"),
     ("css", "text/css; charset=utf-8"),
@@ -38,12 +38,12 @@ pub fn serve(root: &Path, port: u16) -> Result<()> {
     for stream in listener.incoming().flatten() {
         let root = root.to_owned();
         // Errors are ignored, because a browser may disconnect at any time.
-        thread::spawn(move || drop(answer(&root, stream)));
+        thread::spawn(move || drop(respond(&root, stream)));
     }
     Ok(())
 }
 
-fn answer(root: &Path, mut stream: TcpStream) -> std::io::Result<()> {
+fn respond(root: &Path, mut stream: TcpStream) -> std::io::Result<()> {
     stream.set_read_timeout(Some(REQUEST_TIMEOUT))?;
     let mut lines = BufReader::new((&stream).take(MAX_REQUEST_BYTES)).lines();
     let request = lines.next().transpose()?.unwrap_or_default();
@@ -68,7 +68,9 @@ fn answer(root: &Path, mut stream: TcpStream) -> std::io::Result<()> {
     };
     let mut file = File::open(&path)?;
     let extension = path.extension().and_then(|extension| extension.to_str());
-    let kind = TYPES.iter().find(|(known, _)| Some(*known) == extension);
+    let kind = CONTENT_TYPES
+        .iter()
+        .find(|(known, _)| Some(*known) == extension);
     let kind = kind.map_or("text/plain; charset=utf-8", |(_, kind)| kind);
     let length = file.metadata()?.len();
     write!(
@@ -100,7 +102,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn address_outside_of_the_site_has_no_file() {
+    fn url_outside_the_site_has_no_file() {
         let root = tempfile::tempdir().unwrap();
         let site = root.path().join("site");
         std::fs::create_dir_all(site.join("challenges")).unwrap();

@@ -11,8 +11,8 @@ use maud::{Markup, PreEscaped, html};
 use serde_json::json;
 
 use self::course::{BASICS, Card, LESSONS, Links, PITCH};
-use crate::excerpt::{Place, Sources};
-use crate::lesson::{self, Script, Surroundings};
+use crate::excerpt::{Location, Sources};
+use crate::lesson::{self, Resolver, Script};
 use crate::page::{Page, SiteUrl};
 use crate::{assets, claims, highlight, own};
 
@@ -48,7 +48,7 @@ pub fn build(repository: &Path, options: &Options) -> Result<usize> {
         out,
         url,
         seen: BTreeSet::new(),
-        waiting: Vec::new(),
+        pending: Vec::new(),
     };
     // Mark the lessons as seen, so that links between lessons do not queue duplicate pages.
     let file = |name: &str| Path::new("challenges").join(name).join("README.md");
@@ -63,10 +63,10 @@ pub fn build(repository: &Path, options: &Options) -> Result<usize> {
         );
     }
     for (name, protocol) in own::TASKS {
-        site.workshop(name, protocol)?;
+        site.editor_page(name, protocol)?;
     }
     site.index(&lessons)?;
-    while let Some(file) = site.waiting.pop() {
+    while let Some(file) = site.pending.pop() {
         site.write_file(&file)
             .with_context(|| format!("{}", file.display()))?;
     }
@@ -92,11 +92,11 @@ struct Site<'a> {
     /// The files that have a page, relative to the repository.
     seen: BTreeSet<PathBuf>,
     /// The files in `seen` whose pages have not been written yet.
-    waiting: Vec<PathBuf>,
+    pending: Vec<PathBuf>,
 }
 
 /// Resolves the links and code excerpts of one file.
-struct Around<'a, 'b> {
+struct FileResolver<'a, 'b> {
     site: &'a mut Site<'b>,
     /// The file that contains the text. Links are relative to this file.
     file: &'a Path,
@@ -105,21 +105,21 @@ struct Around<'a, 'b> {
     sources: Option<Sources>,
 }
 
-impl Surroundings for Around<'_, '_> {
+impl Resolver for FileResolver<'_, '_> {
     fn link(&mut self, link: &str) -> String {
         self.site.link(self.file, self.page, link)
     }
 
-    fn place(&mut self, file: Option<&str>, code: &str) -> Option<(Place, String)> {
+    fn locate(&mut self, file: Option<&str>, code: &str) -> Option<(Location, String)> {
         let sources = self.sources.as_ref()?;
-        let place = match file {
+        let location = match file {
             Some(file) => sources.find_items(Path::new(file), code)?,
             None => sources.find(code)?,
         };
         let folder = self.site.repository.join(self.file.parent()?);
-        let file = place.file.strip_prefix(&folder).ok()?.to_owned();
+        let file = location.file.strip_prefix(&folder).ok()?.to_owned();
         let address = self.link(file.to_str()?);
-        Some((Place { file, ..place }, address))
+        Some((Location { file, ..location }, address))
     }
 }
 
@@ -134,7 +134,7 @@ impl Site<'_> {
         let rendered = lesson::render_lesson(
             &text,
             script,
-            &mut Around {
+            &mut FileResolver {
                 site: self,
                 file,
                 page: file,
@@ -149,7 +149,7 @@ impl Site<'_> {
         };
         let page = Page {
             title: &format!("{} · Glomers", rendered.title),
-            description: &rendered.question,
+            description: &rendered.intro,
             root: "../../",
             nav: html! {
                 b { (name) }
@@ -172,12 +172,13 @@ impl Site<'_> {
     }
 
     /// Writes the page on which readers solve a challenge themselves.
-    fn workshop(&mut self, name: &str, protocol: &str) -> Result<()> {
+    fn editor_page(&mut self, name: &str, protocol: &str) -> Result<()> {
         let repository = self.repository.clone();
         let folder = Path::new("challenges").join(name);
         let page = folder.join("own.html");
         let task = own::task(&repository, protocol)?;
-        let [protocol, demands] = task.map(|text| self.prose(&text, Path::new(protocol), &page));
+        let [protocol, requirements] =
+            task.map(|text| self.prose(&text, Path::new(protocol), &page));
         let tests = own::tests(&repository, name)?;
         let mut tasks = Vec::new();
         for test in &tests {
@@ -191,7 +192,7 @@ impl Site<'_> {
         let lesson = fs::read_to_string(repository.join(&folder).join("README.md"))?;
         let hints = own::hints(&lesson);
         let script = Script::read(&repository, name)?;
-        let mut around = Around {
+        let mut resolver = FileResolver {
             site: self,
             file: &folder.join("README.md"),
             page: &page,
@@ -202,7 +203,7 @@ impl Site<'_> {
             .map(|(step, text)| {
                 (
                     step,
-                    PreEscaped(lesson::render_hint(text, &script, &mut around)),
+                    PreEscaped(lesson::render_hint(text, &script, &mut resolver)),
                 )
             })
             .collect();
@@ -212,7 +213,7 @@ impl Site<'_> {
         let texts = own::Texts {
             tasks,
             protocol,
-            demands,
+            requirements,
             api,
             hints,
         };
@@ -239,13 +240,13 @@ impl Site<'_> {
 
     /// Renders text from `file` for display on `page`.
     fn prose(&mut self, text: &str, file: &Path, page: &Path) -> PreEscaped<String> {
-        let mut around = Around {
+        let mut resolver = FileResolver {
             site: self,
             file,
             page,
             sources: None,
         };
-        PreEscaped(lesson::render(text, &mut around).html)
+        PreEscaped(lesson::render(text, &mut resolver).html)
     }
 
     /// Writes the index page, which lists the lessons.
@@ -279,7 +280,7 @@ impl Site<'_> {
         }
         let (path, anchor) = link.split_at(link.find('#').unwrap_or(link.len()));
         let folder = file.parent().unwrap_or(Path::new(""));
-        let Some(mut target) = normal(&folder.join(path)) else {
+        let Some(mut target) = normalize(&folder.join(path)) else {
             return link.to_owned();
         };
         let full = self.repository.join(&target);
@@ -290,7 +291,7 @@ impl Site<'_> {
             return link.to_owned();
         }
         if self.seen.insert(target.clone()) {
-            self.waiting.push(target.clone());
+            self.pending.push(target.clone());
         }
         let up = "../".repeat(page.components().count() - 1);
         format!("{up}{}{anchor}", self.address(&target).display())
@@ -336,18 +337,18 @@ impl Site<'_> {
             match extension {
                 // Templates contain placeholders, so they are shown as source.
                 "md" if !text.contains("@CRATE@") => {
-                    let mut around = Around {
+                    let mut resolver = FileResolver {
                         site: self,
                         file,
                         page: file,
                         sources: None,
                     };
-                    let rendered = lesson::render(&text, &mut around);
+                    let rendered = lesson::render(&text, &mut resolver);
                     if !rendered.title.is_empty() {
                         title = rendered.title;
                     }
-                    if !rendered.question.is_empty() {
-                        description = rendered.question;
+                    if !rendered.intro.is_empty() {
+                        description = rendered.intro;
                     }
                     PreEscaped(rendered.html)
                 }
@@ -410,7 +411,7 @@ fn code(file: &Path, text: &str) -> Markup {
 }
 
 /// Resolves `.` and `..`. Returns `None` if the path leads out of the repository.
-fn normal(path: &Path) -> Option<PathBuf> {
+fn normalize(path: &Path) -> Option<PathBuf> {
     let mut normal = PathBuf::new();
     for part in path.components() {
         match part {

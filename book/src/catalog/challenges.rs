@@ -13,10 +13,10 @@ use raft::{Disks, MemoryDisk, Options};
 use super::{Challenge, MakeNode, Setting, Step, steps};
 
 /// The time that a simulated disk takes to make a write durable.
-const SYNC: Duration = ms(1);
+const SYNC_TIME: Duration = ms(1);
 
 /// Five nodes and a few operations per second, so that a reader can follow each message.
-const CALM: Setting = Setting {
+const FIVE_NODES: Setting = Setting {
     nodes: 5,
     rate: 3.0,
     latency_ms: 100,
@@ -24,11 +24,11 @@ const CALM: Setting = Setting {
 };
 
 /// Three nodes, the smallest cluster in which a majority survives a failure.
-const THREE: Setting = Setting {
+const THREE_NODES: Setting = Setting {
     nodes: 3,
     rate: 5.0,
     latency_ms: 20,
-    ..CALM
+    ..FIVE_NODES
 };
 
 /// Returns all challenges in reading order.
@@ -41,48 +41,55 @@ pub fn all() -> Vec<Challenge> {
             vec![Step::new(
                 "runtime",
                 "The runtime, which calls the node",
-                Setting { nodes: 1, ..CALM },
-                |_| any(echo::Echo),
+                Setting {
+                    nodes: 1,
+                    ..FIVE_NODES
+                },
+                |_| any_node(echo::Echo),
             )],
         ),
         challenge(
             "unique-ids",
             workload::UniqueIds,
-            steps(THREE, |step: unique_ids::Strategy, cx| step.node(cx)),
+            steps(THREE_NODES, |step: unique_ids::Strategy, cx| step.node(cx)),
         ),
         challenge(
             "broadcast",
             workload::Broadcast,
-            steps(CALM, |step: broadcast::Variant, cx| Ok(step.node(cx))),
+            steps(FIVE_NODES, |step: broadcast::Variant, cx| Ok(step.node(cx))),
         ),
         challenge(
             "g-counter",
             workload::GCounter,
-            steps(THREE, |step: g_counter::Variant, cx| Ok(step.node(cx))),
+            steps(
+                THREE_NODES,
+                |step: g_counter::Variant, cx| Ok(step.node(cx)),
+            ),
         ),
         challenge(
             "kafka",
             workload::Kafka,
-            steps(THREE, |step: kafka::Variant, cx| Ok(step.node(cx))),
+            steps(THREE_NODES, |step: kafka::Variant, cx| Ok(step.node(cx))),
         ),
         challenge(
             "txn-rw-register",
             workload::TxnRwRegister,
-            steps(
-                THREE,
-                |step: txn_rw_register::Variant, cx| Ok(step.node(cx)),
-            ),
+            steps(THREE_NODES, |step: txn_rw_register::Variant, cx| {
+                Ok(step.node(cx))
+            }),
         )
         .with_options(&[("consistency-models", "monotonic-atomic-view")]),
         challenge(
             "g-set",
             workload::GSet,
-            steps(CALM, |step: g_set::Strategy, cx| Ok(step.node(cx))),
+            steps(FIVE_NODES, |step: g_set::Strategy, cx| Ok(step.node(cx))),
         ),
         challenge(
             "pn-counter",
             workload::PnCounter,
-            steps(CALM, |step: pn_counter::Strategy, cx| Ok(step.node(cx))),
+            steps(FIVE_NODES, |step: pn_counter::Strategy, cx| {
+                Ok(step.node(cx))
+            }),
         ),
         challenge("lin-kv", workload::LinKv, registers()),
         challenge("raft", workload::LinKv, vec![replicated_register()]),
@@ -96,8 +103,8 @@ pub fn all() -> Vec<Challenge> {
         challenge(
             "jobs",
             workload::Jobs,
-            steps(CALM, |policy: jobs::policy::Kind, cx| {
-                any(jobs::Jobs::new(cx, policy))
+            steps(FIVE_NODES, |policy: jobs::policy::Kind, cx| {
+                any_node(jobs::Jobs::new(cx, policy))
             }),
         )
         // Jobs take about half a second, so that there are few of them.
@@ -107,10 +114,10 @@ pub fn all() -> Vec<Challenge> {
 
 fn challenge(name: &'static str, workload: impl Workload + 'static, steps: Vec<Step>) -> Challenge {
     let requests = workload.requests().into_iter();
-    let of_clients = requests.filter(|spec| spec.from == Source::Client);
+    let client_requests = requests.filter(|spec| spec.from == Source::Client);
     Challenge {
         name,
-        requests: of_clients.collect(),
+        requests: client_requests.collect(),
         workload: Arc::new(workload),
         options: &[],
         steps,
@@ -123,7 +130,7 @@ impl Challenge {
     }
 }
 
-fn any(node: impl IntoNode) -> Result<AnyNode> {
+fn any_node(node: impl IntoNode) -> Result<AnyNode> {
     node.into_node().map(AnyNode::new)
 }
 
@@ -136,7 +143,7 @@ fn on_disks(
 ) -> Step {
     let node = Rc::new(node);
     Step::with_cluster(name, summary, setting, move || -> MakeNode {
-        let (node, disks) = (Rc::clone(&node), Disks::new(SYNC));
+        let (node, disks) = (Rc::clone(&node), Disks::new(SYNC_TIME));
         Rc::new(move |cx| {
             let disk = disks.open(cx.id(), &mut cx.rng());
             node(cx, disk)
@@ -149,8 +156,8 @@ fn steps_on_disks<S: ValueEnum + Copy + 'static>(
     setting: Setting,
     node: impl Fn(S, &Context, MemoryDisk) -> Result<AnyNode> + Copy + 'static,
 ) -> Vec<Step> {
-    let named = super::named::<S>();
-    let steps = named.map(|(strategy, name, summary)| {
+    let variants = super::variants::<S>();
+    let steps = variants.map(|(strategy, name, summary)| {
         on_disks(&name, &summary, setting, move |cx, disk| {
             node(strategy, cx, disk)
         })
@@ -163,9 +170,12 @@ fn replicated_register() -> Step {
     on_disks(
         "raft",
         "A log that a majority agrees on",
-        Setting { nodes: 5, ..THREE },
+        Setting {
+            nodes: 5,
+            ..THREE_NODES
+        },
         |cx, disk| {
-            any(lin_kv::LinKv::new(
+            any_node(lin_kv::LinKv::new(
                 cx,
                 disk,
                 Options::with_request_timeout(lin_kv::REQUEST_TIMEOUT),
@@ -178,7 +188,7 @@ fn registers() -> Vec<Step> {
     use lin_kv::steps::watched::Watched;
     use lin_kv::{REQUEST_TIMEOUT, Strategy};
 
-    let mut steps = steps_on_disks(THREE, |step: Strategy, cx, disk| {
+    let mut steps = steps_on_disks(THREE_NODES, |step: Strategy, cx, disk| {
         let options = Options::with_request_timeout(REQUEST_TIMEOUT);
         step.node(cx, || Ok(disk), options)
     });
@@ -187,8 +197,8 @@ fn registers() -> Vec<Step> {
     let flawed = on_disks(
         "no-term-check",
         "The one-file Raft without the term check. Wrong: a committed entry can be overwritten",
-        THREE,
-        |cx, _disk| any(Watched::without_term_check(cx)),
+        THREE_NODES,
+        |cx, _disk| any_node(Watched::without_term_check(cx)),
     );
     // The solution stays the last step.
     steps.insert(steps.len() - 1, flawed);
@@ -198,7 +208,7 @@ fn registers() -> Vec<Step> {
 fn transactions() -> Vec<Step> {
     use txn_list_append::{REQUEST_TIMEOUT, Strategy};
 
-    steps_on_disks(THREE, |step: Strategy, cx, disk| {
+    steps_on_disks(THREE_NODES, |step: Strategy, cx, disk| {
         let options = Options::with_request_timeout(REQUEST_TIMEOUT);
         step.node(cx, || Ok(disk), options)
     })
@@ -207,10 +217,13 @@ fn transactions() -> Vec<Step> {
 fn leader_election() -> Vec<Step> {
     use leader_election::{Clock, Strategy, Timing};
 
-    let setting = Setting { nodes: 5, ..THREE };
+    let setting = Setting {
+        nodes: 5,
+        ..THREE_NODES
+    };
     steps_on_disks(setting, |step: Strategy, cx, disk| {
         let clock = Clock::at_rate(1.0);
-        any(step.node(cx, || Ok(disk), Timing::default(), clock))
+        any_node(step.node(cx, || Ok(disk), Timing::default(), clock))
     })
 }
 
@@ -218,13 +231,16 @@ fn orders() -> Vec<Step> {
     use orders::archive::MemoryFiles;
     use orders::{Options, Strategy};
 
-    let setting = Setting { nodes: 5, ..THREE };
-    let steps = super::named::<Strategy>().map(|(strategy, name, summary)| {
+    let setting = Setting {
+        nodes: 5,
+        ..THREE_NODES
+    };
+    let steps = super::variants::<Strategy>().map(|(strategy, name, summary)| {
         Step::with_cluster(&name, &summary, setting, move || {
-            let (disks, files) = (Disks::new(SYNC), MemoryFiles::new(SYNC));
+            let (disks, files) = (Disks::new(SYNC_TIME), MemoryFiles::new(SYNC_TIME));
             Rc::new(move |cx| {
                 let storage = || Ok((disks.open(cx.id(), &mut cx.rng()), files.of(cx.id())));
-                any(strategy.node(cx, storage, &Options::default()))
+                any_node(strategy.node(cx, storage, &Options::default()))
             })
         })
     });

@@ -86,12 +86,12 @@ pub fn challenge(name: &str) -> Result<Challenge, String> {
 impl Challenge {
     /// Removes and returns the named step, or the last step if `name` is `None`.
     pub(crate) fn take_step(&mut self, name: Option<&str>) -> Result<Step, String> {
-        let place = match name {
+        let index = match name {
             None => self.steps.len().checked_sub(1),
-            Some(name) => self.steps.iter().position(|step| step.is_called(name)),
+            Some(name) => self.steps.iter().position(|step| step.has_name(name)),
         };
-        place
-            .map(|place| self.steps.swap_remove(place))
+        index
+            .map(|index| self.steps.swap_remove(index))
             .ok_or_else(|| {
                 let names: Vec<&str> = self.steps.iter().map(|step| &*step.name).collect();
                 let name = name.unwrap_or_default();
@@ -143,7 +143,7 @@ impl Step {
         }
     }
 
-    fn is_called(&self, name: &str) -> bool {
+    fn has_name(&self, name: &str) -> bool {
         self.name == name || self.aliases.iter().any(|alias| alias == name)
     }
 
@@ -158,14 +158,14 @@ fn steps<S: ValueEnum + Copy + 'static>(
     setting: Setting,
     node: impl Fn(S, &Context) -> Result<AnyNode> + Copy + 'static,
 ) -> Vec<Step> {
-    let steps = named::<S>().map(|(strategy, name, summary)| {
+    let steps = variants::<S>().map(|(strategy, name, summary)| {
         Step::new(&name, &summary, setting, move |cx| node(strategy, cx)).with_aliases_of(strategy)
     });
     steps.collect()
 }
 
 /// Returns each variant of `S` with its name and `--help` text.
-fn named<S: ValueEnum + Copy + 'static>() -> impl Iterator<Item = (S, String, String)> {
+fn variants<S: ValueEnum + Copy + 'static>() -> impl Iterator<Item = (S, String, String)> {
     S::value_variants().iter().filter_map(|&strategy| {
         let value = strategy.to_possible_value()?;
         let summary = value

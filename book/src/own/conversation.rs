@@ -11,10 +11,10 @@ use serde::de::DeserializeOwned;
 use serde_json::{Map, Value as Json, json};
 
 use super::remote_host::{Exchange, RemoteHost};
-use crate::answer::{Answer, answer_complete, prepare, validate};
+use crate::answer::{Answer, answer_resolved, prepare, validate};
 use crate::catalog;
 use crate::network::Network;
-use crate::question::{Complete, Question};
+use crate::question::{Question, Resolved};
 
 /// The request for the list of challenges.
 const CATALOG: &str = r#""catalog""#;
@@ -75,38 +75,38 @@ impl Conversation {
             match parse(line) {
                 Ok(acted) => {
                     suspended.exchange.borrow_mut().acted = Some(acted);
-                    return self.go_on(suspended);
+                    return self.resume(suspended);
                 }
                 // Any other line is either a new request or an error.
                 Err(problem) => Request::parse(line).map_err(|_| problem)?,
             };
         }
         if line.trim() == CATALOG {
-            return written(&catalog::all());
+            return to_json(&catalog::all());
         }
         let request = Request::parse(line)?;
         if request.question.own {
-            self.go_on(Suspended::begin(request.complete()?)?)
+            self.resume(Suspended::begin(request.resolve()?)?)
         } else {
-            written(&answer_complete(request.complete()?)?)
+            to_json(&answer_resolved(request.resolve()?)?)
         }
     }
 
     /// Resumes the run until the caller must execute the nodes, or until the run ends.
-    fn go_on(&mut self, mut suspended: Suspended) -> Result<String, String> {
+    fn resume(&mut self, mut suspended: Suspended) -> Result<String, String> {
         let mut cx = Context::from_waker(Waker::noop());
         if let Poll::Ready(answer) = suspended.run.as_mut().poll(&mut cx) {
-            return written(&answer);
+            return to_json(&answer);
         }
         let happening = suspended.exchange.borrow_mut().happening.take();
         let happening = happening.expect("a run is suspended while its nodes have to act");
         self.suspended = Some(suspended);
-        written(&happening)
+        to_json(&happening)
     }
 }
 
 impl Suspended {
-    fn begin(question: Complete) -> Result<Suspended, String> {
+    fn begin(question: Resolved) -> Result<Suspended, String> {
         let (simulation, load) = prepare(&question);
         validate(&simulation, &load)?;
         let exchange = Rc::new(RefCell::new(Exchange::default()));
@@ -141,12 +141,12 @@ impl Request {
         })
     }
 
-    fn complete(&self) -> Result<Complete, String> {
+    fn resolve(&self) -> Result<Resolved, String> {
         if self.question.own && self.shrunk.is_some() {
             return Err("shrunk cannot be used with own nodes".to_owned());
         }
         self.question
-            .complete(self.network)?
+            .resolve(self.network)?
             .shrunk_to(self.shrunk.as_deref())
     }
 }
@@ -164,6 +164,6 @@ fn parse<'a, T: serde::Deserialize<'a>>(line: &'a str) -> Result<T, String> {
     serde_json::from_str(line).map_err(|error| error.to_string())
 }
 
-fn written(value: &impl Serialize) -> Result<String, String> {
+fn to_json(value: &impl Serialize) -> Result<String, String> {
     serde_json::to_string(value).map_err(|error| error.to_string())
 }

@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 
 /// The maximum number of turns at one instant of virtual time. Nodes that need more are assumed to be in a message
 /// loop.
-const MAX_TURNS_AT_ONCE: u32 = 10_000;
+const MAX_TURNS_PER_INSTANT: u32 = 10_000;
 
 /// The events for the nodes at one instant.
 #[derive(Debug, Serialize)]
@@ -75,9 +75,9 @@ pub(super) struct RemoteHost {
     starts: u64,
     now: Duration,
     /// The events that have not been sent to the caller yet.
-    news: Vec<(usize, NodeEvent)>,
+    unsent: Vec<(usize, NodeEvent)>,
     /// Whether the host is waiting for the nodes' output. Time does not advance until it arrives.
-    is_asking: bool,
+    is_awaiting_output: bool,
     events: VecDeque<Event>,
     wake: Option<Duration>,
     stderr: Vec<StderrLine>,
@@ -92,8 +92,8 @@ impl RemoteHost {
             seed: seed.derive("nodes"),
             starts: 0,
             now: Duration::ZERO,
-            news: Vec::new(),
-            is_asking: false,
+            unsent: Vec::new(),
+            is_awaiting_output: false,
             events: VecDeque::new(),
             wake: None,
             stderr: Vec::new(),
@@ -101,29 +101,29 @@ impl RemoteHost {
         }
     }
 
-    fn tell(&mut self, node: usize, event: NodeEvent) -> Result<()> {
-        self.news.push((node, event));
+    fn queue_event(&mut self, node: usize, event: NodeEvent) -> Result<()> {
+        self.unsent.push((node, event));
         Ok(())
     }
 
     /// Sends the pending events to the caller.
-    fn ask(&mut self) -> Result<()> {
+    fn send_events(&mut self) -> Result<()> {
         self.turns += 1;
-        if self.turns > MAX_TURNS_AT_ONCE {
+        if self.turns > MAX_TURNS_PER_INSTANT {
             bail!(
-                "the nodes acted {MAX_TURNS_AT_ONCE} times without letting time pass: they answer each other endlessly"
+                "the nodes acted {MAX_TURNS_PER_INSTANT} times without letting time pass: they answer each other endlessly"
             );
         }
-        self.is_asking = true;
+        self.is_awaiting_output = true;
         self.exchange.borrow_mut().happening = Some(Happening {
             at: self.now.as_micros() as u64,
-            nodes: std::mem::take(&mut self.news),
+            nodes: std::mem::take(&mut self.unsent),
         });
         Ok(())
     }
 
-    fn take(&mut self, acted: Acted) {
-        self.is_asking = false;
+    fn apply_output(&mut self, acted: Acted) {
+        self.is_awaiting_output = false;
         self.wake = acted.wake.map(Duration::from_micros);
         let at = self.now;
         let log = acted.log.into_iter();
@@ -137,7 +137,7 @@ impl RemoteHost {
             .extend(ended.map(|(node, report)| Event::Exited { node, report }));
     }
 
-    fn pass_time(&mut self, until: Duration) {
+    fn advance_time(&mut self, until: Duration) {
         if until > self.now {
             (self.now, self.turns) = (until, 0);
         }
@@ -153,12 +153,12 @@ impl Host for RemoteHost {
         self.starts += 1;
         // A JavaScript number holds integers of up to 53 bits.
         let seed = self.seed.derive(&self.starts.to_string()).0 >> 11;
-        self.tell(node, NodeEvent::Start(seed))
+        self.queue_event(node, NodeEvent::Start(seed))
     }
 
     fn deliver(&mut self, node: usize, line: Vec<u8>) {
         let line = String::from_utf8_lossy(&line).into_owned();
-        self.news.push((node, NodeEvent::Line(line)));
+        self.unsent.push((node, NodeEvent::Line(line)));
     }
 
     fn wait(&mut self, _: Option<Duration>) -> Result<Event> {
@@ -169,9 +169,9 @@ impl Host for RemoteHost {
         loop {
             let acted = self.exchange.borrow_mut().acted.take();
             if let Some(acted) = acted {
-                self.take(acted);
+                self.apply_output(acted);
             }
-            if self.is_asking {
+            if self.is_awaiting_output {
                 return Poll::Pending;
             }
             if let Some(event) = self.events.pop_front() {
@@ -180,11 +180,11 @@ impl Host for RemoteHost {
             let wake = self
                 .wake
                 .filter(|wake| until.is_none_or(|until| *wake <= until));
-            if self.news.is_empty() {
+            if self.unsent.is_empty() {
                 match (wake, until) {
-                    (Some(wake), _) => self.pass_time(wake),
+                    (Some(wake), _) => self.advance_time(wake),
                     (None, Some(until)) => {
-                        self.pass_time(until);
+                        self.advance_time(until);
                         return Poll::Ready(Ok(Event::TimeReached));
                     }
                     (None, None) => {
@@ -192,26 +192,26 @@ impl Host for RemoteHost {
                     }
                 }
             }
-            if let Err(error) = self.ask() {
+            if let Err(error) = self.send_events() {
                 return Poll::Ready(Err(error));
             }
         }
     }
 
     fn kill(&mut self, node: usize) -> Result<()> {
-        self.tell(node, NodeEvent::Kill)
+        self.queue_event(node, NodeEvent::Kill)
     }
 
     fn pause(&mut self, node: usize) -> Result<()> {
-        self.tell(node, NodeEvent::Pause)
+        self.queue_event(node, NodeEvent::Pause)
     }
 
     fn resume(&mut self, node: usize) -> Result<()> {
-        self.tell(node, NodeEvent::Resume)
+        self.queue_event(node, NodeEvent::Resume)
     }
 
     fn set_clock_offset(&mut self, node: usize, offset_ms: i64) {
-        self.news.push((node, NodeEvent::Clock(offset_ms)));
+        self.unsent.push((node, NodeEvent::Clock(offset_ms)));
     }
 
     fn take_stderr(&mut self) -> Vec<StderrLine> {

@@ -9,8 +9,8 @@ use eddy_bench::trace::adversary_moves;
 
 use super::overwrite::Overwrite;
 use super::spec::LessonRun;
-use crate::answer::perform;
-use crate::question::Complete;
+use crate::answer::run_simulation;
+use crate::question::Resolved;
 
 /// The maximum number of seeds to try.
 const SEEDS_MAX: u64 = 2000;
@@ -57,7 +57,7 @@ pub(super) fn replacement(challenge: &str, run: &LessonRun) -> Result<String, St
 /// Returns the shrunk attack of a seed, if it overwrites an entry and gives every verdict that the lesson claims.
 fn attack_of(challenge: &str, run: &LessonRun, seed: u64) -> Result<Option<Attack>, String> {
     let simulate = |step: &str, shrunk: &Reduction| -> Result<Run, String> {
-        perform(&Complete {
+        run_simulation(&Resolved {
             seed,
             shrunk: Some(shrunk.clone()),
             ..run.question(challenge, step)?

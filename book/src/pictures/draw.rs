@@ -4,9 +4,9 @@ use super::canvas::{BAR, Canvas, END, LANES, LEFT};
 use super::scene::{Lane, Message, Role, Scene};
 
 /// The approximate width of a letter.
-const LETTER: f64 = 8.6;
+const CHAR_WIDTH: f64 = 8.6;
 /// The approximate width of a bold letter.
-const BOLD_LETTER: f64 = 9.8;
+const BOLD_CHAR_WIDTH: f64 = 9.8;
 /// The shortest wait that is shown, in microseconds.
 const MIN_WAIT: i64 = 20_000;
 
@@ -20,14 +20,14 @@ pub(super) fn draw(scene: &Scene, title: &str) -> String {
         fault.draw(&mut drawing.canvas);
     }
     drawing.canvas.times();
-    for (place, lane) in scene.lanes.iter().enumerate() {
-        drawing.lane(place, lane);
+    for (index, lane) in scene.lanes.iter().enumerate() {
+        drawing.lane(index, lane);
     }
     for message in &scene.messages {
         drawing.message(message);
     }
-    for (place, lane) in scene.lanes.iter().enumerate() {
-        drawing.labels(place, lane);
+    for (index, lane) in scene.lanes.iter().enumerate() {
+        drawing.labels(index, lane);
     }
     drawing.legend();
     drawing.canvas.svg.finish()
@@ -39,45 +39,45 @@ struct Drawing<'a> {
 }
 
 impl Drawing<'_> {
-    fn lane(&mut self, place: usize, lane: &Lane) {
+    fn lane(&mut self, index: usize, lane: &Lane) {
         let canvas = &mut self.canvas;
-        canvas.lane(place, &lane.name, &lane.note);
-        let Some(got) = lane.got else {
+        canvas.lane(index, &lane.name, &lane.note);
+        let Some(received_at) = lane.received_at else {
             let from = canvas.x(0);
-            LANES.bar(&mut canvas.svg, "never", place, from..END, 2.0 * BAR);
+            LANES.bar(&mut canvas.svg, "never", index, from..END, 2.0 * BAR);
             return;
         };
-        let from = canvas.x(got);
+        let from = canvas.x(received_at);
         if from < END {
-            LANES.bar(&mut canvas.svg, "has", place, from..END, 2.0 * BAR);
+            LANES.bar(&mut canvas.svg, "has", index, from..END, 2.0 * BAR);
         }
         if let Some(until) = wait(lane) {
             let to = canvas.x(until).min(END);
-            LANES.bar(&mut canvas.svg, "waits", place, from..to, 2.0 * BAR);
+            LANES.bar(&mut canvas.svg, "waits", index, from..to, 2.0 * BAR);
         }
     }
 
     /// Draws a lane's labels on top of the messages.
-    fn labels(&mut self, place: usize, lane: &Lane) {
-        let (canvas, y) = (&mut self.canvas, LANES.across(place));
+    fn labels(&mut self, index: usize, lane: &Lane) {
+        let (canvas, y) = (&mut self.canvas, LANES.across(index));
         let value = &self.scene.value;
-        let Some(got) = lane.got else {
+        let Some(received_at) = lane.received_at else {
             let at = ((canvas.x(0) + END) / 2.0, y + 6.0);
             let text = format!("never gets {value}");
             canvas.svg.text("never-text middle", at, &text);
             return;
         };
-        let from = canvas.x(got);
+        let from = canvas.x(received_at);
         if let Some(until) = wait(lane) {
             let to = canvas.x(until);
-            let text = format!("waits {} ms", (until - got + 500) / 1000);
-            let fits = to - from - 14.0 > text.len() as f64 * BOLD_LETTER;
+            let text = format!("waits {} ms", (until - received_at + 500) / 1000);
+            let fits = to - from - 14.0 > text.len() as f64 * BOLD_CHAR_WIDTH;
             let at = if fits { y + 6.0 } else { y + BAR + 20.0 };
             let at = ((from + to) / 2.0, at);
             canvas.svg.text("waits-text middle halo", at, &text);
         }
-        if lane.is_first {
-            let request = canvas.on(place, got);
+        if lane.is_origin {
+            let request = canvas.on(index, received_at);
             LANES.dot(&mut canvas.svg, "request", request);
             let text = format!("a client sends {value}");
             let at = (from - 6.0, y - BAR - 10.0);
@@ -109,7 +109,7 @@ impl Drawing<'_> {
             .svg
             .rounded_rect("has", (LEFT, y - 12.0), (LEFT + 26.0, y + 2.0), 4.0);
         canvas.svg.text("small", (LEFT + 34.0, y), &has);
-        let mut x = LEFT + 34.0 + has.len() as f64 * LETTER + 18.0;
+        let mut x = LEFT + 34.0 + has.len() as f64 * CHAR_WIDTH + 18.0;
         let entries = [
             (Role::Carries, format!("message with {value}")),
             (Role::Acknowledges, "its acknowledgement".to_owned()),
@@ -124,15 +124,15 @@ impl Drawing<'_> {
                 .svg
                 .arrow(class(role), (x, y - 5.0), (x + 38.0, y - 5.0));
             canvas.svg.text("small", (x + 46.0, y), &text);
-            x += 46.0 + text.len() as f64 * LETTER + 18.0;
+            x += 46.0 + text.len() as f64 * CHAR_WIDTH + 18.0;
         }
     }
 }
 
 /// Returns when the node forwarded the value, if it waited at least [`MIN_WAIT`] before doing so.
 fn wait(lane: &Lane) -> Option<i64> {
-    let (got, until) = (lane.got?, lane.passed_on?);
-    (until - got >= MIN_WAIT).then_some(until)
+    let (received_at, until) = (lane.received_at?, lane.forwarded_at?);
+    (until - received_at >= MIN_WAIT).then_some(until)
 }
 
 fn class(role: Role) -> &'static str {

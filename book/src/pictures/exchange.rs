@@ -45,7 +45,7 @@ impl Exchange {
             table: &table,
             begin,
             canvas: Canvas::new(self.lanes.len(), span.clone(), &self.title),
-            places: BTreeMap::new(),
+            lane_indexes: BTreeMap::new(),
             span,
         };
         let lanes = self.lanes.iter();
@@ -58,18 +58,18 @@ impl Exchange {
             }
         }
         drawing.canvas.times();
-        for (place, (name, note)) in lanes.into_iter().enumerate() {
-            drawing.canvas.lane(place, name, note);
-            drawing.places.insert(name, place);
+        for (index, (name, note)) in lanes.into_iter().enumerate() {
+            drawing.canvas.lane(index, name, note);
+            drawing.lane_indexes.insert(name, index);
         }
         drawing.states(run);
         drawing.faults(run);
         // Labels are drawn last, on top of all arrows.
         let mut texts = Vec::new();
-        for is_said in [false, true] {
+        for is_labeled in [false, true] {
             for row in &table.rows {
                 let text = self.text(&table, row);
-                if text.is_some() == is_said {
+                if text.is_some() == is_labeled {
                     texts.extend(drawing.message(row, text));
                 }
             }
@@ -87,14 +87,14 @@ impl Exchange {
     fn text(&self, table: &MessageTable, row: &MessageRow) -> Option<String> {
         let body: Json = serde_json::from_str(table.body(row)).ok()?;
         let mut texts = self.texts.iter();
-        let (_, text) = texts.find(|(condition, _)| holds(condition, &body))?;
-        Some(filled(text, &body))
+        let (_, text) = texts.find(|(condition, _)| matches_condition(condition, &body))?;
+        Some(fill_template(text, &body))
     }
 }
 
 /// Replaces each `{pointer}` in a template with that field of `body`.
-fn filled(text: &str, body: &Json) -> String {
-    let mut said = String::new();
+fn fill_template(text: &str, body: &Json) -> String {
+    let mut result = String::new();
     let mut rest = text;
     while let Some((before, (pointer, after))) = rest
         .split_once('{')
@@ -106,15 +106,15 @@ fn filled(text: &str, body: &Json) -> String {
             Some(field) => field.to_string().replace('"', ""),
             None => "nothing".to_owned(),
         };
-        said += before;
-        said += &field;
+        result += before;
+        result += &field;
         rest = after;
     }
-    said + rest
+    result + rest
 }
 
 /// A label's CSS class, position and text.
-type Text = (&'static str, (f64, f64), String);
+type Label = (&'static str, (f64, f64), String);
 
 struct Drawing<'a> {
     exchange: &'a Exchange,
@@ -123,18 +123,18 @@ struct Drawing<'a> {
     begin: i64,
     canvas: Canvas,
     /// The lanes by name.
-    places: BTreeMap<&'a str, usize>,
+    lane_indexes: BTreeMap<&'a str, usize>,
     span: RangeInclusive<i64>,
 }
 
 impl Drawing<'_> {
     /// Draws a message between two lanes, or between a client and a lane. Returns its label, if any.
-    fn message(&mut self, row: &MessageRow, text: Option<String>) -> Option<Text> {
+    fn message(&mut self, row: &MessageRow, text: Option<String>) -> Option<Label> {
         let sent = row.sent_us - self.begin;
         let received = row.received_us.map(|at| at - self.begin);
         let [from, to] = [row.src, row.dest].map(|end| {
             let name = self.table.endpoints[end].as_str();
-            (self.places.get(name).copied(), role(name))
+            (self.lane_indexes.get(name).copied(), role(name))
         });
         let is_shown = |at: &i64| self.span.contains(at);
         match (from, to) {
@@ -142,13 +142,17 @@ impl Drawing<'_> {
                 let at = received.filter(is_shown)?;
                 let at = self.canvas.on(lane, at);
                 LANES.dot(&mut self.canvas.svg, "request", at);
-                Some(("halo", self.beside(lane, at.along), text?))
+                Some(("halo", self.label_position(lane, at.along), text?))
             }
             ((Some(lane), _), (_, EndpointRole::Client)) => {
                 let at = Some(sent).filter(is_shown)?;
                 let at = self.canvas.on(lane, at);
                 LANES.dot(&mut self.canvas.svg, "reply", at);
-                Some(("waits-text halo", self.beside(lane, at.along), text?))
+                Some((
+                    "waits-text halo",
+                    self.label_position(lane, at.along),
+                    text?,
+                ))
             }
             ((Some(from), _), (Some(to), _)) => {
                 let Some(received) = received else {
@@ -166,7 +170,7 @@ impl Drawing<'_> {
                 LANES.message(&mut self.canvas.svg, class, ends, LEFT..END);
                 // Move the label off the arrow's midpoint if that point lies on a lane, or if there are only two lanes,
                 // where arrows cross in the middle.
-                let is_crossed = from.abs_diff(to) % 2 == 0 || self.places.len() == 2;
+                let is_crossed = from.abs_diff(to) % 2 == 0 || self.lane_indexes.len() == 2;
                 let part = if is_crossed { 0.3 } else { 0.5 };
                 let (x, y) = LANES.between(ends[0], ends[1], part);
                 Some(("middle halo", (x.clamp(LEFT, END), y + 5.0), text?))
@@ -176,8 +180,8 @@ impl Drawing<'_> {
     }
 
     /// Returns the position of a label above a lane. The last lane's labels go below it, away from its messages.
-    fn beside(&self, lane: usize, x: f64) -> (f64, f64) {
-        let is_last = lane + 1 == self.places.len();
+    fn label_position(&self, lane: usize, x: f64) -> (f64, f64) {
+        let is_last = lane + 1 == self.lane_indexes.len();
         let distance = if is_last { BAR + 12.0 } else { -BAR - 8.0 };
         (x - 6.0, LANES.across(lane) + distance)
     }
@@ -193,7 +197,7 @@ impl Drawing<'_> {
                 name => name,
             };
             for node in &fault.nodes {
-                if let Some(&lane) = self.places.get(node.as_str()) {
+                if let Some(&lane) = self.lane_indexes.get(node.as_str()) {
                     self.bar("never", "never-text", lane, (from, to), text);
                 }
             }
@@ -207,36 +211,40 @@ impl Drawing<'_> {
         };
         let faults = fault_intervals(run.history());
         // The node, name, start and end of each fault. The name determines whether the node keeps its state.
-        let downs = faults.iter().flat_map(|fault| {
+        let outages = faults.iter().flat_map(|fault| {
             let [from, to] = [fault.from, fault.to].map(|at| at.as_micros() as i64);
             let nodes = fault.nodes.iter();
             nodes.map(move |node| (node.as_str(), &*fault.name, from, to))
         });
-        let downs: Vec<(&str, &str, i64, i64)> = downs.collect();
-        let lanes: Vec<(&str, usize)> = self.places.iter().map(|(&name, &at)| (name, at)).collect();
+        let outages: Vec<(&str, &str, i64, i64)> = outages.collect();
+        let lanes: Vec<(&str, usize)> = self
+            .lane_indexes
+            .iter()
+            .map(|(&name, &at)| (name, at))
+            .collect();
         for (name, lane) in lanes {
             let wanted = wanted.replace("{}", name);
-            let said = run.states().iter().filter(|state| state.node == name);
-            let said = said.map(|state| {
+            let reports = run.states().iter().filter(|state| state.node == name);
+            let reports = reports.map(|state| {
                 let at = state.at_us;
                 let state: Json = serde_json::from_str(&state.state).unwrap_or_default();
-                let holds = state.pointer(pointer).is_some_and(|it| *it == *wanted);
-                (at, holds.then(|| filled(text, &state)))
+                let is_match = state.pointer(pointer).is_some_and(|it| *it == *wanted);
+                (at, is_match.then(|| fill_template(text, &state)))
             });
-            let mut course: Vec<(i64, Option<String>)> = said.collect();
-            for &(_, fault, from, to) in downs.iter().filter(|(node, ..)| *node == name) {
-                let before = course.iter().rfind(|(at, _)| *at <= from);
+            let mut changes: Vec<(i64, Option<String>)> = reports.collect();
+            for &(_, fault, from, to) in outages.iter().filter(|(node, ..)| *node == name) {
+                let before = changes.iter().rfind(|(at, _)| *at <= from);
                 let before = before.and_then(|(_, text)| text.clone());
                 match fault {
-                    "kill" => course.push((from, None)),
-                    "pause" => course.extend([(from, None), (to, before)]),
+                    "kill" => changes.push((from, None)),
+                    "pause" => changes.extend([(from, None), (to, before)]),
                     _ => {}
                 }
-                course.sort_by_key(|(at, _)| *at);
+                changes.sort_by_key(|(at, _)| *at);
             }
-            course.push((i64::MAX / 2, None));
+            changes.push((i64::MAX / 2, None));
             let mut current: Option<(i64, String)> = None;
-            for (at, text) in course {
+            for (at, text) in changes {
                 if current.as_ref().map(|(_, text)| text) == text.as_ref() {
                     continue;
                 }
@@ -263,7 +271,7 @@ impl Drawing<'_> {
 }
 
 /// Returns whether a message body matches a condition: a type, a pointer, or `pointer=value`.
-fn holds(condition: &str, body: &Json) -> bool {
+fn matches_condition(condition: &str, body: &Json) -> bool {
     match condition.split_once('=') {
         Some((pointer, value)) => body.pointer(pointer).is_some_and(|field| match field {
             Json::String(text) => text == value,

@@ -21,12 +21,12 @@ impl Fault {
     pub fn all(run: &Run, lanes: &[&str], start: i64, span: &RangeInclusive<i64>) -> Vec<Fault> {
         let faults = fault_intervals(run.history()).into_iter().map(|fault| {
             let [from, to] = [fault.from, fault.to].map(|at| at.as_micros() as i64 - start);
-            let misses = |receiver: &str, sender: &str| {
+            let is_blocked = |receiver: &str, sender: &str| {
                 let senders = fault.blocked.get(receiver);
                 senders.is_some_and(|senders| senders.contains(sender))
             };
             let walls = lanes.windows(2).enumerate().filter_map(|(lane, pair)| {
-                match (misses(pair[0], pair[1]), misses(pair[1], pair[0])) {
+                match (is_blocked(pair[0], pair[1]), is_blocked(pair[1], pair[0])) {
                     (true, true) => Some((lane, "partition")),
                     (false, false) => None,
                     _ => Some((lane, "one-way partition")),

@@ -11,7 +11,7 @@ use super::blocks::{self, Command};
 use super::replay::Report;
 use super::scene::Scene;
 use super::spec::{Claim, LessonRun, Spec};
-use super::{attack, draw, figures, items};
+use super::{attack, draw, items, metrics};
 use crate::network::Network;
 
 /// The phrase that a README must contain if one of its runs does not use the network model of the official tests.
@@ -92,10 +92,10 @@ impl Lesson {
 
     /// Simulates one step in a scenario, checks the lesson's claims about it, and records its metrics and pictures.
     fn check(&mut self, challenge: &str, run: &LessonRun, claim: &Claim) -> Result<Report, String> {
-        let done = run.simulate(challenge, &claim.step)?;
-        let report = Report::of(challenge, run, &claim.step, &done);
+        let outcome = run.simulate(challenge, &claim.step)?;
+        let report = Report::of(challenge, run, &claim.step, &outcome);
         let printed = report.to_string();
-        let verdict = done.verdict().name();
+        let verdict = outcome.verdict().name();
         if verdict != claim.expect {
             return Err(format!("expected {}, but got\n{printed}", claim.expect));
         }
@@ -105,37 +105,37 @@ impl Lesson {
                 .split_once(part)
                 .ok_or_else(|| format!("expected {part} at its place in\n{printed}"))?;
         }
-        let figures = figures::of(&done);
+        let values = metrics::of(&outcome);
         for sentence in &claim.says {
-            self.readme = figures::fill(&self.readme, sentence, &figures)?;
+            self.readme = metrics::fill(&self.readme, sentence, &values)?;
         }
         if claim.step == run.step {
-            self.figures.push(figures::line(run.name(), &figures));
-            self.draw(run, &done)?;
+            self.figures.push(metrics::line(run.name(), &values));
+            self.draw(run, &outcome)?;
         }
         Ok(report)
     }
 
-    fn draw(&mut self, run: &LessonRun, done: &Run) -> Result<(), String> {
-        let mut add = |file: &str, drawn| self.pictures.push((file.to_owned(), drawn));
+    fn draw(&mut self, run: &LessonRun, outcome: &Run) -> Result<(), String> {
+        let mut add = |file: &str, svg| self.pictures.push((file.to_owned(), svg));
         if let Some(picture) = &run.picture {
-            let scene = Scene::of(done, picture)?;
+            let scene = Scene::of(outcome, picture)?;
             add(&picture.file, draw::draw(&scene, &picture.title));
         }
         if let Some(logs) = &run.logs {
-            add(&logs.file, logs.draw(done)?);
+            add(&logs.file, logs.draw(outcome)?);
         }
         if let Some(overwrite) = &run.overwrite {
-            add(&overwrite.file, overwrite.draw(done)?);
+            add(&overwrite.file, overwrite.draw(outcome)?);
         }
         if let Some(slots) = &run.slots {
-            add(&slots.file, slots.draw(done)?);
+            add(&slots.file, slots.draw(outcome)?);
         }
         if let Some(lines) = &run.lines {
-            add(&lines.file, lines.draw(done)?);
+            add(&lines.file, lines.draw(outcome)?);
         }
         if let Some(exchange) = &run.exchange {
-            add(&exchange.file, exchange.draw(done)?);
+            add(&exchange.file, exchange.draw(outcome)?);
         }
         Ok(())
     }

@@ -20,7 +20,7 @@ const WIDTH: f64 = 960.0;
 const HEIGHT: f64 = 208.0;
 const LEFT: f64 = 24.0;
 /// The width of one character. The text is stretched to match it.
-const LETTER: f64 = 9.0;
+const CHAR_WIDTH: f64 = 9.0;
 /// The baselines of the request and the reply.
 const BASELINES: [f64; 2] = [62.0, 162.0];
 
@@ -87,7 +87,7 @@ fn draw(title: &str, lines: &[String; 2]) -> String {
     rect(&mut svg, "card", (0.5, 0.5), (WIDTH - 1.0, HEIGHT - 1.0));
     let [request, reply] = lines.each_ref().map(|line| values(line));
     // The x coordinate of a byte offset in a line.
-    let x = |line: &str, at: usize| LEFT + LETTER * line[..at].chars().count() as f64;
+    let x = |line: &str, at: usize| LEFT + CHAR_WIDTH * line[..at].chars().count() as f64;
     let [above, below] = BASELINES;
     for from in &request {
         let is_same = |to: &&Range<usize>| lines[1][(*to).clone()] == lines[0][from.clone()];
@@ -107,7 +107,7 @@ fn draw(title: &str, lines: &[String; 2]) -> String {
             .with("class", "code")
             .with("x", px(LEFT))
             .with("y", px(baseline))
-            .with("textLength", px(LETTER * line.chars().count() as f64))
+            .with("textLength", px(CHAR_WIDTH * line.chars().count() as f64))
             .holding_text(line);
     }
     svg.text("small", (LEFT, above - 28.0), "The node reads");

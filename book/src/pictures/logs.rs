@@ -30,7 +30,7 @@ const BOTTOM: f64 = 44.0;
 const ENTRY: (f64, f64) = (56.0, 32.0);
 const GAP: f64 = 6.0;
 /// The width of one character, including its share of the padding.
-const CHARACTER: f64 = 12.0;
+const CHAR_WIDTH: f64 = 12.0;
 
 /// The picture's specification in `lesson.toml`.
 #[derive(Deserialize)]
@@ -65,8 +65,8 @@ impl Logs {
         for (row, node) in self.lanes.iter().enumerate() {
             let y = top + pitch * row as f64;
             svg.text("name", (16.0, y + 36.0), node);
-            for (place, (at, _)) in self.moments.iter().enumerate() {
-                let x = LEFT + column * place as f64;
+            for (position, (at, _)) in self.moments.iter().enumerate() {
+                let x = LEFT + column * position as f64;
                 match state(run, node, *at)? {
                     Some(state) => {
                         has_logs |= state.committed.is_some();
@@ -76,9 +76,9 @@ impl Logs {
                 }
             }
         }
-        for (place, (_, text)) in self.moments.iter().enumerate() {
-            let x = LEFT + column * place as f64;
-            if place > 0 {
+        for (position, (_, text)) in self.moments.iter().enumerate() {
+            let x = LEFT + column * position as f64;
+            if position > 0 {
                 svg.line("tick", (x - 14.0, 14.0), (x - 14.0, height - BOTTOM));
             }
             for (line, text) in text.lines().enumerate() {
@@ -92,9 +92,9 @@ impl Logs {
     }
 
     /// Draws a node's role, and as many entries as fit in the available width.
-    fn draw_state(&self, svg: &mut Svg, state: &State, (x, y): (f64, f64), room: f64) {
-        let leads = ["leader", "primary"].contains(&&*state.role);
-        let class = if leads { "small leads" } else { "small" };
+    fn draw_state(&self, svg: &mut Svg, state: &State, (x, y): (f64, f64), available_width: f64) {
+        let is_leader = ["leader", "primary"].contains(&&*state.role);
+        let class = if is_leader { "small leads" } else { "small" };
         svg.text(class, (x, y + 10.0), &state.role_in_term());
         // A leader begins its term with an entry that has no text.
         let entries: Vec<(usize, &Entry)> = state
@@ -102,20 +102,20 @@ impl Logs {
             .filter(|(_, entry)| !entry.text().is_empty())
             .collect();
         let longest = entries.iter().map(|(_, entry)| entry.text().len()).max();
-        let width = ENTRY.0.max(CHARACTER * longest.unwrap_or(0) as f64);
-        let fitting = (room / (width + GAP)) as usize;
+        let width = ENTRY.0.max(CHAR_WIDTH * longest.unwrap_or(0) as f64);
+        let fitting = (available_width / (width + GAP)) as usize;
         let hidden = match self.from_index {
             Some(_) => 0,
             None => entries.len().saturating_sub(fitting),
         };
-        for (place, (index, entry)) in entries[hidden..].iter().take(fitting).enumerate() {
-            let is_safe = state.committed.is_none() || state.is_committed(*index);
-            let (frame, label) = if is_safe {
+        for (position, (index, entry)) in entries[hidden..].iter().take(fitting).enumerate() {
+            let is_committed = state.committed.is_none() || state.is_committed(*index);
+            let (frame, label) = if is_committed {
                 ("safe", "safe-text middle")
             } else {
                 ("entry", "middle")
             };
-            let left = x + (width + GAP) * place as f64;
+            let left = x + (width + GAP) * position as f64;
             let middle = left + width / 2.0;
             rect(svg, frame, (left, y + 18.0), (width, ENTRY.1));
             svg.text(label, (middle, y + 40.0), &entry.text());

@@ -99,7 +99,7 @@
 //! `make pictures` draws the pictures, and writes the metrics, code and output into the README. A test fails if one of
 //! them is out of date, if a claim is false, or if the README has a `make lesson-NAME` command without a claim.
 //!
-//! `spec` parses the file and `lesson` checks it. `figures`, `blocks` and `items` fill in the README, and `replay`
+//! `spec` parses the file and `lesson` checks it. `metrics`, `blocks` and `items` fill in the README, and `replay`
 //! prints a run. `overwrite` finds an overwritten entry in the nodes' `state`, and `attack` searches for a run that has
 //! one.
 //!
@@ -113,11 +113,11 @@ mod canvas;
 mod draw;
 mod exchange;
 mod fault;
-mod figures;
 mod items;
 mod lesson;
 mod lines;
 mod logs;
+mod metrics;
 mod overwrite;
 mod replay;
 mod scene;

@@ -32,7 +32,7 @@ struct Moment {
 }
 
 /// A state, with the node that reported it and the time of the report.
-struct Shown<'a> {
+struct Report<'a> {
     at_us: i64,
     node: &'a str,
     state: State,
@@ -61,57 +61,61 @@ impl OverwritePicture {
 impl Overwrite {
     /// Returns the run's overwrite with the lowest log index, if there is one.
     pub fn find(run: &Run) -> Option<Overwrite> {
-        let states: Vec<Shown<'_>> = run
+        let states: Vec<Report<'_>> = run
             .states()
             .iter()
-            .map(|shown| {
-                Some(Shown {
-                    at_us: shown.at_us,
-                    node: &shown.node,
-                    state: serde_json::from_str(&shown.state).ok()?,
+            .map(|report| {
+                Some(Report {
+                    at_us: report.at_us,
+                    node: &report.node,
+                    state: serde_json::from_str(&report.state).ok()?,
                 })
             })
             .collect::<Option<_>>()?;
-        let commit_indexes = states.iter().filter_map(|shown| shown.state.committed);
+        let commit_indexes = states.iter().filter_map(|report| report.state.committed);
         (1..=commit_indexes.max()?).find_map(|index| Overwrite::at(index, &states, run))
     }
 
-    fn at(index: usize, states: &[Shown<'_>], run: &Run) -> Option<Overwrite> {
+    fn at(index: usize, states: &[Report<'_>], run: &Run) -> Option<Overwrite> {
         let first_with = |entry: &Entry| {
             states
                 .iter()
-                .find(|shown| shown.state.entry(index) == Some(entry))
+                .find(|report| report.state.entry(index) == Some(entry))
         };
         let position = states
             .iter()
-            .position(|shown| shown.state.is_committed(index))?;
+            .position(|report| report.state.is_committed(index))?;
         let committed = &states[position];
         let entry = committed.state.entry(index)?;
-        let (replaced, rival) = states[position..]
+        let (replaced, conflicting) = states[position..]
             .iter()
-            .filter(|shown| shown.node == committed.node)
-            .filter_map(|shown| Some((shown, shown.state.entry(index)?)))
+            .filter(|report| report.node == committed.node)
+            .filter_map(|report| Some((report, report.state.entry(index)?)))
             .find(|(_, other)| *other != entry)?;
-        let (appended, rivalled) = (first_with(entry)?, first_with(rival)?);
+        let (appended, conflict_appended) = (first_with(entry)?, first_with(conflicting)?);
         let completion = run.history().completion(write_of(run, appended)?)?;
         let is_acknowledged =
             completion.kind == Kind::Ok && completion.time.as_micros() as i64 >= committed.at_us;
-        let is_in_order = appended.at_us < rivalled.at_us && rivalled.at_us < committed.at_us;
-        if !is_acknowledged || !is_in_order || write_of(run, rivalled).is_none() {
+        let is_in_order =
+            appended.at_us < conflict_appended.at_us && conflict_appended.at_us < committed.at_us;
+        if !is_acknowledged || !is_in_order || write_of(run, conflict_appended).is_none() {
             return None;
         }
-        let moment = |shown: &Shown<'_>, action: String| Moment {
-            at_us: shown.at_us,
-            caption: format!("{} {action}", shown.node),
+        let moment = |report: &Report<'_>, action: String| Moment {
+            at_us: report.at_us,
+            caption: format!("{} {action}", report.node),
         };
-        let (entry, rival) = (entry.text(), rival.text());
+        let (entry, conflicting) = (entry.text(), conflicting.text());
         Some(Overwrite {
             index,
             moments: [
                 moment(appended, format!("appends {entry}")),
-                moment(rivalled, format!("appends {rival}\nat the same index")),
+                moment(
+                    conflict_appended,
+                    format!("appends {conflicting}\nat the same index"),
+                ),
                 moment(committed, format!("commits {entry},\nand acknowledges it")),
-                moment(replaced, format!("replaces {entry}\nwith {rival}")),
+                moment(replaced, format!("replaces {entry}\nwith {conflicting}")),
             ],
         })
     }
@@ -156,7 +160,7 @@ impl Moment {
 /// Returns the invocation that caused a node to append an entry, or `None` if that invocation is not a write.
 ///
 /// States do not link entries to operations, so this assumes that the most recent invocation is the cause.
-fn write_of<'a>(run: &'a Run, appended: &Shown<'_>) -> Option<&'a Operation> {
+fn write_of<'a>(run: &'a Run, appended: &Report<'_>) -> Option<&'a Operation> {
     run.history()
         .iter()
         .filter(|entry| entry.is_client() && entry.kind == Kind::Invoke)

@@ -8,7 +8,7 @@ use eddy_bench::simulation::Run;
 use eddy_bench::trace::{MessageTable, adversary_moves};
 use serde_json::{Map, Value as Json};
 
-use super::figures;
+use super::metrics;
 use super::overwrite::Overwrite;
 use super::spec::{LessonRun, Spec};
 use crate::catalog;
@@ -66,7 +66,7 @@ impl Report {
         let table = run.message_table();
         let mut details = vec![format!("{challenge}, {}", scenario(lesson_run, step))];
         details.extend(section("Schedule", timeline(lesson_run, &table)));
-        details.extend(section("Metrics", metrics(run)));
+        details.extend(section("Metrics", metric_lines(run)));
         if let Some(overwrite) = Overwrite::find(run) {
             details.extend(section("Logs", overwrite.lines(run)));
         }
@@ -177,7 +177,7 @@ fn response(table: &MessageTable, seconds: f64, node: &str, body: &Json) -> Opti
 fn moves(run: &Run) -> Vec<String> {
     let mut lines: Vec<String> = adversary_moves(run.history())
         .iter()
-        .map(|made| wrapped(&made.to_string(), TIME_WIDTH))
+        .map(|entry| wrapped(&entry.to_string(), TIME_WIDTH))
         .collect();
     if !lines.is_empty() {
         lines.insert(0, "Adversary".to_owned());
@@ -186,9 +186,9 @@ fn moves(run: &Run) -> Vec<String> {
     lines
 }
 
-fn metrics(run: &Run) -> Vec<String> {
-    figures::of(run)
+fn metric_lines(run: &Run) -> Vec<String> {
+    metrics::of(run)
         .into_iter()
-        .map(|(name, value)| format!("{name:<24} {}", figures::rounded(value)))
+        .map(|(name, value)| format!("{name:<24} {}", metrics::rounded(value)))
         .collect()
 }

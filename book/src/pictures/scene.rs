@@ -29,11 +29,11 @@ pub(super) struct Lane {
     /// A note that appears below the name.
     pub note: String,
     /// When the node received the value, or `None` if it never did.
-    pub got: Option<i64>,
+    pub received_at: Option<i64>,
     /// When the node first forwarded the value.
-    pub passed_on: Option<i64>,
+    pub forwarded_at: Option<i64>,
     /// Whether the node received the value directly from a client.
-    pub is_first: bool,
+    pub is_origin: bool,
 }
 
 /// A message between two lanes.
@@ -75,12 +75,12 @@ impl Scene {
             faults: Vec::new(),
             span: before..=i64::from(picture.until_ms) * 1000,
         };
-        let mut places = BTreeMap::new();
-        for (place, text) in picture.lanes.iter().enumerate() {
+        let mut lane_indexes = BTreeMap::new();
+        for (index, text) in picture.lanes.iter().enumerate() {
             let (name, note) = text.split_once(' ').unwrap_or((text, ""));
             let endpoint = table.endpoints.iter().position(|it| it == name);
             let endpoint = endpoint.ok_or_else(|| format!("there is no node {name}"))?;
-            places.insert(endpoint, place);
+            lane_indexes.insert(endpoint, index);
             let lane = lane(&table, &spread, &carrying, endpoint, start);
             scene.lanes.push(Lane {
                 name: name.to_owned(),
@@ -88,7 +88,7 @@ impl Scene {
                 ..lane
             });
         }
-        scene.add_messages(&table, &carrying, &places, start);
+        scene.add_messages(&table, &carrying, &lane_indexes, start);
         let names: Vec<&str> = scene.lanes.iter().map(|lane| &*lane.name).collect();
         scene.faults = Fault::all(run, &names, start, &scene.span);
         Ok(scene)
@@ -98,16 +98,18 @@ impl Scene {
         &mut self,
         table: &MessageTable,
         carrying: &[usize],
-        places: &BTreeMap<usize, usize>,
+        lane_indexes: &BTreeMap<usize, usize>,
         start: i64,
     ) {
         let ids = carrying.iter().map(|&row| {
             let row = &table.rows[row];
-            (row.src, row.dest, Head::of(table, row).msg_id)
+            (row.src, row.dest, MessageIds::of(table, row).msg_id)
         });
         let ids: Vec<_> = ids.filter(|(_, _, id)| id.is_some()).collect();
         for (number, row) in table.rows.iter().enumerate() {
-            let (Some(&from), Some(&to)) = (places.get(&row.src), places.get(&row.dest)) else {
+            let (Some(&from), Some(&to)) =
+                (lane_indexes.get(&row.src), lane_indexes.get(&row.dest))
+            else {
                 continue;
             };
             let sent = row.sent_us - start;
@@ -115,7 +117,7 @@ impl Scene {
             if sent > *self.span.end() || received.unwrap_or(sent) < *self.span.start() {
                 continue;
             }
-            let answers = || (row.dest, row.src, Head::of(table, row).in_reply_to);
+            let answers = || (row.dest, row.src, MessageIds::of(table, row).in_reply_to);
             let role = if carrying.binary_search(&number).is_ok() {
                 Role::Carries
             } else if ids.contains(&answers()) {
@@ -181,21 +183,21 @@ fn lane(
     Lane {
         name: String::new(),
         note: String::new(),
-        got: receipt.map(|receipt| receipt.at_us - start),
-        passed_on: sent.min(),
-        is_first: receipt.is_some_and(|receipt| receipt.row.is_none()),
+        received_at: receipt.map(|receipt| receipt.at_us - start),
+        forwarded_at: sent.min(),
+        is_origin: receipt.is_some_and(|receipt| receipt.row.is_none()),
     }
 }
 
 /// The fields that match a reply to its request.
 #[derive(Default, Deserialize)]
-struct Head {
+struct MessageIds {
     msg_id: Option<u64>,
     in_reply_to: Option<u64>,
 }
 
-impl Head {
-    fn of(table: &MessageTable, row: &MessageRow) -> Head {
+impl MessageIds {
+    fn of(table: &MessageTable, row: &MessageRow) -> MessageIds {
         serde_json::from_str(table.body(row)).unwrap_or_default()
     }
 }

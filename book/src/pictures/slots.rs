@@ -9,13 +9,13 @@ use serde::Deserialize;
 use super::canvas::{Canvas, END, LANES, LEFT};
 
 /// The total height of a node's slots, in pixels.
-const SLOTS: f64 = 34.0;
+const SLOTS_HEIGHT: f64 = 34.0;
 /// The total height of a node's waiting jobs, in pixels.
-const WAITING: f64 = 36.0;
+const WAITING_HEIGHT: f64 = 36.0;
 /// The maximum spacing between the lines for waiting jobs, in pixels.
-const LINE: f64 = 5.0;
+const MAX_LINE_PITCH: f64 = 5.0;
 /// Delays up to this many microseconds count as network latency, not as waiting.
-const ON_THE_WAY: i64 = 5_000;
+const MAX_TRANSIT_US: i64 = 5_000;
 
 /// The picture's specification in `lesson.toml`.
 #[derive(Deserialize)]
@@ -61,7 +61,7 @@ impl Slots {
             let y = LANES.across(lane) - 30.0;
             canvas.svg.text("name", (16.0, y + 24.0), node);
             draw_slots(&mut canvas, y, capacity.slots, &jobs);
-            draw_waiting(&mut canvas, y + SLOTS + 5.0, &jobs);
+            draw_waiting(&mut canvas, y + SLOTS_HEIGHT + 5.0, &jobs);
         }
         legend(&mut canvas);
         Ok(canvas.svg.finish())
@@ -102,7 +102,7 @@ fn capacities(run: &Run) -> BTreeMap<String, Capacity> {
 
 /// Draws each job in the slot that was free first.
 fn draw_slots(canvas: &mut Canvas, y: f64, slots: usize, jobs: &[Job]) {
-    let pitch = SLOTS / slots as f64;
+    let pitch = SLOTS_HEIGHT / slots as f64;
     let top = |slot: usize| y + pitch * slot as f64;
     for slot in 0..slots {
         let to = (END, top(slot) + pitch - 2.0);
@@ -127,7 +127,7 @@ fn draw_waiting(canvas: &mut Canvas, y: f64, jobs: &[Job]) {
     let mut rows: Vec<f64> = Vec::new();
     let mut lines = Vec::new();
     let mut waiting: Vec<&Job> = jobs.iter().collect();
-    waiting.retain(|job| job.began - job.arrived > ON_THE_WAY);
+    waiting.retain(|job| job.began - job.arrived > MAX_TRANSIT_US);
     waiting.sort_by_key(|job| job.arrived);
     for job in waiting {
         let Some((from, to)) = visible(canvas, job.arrived, job.began) else {
@@ -139,7 +139,7 @@ fn draw_waiting(canvas: &mut Canvas, y: f64, jobs: &[Job]) {
         rows[row] = to + 3.0;
         lines.push((row, from, to));
     }
-    let pitch = LINE.min(WAITING / rows.len().max(1) as f64);
+    let pitch = MAX_LINE_PITCH.min(WAITING_HEIGHT / rows.len().max(1) as f64);
     for (row, from, to) in lines {
         let y = y + pitch * row as f64;
         canvas.svg.line("lost", (from, y), (to, y));

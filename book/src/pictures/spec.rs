@@ -14,9 +14,9 @@ use super::logs::Logs;
 use super::overwrite::OverwritePicture;
 use super::slots::Slots;
 use crate::Question;
-use crate::answer::perform;
+use crate::answer::run_simulation;
 use crate::network::Network;
-use crate::question::Complete;
+use crate::question::Resolved;
 
 /// The content of a `lesson.toml`.
 #[derive(Deserialize)]
@@ -178,11 +178,11 @@ impl LessonRun {
     /// Simulates this scenario with the nodes of `step`.
     pub fn simulate(&self, challenge: &str, step: &str) -> Result<Run, String> {
         let question = self.question(challenge, step)?;
-        perform(&question.shrunk_to(self.shrunk.as_deref())?)
+        run_simulation(&question.shrunk_to(self.shrunk.as_deref())?)
     }
 
     /// Returns the resolved request for this scenario with the nodes of `step`, without shrinking applied.
-    pub fn question(&self, challenge: &str, step: &str) -> Result<Complete, String> {
+    pub fn question(&self, challenge: &str, step: &str) -> Result<Resolved, String> {
         let question = Question {
             challenge: challenge.to_owned(),
             step: Some(step.to_owned()),
@@ -198,6 +198,6 @@ impl LessonRun {
             options: self.options.clone(),
             ..Question::default()
         };
-        question.complete(self.network())
+        question.resolve(self.network())
     }
 }

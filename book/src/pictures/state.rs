@@ -21,8 +21,8 @@ pub(super) struct State {
 #[derive(Clone, PartialEq, Deserialize)]
 #[serde(untagged)]
 pub(super) enum Entry {
-    Alone(String),
-    InTerm { entry: String, term: Option<u64> },
+    Plain(String),
+    WithTerm { entry: String, term: Option<u64> },
 }
 
 impl State {
@@ -66,14 +66,14 @@ impl State {
 impl Entry {
     /// Returns the entry's text. Keys are JSON, so their quotes are removed for readability.
     pub fn text(&self) -> String {
-        let (Self::Alone(text) | Self::InTerm { entry: text, .. }) = self;
+        let (Self::Plain(text) | Self::WithTerm { entry: text, .. }) = self;
         text.replace('"', "")
     }
 
     pub fn term(&self) -> Option<u64> {
         match self {
-            Self::Alone(_) => None,
-            Self::InTerm { term, .. } => *term,
+            Self::Plain(_) => None,
+            Self::WithTerm { term, .. } => *term,
         }
     }
 }

@@ -21,7 +21,7 @@ fn repository() -> &'static Path {
 }
 
 #[test]
-fn official_test_becomes_a_question() {
+fn official_test_becomes_a_simulator_request() {
     let tests = tests(repository(), "broadcast").unwrap();
     let names: Vec<&str> = tests.iter().map(|test| &*test.name).collect();
     assert_eq!(names, ["3a", "3b", "3c", "3d", "3e"]);
@@ -35,7 +35,7 @@ fn official_test_becomes_a_question() {
 }
 
 #[test]
-fn clients_are_counted_and_other_options_belong_to_the_workload() {
+fn concurrency_is_resolved_and_other_options_go_to_the_workload() {
     let tests = tests(repository(), "txn-rw-register").unwrap();
     let question = json!(tests[1].question);
     assert_eq!(question["concurrency"], 4);
@@ -48,9 +48,9 @@ fn clients_are_counted_and_other_options_belong_to_the_workload() {
 #[test]
 fn every_challenge_has_a_task_and_hints() {
     for (name, protocol) in TASKS {
-        let [task, demands] = task(repository(), protocol).unwrap();
+        let [task, requirements] = task(repository(), protocol).unwrap();
         assert!(task.contains("| request | reply |"), "{task}");
-        assert!(!demands.contains("eddy test"), "{demands}");
+        assert!(!requirements.contains("eddy test"), "{requirements}");
         let lesson = repository().join("challenges").join(name).join("README.md");
         let hints = hints(&fs::read_to_string(lesson).unwrap());
         assert!(!hints.is_empty(), "{name}");
@@ -58,10 +58,10 @@ fn every_challenge_has_a_task_and_hints() {
 }
 
 /// Returns a command that runs the nodes of a solution, or `None` if Node.js or the npm packages are missing.
-fn act(name: &str, options: &[&str]) -> Option<Command> {
+fn solution_command(name: &str, options: &[&str]) -> Option<Command> {
     let folder = repository().join("book/own");
-    let is_there = Command::new("node").arg("--version").output().is_ok();
-    if !is_there || !repository().join("book/node_modules").is_dir() {
+    let has_node = Command::new("node").arg("--version").output().is_ok();
+    if !has_node || !repository().join("book/node_modules").is_dir() {
         eddy_bench::skip::skipped("nodes in JavaScript need Node.js and `npm ci --prefix book`");
         return None;
     }
@@ -76,7 +76,7 @@ fn act(name: &str, options: &[&str]) -> Option<Command> {
 
 /// Runs a solution in the simulator, as its page does, and returns the response.
 fn simulate(name: &str, question: &Json) -> Option<Json> {
-    let mut node = act(name, &[])?
+    let mut node = solution_command(name, &[])?
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .spawn()
@@ -107,22 +107,22 @@ fn solutions_in_javascript_pass_the_official_tests() {
             let Some(answer) = simulate(name, &question) else {
                 return;
             };
-            let mut about = test.name.clone();
-            write!(about, ": {}", answer["explanation"]).unwrap();
-            assert_eq!(answer["verdict"], "valid", "{about}");
-            let figure = |name: &str| {
-                let figures = answer["figures"].as_array().unwrap();
-                let found = figures.iter().find(|figure| figure["name"] == name);
-                found.and_then(|figure| figure["value"].as_f64()).unwrap()
+            let mut context = test.name.clone();
+            write!(context, ": {}", answer["explanation"]).unwrap();
+            assert_eq!(answer["verdict"], "valid", "{context}");
+            let metric = |name: &str| {
+                let metrics = answer["figures"].as_array().unwrap();
+                let found = metrics.iter().find(|metric| metric["name"] == name);
+                found.and_then(|metric| metric["value"].as_f64()).unwrap()
             };
             if let Some(&limit) = test.targets.get("msgs_per_op") {
-                assert!(figure("messages-per-op") < limit, "{}", test.name);
+                assert!(metric("messages-per-op") < limit, "{}", test.name);
                 let latencies = [("median", "median"), ("max", "max")];
                 for (target, part) in latencies {
-                    let reached = figure(&format!("stable-latency-{part}-ms"));
+                    let measured = metric(&format!("stable-latency-{part}-ms"));
                     assert!(
-                        reached < test.targets[target],
-                        "{}: {reached} ms",
+                        measured < test.targets[target],
+                        "{}: {measured} ms",
                         test.name
                     );
                 }
@@ -132,7 +132,7 @@ fn solutions_in_javascript_pass_the_official_tests() {
 }
 
 #[test]
-fn run_of_own_nodes_repeats_exactly() {
+fn run_with_javascript_nodes_is_deterministic() {
     let question =
         json!({"challenge": "broadcast", "own": true, "seed": 5, "faults": ["partition", "kill"]});
     let runs = [(); 2].map(|()| simulate("broadcast", &question));
@@ -143,8 +143,11 @@ fn run_of_own_nodes_repeats_exactly() {
 }
 
 /// Writes the standalone program that the page offers for download.
-fn saved(folder: &Path, name: &str) -> Option<PathBuf> {
-    let program = act(name, &["--program"])?.output().unwrap().stdout;
+fn write_program(folder: &Path, name: &str) -> Option<PathBuf> {
+    let program = solution_command(name, &["--program"])?
+        .output()
+        .unwrap()
+        .stdout;
     let path = folder.join(name).with_extension("js");
     fs::write(&path, program).unwrap();
     fs::set_permissions(&path, fs::Permissions::from_mode(0o755)).unwrap();
@@ -152,10 +155,10 @@ fn saved(folder: &Path, name: &str) -> Option<PathBuf> {
 }
 
 #[test]
-fn saved_nodes_are_programs_that_pass_on_real_processes() {
+fn downloaded_programs_pass_as_real_processes() {
     let folder = tempfile::tempdir().unwrap();
     let run = |name: &str, test: eddy_bench::Test| {
-        let Some(program) = saved(folder.path(), name) else {
+        let Some(program) = write_program(folder.path(), name) else {
             return;
         };
         let test = test.command(program, [""; 0]).node_count(2).rate(50.0);

@@ -94,17 +94,17 @@ pub fn index(cards: &[Card], links: &Links) -> Markup {
                 span { "Nodes, clients, faults and checkers. Read this first if Maelstrom is new to you." }
             }
             h2 { "The Gossip Glomers challenges" }
-            (path(cards, |part| matches!(part, Part::Official(_))))
+            (lesson_list(cards, |part| matches!(part, Part::Official(_))))
             h2 { "More Maelstrom workloads" }
-            (path(cards, |part| part == Part::Maelstrom))
+            (lesson_list(cards, |part| part == Part::Maelstrom))
             h2 { "Beyond Maelstrom" }
-            (path(cards, |part| part == Part::Eddy))
+            (lesson_list(cards, |part| part == Part::Eddy))
         }
     }
 }
 
 /// Returns the cards of the parts that `is_shown` selects, numbered by their place in the whole course.
-fn path(cards: &[Card], is_shown: impl Fn(Part) -> bool) -> Markup {
+fn lesson_list(cards: &[Card], is_shown: impl Fn(Part) -> bool) -> Markup {
     let is_companion = |card: &&Card| card.entry.part == Part::FurtherReading;
     let numbered = cards
         .iter()
@@ -132,7 +132,7 @@ impl Card {
                         img src={ "challenges/" (name) "/" (picture) } alt="" loading="lazy";
                     }
                     b { span.number { (number) } span.title { (self.text.title) } }
-                    span { (self.text.question) }
+                    span { (self.text.intro) }
                 }
                 p.progress { progress max=(self.steps) value="0" aria-label="Steps that you have run" {} output {} }
                 @if let Part::Official(challenges) = part {

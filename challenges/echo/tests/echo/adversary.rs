@@ -5,7 +5,7 @@ use eddy_bench::simulation::secs;
 use crate::attack::{Traffic, assert_survives};
 
 #[test]
-fn echo_changes_no_value_despite_kills() {
+fn echoed_values_are_correct_despite_kills() {
     let swarm = crate::swarm().time_limit(secs(3), secs(1));
     assert_survives(swarm, Traffic::NoneBetweenNodes, crate::run);
 }

@@ -45,7 +45,7 @@ fn partition_does_not_affect_replies() {
 
 /// Explores every interleaving of two requests to each of two nodes.
 #[test]
-fn replies_fit_their_requests_in_every_order() {
+fn replies_match_their_requests_in_every_order() {
     let explored = explore(&Scope::new(), |order| {
         let load = Load::of(workload::Echo)
             .client(0, [r#"echo "a""#, r#"echo "b""#])
@@ -104,14 +104,14 @@ fn swarm() -> Swarm {
     Swarm::of(workload::Echo).without(&FaultKind::OF_LINKS)
 }
 
-fn run(drawn: &Configuration) -> Run {
-    let simulation = drawn.simulation().nodes(drawn.nodes, |_: &Context| Echo);
-    simulation.run(drawn.load())
+fn run(config: &Configuration) -> Run {
+    let simulation = config.simulation().nodes(config.nodes, |_: &Context| Echo);
+    simulation.run(config.load())
 }
 
 #[test]
-fn random_faults_change_no_value() {
-    swarm().for_each(10, |drawn| run(drawn).assert_valid());
+fn echoed_values_are_correct_under_random_faults() {
+    swarm().for_each(10, |config| run(config).assert_valid());
 }
 
 #[test]

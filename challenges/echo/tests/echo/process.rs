@@ -77,7 +77,7 @@ fn burst_without_final_newline_is_answered_in_order() {
 }
 
 #[test]
-fn line_longer_than_a_pipe_is_answered() {
+fn line_longer_than_the_pipe_buffer_is_answered() {
     let text = "x".repeat(10_000_000);
     let lines = converse(format!(
         "{INIT}\n{}\n{}\n",

@@ -11,16 +11,16 @@ fn swarm() -> Swarm {
     crate::swarm::swarm().time_limit(secs(6), secs(1))
 }
 
-fn run_step(drawn: &Configuration, step: Variant) -> Run {
-    drawn
+fn run_step(config: &Configuration, step: Variant) -> Run {
+    config
         .simulation()
-        .nodes(drawn.nodes, move |cx: &Context| step.node(cx))
-        .run(drawn.load())
+        .nodes(config.nodes, move |cx: &Context| step.node(cx))
+        .run(config.load())
 }
 
 fn assert_step_survives(step: Variant) {
-    assert_survives(swarm(), Traffic::NoneBetweenNodes, |drawn| {
-        run_step(drawn, step)
+    assert_survives(swarm(), Traffic::NoneBetweenNodes, |config| {
+        run_step(config, step)
     });
 }
 
@@ -44,7 +44,7 @@ fn change_first_keeps_the_sum_despite_kills() {
 #[test]
 fn delayed_write_of_own_key_is_found() {
     let swarm = swarm().without(&[FaultKind::Kill]);
-    assert_finds(swarm, |drawn| {
-        has_anomaly(&run_step(drawn, Variant::OwnKey))
+    assert_finds(swarm, |config| {
+        has_anomaly(&run_step(config, Variant::OwnKey))
     });
 }

@@ -24,14 +24,14 @@ use eddy_bench::simulation::{Load, Run, Simulation, for_each_seed, for_seeds, ms
 use eddy_bench::workload;
 use g_counter::{Ack, GCounter};
 use glomers::Context;
-use reads::{assert_reads_are_fresh, assert_reads_grow};
+use reads::{assert_reads_are_fresh, assert_reads_are_monotonic};
 
 fn counter(ack: Ack) -> impl Fn(&Context) -> GCounter + Clone {
     move |_| GCounter::new(ack, ack.period())
 }
 
 /// Returns a node on which every read waits for a refresh.
-fn without_memory(_: &Context) -> GCounter {
+fn without_cache(_: &Context) -> GCounter {
     GCounter::new(Ack::SeqKv, Duration::ZERO)
 }
 
@@ -154,7 +154,7 @@ fn local_acknowledgement_loses_adds_not_stored_yet() {
 fn reads_with_zero_period_are_up_to_date() {
     for_each_seed(|seed| {
         let run = Simulation::new(seed)
-            .nodes(3, without_memory)
+            .nodes(3, without_cache)
             .latency(Latency::exponential(ms(10)))
             .nemesis(Kill::one().every(secs(2)))
             .run(load().concurrency(30));
@@ -162,7 +162,7 @@ fn reads_with_zero_period_are_up_to_date() {
         run.assert_valid();
         assert!(run.kills() > 0);
         assert_reads_are_fresh(&run, Duration::ZERO);
-        assert_reads_grow(&run);
+        assert_reads_are_monotonic(&run);
     });
 }
 
@@ -187,7 +187,7 @@ fn concurrent_clients_share_messages() {
 
 /// The store replies after the request timeout, so requests are retried.
 #[test]
-fn repeated_write_counts_once() {
+fn retried_write_counts_once() {
     for_each_seed(|seed| {
         let run = Simulation::new(seed)
             .nodes(3, counter(Ack::SeqKv))

@@ -41,7 +41,7 @@ pub fn assert_reads_are_fresh(run: &Run, lag: Duration) {
 }
 
 /// Asserts that reads are monotonic: each is at least as large as every read that completed before its invocation.
-pub fn assert_reads_grow(run: &Run) {
+pub fn assert_reads_are_monotonic(run: &Run) {
     let reads: Vec<_> = succeeded(run, "read").collect();
     for (read, answer) in &reads {
         let before = reads

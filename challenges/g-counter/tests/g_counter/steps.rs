@@ -40,7 +40,7 @@ fn greatest_and_sum(run: &Run) -> (i128, i128) {
 
 /// This is the scenario in the README's picture.
 #[test]
-fn one_key_loses_one_of_two_adds_at_the_same_time() {
+fn one_key_loses_one_of_two_concurrent_adds() {
     let commands = r#"
         {"at": 1, "do": "request", "node": "n0", "body": {"type": "add", "delta": 3}}
         {"at": 1, "do": "request", "node": "n1", "body": {"type": "add", "delta": 4}}
@@ -58,19 +58,19 @@ fn one_key_loses_one_of_two_adds_at_the_same_time() {
 
 /// No add is lost, because the node that updated the sum last reads the correct total.
 #[test]
-fn compare_and_set_loses_no_add_but_reads_are_old() {
-    let is_old = |seed| {
+fn compare_and_set_loses_no_add_but_reads_are_stale() {
+    let is_stale = |seed| {
         let run = run(Seed(seed), Variant::CompareAndSet);
         let (greatest, sum) = greatest_and_sum(&run);
         assert_eq!(greatest, sum);
         run.verdict() == Verdict::Invalid
     };
-    let old_count = (0..5).filter(|seed| is_old(*seed)).count();
-    assert!(old_count >= 3, "{old_count}");
+    let stale_count = (0..5).filter(|seed| is_stale(*seed)).count();
+    assert!(stale_count >= 3, "{stale_count}");
 }
 
 #[test]
-fn every_later_step_is_right_without_restarts() {
+fn later_steps_are_valid_without_restarts() {
     let steps = [
         Variant::ChangeFirst,
         Variant::OwnKey,

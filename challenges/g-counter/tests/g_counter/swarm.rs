@@ -10,16 +10,16 @@ pub fn swarm() -> Swarm {
     Swarm::of(workload::GCounter).without(&FaultKind::OF_LINKS)
 }
 
-pub fn run(drawn: &Configuration) -> Run {
+pub fn run(config: &Configuration) -> Run {
     let counter = |_: &Context| GCounter::new(Ack::SeqKv, Ack::SeqKv.period());
-    let simulation = drawn.simulation().nodes(drawn.nodes, counter);
-    simulation.run(drawn.load())
+    let simulation = config.simulation().nodes(config.nodes, counter);
+    simulation.run(config.load())
 }
 
 /// In some runs no add is acknowledged, so only safety is checked.
 #[test]
 fn random_faults_do_not_change_the_sum() {
-    swarm().for_each(10, |drawn| run(drawn).assert_safe());
+    swarm().for_each(10, |config| run(config).assert_safe());
 }
 
 #[test]

@@ -6,16 +6,16 @@ use unique_ids::Strategy;
 
 use crate::attack::{Traffic, assert_survives};
 
-fn assert_step_survives(step: Strategy, left_out: &[FaultKind]) {
+fn assert_step_survives(step: Strategy, excluded: &[FaultKind]) {
     let swarm = crate::swarm()
         .rate(50.0..=100.0)
         .time_limit(secs(6), secs(1))
-        .without(left_out);
-    assert_survives(swarm, Traffic::NoneBetweenNodes, |drawn| {
-        drawn
+        .without(excluded);
+    assert_survives(swarm, Traffic::NoneBetweenNodes, |config| {
+        config
             .simulation()
-            .nodes(drawn.nodes, move |cx: &Context| step.node(cx))
-            .run(drawn.load())
+            .nodes(config.nodes, move |cx: &Context| step.node(cx))
+            .run(config.load())
     });
 }
 

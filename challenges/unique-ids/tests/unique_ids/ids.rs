@@ -15,7 +15,7 @@ use tokio::task::JoinHandle;
 use unique_ids::UniqueIds;
 
 /// A running node with a clock that the test sets.
-struct Running {
+struct TestNode {
     node: String,
     clock: Rc<Cell<Duration>>,
     to_node: UnboundedSender<Vec<u8>>,
@@ -23,7 +23,7 @@ struct Running {
     served: JoinHandle<anyhow::Result<()>>,
 }
 
-impl Running {
+impl TestNode {
     /// Starts one node of a three-node cluster.
     async fn start(node: &str, seed: u64) -> Self {
         let (link, to_node, from_node) = Link::in_memory();
@@ -46,11 +46,11 @@ impl Running {
         };
         let nodes = ["n0", "n1", "n2"];
         let init = json!({"type": "init", "msg_id": 1, "node_id": node, "node_ids": nodes});
-        assert_eq!(running.ask(init).await["type"], "init_ok");
+        assert_eq!(running.call(init).await["type"], "init_ok");
         running
     }
 
-    async fn ask(&mut self, body: Value) -> Value {
+    async fn call(&mut self, body: Value) -> Value {
         let request = json!({"src": "c1", "dest": self.node, "body": body});
         self.to_node.send(request.to_string().into_bytes()).unwrap();
         let reply: Value = serde_json::from_str(&self.from_node.recv().await.unwrap()).unwrap();
@@ -60,7 +60,7 @@ impl Running {
     /// Sets the clock and returns a new ID.
     async fn generate(&mut self, clock_ms: u64) -> String {
         self.clock.set(Duration::from_millis(clock_ms));
-        let reply = self.ask(json!({"type": "generate", "msg_id": 2})).await;
+        let reply = self.call(json!({"type": "generate", "msg_id": 2})).await;
         assert_eq!(reply["type"], "generate_ok");
         reply["id"].as_str().expect("an id is a string").to_owned()
     }
@@ -82,7 +82,7 @@ fn in_virtual_time(test: impl AsyncFnOnce()) {
 #[test]
 fn id_contains_time_count_and_node() {
     in_virtual_time(async || {
-        let mut n2 = Running::start("n2", 1).await;
+        let mut n2 = TestNode::start("n2", 1).await;
         let first = n2.generate(0x1234_5678).await;
         let second = n2.generate(0x1234_5678).await;
         assert_eq!(first.len(), 32);
@@ -95,7 +95,7 @@ fn id_contains_time_count_and_node() {
 #[test]
 fn ids_of_one_incarnation_increase_while_the_clock_steps_back() {
     in_virtual_time(async || {
-        let mut node = Running::start("n0", 1).await;
+        let mut node = TestNode::start("n0", 1).await;
         let mut ids = Vec::new();
         for clock_ms in [5000, 5000, 4000, 0, 4999, 5000, 5001, 3] {
             ids.push(node.generate(clock_ms).await);
@@ -105,9 +105,9 @@ fn ids_of_one_incarnation_increase_while_the_clock_steps_back() {
 }
 
 #[test]
-fn used_up_count_carries_into_the_next_millisecond() {
+fn counter_overflow_carries_into_the_next_millisecond() {
     in_virtual_time(async || {
-        let mut node = Running::start("n0", 1).await;
+        let mut node = TestNode::start("n0", 1).await;
         let mut last = node.generate(7).await;
         for _ in 0..70_000 {
             let id = node.generate(7).await;
@@ -123,8 +123,8 @@ fn used_up_count_carries_into_the_next_millisecond() {
 #[test]
 fn ids_of_different_nodes_sort_by_time() {
     in_virtual_time(async || {
-        let mut n0 = Running::start("n0", 1).await;
-        let mut n2 = Running::start("n2", 1).await;
+        let mut n0 = TestNode::start("n0", 1).await;
+        let mut n2 = TestNode::start("n2", 1).await;
         let early = n2.generate(1000).await;
         let late = n0.generate(1001).await;
         assert!(early < late);
@@ -132,11 +132,11 @@ fn ids_of_different_nodes_sort_by_time() {
 }
 
 #[test]
-fn node_restarted_at_the_same_time_issues_other_ids() {
+fn node_restarted_at_the_same_time_issues_different_ids() {
     in_virtual_time(async || {
         let mut ids = BTreeSet::new();
         for seed in 0..100 {
-            let mut node = Running::start("n1", seed).await;
+            let mut node = TestNode::start("n1", seed).await;
             assert!(
                 ids.insert(node.generate(1000).await),
                 "after {seed} restarts"
@@ -165,11 +165,11 @@ proptest! {
     /// All clock readings fall within 50 ms, so the same timestamps occur on several nodes and in several incarnations
     /// of the same node.
     #[test]
-    fn random_clocks_and_restarts_yield_no_id_twice(schedule in schedules(), seed in 0..1000_u64) {
+    fn ids_are_unique_under_random_clocks_and_restarts(schedule in schedules(), seed in 0..1000_u64) {
         in_virtual_time(async || {
             let mut nodes = Vec::new();
             for node in ["n0", "n1", "n2"] {
-                nodes.push(Running::start(node, seed).await);
+                nodes.push(TestNode::start(node, seed).await);
             }
             let mut seeds = seed + 1..;
             let mut ids = BTreeSet::new();
@@ -182,7 +182,7 @@ proptest! {
                     Step::Restart => {
                         let seed = seeds.next().expect("seeds are endless");
                         let name = nodes[node].node.clone();
-                        std::mem::replace(&mut nodes[node], Running::start(&name, seed).await).kill();
+                        std::mem::replace(&mut nodes[node], TestNode::start(&name, seed).await).kill();
                     }
                 }
             }

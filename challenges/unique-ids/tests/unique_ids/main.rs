@@ -181,14 +181,14 @@ fn swarm() -> Swarm {
         .without(&FaultKind::OF_LINKS)
 }
 
-fn run(drawn: &Configuration) -> Run {
-    let simulation = drawn.simulation().nodes(drawn.nodes, UniqueIds::new);
-    simulation.run(drawn.load())
+fn run(config: &Configuration) -> Run {
+    let simulation = config.simulation().nodes(config.nodes, UniqueIds::new);
+    simulation.run(config.load())
 }
 
 #[test]
-fn random_faults_repeat_no_id() {
-    swarm().for_each(10, |drawn| run(drawn).assert_valid());
+fn ids_are_unique_under_random_faults() {
+    swarm().for_each(10, |config| run(config).assert_valid());
 }
 
 #[test]

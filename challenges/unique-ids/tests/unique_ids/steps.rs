@@ -11,9 +11,9 @@ use unique_ids::Strategy;
 use crate::load;
 
 /// A function that adds faults to a simulation.
-type Circumstances = fn(Simulation) -> Simulation;
+type Faults = fn(Simulation) -> Simulation;
 
-fn nothing(nodes: Simulation) -> Simulation {
+fn no_faults(nodes: Simulation) -> Simulation {
     nodes
 }
 
@@ -26,37 +26,37 @@ fn restart(nodes: Simulation) -> Simulation {
     nodes.commands(Schedule::parse(commands, &names).expect("the schedule is valid"))
 }
 
-fn wrong_clocks(nodes: Simulation) -> Simulation {
+fn clock_skew(nodes: Simulation) -> Simulation {
     nodes.nemesis(ClockSkew::up_to_ms(3000).every(ms(300)))
 }
 
-fn restart_and_wrong_clocks(nodes: Simulation) -> Simulation {
-    wrong_clocks(restart(nodes))
+fn restart_and_clock_skew(nodes: Simulation) -> Simulation {
+    clock_skew(restart(nodes))
 }
 
-fn run(strategy: Strategy, circumstances: Circumstances, seed: Seed) -> Run {
+fn run(strategy: Strategy, faults: Faults, seed: Seed) -> Run {
     let nodes = Simulation::new(seed).nodes(3, move |cx: &Context| strategy.node(cx));
     // Clients block on a crashed node, so many are needed to sustain the rate.
-    circumstances(nodes).run(load().rate(1000.0).concurrency(300))
+    faults(nodes).run(load().rate(1000.0).concurrency(300))
 }
 
 #[test]
 fn each_step_repeats_ids_where_a_later_one_does_not() {
-    let steps: [(Strategy, Circumstances, Strategy); 4] = [
-        (Strategy::Count, nothing, Strategy::Simple),
+    let steps: [(Strategy, Faults, Strategy); 4] = [
+        (Strategy::Count, no_faults, Strategy::Simple),
         (Strategy::Simple, restart, Strategy::Timestamp),
-        (Strategy::Clock, nothing, Strategy::Timestamp),
+        (Strategy::Clock, no_faults, Strategy::Timestamp),
         (
             Strategy::Timestamp,
-            restart_and_wrong_clocks,
+            restart_and_clock_skew,
             Strategy::Incarnation,
         ),
     ];
     for_seeds(1, |seed| {
-        for (step, circumstances, later) in steps {
-            let verdict = run(step, circumstances, seed).verdict();
+        for (step, faults, later) in steps {
+            let verdict = run(step, faults, seed).verdict();
             assert_eq!(verdict, Verdict::Invalid, "{step:?}");
-            run(later, circumstances, seed).assert_valid();
+            run(later, faults, seed).assert_valid();
         }
     });
 }
@@ -64,6 +64,6 @@ fn each_step_repeats_ids_where_a_later_one_does_not() {
 #[test]
 fn timestamp_increases_while_clocks_step_back() {
     for_seeds(1, |seed| {
-        run(Strategy::Timestamp, wrong_clocks, seed).assert_valid();
+        run(Strategy::Timestamp, clock_skew, seed).assert_valid();
     });
 }

@@ -7,7 +7,7 @@ use super::Layout;
 use super::pen::{self, Pen, Point, width, wrap};
 
 /// The height of a transaction card's header, in pixels.
-const HEAD: f64 = 46.0;
+const HEADER_HEIGHT: f64 = 46.0;
 
 /// Draws a cycle.
 pub(super) fn draw(transactions: &[Transaction], title: &str, layout: Layout) -> String {
@@ -40,7 +40,8 @@ struct Plan<'a> {
 impl<'a> Plan<'a> {
     fn new(transactions: &'a [Transaction], layout: Layout) -> Plan<'a> {
         let row = layout.pick(38.0, 34.0);
-        let height = |transaction: &Transaction| HEAD + row * transaction.parts.len() as f64 + 10.0;
+        let height =
+            |transaction: &Transaction| HEADER_HEIGHT + row * transaction.parts.len() as f64 + 10.0;
         let mut cards = Vec::new();
         match layout {
             Layout::Wide => {
@@ -91,7 +92,7 @@ impl<'a> Plan<'a> {
         pen.text("name start", (card.from.x + 14.0, head), &name(number));
         pen.text("small end", (card.to.x - 14.0, head), &transaction.client);
         for (number, part) in transaction.parts.iter().enumerate() {
-            let y = card.from.y + HEAD + self.row * (number as f64 + 0.5);
+            let y = card.from.y + HEADER_HEIGHT + self.row * (number as f64 + 0.5);
             let [from, to] = [card.from.x + 7.0, card.to.x - 7.0];
             for &event in &part.events {
                 pen.event(event, Tone::Holds, |pen| {
@@ -122,8 +123,8 @@ impl<'a> Plan<'a> {
         let top = self.cards[transaction].from.y;
         let mut parts = self.transactions[transaction].parts.iter();
         let part = parts.position(|part| part.events.contains(&event));
-        part.map_or(top + HEAD / 2.0, |part| {
-            top + HEAD + self.row * (part as f64 + 0.5)
+        part.map_or(top + HEADER_HEIGHT / 2.0, |part| {
+            top + HEADER_HEIGHT + self.row * (part as f64 + 0.5)
         })
     }
 
@@ -134,7 +135,7 @@ impl<'a> Plan<'a> {
         let [from, to] = [number, next].map(|transaction| self.height_of(transaction, number));
         let reason = &self.transactions[number].reason;
         let order = format!("{} before {}", name(number), name(next));
-        let but = format!("but {order}: {reason}");
+        let closing_label = format!("but {order}: {reason}");
         match (self.layout, next == 0) {
             (Layout::Wide, false) => {
                 let (begin, end) = (a.to.x + 2.0, b.from.x - 2.0);
@@ -151,7 +152,11 @@ impl<'a> Plan<'a> {
                     (end, y),
                     (end, b.to.y + 2.0),
                 ]);
-                pen.text("strong halo", ((begin + end) / 2.0, y + 24.0), &but);
+                pen.text(
+                    "strong halo",
+                    ((begin + end) / 2.0, y + 24.0),
+                    &closing_label,
+                );
             }
             (Layout::Narrow, false) => {
                 let (x, begin, end) = (a.from.x + 30.0, a.to.y + 2.0, b.from.y - 2.0);
@@ -163,7 +168,7 @@ impl<'a> Plan<'a> {
             (Layout::Narrow, true) => {
                 let (edge, x) = (a.to.x + 2.0, 346.0);
                 pen.path(&[(edge, from), (x, from), (x, to), (edge, to)]);
-                let lines = wrap(&but, pen.size, 150.0);
+                let lines = wrap(&closing_label, pen.size, 150.0);
                 for (number, line) in lines.iter().enumerate() {
                     let below = (number as f64 - (lines.len() as f64 - 1.0) / 2.0) * 17.0;
                     pen.text("strong end halo", (x - 12.0, a.from.y - 31.0 + below), line);

@@ -164,12 +164,12 @@ impl Frontier {
             caption,
         );
         for tick in x.ticks() {
-            let at = x.place(tick);
+            let at = x.position(tick);
             svg.line("grid", (at, TOP), (at, BOTTOM));
             svg.text("mid", (at, BOTTOM + 16.0), &rounded(tick, 4));
         }
         for tick in y.ticks() {
-            let at = y.place(tick);
+            let at = y.position(tick);
             svg.line("grid", (left, at), (right, at));
             svg.text("end", (left - 6.0, at + 4.0), &rounded(tick, 4));
         }
@@ -179,21 +179,27 @@ impl Frontier {
             taken: Vec::new(),
         };
         for limit in limits {
-            let corner = (x.place(limit.msgs_per_op), y.place(limit.latencies[panel]));
+            let corner = (
+                x.position(limit.msgs_per_op),
+                y.position(limit.latencies[panel]),
+            );
             svg.rect("limit", (left, BOTTOM), corner).empty();
             // Points cluster near the box's top right corner, so its label goes at the top left.
             let area = Area::of_text(&limit.name, (left + 4.0, corner.1 - 3.0), (1.0, -1.0));
             svg.text("limit", (area.left, area.baseline()), &limit.name);
             labels.taken.push(area);
         }
-        let centre = |point: &Point| {
+        let center = |point: &Point| {
             let latency = point.latencies[panel];
-            (x.place(point.msgs_per_op.median), y.place(latency.median))
+            (
+                x.position(point.msgs_per_op.median),
+                y.position(latency.median),
+            )
         };
         for point in points {
-            let (at, class) = (centre(point), point.kind.class());
-            let [low_x, high_x] = ends(point.msgs_per_op).map(|value| x.place(value));
-            let [low_y, high_y] = ends(point.latencies[panel]).map(|value| y.place(value));
+            let (at, class) = (center(point), point.kind.class());
+            let [low_x, high_x] = ends(point.msgs_per_op).map(|value| x.position(value));
+            let [low_y, high_y] = ends(point.latencies[panel]).map(|value| y.position(value));
             svg.line(&format!("range {class}"), (low_x, at.1), (high_x, at.1));
             svg.line(&format!("range {class}"), (at.0, low_y), (at.0, high_y));
             draw_mark(svg, point.kind, point.is_correct, at);
@@ -202,7 +208,7 @@ impl Frontier {
         }
         for kind in Kind::ALL {
             for point in points.iter().filter(|point| point.kind == kind) {
-                labels.draw(svg, &point.name, kind.class(), centre(point));
+                labels.draw(svg, &point.name, kind.class(), center(point));
             }
         }
     }
@@ -269,7 +275,7 @@ impl Axis {
         }
     }
 
-    fn place(&self, value: f64) -> f64 {
+    fn position(&self, value: f64) -> f64 {
         let scaled = |value: f64| {
             if self.is_logarithmic {
                 value.ln()
@@ -364,7 +370,7 @@ impl Labels {
             |distance: f64, (dx, dy): (f64, f64)| (at.0 + dx * distance, at.1 + dy * distance);
         let area =
             |distance, direction| Area::of_text(text, anchor(distance, direction), direction);
-        let hidden = |&(distance, direction): &(f64, (f64, f64))| {
+        let hidden_pixels = |&(distance, direction): &(f64, (f64, f64))| {
             let area = area(distance, direction);
             let outside = area.overlap(area) - area.overlap(self.frame);
             let covered: f64 = self.taken.iter().map(|&other| area.overlap(other)).sum();
@@ -373,7 +379,7 @@ impl Labels {
         let (distance, direction) = LABEL_DISTANCES
             .into_iter()
             .flat_map(|distance| Labels::DIRECTIONS.map(|direction| (distance, direction)))
-            .min_by_key(hidden)
+            .min_by_key(hidden_pixels)
             .expect("there are places to try");
         let (anchor, area) = (anchor(distance, direction), area(distance, direction));
         if distance > LABEL_DISTANCES[0] {
@@ -423,7 +429,7 @@ mod tests {
         assert_eq!(ticks(&[0.0, 6.1]), [0.0, 2.0, 4.0, 6.0]);
         assert!(
             Axis::around([0.0].into_iter(), 0.0, 1.0)
-                .place(0.0)
+                .position(0.0)
                 .is_finite()
         );
     }

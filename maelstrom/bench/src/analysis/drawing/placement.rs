@@ -125,7 +125,7 @@ impl<'a> Plan<'a> {
             for Placed { mark, from, to } in &self.marks {
                 match mark.shape {
                     Shape::Operation if *from == column => {
-                        at = at.max(free[mark.lanes[0]] + self.half(mark) + 12.0);
+                        at = at.max(free[mark.lanes[0]] + self.half_length(mark) + 12.0);
                     }
                     Shape::Message if *to == Some(column) => {
                         at = at.max(self.along[*from] + MESSAGE_LENGTH);
@@ -135,7 +135,7 @@ impl<'a> Plan<'a> {
             }
             for Placed { mark, .. } in self.marks.iter().filter(|placed| placed.from == column) {
                 if mark.shape == Shape::Operation {
-                    free[mark.lanes[0]] = at + self.half(mark);
+                    free[mark.lanes[0]] = at + self.half_length(mark);
                 }
             }
             self.along.push(at);
@@ -152,7 +152,7 @@ impl<'a> Plan<'a> {
     }
 
     /// Returns half the length of an operation along the time axis.
-    pub fn half(&self, mark: &Mark) -> f64 {
+    pub fn half_length(&self, mark: &Mark) -> f64 {
         let lines = self.lines(&mark.label);
         // The narrow layout puts the client and the state above or below the operation.
         let beside = if mark.beside.len() > 1 { 32.0 } else { 18.0 };

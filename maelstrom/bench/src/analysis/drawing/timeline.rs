@@ -40,18 +40,18 @@ impl Plan<'_> {
     /// Draws the lanes with their names, and the times.
     fn lanes(&self, pen: &mut Pen<'_>) {
         let (height, lanes) = (self.size().1, &self.timeline.lanes);
-        let (mut labelled, mut last) = (f64::MIN, String::new());
+        let (mut labeled, mut last) = (f64::MIN, String::new());
         for (time, &along) in self.times.iter().zip(&self.along) {
             let start = self.lanes.across(0) - self.lanes.pitch * 0.36;
             let end = self.lanes.across(lanes.len() - 1) + self.lanes.pitch * 0.42;
             self.lanes.tick(pen.svg, along, start..end);
             let seconds = format!("{:.3}", time.as_secs_f64());
-            if along - labelled >= self.layout.pick(74.0, 17.0) && seconds != last {
+            if along - labeled >= self.layout.pick(74.0, 17.0) && seconds != last {
                 let unit = self.layout.pick(" s", "");
                 let place = self.layout.pick((along, height - 14.0), (52.0, along));
                 let class = self.layout.pick("small", "small end");
                 pen.text(class, place, &format!("{seconds}{unit}"));
-                (labelled, last) = (along, seconds);
+                (labeled, last) = (along, seconds);
             }
         }
         for (lane, name) in lanes.iter().enumerate() {
@@ -131,8 +131,8 @@ impl Plan<'_> {
             .filter(|other| other.mark.lanes[0] == lane);
         let operations = marks.filter(|other| other.mark.shape == Shape::Operation);
         let covered = operations.map(|Placed { mark, from, .. }| {
-            let (at, half) = (self.along[*from], self.half(mark));
-            [at - half, at + half]
+            let (at, half_length) = (self.along[*from], self.half_length(mark));
+            [at - half_length, at + half_length]
         });
         let covered: Vec<[f64; 2]> = covered.collect();
         let covering = covered

@@ -24,7 +24,7 @@ const MAX_CITED_CHARS: usize = 20_000;
 pub struct MessageColumns<'a> {
     pub rows: &'a [MessageRow],
     /// The display position of each endpoint.
-    pub place: Vec<usize>,
+    pub positions: Vec<usize>,
     /// The history index of the invocation for each row of the operation columns.
     pub invocations: Vec<usize>,
 }
@@ -37,15 +37,15 @@ impl Serialize for MessageColumns<'_> {
             names.iter().position(|known| *known == name).unwrap_or(0)
         };
         // Each message's time in flight, and the row of the operation that caused it. Both are -1 if unknown.
-        let took = rows().map(|row| row.ended_us.map_or(-1, |at| at - row.sent_us));
+        let duration = rows().map(|row| row.ended_us.map_or(-1, |at| at - row.sent_us));
         let causes = rows().map(|row| self.invocations.binary_search(&row.operation?).ok());
         let causes = causes.map(|row| row.map_or(-1, |row| row as i64));
         let mut columns = serializer.serialize_map(None)?;
         columns.serialize_entry("id", &Column(differences(rows().map(|row| row.id as i64))))?;
         columns.serialize_entry("t", &Column(differences(rows().map(|row| row.sent_us))))?;
-        columns.serialize_entry("l", &Column(took))?;
-        columns.serialize_entry("s", &Column(rows().map(|row| self.place[row.src])))?;
-        columns.serialize_entry("d", &Column(rows().map(|row| self.place[row.dest])))?;
+        columns.serialize_entry("l", &Column(duration))?;
+        columns.serialize_entry("s", &Column(rows().map(|row| self.positions[row.src])))?;
+        columns.serialize_entry("d", &Column(rows().map(|row| self.positions[row.dest])))?;
         columns.serialize_entry("f", &Column(rows().map(fate)))?;
         columns.serialize_entry("c", &Column(rows().map(|row| u8::from(row.is_duplicated))))?;
         columns.serialize_entry("k", &Column(rows().map(|row| row.kind)))?;
@@ -101,11 +101,12 @@ impl Serialize for OperationColumns<'_> {
             let ends = pairs.clone();
             Column(ends.map(move |(start, end)| end.map_or(-1, |end| measure(start, end))))
         };
-        let took = |start: &Operation, end: &Operation| micros(end.time.saturating_sub(start.time));
+        let duration =
+            |start: &Operation, end: &Operation| micros(end.time.saturating_sub(start.time));
         let function = |op: &Operation| self.functions.iter().position(|name| *name == op.f);
         let is_cited = |op: &Operation| self.cited.contains(&op.index);
-        let answered = pairs.clone().map(|&(invocation, completion)| {
-            Shown(Answered {
+        let summaries = pairs.clone().map(|&(invocation, completion)| {
+            AsString(Summary {
                 workload: self.workload,
                 invocation,
                 completion,
@@ -114,12 +115,12 @@ impl Serialize for OperationColumns<'_> {
         });
         let indices = invocations.clone().map(|op| op.index as i64);
         let times = invocations.clone().map(|op| micros(op.time));
-        let processes = invocations.clone().map(|op| Shown(op.process));
+        let processes = invocations.clone().map(|op| AsString(op.process));
         let mut columns = serializer.serialize_map(None)?;
         columns.serialize_entry("i", &Column(differences(indices)))?;
         columns.serialize_entry("t", &Column(differences(times)))?;
         // Each operation's duration, in microseconds and in history entries. Both are -1 if it never completed.
-        columns.serialize_entry("l", &until_end(took))?;
+        columns.serialize_entry("l", &until_end(duration))?;
         columns.serialize_entry(
             "e",
             &until_end(|start, end| (end.index - start.index) as i64),
@@ -128,7 +129,7 @@ impl Serialize for OperationColumns<'_> {
         columns.serialize_entry("f", &Column(invocations.map(function)))?;
         columns.serialize_entry("o", &Column(pairs.clone().map(|(_, end)| outcome(*end))))?;
         columns.serialize_entry("c", &self.clients)?;
-        columns.serialize_entry("v", &Column(answered))?;
+        columns.serialize_entry("v", &Column(summaries))?;
         columns.end()
     }
 }
@@ -143,9 +144,9 @@ impl<I: Iterator<Item: Serialize> + Clone> Serialize for Column<I> {
 }
 
 /// Serializes a value as a string through its `Display` implementation.
-struct Shown<T>(T);
+struct AsString<T>(T);
 
-impl<T: Display> Serialize for Shown<T> {
+impl<T: Display> Serialize for AsString<T> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.collect_str(&self.0)
     }
@@ -165,7 +166,7 @@ fn outcome(completion: Option<&Operation>) -> u8 {
 }
 
 /// Displays an operation's result, or its argument if it has no result, followed by any error.
-struct Answered<'a> {
+struct Summary<'a> {
     workload: &'a str,
     invocation: &'a Operation,
     completion: Option<&'a Operation>,
@@ -173,7 +174,7 @@ struct Answered<'a> {
     is_cited: bool,
 }
 
-impl Display for Answered<'_> {
+impl Display for Summary<'_> {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         let value = match self.completion {
             Some(completion) if completion.kind == Kind::Ok => &completion.value,
@@ -189,9 +190,9 @@ impl Display for Answered<'_> {
             .completion
             .and_then(|completion| completion.error.as_deref());
         let error = error.map(|error| shortened(&error.words(), MAX_VALUE_CHARS));
-        let between = if text.is_empty() { "" } else { " · " };
+        let separator = if text.is_empty() { "" } else { " · " };
         match error.filter(|error| !error.is_empty()) {
-            Some(error) => write!(f, "{between}{error}"),
+            Some(error) => write!(f, "{separator}{error}"),
             None => Ok(()),
         }
     }

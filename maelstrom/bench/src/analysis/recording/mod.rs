@@ -102,7 +102,7 @@ impl Contradiction {
             "anomaly": self.name,
             "text": self.text,
             "operations": self.operations,
-            "events": self.events.iter().map(shown_event).collect::<Vec<_>>(),
+            "events": self.events.iter().map(event_json).collect::<Vec<_>>(),
         })
     }
 }
@@ -163,15 +163,15 @@ impl<'a> Recording<'a> {
         let cited: BTreeSet<usize> = cited.copied().collect();
         let first = contradictions.first().map(|found| &found.operations);
         let focus = first.and_then(|operations| operations.iter().copied().filter_map(time).max());
-        let range = shown(&table.rows, focus);
+        let range = visible_rows(&table.rows, focus);
         let rows = &table.rows[range];
         let order = table.order();
-        let mut place = vec![0; order.len()];
+        let mut positions = vec![0; order.len()];
         for (to, &from) in order.iter().enumerate() {
-            place[from] = to;
+            positions[from] = to;
         }
         // The first message of an operation is sent by its client.
-        let sender = |row: &MessageRow| Some((row.operation?, place[row.src] as i64));
+        let sender = |row: &MessageRow| Some((row.operation?, positions[row.src] as i64));
         let clients: foldhash::HashMap<usize, i64> = rows.iter().rev().filter_map(sender).collect();
         let client = |invocation: &Operation| *clients.get(&invocation.index).unwrap_or(&-1);
         let (operations, functions) = operation_columns(workload, history, cited, &client);
@@ -187,7 +187,7 @@ impl<'a> Recording<'a> {
             fates: fates(),
             messages: MessageColumns {
                 rows,
-                place,
+                positions,
                 invocations: history.pairs().map(|(op, _)| op.index).collect(),
             },
             operations,
@@ -305,7 +305,7 @@ fn value_fields(workload: &str, table: &MessageTable) -> BTreeSet<String> {
 
 /// Returns the range of rows to show. If there are too many, it is centered on the time `focus`, or covers the end of
 /// the run if there is no focus.
-fn shown(rows: &[MessageRow], focus: Option<i64>) -> Range<usize> {
+fn visible_rows(rows: &[MessageRow], focus: Option<i64>) -> Range<usize> {
     if rows.len() <= MAX_MESSAGES {
         return 0..rows.len();
     }
@@ -329,7 +329,7 @@ pub fn shown_fault(fault: &FaultInterval) -> Json {
 }
 
 /// Returns an explanation's event as JSON for the page.
-fn shown_event(event: &Event) -> Json {
+fn event_json(event: &Event) -> Json {
     let (name, number) = event.record.named();
     json!({ "time": event.at.as_micros() as i64, "text": event.text, (name): number })
 }

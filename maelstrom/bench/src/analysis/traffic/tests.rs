@@ -115,7 +115,7 @@ fn tree_is_advised_to_batch_unless_its_hops_alone_miss_the_limit() {
 }
 
 #[test]
-fn values_are_found_in_any_plain_encoding_and_counters_are_not_taken_for_them() {
+fn values_are_found_in_any_plain_encoding_and_counters_are_ignored() {
     let encodings: [fn(i64) -> Json; 4] = [
         |value| json!({ "set": { value.to_string(): true } }),
         |value| json!({ "by": { "n0": [value as f64] } }),
@@ -162,7 +162,7 @@ fn batches(first: impl Fn(i64) -> i64, is_acknowledged: bool) -> Traffic {
 }
 
 #[test]
-fn batches_are_advised_by_what_they_still_waste() {
+fn advice_for_batches_targets_the_remaining_waste() {
     let acknowledged = batches(|batch| 10 * batch, true);
     let spread = acknowledged.values.as_ref().unwrap();
     let path = spread.slowest.as_ref().unwrap();
@@ -284,7 +284,7 @@ fn only_a_repeat_of_an_unanswered_request_is_a_retry() {
 }
 
 #[test]
-fn request_to_a_service_for_every_operation_gets_the_step_of_its_workload() {
+fn service_request_per_operation_gets_workload_specific_advice() {
     let mut log = Log::default();
     for at_ms in 0..VALUES {
         log.call(at_ms, ["n0", "lin-kv"], json!({ "type": "read", "key": 1 }));

@@ -2,7 +2,7 @@
 
 use serde_json::Value as Json;
 
-use super::encoding::{BETWEEN, append_text, text};
+use super::encoding::{SEPARATOR, append_text, text};
 use super::{Facts, Field, ValueFields};
 
 /// The maximum length of an array that may be an entry of a store, such as `["w", 3, 7]`.
@@ -92,7 +92,7 @@ fn collect_entries(value: &Json, path: &str, found: Found<'_>) {
             .as_array()
             .map_or(std::slice::from_ref(*part), Vec::as_slice);
         for (field, mut entry) in beside.chain(named) {
-            entry.push(BETWEEN);
+            entry.push(SEPARATOR);
             let key_length = entry.len();
             for value in values {
                 entry.truncate(key_length);

@@ -5,13 +5,13 @@ use serde_json::Value as Json;
 use crate::edn::Value;
 
 /// Separates the key of an entry from its value.
-pub(super) const BETWEEN: char = '\n';
+pub(super) const SEPARATOR: char = '\n';
 
 /// Encodes a key-value entry for [`ValueFields`](super::ValueFields). Returns `None` unless both the key and the value
 /// are numbers or strings.
 pub fn entry(key: &Value, value: &Value) -> Option<String> {
     let [key, value] = [key, value].map(|part| text(&part.to_plain_json()));
-    Some(format!("{}{BETWEEN}{}", key?, value?))
+    Some(format!("{}{SEPARATOR}{}", key?, value?))
 }
 
 /// Encodes a set element for [`ValueFields`](super::ValueFields). Returns `None` unless it is a number or a string.

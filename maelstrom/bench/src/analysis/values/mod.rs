@@ -16,7 +16,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::history::History;
 use crate::trace::MessageTable;
-use encoding::BETWEEN;
+use encoding::SEPARATOR;
 pub use encoding::{element, entry};
 pub(super) use reads::{Sightings, is_reply};
 use requests::{Origins, given};
@@ -112,10 +112,10 @@ impl<'a> ValueFields<'a> {
         let step = fields.given.len().div_ceil(REFERENCE_VALUES).max(1);
         let references = fields.given.keys().step_by(step);
         let values: BTreeSet<String> = values.iter().chain(references).cloned().collect();
-        let candidates = fields_of(&fields.occurring(&traffic, &values));
+        let candidates = fields_of(&fields.find_occurrences(&traffic, &values));
         let (probes, refuted) = fields.sample(&traffic, &candidates);
         fields.followed = &values | &probes;
-        fields.occurrences = fields.occurring(&traffic, &fields.followed);
+        fields.occurrences = fields.find_occurrences(&traffic, &fields.followed);
         fields.trusted = &fields_of(&fields.occurrences) - &refuted;
         while let Some(field) = fields.refuted() {
             fields.trusted.remove(&field);
@@ -184,12 +184,12 @@ impl<'a> ValueFields<'a> {
     }
 
     /// Returns the rows and fields in which each of `texts` occurs.
-    fn occurring(&self, traffic: &[usize], texts: &BTreeSet<String>) -> Occurrences {
+    fn find_occurrences(&self, traffic: &[usize], texts: &BTreeSet<String>) -> Occurrences {
         let wanted: foldhash::HashSet<&str> = texts.iter().map(String::as_str).collect();
         let mut found = Occurrences::new();
         for &row in traffic {
             let body = self.table.body(&self.table.rows[row]);
-            let may_hold = |text: &String| text.split(BETWEEN).all(|part| body.contains(part));
+            let may_hold = |text: &String| text.split(SEPARATOR).all(|part| body.contains(part));
             if texts.iter().any(may_hold) {
                 for (field, text) in self.values(row, |text| wanted.contains(text)) {
                     found.entry(text).or_default().push((row, field));
@@ -289,7 +289,7 @@ mod tests {
     }
 
     #[test]
-    fn field_with_values_that_their_senders_know_holds_values() {
+    fn field_is_trusted_if_senders_already_had_its_values() {
         let log = [
             r#"[4000,2,"n0","n1",null,{"type":"gossip","seen":[7],"hops":3,"msg_id":8}]"#,
             "[5000,2]",
@@ -299,7 +299,7 @@ mod tests {
     }
 
     #[test]
-    fn entry_of_a_store_is_a_key_beside_its_value() {
+    fn store_entry_is_found_as_a_key_next_to_its_value() {
         let log = [
             r#"[4000,2,"n0","n1",null,{"type":"copy","entry":{"key":3,"value":7,"term":1}}]"#,
             "[5000,2]",
@@ -313,7 +313,7 @@ mod tests {
     }
 
     #[test]
-    fn values_may_be_the_names_of_entries() {
+    fn values_are_found_in_object_keys() {
         let log = [
             r#"[4000,2,"n0","n1",null,{"type":"state","clock":{"7":1}}]"#,
             "[5000,2]",

@@ -28,7 +28,7 @@ pub const NET_JOURNAL: &str = "net-journal";
 const IN_FLIGHT_MAX_US: i64 = 2_000_000;
 
 /// The types of the requests that set up the nodes before the history begins.
-const SET_UP: [&str; 2] = ["init", "topology"];
+const SETUP_TYPES: [&str; 2] = ["init", "topology"];
 
 #[derive(Deserialize)]
 struct Event {
@@ -151,7 +151,7 @@ fn requests(events: &[Event]) -> Vec<Request<'_>> {
         .filter(|event| matches!(event.kind, Kind::Send))
         .filter(|event| role(&event.message.src) == EndpointRole::Client)
         .filter(|event| {
-            !SET_UP
+            !SETUP_TYPES
                 .iter()
                 .any(|name| event.message.body["type"] == *name)
         })

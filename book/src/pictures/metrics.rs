@@ -6,23 +6,24 @@ use eddy_bench::metrics::Metrics;
 use eddy_bench::simulation::Run;
 
 /// Metrics with their names, such as `msgs/op` or `lost-count`, in the order of Eddy's tables.
-type Figures = [(String, f64)];
+type MetricList = [(String, f64)];
 
 /// Returns the metrics for which a suite can set targets.
 pub(super) fn of(run: &Run) -> Vec<(String, f64)> {
     let metrics = Metrics::read(&run.results().to_edn(), run.history());
-    let figures = metrics.values.into_iter();
-    figures
-        .map(|(figure, value)| (figure.name().to_owned(), value))
+    metrics
+        .values
+        .into_iter()
+        .map(|(metric, value)| (metric.name().to_owned(), value))
         .collect()
 }
 
 /// Formats the metrics of a step as one line.
-pub(super) fn line(step: &str, figures: &Figures) -> String {
-    let figures = figures
+pub(super) fn line(step: &str, metrics: &MetricList) -> String {
+    let metrics = metrics
         .iter()
         .map(|(name, value)| format!("{name} {}", rounded(*value)));
-    format!("{step}: {}", figures.collect::<Vec<_>>().join(", "))
+    format!("{step}: {}", metrics.collect::<Vec<_>>().join(", "))
 }
 
 /// Finds the sentence in `text` that matches the template `sentence`, and updates its numbers.
@@ -33,26 +34,26 @@ pub(super) fn line(step: &str, figures: &Figures) -> String {
 /// # Errors
 ///
 /// Returns an error if `text` does not contain the sentence, or if the run lacks one of the metrics.
-pub(super) fn fill(text: &str, sentence: &str, figures: &Figures) -> Result<String, String> {
-    let (words, names) = parts(sentence)?;
+pub(super) fn fill(text: &str, sentence: &str, metrics: &MetricList) -> Result<String, String> {
+    let (words, names) = split_template(sentence)?;
     let mut starts = text.char_indices().map(|(at, _)| at);
-    let found = starts.find_map(|start| numbers(text, start, &words));
+    let found = starts.find_map(|start| match_numbers(text, start, &words));
     let found = found.ok_or_else(|| format!("the README does not say \"{sentence}\""))?;
     let mut filled = String::with_capacity(text.len());
     let mut end = 0;
     for (range, name) in found.into_iter().zip(names) {
         let is_approximate = name.starts_with('~');
         let name = name.trim_start_matches('~');
-        let found = figures.iter().find(|(known, _)| known == name);
-        let (_, figure) = found.ok_or_else(|| {
-            let known: Vec<&str> = figures.iter().map(|(known, _)| &**known).collect();
+        let found = metrics.iter().find(|(known, _)| known == name);
+        let (_, metric) = found.ok_or_else(|| {
+            let known: Vec<&str> = metrics.iter().map(|(known, _)| &**known).collect();
             format!("the run has no metric {name}; it has {}", known.join(", "))
         })?;
         filled.push_str(&text[end..range.start]);
         if is_approximate {
-            filled.push_str(&format!("{figure:.1}"));
+            filled.push_str(&format!("{metric:.1}"));
         } else {
-            filled.push_str(&rounded(*figure));
+            filled.push_str(&rounded(*metric));
         }
         end = range.end;
     }
@@ -61,7 +62,7 @@ pub(super) fn fill(text: &str, sentence: &str, figures: &Figures) -> Result<Stri
 }
 
 /// Splits a template into its literal parts and its metric names.
-fn parts(sentence: &str) -> Result<(Vec<&str>, Vec<&str>), String> {
+fn split_template(sentence: &str) -> Result<(Vec<&str>, Vec<&str>), String> {
     let (mut words, mut names) = (Vec::new(), Vec::new());
     let mut rest = sentence;
     while let Some((before, after)) = rest.split_once('{') {
@@ -82,8 +83,8 @@ fn parts(sentence: &str) -> Result<(Vec<&str>, Vec<&str>), String> {
 }
 
 /// Matches `words`, separated by numbers, at offset `start` of `text`. Returns the byte ranges of the numbers.
-fn numbers(text: &str, start: usize, words: &[&str]) -> Option<Vec<Range<usize>>> {
-    let mut at = start + length_of(words[0], &text[start..])?;
+fn match_numbers(text: &str, start: usize, words: &[&str]) -> Option<Vec<Range<usize>>> {
+    let mut at = start + match_prefix(words[0], &text[start..])?;
     let mut found = Vec::new();
     for word in &words[1..] {
         let is_part = |c: char| c.is_ascii_digit() || c == '.';
@@ -92,13 +93,13 @@ fn numbers(text: &str, start: usize, words: &[&str]) -> Option<Vec<Range<usize>>
         let number = rest[..number].trim_end_matches('.').len();
         found.push(at..at + number);
         at += number;
-        at += length_of(word, &text[at..])?;
+        at += match_prefix(word, &text[at..])?;
     }
     found.iter().all(|range| !range.is_empty()).then_some(found)
 }
 
 /// Returns the length of `words` if `text` starts with them. A line break in `text` matches a space.
-fn length_of(words: &str, text: &str) -> Option<usize> {
+fn match_prefix(words: &str, text: &str) -> Option<usize> {
     let text = text.as_bytes().get(..words.len())?;
     let mut pairs = words.bytes().zip(text);
     pairs
@@ -122,12 +123,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn figures_of_a_sentence_are_replaced_across_lines() {
-        let figures = [("lost".to_owned(), 12.0), ("msgs/op".to_owned(), 54.258)];
+    fn metrics_in_a_sentence_are_replaced_across_line_breaks() {
+        let metrics = [("lost".to_owned(), 12.0), ("msgs/op".to_owned(), 54.258)];
         let text = "It loses 7 of\n84 values, and costs 9.99 messages.";
         let sentence = "loses {lost} of 84 values, and costs {msgs/op} messages";
         assert_eq!(
-            fill(text, sentence, &figures).unwrap(),
+            fill(text, sentence, &metrics).unwrap(),
             "It loses 12 of\n84 values, and costs 54.3 messages."
         );
         let approximate = fill(
@@ -136,9 +137,9 @@ mod tests {
             &[("msgs/op".to_owned(), 1.21)],
         );
         assert!(approximate.unwrap().ends_with("costs 1.2 messages."));
-        let missing = fill(text, "loses {lost} values", &figures).unwrap_err();
+        let missing = fill(text, "loses {lost} values", &metrics).unwrap_err();
         assert!(missing.contains("does not say"), "{missing}");
-        let unknown = fill(text, "loses {found} of", &figures).unwrap_err();
+        let unknown = fill(text, "loses {found} of", &metrics).unwrap_err();
         assert!(unknown.contains("it has lost, msgs/op"), "{unknown}");
     }
 }
