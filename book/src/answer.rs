@@ -91,7 +91,7 @@ pub struct Figure {
 /// The message describes what was expected.
 pub fn answer(question: &Question) -> Result<Answer, String> {
     if question.own {
-        return Err("only a conversation can run nodes of one's own".to_owned());
+        return Err("a request with `own` set must go through a `Conversation`".to_owned());
     }
     answer_resolved(question.resolve(Network::Independent)?)
 }

@@ -15,7 +15,7 @@
 //!     .to_owned(),
 //!     ..book::Question::about("broadcast")
 //! };
-//! let answer = book::answer(&question).expect("the question is complete");
+//! let answer = book::answer(&question).expect("the request is valid");
 //! assert_eq!(answer.verdict, "invalid", "flooding loses values in a partition");
 //! ```
 //!

@@ -10,7 +10,7 @@ use serde_json::json;
 const USAGE: &str = "\
 Runs the clusters of the lessons in simulated time.
 
-Usage: glomers-book < QUESTIONS      answers a question on each line, such as
+Usage: glomers-book < REQUESTS       handles one request per line, such as
                                      {\"challenge\":\"broadcast\",\"step\":\"flood\",\"seed\":3}
        glomers-book --catalog        prints the challenges with their steps
 ";

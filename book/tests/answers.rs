@@ -18,7 +18,7 @@ fn ask(challenge: &str, step: &str, commands: &str) -> Answer {
         commands: commands.to_owned(),
         ..Question::about(challenge)
     };
-    answer(&question).expect("the question is complete")
+    answer(&question).expect("the request is valid")
 }
 
 #[test]
@@ -51,7 +51,7 @@ fn every_correct_step_is_valid_and_every_solution_reports_its_state() {
 fn flooding_loses_values_in_a_partition_and_retrying_does_not() {
     let flood = ask("broadcast", "flood", SPLIT);
     assert_eq!(flood.verdict, "invalid");
-    let story = flood.story.expect("a lost value has a story");
+    let story = flood.story.expect("a lost value has an explanation");
     assert_eq!(story.anomaly, "lost");
     assert_eq!(flood.run["findings"][0]["text"], story.headline.as_str());
     assert_eq!(ask("broadcast", "retry", SPLIT).verdict, "valid");
@@ -136,7 +136,7 @@ fn invalid_request_returns_an_error_with_the_valid_choices() {
         ),
     ];
     for (question, expected) in cases {
-        let problem = answer(&question).expect_err("the question is wrong");
+        let problem = answer(&question).expect_err("the request is invalid");
         assert!(problem.contains(expected), "{problem}");
     }
 }

@@ -44,12 +44,12 @@ fn run_in_nodejs(module: &Path) -> Option<String> {
         .write_all(QUESTIONS.join("\n").as_bytes())
         .expect("Node.js reads its input");
     drop(input);
-    let ended = node.wait_with_output().expect("Node.js ends");
+    let ended = node.wait_with_output().expect("Node.js exits");
     assert!(
         ended.status.success(),
-        "Node.js fails: its message is above"
+        "Node.js failed; see its output above"
     );
-    Some(String::from_utf8(ended.stdout).expect("answers are text"))
+    Some(String::from_utf8(ended.stdout).expect("responses are UTF-8"))
 }
 
 /// Describes the first difference between two responses, with its path and both values.

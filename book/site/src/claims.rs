@@ -19,7 +19,11 @@ pub fn check(
 ) -> Result<()> {
     let lessons: Vec<_> = scripts.iter().map(Script::about).collect();
     let input = json!({ "lessons": lessons, "runsScenarios": runs_scenarios });
-    ensure!(module.is_file(), "there is no module {}", module.display());
+    ensure!(
+        module.is_file(),
+        "cannot find the module {}",
+        module.display()
+    );
     let mut node = Command::new("node")
         .arg(repository.join("book/site/claims.mjs"))
         .arg(module)

@@ -31,13 +31,13 @@ use crate::page::SiteUrl;
 /// Builds the static site of the book.
 #[derive(Parser)]
 struct Arguments {
-    /// The repository.
+    /// The root of the repository.
     #[arg(long, value_name = "DIR", default_value = ".")]
     repository: PathBuf,
     /// The compiled program `glomers-book` for wasm32-wasip1.
     #[arg(long, value_name = "FILE")]
     module: PathBuf,
-    /// Where the site is written.
+    /// The output directory.
     #[arg(long, value_name = "DIR", default_value = "target/book")]
     out: PathBuf,
     /// The address at which the site will be published, such as `https://example.org/book/`. Link previews need it.
@@ -49,7 +49,7 @@ struct Arguments {
     /// Serves the site on this machine until Ctrl-C.
     #[arg(long)]
     serve: bool,
-    /// The port; by default any free one.
+    /// The port to serve on. With 0, any free port is used.
     #[arg(long, default_value_t = 0)]
     port: u16,
 }

@@ -151,8 +151,8 @@ pub fn task(repository: &Path, protocol: &str) -> Result<[String; 2]> {
     let task = sections.next().unwrap_or_default().to_owned();
     let requirements =
         sections.find_map(|section| section.strip_prefix("What the checker requires\n"));
-    let requirements =
-        requirements.with_context(|| format!("{protocol} does not say what is demanded"))?;
+    let requirements = requirements
+        .with_context(|| format!("{protocol} has no section on what the checker requires"))?;
     Ok([task, requirements.to_owned()])
 }
 

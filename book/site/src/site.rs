@@ -78,7 +78,10 @@ fn clear(out: &Path) -> Result<()> {
     let is_empty = fs::read_dir(out).map_or(true, |mut entries| entries.next().is_none());
     if !is_empty {
         let is_site = out.join("book.css").is_file() && out.join("clusters.js").is_file();
-        ensure!(is_site, "there are other files: name a new directory");
+        ensure!(
+            is_site,
+            "the directory contains other files: choose a new or empty one"
+        );
         fs::remove_dir_all(out)?;
     }
     fs::create_dir_all(out)?;
@@ -287,7 +290,7 @@ impl Site<'_> {
         if full.join("README.md").is_file() {
             target.push("README.md");
         } else if !full.exists() {
-            eprintln!("{}: there is no {link}", file.display());
+            eprintln!("{}: broken link {link}", file.display());
             return link.to_owned();
         }
         if self.seen.insert(target.clone()) {

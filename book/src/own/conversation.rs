@@ -99,7 +99,7 @@ impl Conversation {
             return to_json(&answer);
         }
         let happening = suspended.exchange.borrow_mut().happening.take();
-        let happening = happening.expect("a run is suspended while its nodes have to act");
+        let happening = happening.expect("a suspended run has events for its nodes");
         self.suspended = Some(suspended);
         to_json(&happening)
     }

@@ -111,7 +111,7 @@ impl RemoteHost {
         self.turns += 1;
         if self.turns > MAX_TURNS_PER_INSTANT {
             bail!(
-                "the nodes acted {MAX_TURNS_PER_INSTANT} times without letting time pass: they answer each other endlessly"
+                "the nodes ran {MAX_TURNS_PER_INSTANT} times without letting time pass: they are probably in a message loop"
             );
         }
         self.is_awaiting_output = true;
@@ -162,7 +162,7 @@ impl Host for RemoteHost {
     }
 
     fn wait(&mut self, _: Option<Duration>) -> Result<Event> {
-        bail!("the nodes run elsewhere, so this run has to be suspended")
+        bail!("remote nodes do not support a blocking wait; use `poll_wait`")
     }
 
     fn poll_wait(&mut self, until: Option<Duration>) -> Poll<Result<Event>> {

@@ -101,9 +101,9 @@ impl Lesson {
         }
         let mut rest = &*printed;
         for part in &claim.prints {
-            (_, rest) = rest
-                .split_once(part)
-                .ok_or_else(|| format!("expected {part} at its place in\n{printed}"))?;
+            (_, rest) = rest.split_once(part).ok_or_else(|| {
+                format!("expected {part}, after any earlier `prints` entries, in\n{printed}")
+            })?;
         }
         let values = metrics::of(&outcome);
         for sentence in &claim.says {

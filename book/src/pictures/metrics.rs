@@ -38,7 +38,7 @@ pub(super) fn fill(text: &str, sentence: &str, metrics: &MetricList) -> Result<S
     let (words, names) = split_template(sentence)?;
     let mut starts = text.char_indices().map(|(at, _)| at);
     let found = starts.find_map(|start| match_numbers(text, start, &words));
-    let found = found.ok_or_else(|| format!("the README does not say \"{sentence}\""))?;
+    let found = found.ok_or_else(|| format!("the README does not contain \"{sentence}\""))?;
     let mut filled = String::with_capacity(text.len());
     let mut end = 0;
     for (range, name) in found.into_iter().zip(names) {
@@ -76,7 +76,7 @@ fn split_template(sentence: &str) -> Result<(Vec<&str>, Vec<&str>), String> {
     words.push(rest);
     match words[0].is_empty() || names.is_empty() {
         true => Err(format!(
-            "\"{sentence}\" must begin with a word and name a figure"
+            "\"{sentence}\" must begin with a word and name a metric"
         )),
         false => Ok((words, names)),
     }
@@ -138,7 +138,7 @@ mod tests {
         );
         assert!(approximate.unwrap().ends_with("costs 1.2 messages."));
         let missing = fill(text, "loses {lost} values", &metrics).unwrap_err();
-        assert!(missing.contains("does not say"), "{missing}");
+        assert!(missing.contains("does not contain"), "{missing}");
         let unknown = fill(text, "loses {found} of", &metrics).unwrap_err();
         assert!(unknown.contains("it has lost, msgs/op"), "{unknown}");
     }

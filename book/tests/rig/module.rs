@@ -16,7 +16,7 @@ pub fn module() -> Option<PathBuf> {
     let folder = Command::new("rustc")
         .args(["--print", "target-libdir", "--target", TARGET])
         .output();
-    let folder = folder.expect("rustc is there").stdout;
+    let folder = folder.expect("rustc is installed").stdout;
     if !Path::new(String::from_utf8_lossy(&folder).trim()).is_dir() {
         skipped(&format!(
             "the book needs WebAssembly: rustup target add {TARGET}"
@@ -49,8 +49,8 @@ pub fn module() -> Option<PathBuf> {
         .arg(&built)
         .current_dir(root);
     assert!(
-        command.status().expect("cargo is there").success(),
-        "the bench compiles for {TARGET}"
+        command.status().expect("cargo is installed").success(),
+        "the simulator failed to compile for {TARGET}"
     );
     Some(built.join(TARGET).join("debug/glomers-book.wasm"))
 }

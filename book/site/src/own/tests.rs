@@ -138,7 +138,7 @@ fn run_with_javascript_nodes_is_deterministic() {
     let runs = [(); 2].map(|()| simulate("broadcast", &question));
     if let [Some(a), Some(b)] = runs {
         assert!(a["bodies"].as_array().unwrap().len() > 100);
-        assert!(a == b, "the same question has the same answer");
+        assert!(a == b, "the same request gives the same response");
     }
 }
 

@@ -206,7 +206,7 @@ fn retried_write_counts_once() {
                 repeated += u32::from(!distinct.insert(change));
             }
         }
-        assert!(repeated > 0, "no request was repeated");
+        assert!(repeated > 0, "no request was retried");
     });
 }
 

@@ -33,7 +33,9 @@ impl UniqueIds {
         let number = cx.nodes().iter().position(|node| **node == *cx.id());
         let number = number
             .filter(|number| *number < 1 << NODE_BITS)
-            .ok_or_else(|| Error::abort(format!("{} has no number among the nodes", cx.id())))?;
+            .ok_or_else(|| {
+                Error::abort(format!("{} is not among the first 65,536 nodes", cx.id()))
+            })?;
         // A crashed node has lost its memory, and its clock may have jumped backward. Only a random
         // number distinguishes its incarnations.
         let incarnation = cx.rng().random_range(0..1_u64 << INCARNATION_BITS);

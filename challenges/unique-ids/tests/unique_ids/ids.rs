@@ -88,7 +88,7 @@ fn id_contains_time_count_and_node() {
         assert_eq!(first.len(), 32);
         assert_eq!(first[..20], *"00001234567800000002", "time, count and node");
         assert_eq!(second[..20], *"00001234567800010002");
-        assert_eq!(first[20..], second[20..], "both are of one incarnation");
+        assert_eq!(first[20..], second[20..], "both have the same incarnation");
     });
 }
 
@@ -180,7 +180,7 @@ proptest! {
                         assert!(ids.insert(id), "an id was issued twice");
                     }
                     Step::Restart => {
-                        let seed = seeds.next().expect("seeds are endless");
+                        let seed = seeds.next().expect("the range is unbounded");
                         let name = nodes[node].node.clone();
                         std::mem::replace(&mut nodes[node], TestNode::start(&name, seed).await).kill();
                     }

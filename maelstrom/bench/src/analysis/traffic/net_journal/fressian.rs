@@ -204,7 +204,7 @@ impl<'a> Reader<'a> {
         self.cache
             .get(index)
             .cloned()
-            .context("a value refers to an unknown one")
+            .context("a value refers to an unknown cache entry")
     }
 
     /// Reads the fields of a struct. A struct with a single field, such as a vector, is unwrapped.
